@@ -1,5 +1,4 @@
 export { type BigInteger, plus, toBigInteger } from './big-integer.ts'
-export type { Predicate } from './concurrency/compat/predicates.ts'
 export { entriesIn, type IndexLabels, mayChange, type RangeRead } from './concurrency/ranges.ts'
 export {
   type Leadership,
@@ -36,7 +35,6 @@ export {
 export { coordinatorType, isStrict, replicaType as quorumReplicaType } from './registers/quorum.ts'
 export { counterFloorRow, type QuorumReplicaNow, restoredRow } from './registers/replica-state.ts'
 export { storedReplica } from './registers/stored-replica.ts'
-export { bytesToImport, importSegments } from './replica/compat/index.ts'
 export { type CopyDisk, GroupCopy } from './replica/group-copy.ts'
 export type { SnapshotChunk } from './replica/messages.ts'
 export { fileKeptAtStart } from './replica/start.ts'
@@ -137,3 +135,5 @@ export {
   resolveTransactions,
 } from './transactions/resolve-in-doubt.ts'
 export { talliesIn } from './transactions/rows.ts'
+export { bytesToImport, importSegments } from './upgrade/import-segments.ts'
+export type { Predicate } from './upgrade/predicate-locks.ts'

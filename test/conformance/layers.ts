@@ -90,18 +90,29 @@ export const trees: Readonly<Record<string, SourceTree>> = {
     closed: ['**', '!./**', '!@synod/runtime/protocol'],
     layers: {
       replicated: { holds: 'the contract between logs, replicas and state machines', imports: [] },
-      concurrency: { holds: 'locks and escrow', imports: [] },
+      concurrency: { holds: 'locks and escrow', imports: ['upgrade/predicate-locks.ts'] },
+      upgrade: {
+        holds: 'the data and the log entries of earlier releases',
+        imports: [
+          'replicated',
+          'concurrency',
+          'replica/state-pointer.ts',
+          'sharding/shard-map.ts',
+          'transactions/operations.ts',
+          'transactions/rows.ts',
+        ],
+      },
       paxos: { holds: 'a log', imports: ['replicated'] },
       vr: { holds: 'a second log', imports: ['replicated'] },
       replica: {
         holds: 'the applied state, the same for every log',
-        imports: ['replicated'],
+        imports: ['replicated', 'upgrade'],
       },
       relay: { holds: 'relaying around a broken link', imports: ['replicated'] },
       sharding: { holds: 'which group has which keys', imports: ['replicated', 'big-integer.ts'] },
       transactions: {
         holds: 'the state machine of a shard',
-        imports: ['replicated', 'concurrency', 'sharding', 'big-integer.ts'],
+        imports: ['replicated', 'concurrency', 'upgrade', 'sharding', 'big-integer.ts'],
       },
       'transactions/leader': {
         holds: 'what only the leader of a shard does',
@@ -398,8 +409,6 @@ const isolatedFolders: Readonly<Record<string, readonly string[]>> = {
 
 /** These export the deprecated actor APIs of the `compat/` beside them, which no other product code may import. */
 const compatEntryPoints = ['runtime/src/index.ts']
-/** The only module through which the replica uses the formats of earlier releases. */
-const replicaCompat = 'actors/src/replica/compat/index.ts'
 
 const table = 'The table is in test/conformance/layers.ts.'
 
@@ -409,7 +418,6 @@ export function named(): readonly string[] {
     ...Object.values(packages).flatMap(({ code, except = code }) => [code, except]),
     ...outside,
     ...compatEntryPoints,
-    replicaCompat,
     ...Object.entries(isolatedFolders).flatMap(([folder, imports]) => [folder, ...imports.filter(isPath)]),
     ...Object.entries(trees).flatMap(([tree, { layers }]) =>
       Object.entries(layers).flatMap(([folder, { imports }]) =>
@@ -500,12 +508,8 @@ const tests = ['!**/*.test.ts', '!**/*.test.tsx', '!**/*.fixture.ts']
 function folderRule(folder: string, closed: readonly string[], imports: readonly string[]) {
   const open = imports.map(path => `!${isPath(path) ? patternFrom(folder, path) : path}`)
   const names = imports.length === 0 ? 'no other folder' : imports.join(', ')
-  const isReplica = /^actors\/src\/replica(?!\/compat)(\/|$)/.test(folder)
-  const compat = isReplica
-    ? ['**/compat/**', `!${relative(folder, replicaCompat).replace(/^(?!\.)/, './')}`]
-    : []
-  const message = `${folder} may import ${names}${isReplica ? '; of compat/, only index.ts' : ''}. ${table}`
-  return rule([`${folder}/**`, ...tests], [...closed, ...open, ...compat], message)
+  const message = `${folder} may import ${names}. ${table}`
+  return rule([`${folder}/**`, ...tests], [...closed, ...open], message)
 }
 
 /** Of a folder around it, only the files: the folders beside it have layers of their own. */

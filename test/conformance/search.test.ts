@@ -116,10 +116,8 @@ describe('queries', () => {
     ['indexReused', 'queries', 'FR12', 6],
     ['indexNotAwaited', 'queries', 'FR12', 3],
     ['leaderNotConfirmed', 'queries-failover', 'FR12', 2],
-    ['leaderNotConfirmed', 'queries-upgrade', 'FR12', 7],
     ['promiseNotCompared', 'queries', 'FR12', 7],
     ['requestIdReused', 'queries-disk', 'FR12', 7],
-    ['versionIgnored', 'queries-upgrade', 'FR10', 1],
   ] as const
 
   test.each(found)('the planted bug %s is found in %s', { timeout }, (bug, name, rule, steps) => {

@@ -2,7 +2,6 @@
 
 import { leafOf } from '../../actors/src/registers/digest.ts'
 import { everybody } from '../../actors/src/registers/stamp.ts'
-import { segmentKey } from '../../actors/src/replica/compat/segments.ts'
 import { hashEntries } from '../../actors/src/replicated/digest.ts'
 import { slotKey } from '../../actors/src/replicated/log-storage.ts'
 import { encodeHeader, headerKey, localPrefix, rowPrefix } from '../../actors/src/replicated/store/format.ts'
@@ -19,6 +18,7 @@ import { constraintId, constraintKeys } from '../../actors/src/transactions/cons
 import { hash53 } from '../../actors/src/transactions/dedup/expired-ids.ts'
 import { placementIndexes } from '../../actors/src/transactions/migration/placement-index.ts'
 import { tables, txKey } from '../../actors/src/transactions/rows.ts'
+import { segmentKey } from '../../actors/src/upgrade/segments.ts'
 import { authActors } from '../../cluster/src/app/better-auth/adapter.ts'
 import { keyOf as authKey } from '../../cluster/src/app/better-auth/rows.ts'
 import { callRecordKey } from '../../cluster/src/app/inspection/call.ts'

@@ -1,5 +1,5 @@
 /**
- * Corrupts or deletes state files, which their replicas must rebuild from segments, the log or peers. Only one node of a
+ * Corrupts or deletes state files, which their replicas must rebuild from the log or peers. Only one node of a
  * run is affected, and only in runs that lose no disk, so a source always exists.
  */
 import { replicaType } from '@synod/actors'

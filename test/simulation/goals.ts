@@ -42,9 +42,6 @@ export const groupGoals: readonly string[] = [
   'state file: write dropped',
 ]
 
-/** Goals for suites that start below cluster version 3, where replicas also write segments. */
-export const segmentGoals: readonly string[] = ['imported segments', 'segments compared', 'swept its state']
-
 /** Goals for suites with groups whose members lose their memory and recover. */
 export const memoryGoals: readonly string[] = [
   'fault: bit flipped',

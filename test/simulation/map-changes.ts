@@ -9,7 +9,6 @@ import {
   splitAt,
   unusedGroups,
 } from '@synod/actors'
-import { newestClusterVersion } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { votes } from './group-status.ts'
@@ -18,9 +17,8 @@ export type Order = Omit<Change, 'type' | 'epoch'>
 
 const mostLaterGroups = 3
 
-/** A shard moves, whole or in part; or is split, or merged; or a group begins or ends. Earlier levels know none of it. */
+/** A shard moves, whole or in part; or is split, or merged; or a group begins or ends. */
 export function someReshaping(sim: Simulation, map: ShardMap, random: Random): Order | undefined {
-  if (sim.nodes.some(node => sim.levelOf(node) < newestClusterVersion)) return undefined
   const all = dataGroups(map)
   const later = all.filter(({ since }) => since !== undefined)
   const shards = allShards(map)

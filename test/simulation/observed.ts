@@ -56,8 +56,7 @@ export class Observed {
         return state
       },
       receive: (state, event: Event<Fields>, out) => {
-        const { place, mirror, pending } = state
-        const { number, segments } = mirror.committed ?? {}
+        const { place, pending } = state
         if (event.kind === 'message') {
           this.#heard(group, event.from, event.message)
           if (isAnswered(state, event.message)) this.#reached('duplicate answered from the record')
@@ -65,14 +64,6 @@ export class Observed {
         this.#ends.around(state, event, () => type.receive(state, event, said.through(out)))
         if (state.place !== place) this.onSuccession?.(place.node)
         if (pending === undefined && state.pending !== undefined) this.#reached('slots waited to be applied')
-        if (
-          segments &&
-          mirror.committed &&
-          mirror.committed.number === number &&
-          mirror.committed.segments.first > segments.first
-        ) {
-          this.#reached('swept its state')
-        }
         for (const { attempts } of said.messages) {
           for (const attempt of attempts as readonly Attempt[]) this.#inDoubt.add(nameOf(attempt, group))
         }

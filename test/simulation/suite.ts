@@ -103,7 +103,7 @@ export class Run {
     return { sim, nodes }
   }
 
-  /** [LV1] In most runs, the nodes begin to write a newer level in the middle, each at its own time. */
+  /** [LV1] In most runs, the nodes start at the oldest supported cluster version, and each rises to the newest at its own time. */
   #rise(sim: Simulation, nodes: readonly NodeId[]): void {
     const random = seededRandom(this.seed).fork('levels')
     if (random.chance(0.3)) return

@@ -8,7 +8,7 @@ import {
   mayMatch,
   type Predicate,
   predicateRange,
-} from './compat/predicates.ts'
+} from '../upgrade/predicate-locks.ts'
 import {
   type IndexLabels,
   isExcludedBy,

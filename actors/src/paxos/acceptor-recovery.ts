@@ -46,7 +46,7 @@ export function askForRecovery(state: AcceptorState, out: Outbox): void {
   for (const other of place.others) {
     const answer = recovery.answers.get(other.node)
     if (answer !== undefined && answer.next === undefined) continue
-    // [PX50] An earlier release responds to every copy of the request.
+    // [PX50] The response may still be in transit.
     const waitedMs = (recovery.waitedMs.get(other.node) ?? Infinity) + place.tuning.retryMs
     if (waitedMs < linkTimeoutMs(out, other.node)) recovery.waitedMs.set(other.node, waitedMs)
     else ask(state, recovery.nonce, other.acceptor, answer?.next ?? 0, out)

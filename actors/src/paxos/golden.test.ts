@@ -9,7 +9,6 @@ import { listMachine } from '../replica/list-machine.fixture.ts'
 import { replica } from '../replica/replica.ts'
 import { replicaAddress } from '../replicated/group.ts'
 import type { Batch } from '../replicated/machine-host.ts'
-import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { acceptor } from './acceptor.ts'
 import { type Flight, Network } from './network.fixture.ts'
 import { proposer } from './proposer.ts'
@@ -71,8 +70,7 @@ function short(to: string): string {
 
 function print(value: unknown): string {
   if (value instanceof Uint8Array) {
-    const decoded = decode(value) as Batch | PlacedRow[]
-    if (Array.isArray(decoded)) return `<${decoded.map(([prefix, name]) => prefix + name).join()}>`
+    const decoded = decode(value) as Batch
     return `<${decoded.commands.map(command => (command as { id: string }).id).join()}>`
   }
   if (Array.isArray(value)) return `[${value.map(print).join(' ')}]`

@@ -9,9 +9,7 @@ import {
   type NodeId,
   type Now,
   type Outbox,
-  supports,
 } from '@synod/runtime/protocol'
-import { rulesFor } from '../replicated/machine-host.ts'
 import { isSlowerThanLeader, successorOfSlowLeader } from '../replicated/slow-leader.ts'
 import { type Ballot, printBallot } from './ballot.ts'
 import { fillWindow } from './commander.ts'
@@ -162,19 +160,17 @@ export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
   out.setTimer('tick', state.place.tuning.heartbeatMs)
 }
 
-/** [FR11] Below cluster version 6, the notice is a heartbeat, which costs a response. It does not postpone the next tick. */
+/** [FR11] The notice needs no response, and does not postpone the next tick. */
 export function announceChosen(
   { place }: ProposerState,
   phase: Leading,
   nodes: readonly NodeId[] | undefined,
   out: Outbox,
 ): void {
-  const { ballot, chosen, confirmRound: round, spares } = phase
+  const { ballot, chosen, spares } = phase
   const members = place.others.filter(({ node }) => nodes?.includes(node) ?? true)
   if (spares.some(spare => members.includes(spare))) sendToSpares(phase, out)
-  const notice: AcceptorMessage = supports(rulesFor(out), 'readPoints')
-    ? { type: 'chosen', ballot, chosen }
-    : { type: 'heartbeat', ballot, round, chosen }
+  const notice: AcceptorMessage = { type: 'chosen', ballot, chosen }
   for (const { acceptor } of members) out.send(acceptor, notice)
 }
 

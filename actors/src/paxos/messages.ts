@@ -36,7 +36,7 @@ export type AcceptorMessage =
   | { readonly type: 'heartbeat'; readonly ballot: Ballot; readonly round: number; readonly chosen: number }
   /** Leader → acceptors: do you still hold my ballot? For linearizable reads. Answered by `confirmed`. */
   | { readonly type: 'confirm'; readonly ballot: Ballot; readonly round: number }
-  /** Leader → its own acceptor, and from cluster version 6 also → a member that waits: the chosen index has moved. */
+  /** Leader → its own acceptor, and → a member that waits: the chosen index has moved. */
   | { readonly type: 'chosen'; readonly ballot: Ballot; readonly chosen: number }
   /** Candidate → acceptors: would you promise? Sent to its own acceptor first, without `vouched`. */
   | { readonly type: 'preVote'; readonly campaign: number; readonly vouched?: number }
@@ -72,7 +72,7 @@ export type AcceptorMessage =
       readonly next?: number
       readonly promise: Ballot
       readonly base: number
-      /** Set if `base` includes chosen slots that the sender still has. Earlier releases take a snapshot instead. */
+      /** Set if `base` includes chosen slots that the sender still has. */
       readonly logBase?: number
       readonly pvalues: readonly Pvalue[]
       readonly lives: Incarnations

@@ -130,7 +130,8 @@ export class Network {
     for (const { type, name, config } of groupActors(this.config, this.#machine)) {
       const rows = node.rows.get(type.type) ?? new TestRows()
       node.rows.set(type.type, rows)
-      const out = new TestOutbox(rows, this.random.next() * 2 ** 32)
+      // Batches name their cluster version, so the digests of the golden traces would change with each release.
+      const out = Object.assign(new TestOutbox(rows, this.random.next() * 2 ** 32), { level: 7 })
       const running: Running = {
         type,
         address: address(node.id, type.type, name),

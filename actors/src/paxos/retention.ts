@@ -43,7 +43,7 @@ export function onFlushed(state: AcceptorState, slot: number, out: Outbox): void
     base: state.base,
     chosen: state.vouched,
   }
-  const { base, stoppedBy } = compactionPoint({ ...log, limit, firstLeased }, tuning, out)
+  const { base, stoppedBy } = compactionPoint({ ...log, limit, firstLeased }, tuning)
   if (stoppedBy === 'trimBytes') out.setTimer('trim', tuning.retryMs / 10)
   state.pendingTrim = stoppedBy === undefined ? undefined : slot
   dropTo(state, base, out)

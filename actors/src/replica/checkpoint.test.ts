@@ -122,7 +122,7 @@ test('[RP5] a restart meanwhile finds the last flush, and postpones the next one
 
 test('[RP5] nobody is sent a state that no disk can hold', () => {
   const replica = aMap({ rowBytes: 1_000 })
-  const asked = { type: 'replica.snapshotAsked', slot: 1, offset: 0 }
+  const asked = { type: 'replica.snapshotAsked', slot: 1, offset: 0, window: 1_000 }
   const chunks = () => sent(tell(replica, asked, at('n2', 'learner')), 'replica.snapshotChunk')
   run(replica, { key: 'bad', value: 'no data' })
   expect(chunks()).toEqual([])

@@ -16,7 +16,6 @@ import {
 } from '../replicated/store/file.ts'
 import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { StoreReader } from '../replicated/store/store.ts'
-import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './compat/index.ts'
 import { checkpointDiskBytes, exceedsCheckpointLimit, measureDisk } from './disk-pressure.ts'
 import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
 import { reportFlushed } from './log-retention.ts'
@@ -33,7 +32,7 @@ import {
 export interface Checkpoint {
   readonly position: Position
   readonly pointer: StatePointer
-  phase: 'segments' | 'batches' | 'committing'
+  phase: 'batches' | 'committing'
   /** [RP61] Its estimated disk use without its last slot. */
   readonly divisibleBytes: number
 }
@@ -95,11 +94,10 @@ export function beginCheckpoint(state: ReplicaState, machine: StateMachine, out:
   const divisibleBytes = unflushed.slots > 1 ? (state.disk?.bytesBeforeSlot ?? 0) : 0
   reserveSpace(state)
   freeze(host.store, { id: state.file.id, ...position } satisfies CheckpointMeta)
-  beginMirror(state.mirror, host.store, state.place.tuning, out)
   state.checkpoint = {
     position,
     pointer: pointerTo(state, machine, state.file),
-    phase: 'segments',
+    phase: 'batches',
     divisibleBytes,
   }
   state.unwritable = undefined
@@ -126,16 +124,9 @@ export function pointerTo(
 }
 
 export function writeSlice(state: ReplicaState, out: Outbox): void {
-  const { checkpoint, file, host, mirror } = state
+  const { checkpoint, file, host } = state
   const { tuning } = state.place
-  if (checkpoint === undefined || file === undefined) return
-  if (checkpoint.phase === 'segments') {
-    const result = mirrorSlice(mirror, host.store, tuning, out)
-    if (result === 'done') checkpoint.phase = 'batches'
-    else if (result === 'more') out.setTimer('flush', 0)
-    else postpone(state, result.unwritable, out)
-  }
-  if (checkpoint.phase !== 'batches' || !canWrite(file)) return
+  if (checkpoint?.phase !== 'batches' || file === undefined || !canWrite(file)) return
   const { flushSlice: maxRows, flushBytes: maxBytes, rowBytes: maxValueBytes } = tuning
   const batch = nextBatch(host.store, { maxRows, maxBytes, maxValueBytes })
   if ('unwritable' in batch) {
@@ -151,7 +142,6 @@ export function writeSlice(state: ReplicaState, out: Outbox): void {
 function postpone(state: ReplicaState, row: PlacedRow, out: Outbox): void {
   const [prefix, name, value] = row
   const { group, tuning } = state.place
-  abortMirror(state.mirror, out)
   unfreeze(state.host.store)
   endCheckpoint(state, out)
   state.unwritable = row
@@ -173,7 +163,6 @@ export function onBatchWritten(state: ReplicaState, file: FileWriter, out: Outbo
   state.checkpoints++
   // [RP26] The pointer never moves back.
   if (rebuild !== undefined && position.applied < rebuild.slot) return true
-  commitMirror(state.mirror, position, out)
   // [RP73] Commits keep their order, so the log's truncation cannot become durable before this row.
   const closesGate = rebuild !== undefined || state.succession !== undefined || state.lacking !== undefined
   savePointer(state, pointer, out, { closesGate })

@@ -3,18 +3,10 @@
  * staleness. After Ongaro, "Consensus: Bridging Theory and Practice" (2014), §6.4; here an index is also reused for as
  * long as the reader accepts its age. Only the log contract is used, so it works with every log and on read replicas.
  */
-import {
-  type Address,
-  type NodeId,
-  type Now,
-  type Outbox,
-  type Request,
-  supports,
-} from '@synod/runtime/protocol'
+import type { Address, NodeId, Now, Outbox, Request } from '@synod/runtime/protocol'
 import type { Endorse, Endorsed, Endorsement } from '../replicated/endorsement.ts'
 import type { FollowerRead, ReadPointRequest, ReadPointResponse } from '../replicated/follower-read.ts'
 import { majority, replicaAddress } from '../replicated/group.ts'
-import { rulesFor } from '../replicated/machine-host.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import { sendRouted } from '../replicated/relay-routes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
@@ -135,7 +127,7 @@ export function onFollowerRead(
     index: undefined,
     blocker: undefined,
   }
-  if (host.applied === 0 || !supports(rulesFor(out), 'followerReads')) {
+  if (host.applied === 0) {
     decline(state, read, out)
     return
   }
@@ -220,7 +212,7 @@ export function requestIndex(state: ReplicaState, out: Outbox): void {
   const { followerReads: reads, clock, place } = state
   reads.isRequestDue = false
   if (reads.earlierRequests.length + 1 >= followerReadLimits.requests) return
-  const mayEndorse = canEndorse(state, out)
+  const mayEndorse = canEndorse(state)
   const request: OpenRequest = {
     id: Math.floor(out.random() * 2 ** 48),
     sequence: ++reads.sequence,
@@ -243,14 +235,13 @@ function openRequest({ request, earlierRequests }: FollowerReads, id: number): O
 }
 
 /** [FR10] Whether this member and the leader are a majority. */
-function canEndorse({ place, leader }: ReplicaState, out: Outbox): boolean {
+function canEndorse({ place, leader }: ReplicaState): boolean {
   return (
     place.beside.endorsesReads === true &&
     place.isMember &&
     leader !== undefined &&
     leader !== place.node &&
-    majority(place.others.length + 1) === 2 &&
-    supports(rulesFor(out), 'readPoints')
+    majority(place.others.length + 1) === 2
   )
 }
 
@@ -278,7 +269,7 @@ function sendRequest(
     id,
     ...(place.isMember && followerReads.waiting.length > 0 && { applied: host.applied }),
     ...(endorsement && { endorsement }),
-    ...(subscribes && place.isMember && supports(rulesFor(out), 'readPoints') && { subscribes }),
+    ...(subscribes && place.isMember && { subscribes }),
   }
   for (const node of leader === undefined ? new Set([place.node, ...sourcesOf(state)]) : [leader])
     sendRouted(detours, out, replicaAddress(node, place.group), message)

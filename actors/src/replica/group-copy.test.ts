@@ -1,10 +1,9 @@
-import { TestRows } from '@synod/runtime/testing'
 import { expect, test } from 'vitest'
 import { GroupCopy } from './group-copy.ts'
 import { listMachine } from './list-machine.fixture.ts'
 import { decided, list, settle, slot } from './replica.fixture.ts'
 
-test('a copy of a replica at rest yields entries and rows with the same state', () => {
+test('a copy of a replica at rest yields entries with the same state', () => {
   const replica = list()
   decided(replica, 1, [slot('a', 'b')])
   replica.timer('tick')
@@ -15,7 +14,6 @@ test('a copy of a replica at rest yields entries and rows with the same state', 
   const fromEntries = new GroupCopy('g', listMachine, copy.position)
   for (const entries of copy.entries()) fromEntries.add(entries)
   fromEntries.complete([])
-  const fromRows = GroupCopy.ofRows('g', listMachine, new TestRows(Object.fromEntries(copy.rows())))
-  for (const { position, store } of [fromEntries, fromRows])
-    expect([position, ...store.scan()]).toEqual([copy.position, ...copy.store.scan()])
+  const { position, store } = fromEntries
+  expect([position, ...store.scan()]).toEqual([copy.position, ...copy.store.scan()])
 })

@@ -4,7 +4,6 @@ import {
   decode,
   encode,
   nodeId,
-  type Outbox,
   type Rows,
   type StateBudget,
   StateCorrupt,
@@ -20,15 +19,7 @@ import { finishLoad, finishLoadSync, type Loader, loadBatch, newLoader } from '.
 import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { placedRows, StoreReader, StoreWriter } from '../replicated/store/store.ts'
 import { finished } from '../replicated/store/walk.ts'
-import {
-  appendAll,
-  noSegments,
-  type StateRow,
-  segmentPosition,
-  segmentRows,
-  stateRow,
-} from './compat/index.ts'
-import { defaultReplicaTuning } from './config.ts'
+import { committedSegments, decodeSegment, segmentPosition } from '../upgrade/segments.ts'
 import { type CheckpointMeta, openState, pointerRow, type StatePointer } from './state-pointer.ts'
 
 /** Holds the rows of a copy that may exceed memory. */
@@ -90,7 +81,7 @@ export class GroupCopy {
       return copy
     }
     const copy = new GroupCopy(group, machine, { ...segments, slot: segments.applied }, scratch?.())
-    for (const changes of segmentRows(rows)) copy.#loadRows(changes)
+    for (const [, bytes] of committedSegments(rows)) copy.#loadRows(decodeSegment(bytes))
     copy.complete([])
     return copy
   }
@@ -115,7 +106,7 @@ export class GroupCopy {
     return new StoreReader(this.#host.store)
   }
 
-  /** `entries`: those of a `SnapshotChunk`, with whole entries. */
+  /** `entries`: an encoded list of rows, as in the frame `entries` of a backup. */
   add(entries: Uint8Array): void {
     this.#loadRows(decode(entries) as PlacedRow[])
   }
@@ -218,22 +209,6 @@ export class GroupCopy {
   seal(name: string, id: string): readonly [key: string, value: unknown] {
     this.checkpoint(id)
     return [pointerRow, { name, id, applied: this.#host.applied } satisfies StatePointer]
-  }
-
-  /** Rows from which a replica starts without a state file. The last one makes the others count. */
-  *rows(): Iterable<readonly [key: string, value: unknown]> {
-    const { store, applied, index, timeMs, digest } = this.#host
-    let segments = noSegments
-    for (const rows of portions(store)) {
-      const saved: [string, unknown][] = []
-      const out = { save: (key: string, value: unknown) => saved.push([key, value]) } as unknown as Outbox
-      const after = appendAll(segments, 0, rows, defaultReplicaTuning, out)
-      if (after === undefined) throw new Error(`${this.group}: a value does not fit into a row`)
-      segments = after
-      yield* saved
-    }
-    const row = { generation: 0, applied, index, timeMs, digest }
-    yield [stateRow, { ...row, segments: segments.next, sweptBytes: segments.bytes } satisfies StateRow]
   }
 
   #write(rows: Iterable<PlacedRow>): void {

@@ -33,7 +33,7 @@ function member(flushSlots: number): Replica {
   return aReplica(stamping, {}, { config: groupOf(3, { flushSlots }) }) as unknown as Replica
 }
 
-/** Batches as earlier versions wrote them, with a single clock: the leader's. */
+/** Stored batches with a single clock: the leader's. */
 const before = (timeMs: number) => encode({ timeMs, commands: ['a'] })
 const log = [
   before(1_000),
@@ -43,6 +43,12 @@ const log = [
   encodeBatch({ timeMs: 0, wallMs: 4_000, commands: [] }),
   encodeBatch({ timeMs: 3_000 + 25 * hourMs, wallMs: 4_000, commands: ['d'] }),
 ]
+
+/** The response to a request for the time, without any delay. */
+function respond(replica: Replica, node: string, timeMs: number): void {
+  const askedMs = replica.state.clock.now.monotonicMs
+  tell(replica, { type: 'replica.time', timeMs, isRight: true, askedMs }, at(node, 'learner'))
+}
 
 test('[RM2, RM11] a log of two versions gives one state, whichever slot a member had flushed', () => {
   const audits = log.map((_, at) => {
@@ -84,7 +90,7 @@ test('[RM11] a member that was stopped learns the time from the others, whose cl
   const [stopped, running] = [member(1), member(1)]
   for (const replica of [stopped, running]) {
     decided(replica, 1, log)
-    tell(replica, { type: 'replica.time', timeMs: 5 }, at('n2', 'learner'))
+    respond(replica, 'n2', 5)
   }
   stopped.restart()
   running.advance(hourMs)
@@ -105,13 +111,13 @@ test('[RM11] it asks all others again until each has answered, and one that is b
   const asked = () => sent(replica.timer('tick'), 'replica.timeAsked').map(({ to }) => nodeOf(to))
   expect(asked()).toEqual(['n2', 'n3'])
   // The group of n2 has no time yet.
-  tell(replica, { type: 'replica.time', timeMs: 0 }, at('n2', 'learner'))
+  respond(replica, 'n2', 0)
   expect(replicaData(replica.state).aheadMs).toBeUndefined()
-  tell(replica, { type: 'replica.time', timeMs: 2_000_000_000 }, at('n3', 'learner'))
+  respond(replica, 'n3', 2_000_000_000)
   const { aheadMs } = replicaData(replica.state)
   expect(aheadMs).toBe(2_000_000_000 - replica.nowMs)
   expect(asked()).toEqual(['n2'])
-  tell(replica, { type: 'replica.time', timeMs: 5 }, at('n2', 'learner'))
+  respond(replica, 'n2', 5)
   expect(replicaData(replica.state).aheadMs).toBe(aheadMs)
   expect(asked()).toEqual([])
 })
@@ -121,7 +127,7 @@ test('[RM11] it waits for each member within reach, but not for long', () => {
   decided(replica, 1, log)
   replica.restart()
   for (const node of ['n2', 'n3'] as const) replica.peer(nodeId(node), true)
-  tell(replica, { type: 'replica.time', timeMs: 2_000_000_000 }, at('n3', 'learner'))
+  respond(replica, 'n3', 2_000_000_000)
   expect(replicaData(replica.state).aheadMs).toBeUndefined()
   const aheadMs = 2_000_000_000 - replica.nowMs
   replica.timer('tick')

@@ -39,8 +39,7 @@ export function onTimeAsked(
 ): void {
   const { isRight } = state.clock
   const timeMs = timeToTell(state.clock)
-  const asked = askedMs === undefined ? {} : { askedMs }
-  toOtherReplica(state, node, { type: 'replica.time', timeMs, isRight, ...asked }, out)
+  toOtherReplica(state, node, { type: 'replica.time', timeMs, isRight, askedMs }, out)
 }
 
 /** Of several clocks that are right, the one that is ahead counts: the others have slept. */
@@ -52,7 +51,7 @@ export function onTime(
 ): void {
   const { clock, host } = state
   const isFirst = typeof clock.others.get(node) !== 'object'
-  if (isRight === false || timeMs === 0) {
+  if (!isRight || timeMs === 0) {
     if (isFirst) clock.others.set(node, 'unsure')
     settleTime(state, out)
     return
@@ -64,9 +63,7 @@ export function onTime(
     clock.isRight = true
   }
   follow(clock, timeMs)
-  // Earlier versions do not repeat when they were asked.
-  const isAnswer = askedMs !== undefined || isRight === undefined
-  if (isAnswer) noteReading(clock, node, timeMs, askedMs ?? clock.now.monotonicMs)
+  if (askedMs !== undefined) noteReading(clock, node, timeMs, askedMs)
   // The first answer often comes late, because the process is still starting.
   if (isFirst && isVague(clock, node)) ask(state, node, out)
 }

@@ -2,9 +2,8 @@
  * Tells the local log which slots other replicas still lack, and how much space is free (../paxos/SPEC.md, PX52, PX53).
  * It affects only the cost of catching up, never safety.
  */
-import { activitiesOf, type NodeId, type Outbox, type Rows, supports } from '@synod/runtime/protocol'
+import { activitiesOf, type NodeId, type Outbox, type Rows } from '@synod/runtime/protocol'
 import type { Retention } from '../replicated/log.ts'
-import { rulesFor } from '../replicated/machine-host.ts'
 import { type ReplicaState, toLog, toOtherReplica } from './state.ts'
 
 export interface PeerProgress {
@@ -35,7 +34,7 @@ export function onProgress(state: ReplicaState, node: NodeId, flushed: number): 
 }
 
 /** Called after each checkpoint. */
-export function reportFlushed(state: ReplicaState, out: Outbox, retention = retentionOf(state, out)): void {
+export function reportFlushed(state: ReplicaState, out: Outbox, retention = retentionOf(state)): void {
   progressOf(state).reported = fingerprint(retention)
   toLog(state, { type: 'flushed', slot: state.flushed, ...(retention && { retention }) }, out)
   sendProgress(state, retention, out)
@@ -43,13 +42,13 @@ export function reportFlushed(state: ReplicaState, out: Outbox, retention = rete
 
 /** Called when the log has started, before it fetches anything. */
 export function reportRetention(state: ReplicaState, out: Outbox): void {
-  const retention = retentionOf(state, out)
+  const retention = retentionOf(state)
   if (retention !== undefined) reportFlushed(state, out, retention)
 }
 
 export function tickRetention(state: ReplicaState, out: Outbox): void {
   updateReaders(state, out)
-  const retention = retentionOf(state, out)
+  const retention = retentionOf(state)
   if (fingerprint(retention) !== progressOf(state).reported) reportFlushed(state, out, retention)
   else sendProgress(state, retention, out)
 }
@@ -61,7 +60,6 @@ function sendProgress(state: ReplicaState, retention: Retention | undefined, out
 }
 
 function updateReaders(state: ReplicaState, out: Outbox): void {
-  if (!supports(rulesFor(out), 'scaledRetention')) return
   const { feed, place, base } = state
   const progress = progressOf(state)
   const slots = new Map(Object.entries(progress.readers))
@@ -75,16 +73,16 @@ function updateReaders(state: ReplicaState, out: Outbox): void {
   else out.erase(readersRow)
 }
 
-function retentionOf(state: ReplicaState, out: Outbox): Retention | undefined {
+function retentionOf(state: ReplicaState): Retention | undefined {
   const { purgeTo = 0, base } = state
-  const usual = usualRetention(state, out)
+  const usual = usualRetention(state)
   return purgeTo > base ? { ...usual, ...neededSlots(state), purgeTo } : usual
 }
 
-function usualRetention(state: ReplicaState, out: Outbox): Retention | undefined {
+function usualRetention(state: ReplicaState): Retention | undefined {
   const { place, host, files } = state
   if (!place.isMember) return undefined
-  const dataBytes = supports(rulesFor(out), 'scaledRetention') ? (host.store.file?.usedBytes ?? 0) : 0
+  const dataBytes = host.store.file?.usedBytes ?? 0
   const needs = dataBytes < minDataBytes ? undefined : { dataBytes, ...neededSlots(state) }
   const activities = activitiesOf(files)
   const freeBytes = activities.availableDiskBytes('reclaim')

@@ -33,12 +33,3 @@ export function run(replica: Replica, ...commands: Command[]) {
 export function entries(replica: Replica): [string, unknown][] {
   return [...liveEntries(replica.state.host.store)].sort() as [string, unknown][]
 }
-
-export function segmentsOf(replica: Replica): string[] {
-  return replica.rows.keys().filter(key => key.startsWith('seg'))
-}
-
-export function bytesOf(replica: Replica): number {
-  const sizes = segmentsOf(replica).map(key => (replica.rows.get(key) as Uint8Array).byteLength)
-  return sizes.reduce((sum, size) => sum + size, 0)
-}

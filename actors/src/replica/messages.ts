@@ -3,7 +3,7 @@
  * (../replicated/log.ts).
  */
 
-import { type NodeId, newestClusterVersion, type Outbox, supports } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import type { Endorsement } from '../replicated/endorsement.ts'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import type { GroupConfig } from '../replicated/group.ts'
@@ -14,29 +14,30 @@ import type { ChunkAsked } from '../replicated/queries.ts'
 export type ReplicaMessage =
   /**
    * Lagging replica → another. Without `capture`, any state at `slot` or later will do. With it, the message acknowledges
-   * everything before its position. Earlier releases ignore the other fields, and respond with one chunk.
+   * everything before its position.
    */
   | ({
       readonly type: 'replica.snapshotAsked'
       /** The bytes that may be in flight. */
-      readonly window?: number
+      readonly window: number
       /** Nothing after this position is on its way. */
       readonly resend?: true
-      /** The receiver no longer needs the capture. */
-      readonly done?: true
+      readonly done?: never
     } & ChunkAsked)
+  /** The receiver no longer needs the capture. */
+  | { readonly type: 'replica.snapshotAsked'; readonly capture: string; readonly done: true }
   | ({ readonly type: 'replica.snapshotChunk' } & SnapshotChunk)
-  /** What is the group's time? `askedMs`: now, by the monotonic clock of the sender. Older versions do not say it. */
-  | { readonly type: 'replica.timeAsked'; readonly askedMs?: number }
+  /** What is the group's time? `askedMs`: now, by the monotonic clock of the sender. */
+  | { readonly type: 'replica.timeAsked'; readonly askedMs: number }
   /**
    * The answer; `timeMs` is 0 before the group's first command. Without `askedMs`, nobody has asked. `isRight`: false from
-   * a member that has itself just started. Older versions tell neither.
+   * a member that has itself just started.
    */
   | {
       readonly type: 'replica.time'
       readonly timeMs: number
       readonly askedMs?: number
-      readonly isRight?: boolean
+      readonly isRight: boolean
     }
   /** A member → all who are or were members: these succeed them, and the log begins after that slot. */
   | {
@@ -96,14 +97,12 @@ export type ReplicaMessage =
       readonly slot: number
       readonly position: number
     }
-  /** A member that gave up the leadership to rebuild its state → the leader. Rebuilds need cluster version 3. */
+  /** A member that gave up the leadership to rebuild its state → the leader. */
   | { readonly type: 'replica.rebuilt' }
   | GroupBegins
   | GroupEnds
-  /** Voter → the other voters, from cluster version 4 on: their logs retain the later slots (PX52). */
+  /** Voter → the other voters: their logs retain the later slots (PX52). */
   | { readonly type: 'replica.progress'; readonly flushed: number }
-  /** Host → replica (local), again and again while it is so: the disk has no room to write the state once more. */
-  | { readonly type: 'replica.noSweep' }
   /** Host → replica, every second while disk space is low. `isNeeded`: no majority of the group has space (RP63). */
   | { readonly type: 'replica.diskLow'; readonly isNeeded: boolean }
 
@@ -111,7 +110,7 @@ export type ReplicaMessage =
 export type OwnMessage = ReplicaMessage | FromLog
 export type Of<Type extends OwnMessage['type']> = Extract<OwnMessage, { type: Type }>
 
-/** Part of the applied state at `slot`. */
+/** Part of the block stream of the checkpoint at `slot`. */
 export interface SnapshotChunk {
   /** Identifies this snapshot among all that its sender ever took. */
   readonly capture: string
@@ -119,31 +118,22 @@ export interface SnapshotChunk {
   readonly index: number
   readonly timeMs: number
   readonly digest: number
+  /** In bytes of the stream. `total` is a lower bound until the last chunk. */
   readonly offset: number
   readonly total: number
-  /**
-   * An encoded list of [prefix of the table, name, value]. If the list is too long for a chunk: its bytes
-   * from position `from`, out of `of` in total.
-   */
+  /** Bytes of the stream, and their number. */
   readonly entries: Uint8Array
   readonly count: number
-  readonly from?: number
-  readonly of?: number
   /**
-   * Set if the snapshot is a block stream: its approximate size. Then `entries` holds bytes of that stream, `offset`
-   * and `count` are in bytes, and `total` is a lower bound until the last chunk.
+   * The approximate size of the stream. Missing if `entries` is an encoded list of rows: a replica that has applied
+   * nothing has no file, and sends an empty list to a backup.
    */
   readonly blockBytes?: number
-  /** With the first chunk of a block stream for a backup: the encoded index catalog, if the file has one. */
+  /** With the first chunk for a backup: the encoded index catalog, if the file has one. */
   readonly catalog?: Uint8Array
 }
 
 export type ChunkBody = Omit<SnapshotChunk, 'capture' | 'slot' | 'index' | 'timeMs' | 'digest'>
-
-/** [RP32] */
-export function usesBlocks({ level = newestClusterVersion }: Outbox): boolean {
-  return supports(level, 'blockSnapshots')
-}
 
 export const replicaMessages: Messages[string] = {
   'replica.snapshotAsked': { reach: 'between nodes', about: 'snapshot', slot: 'slot' },
@@ -167,5 +157,4 @@ export const replicaMessages: Messages[string] = {
   'replica.rebuilt': { reach: 'between nodes', about: 'election' },
   'replica.diskLow': { reach: 'local', about: 'log' },
   'replica.progress': { reach: 'between nodes', about: 'heartbeat' },
-  'replica.noSweep': { reach: 'local', about: 'log' },
 }

@@ -6,7 +6,6 @@ import type { GroupFigures, GroupLog, GroupQuery, GroupStatus } from '../replica
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { dirtyBytes, frozenBytes } from '../replicated/store/file.ts'
 import { onAudit } from './audit.ts'
-import { mirrorFigures } from './compat/index.ts'
 import { onCutAsked } from './consistent-cut.ts'
 import type { Of } from './messages.ts'
 import { purgeLog } from './purge.ts'
@@ -94,8 +93,7 @@ export function describeReplica(state: ReplicaState, machine: StateMachine): Jso
     ballot: state.term,
     votes: isHealthyVoter(state),
     leading: side !== undefined,
-    snapshot:
-      incoming === undefined ? null : { slot: incoming.slot, offset: incoming.staging?.cursor.offset ?? 0 },
+    snapshot: incoming === undefined ? null : { slot: incoming.slot, offset: incoming.staging?.bytes ?? 0 },
     machine: side === undefined ? null : (machine.leader?.describe(side.state) ?? null),
   }
 }
@@ -114,7 +112,6 @@ export function figuresOf(state: ReplicaState, machine: StateMachine, nowMs: num
     dirtyLimitBytes: state.files.budget.dirtyBytes,
     checkpoints: state.checkpoints,
     checkpointed: state.flushed,
-    ...mirrorFigures(state.mirror),
     ...(side && machine.leader?.figures?.(side.state, nowMs, side.seat)),
   }
 }

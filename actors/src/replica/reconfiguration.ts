@@ -1,7 +1,7 @@
 /**
  * Reconfiguration: a group continues from the next slot with other members and a new log (RP11 to RP16). After Lamport,
  * Malkhi, Zhou, "Reconfiguring a State Machine" (SIGACT News 2010): the next configuration is a command of the current one.
- * Released fields call a reconfiguration, and its number, `succession`.
+ * Stored and sent fields call a reconfiguration, and its number, `succession`.
  */
 import { type Address, address, type NodeId, nodeOf, type Outbox, type Rows } from '@synod/runtime/protocol'
 import { type GroupConfig, majority, successionOf, successionOfLog } from '../replicated/group.ts'

@@ -21,10 +21,10 @@ import type { StateMachine } from '../replicated/state-machine.ts'
 import { trimCache } from '../replicated/store/cache.ts'
 import { checkStoreAfter } from '../replicated/store/check.ts'
 import { liveEntries } from '../replicated/store/store.ts'
+import { eraseStaleSegments, eraseTimer } from '../upgrade/retire-segments.ts'
 import { applyPending, onDecided, onEntries } from './apply.ts'
 import { expireAudit } from './audit.ts'
 import { checkpointOnTick, checkpointWhenDue, onBatchWritten, writeSlice } from './checkpoint.ts'
-import { holdSweeps, onMirrorTimer, tickMirror } from './compat/index.ts'
 import type { ReplicaConfig } from './config.ts'
 import { onDiskLow, onDiskTick } from './disk-standby.ts'
 import { isCompletion } from './file-writer.ts'
@@ -253,9 +253,6 @@ function receiveOwn(
     case 'replica.diskLow':
       onDiskLow(state, message.isNeeded, out)
       return
-    case 'replica.noSweep':
-      holdSweeps(state.mirror, out)
-      return
     case 'log.read':
       if (message.request.id !== feedRequestId) onLogRead(message, out)
       else if (event.from === log) onFeedRead(state, message, out)
@@ -309,6 +306,9 @@ function onTimer(
     case 'backfill':
       backfill(state, machine, out)
       return
+    case eraseTimer:
+      state.staleSegments = eraseStaleSegments(state.staleSegments, out)
+      return
     case 'rebuild':
       onRebuildTimer(state, out)
       resumeFromOutdatedCopy(state, machine, out)
@@ -316,7 +316,6 @@ function onTimer(
     default:
       if (isCompletion(event.name)) onWritten(state, machine, event.name, out)
       else if (isServeTimer(event.name)) onServeTimer(state, machine, event.name, out)
-      else onMirrorTimer(state.mirror, event.name, out)
       return
   }
 }
@@ -324,7 +323,6 @@ function onTimer(
 function onTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { host, incoming, pending } = state
   onDiskTick(state, out)
-  tickMirror(state.mirror, out)
   trimCache(host.store)
   backfill(state, machine, out)
   checkpointOnTick(state, machine, out)

@@ -5,8 +5,7 @@ import { at, groupOf, sent } from '../replicated/group.fixture.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { indexOf } from '../replicated/store/index-reader.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
-import { placedRows, StoreReader } from '../replicated/store/store.ts'
-import { setLevel } from './compat/mirror.fixture.ts'
+import { StoreReader } from '../replicated/store/store.ts'
 import { listMachine } from './list-machine.fixture.ts'
 import { aMap, entries, mapMachine, run } from './map-machine.fixture.ts'
 import {
@@ -38,7 +37,9 @@ function server(node = 'n2') {
 
 /** The chunk that n1 gets for this request. */
 function chunkFrom(from: Replica, asked: Record<string, unknown>): Record<string, unknown> {
-  return sent(tell(from, asked, at('n1', 'learner')), 'replica.snapshotChunk')[0]?.message ?? {}
+  return (
+    sent(tell(from, { window: 80, ...asked }, at('n1', 'learner')), 'replica.snapshotChunk')[0]?.message ?? {}
+  )
 }
 
 /** Asks for one chunk after the other and takes each, until `stop` returns true. */
@@ -90,52 +91,6 @@ test('[RP3] chunks are staged, and one row switches to them', () => {
   ])
   replica.restart()
   expect(items(replica)).toEqual(['a', 'b', 'c', 'd'])
-})
-
-test('[RP3] an entry that is longer than a chunk arrives in pieces, each once', () => {
-  const long = 'x'.repeat(95)
-  const other = aMap({ chunkBytes: 20 })
-  run(other, { key: 'a', value: 1 }, { key: 'b', value: long }, { key: 'c', value: 3 })
-  const replica = aMap({ chunkBytes: 20 })
-  let asked = sent(tell(replica, { type: 'log.needSnapshot', node: 'n1', slot: 1 }), 'replica.snapshotAsked')
-  const pieces: unknown[] = []
-  setLevel(other, 3)
-  while (asked[0] !== undefined && !asked[0].message.done) {
-    const chunk = chunkFrom(other, asked[0].message)
-    expect((chunk.entries as Uint8Array).length).toBeLessThanOrEqual(20)
-    if (chunk.from !== undefined) pieces.push(chunk.from)
-    const next = tell(replica, chunk, asked[0].to)
-    expect(tell(replica, chunk, asked[0].to)).toMatchObject({ sent: [], writes: [] })
-    asked = sent(next, 'replica.snapshotAsked')
-  }
-  expect(pieces).toEqual([0, 20, 40, 60, 80, 100])
-  replica.restart()
-  expect(entries(replica)).toEqual(entries(other))
-})
-
-test('[RP3] a chunk has as many rows as fit', () => {
-  for (const chunkBytes of [1, 20, 35, 60, 100, 200, 400, 1_000, 100_000]) {
-    const other = aReplica(
-      listMachine,
-      {},
-      { self: at('n2', 'learner'), config: groupOf(3, { chunkBytes }) },
-    ) as unknown as Replica
-    decided(other, 1, [slot(...Array.from({ length: 40 }, (_, id) => `${id}`.repeat(1 + (id % 5))))])
-    const capture = captureOf(other)
-    const rows = [...placedRows(other.state.host.store)]
-    const lengthOf = (from: number, to: number) => encode(rows.slice(from, to)).length
-    for (let offset = 0; offset < rows.length; ) {
-      const asked = { type: 'replica.snapshotAsked', slot: 1, offset, capture: capture.id, resend: true }
-      const { count, of } = chunkFrom(other, asked) as { count: number; of?: number }
-      expect([count, of]).toEqual([
-        count,
-        lengthOf(offset, offset + count) > chunkBytes ? expect.any(Number) : undefined,
-      ])
-      if (offset + count < rows.length)
-        expect(lengthOf(offset, offset + count + 1)).toBeGreaterThan(chunkBytes)
-      offset += count
-    }
-  }
 })
 
 function captureOf(from: Replica): Capture {
@@ -329,36 +284,67 @@ test('[RP7] the replica restarts if nobody sends the rest of the snapshot', () =
   expect(items(replica)).toEqual(['x'])
 })
 
-const rowChunk = (offset: number, total: number) =>
-  ({
-    ...{ type: 'replica.snapshotChunk', capture: 'c', slot: 5, index: 5, timeMs: 5, digest: 5 },
-    ...{ offset, total, count: 1, entries: encode([['t/', `${total - offset}`, offset]]) },
-  }) as never
+/** All chunks of the snapshot of a map with five rows. */
+function fiveRows(): { readonly other: Replica; readonly chunks: Record<string, unknown>[] } {
+  const other = aMap(tuning)
+  for (const value of [0, 1, 2, 3, 4]) settle(other, run(other, { key: `t/${value}`, value }))
+  const { id: capture } = captureOf(other)
+  const chunks: Record<string, unknown>[] = []
+  for (let offset = 0, total = 1; offset < total; ) {
+    const chunk = chunkFrom(other, { type: 'replica.snapshotAsked', slot: 1, capture, offset, resend: true })
+    chunks.push(chunk)
+    offset += chunk.count as number
+    total = chunk.total as number
+  }
+  return { other, chunks }
+}
 
-test('[RP3] a slow disk delays the next request without a timeout, and rows may arrive unsorted', () => {
+test('[RP3] a slow disk delays the next request without a timeout, and chunks may arrive in any order', () => {
+  const { other, chunks } = fiveRows()
   const replica = aMap({ stagingCommitBytes: 10 })
   tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
-  const asked = [0, 1, 2, 3].map(
-    offset => replica.message(at('n2', 'learner'), rowChunk(offset, 5)).sent.length,
-  )
+  const asked = chunks
+    .slice(0, 4)
+    .map(chunk => replica.message(at('n2', 'learner'), chunk as never).sent.length)
   expect(asked).toEqual([1, 1, 1, 0])
   expect(replica.timer('snapshot').sent).toEqual([])
-  expect(settle(replica).sent).toMatchObject([{ message: { offset: 4 } }])
-  tell(replica, rowChunk(4, 5), at('n2', 'learner'))
-  expect(entries(replica).map(([, value]) => value)).toEqual([4, 3, 2, 1, 0])
-  expect(replica.state.host.store.size).toBe(5)
+  expect(settle(replica).sent).toMatchObject([{ message: { offset: chunks[4]?.offset } }])
+  for (const chunk of [chunks[5], chunks[4], ...chunks.slice(6)])
+    tell(replica, chunk ?? {}, at('n2', 'learner'))
+  expect([entries(replica), replica.state.host.store.size]).toEqual([entries(other), 5])
+})
+
+test('[RP32] a replica asks for blocks, and ignores an offer of rows', () => {
+  const replica = aMap({})
+  expect(tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 }).sent).toMatchObject([
+    { message: { blocks: true } },
+  ])
+  const rows = { ...fiveRows().chunks[0], blockBytes: undefined, entries: encode([['t/', 'a', 1]]), count: 1 }
+  expect(tell(replica, rows, at('n2', 'learner'))).toMatchObject({ writes: [], sent: [] })
+  expect(replica.state.incoming).toMatchObject({ staging: undefined })
+})
+
+test('[RP32] a replica that has applied nothing gives a backup an empty list of rows', () => {
+  const resultFor = (slot: number): unknown =>
+    aMap({}).request({ type: 'group.rows', slot, offset: 0, blocks: true } as never).replies[0]?.result
+  expect(resultFor(0)).toMatchObject({ slot: 0, total: 0, count: 0, entries: encode([]) })
+  expect(resultFor(1)).toBeNull()
 })
 
 test('[RP3] a snapshot replaces a state whose checkpoint is running', () => {
   const replica = aMap({ flushSlice: 1 })
   tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
-  replica.message(at('n2', 'learner'), rowChunk(0, 1))
+  const { other, chunks } = fiveRows()
+  const last = chunks.pop()
+  for (const chunk of chunks) tell(replica, chunk, at('n2', 'learner'))
+  replica.message(at('n2', 'learner'), last as never)
+  for (const name of workTimers(replica)) replica.timer(name)
   const staged = workTimers(replica)
   run(replica, { key: 't/a', value: 1 }, { key: 't/b', value: 1 })
   for (const name of staged) replica.timer(name)
   expect(sent(settle(replica), 'flushed')).toEqual([])
   replica.restart()
-  expect([replica.state.flushed, entries(replica)]).toEqual([5, [['t/1', 0]]])
+  expect([replica.state.flushed, entries(replica)]).toEqual([5, entries(other)])
 })
 
 test('[RP6] a capture is released soon after its last reader has finished, or when its readers are silent', () => {
@@ -379,21 +365,16 @@ test('[RP6] a capture is released soon after its last reader has finished, or wh
 test('[RP6] a reader starts again if the host has closed the capture', () => {
   const other = aMap({ chunkBytes: 10 })
   settle(other, run(other, { key: 't/a', value: 1 }, { key: 't/b', value: 1 }))
-  const asked = { type: 'replica.snapshotAsked', slot: 1, offset: 1, capture: captureOf(other).id }
+  const asked = {
+    type: 'replica.snapshotAsked',
+    slot: 1,
+    offset: 1,
+    capture: captureOf(other).id,
+    resend: true,
+  }
   expect(chunkFrom(other, asked)).toMatchObject({ offset: 1 })
   other.rows.files.closeSnapshots()
   expect(chunkFrom(other, asked)).toMatchObject({ offset: 0 })
-})
-
-test('[RP30] an earlier release gets a small first chunk, and no copy of it when it repeats its request', () => {
-  const other = aMap({})
-  run(other, { key: 't/a', value: 'x'.repeat(100_000) })
-  const asked = { type: 'replica.snapshotAsked', slot: 1, offset: 0 }
-  const sizes = [1, 2, 3, 4].map(() => {
-    other.advance(200)
-    return (chunkFrom(other, asked).entries as Uint8Array | undefined)?.length
-  })
-  expect(sizes).toEqual([16_384, undefined, undefined, 16_384])
 })
 
 test.each([
@@ -452,20 +433,9 @@ test.each([{ type: 'group.audit' }, { type: 'group.rows', slot: 0, offset: 0 }])
     settle(replica, run(replica, { key: 't/a', value: 1 }))
     replica.rows.files.dropWrites('1', 'dt/a')
     settle(replica, run(replica, { key: 't/a', value: 2 }))
-    expect(() => replica.request(query as never)).toThrow(StateCorrupt)
+    expect(() => settle(replica, replica.request(query as never))).toThrow(StateCorrupt)
   },
 )
-
-test('[RP33] the last chunk of rows waits for the verification of the file', () => {
-  const other = aMap({})
-  settle(other, run(other, { key: 't/a', value: 1 }))
-  const { files } = other.rows
-  const snapshot = files.pin('1')
-  vi.spyOn(snapshot, 'verify').mockReturnValueOnce(false).mockReturnValueOnce(false)
-  vi.spyOn(files, 'pin').mockReturnValue(snapshot)
-  expect(chunkFrom(other, { type: 'replica.snapshotAsked', slot: 1, offset: 0 })).toEqual({})
-  expect([other.timer('serve').sent.length, other.timer('serve').sent.length]).toEqual([0, 1])
-})
 
 /** Delivers the receiver's next request, and all that follows from it. */
 function retry(replica: Replica, ...others: Replica[]): void {

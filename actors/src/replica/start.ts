@@ -13,16 +13,10 @@ import { follow, newGroupClock } from '../replicated/group-clock.ts'
 import { newHost } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { readMeta } from '../replicated/store/file.ts'
+import { matchingFile } from '../upgrade/import-segments.ts'
+import { retireSegments, type StaleSegments } from '../upgrade/retire-segments.ts'
+import { segmentPosition } from '../upgrade/segments.ts'
 import { pointerTo } from './checkpoint.ts'
-import {
-  type Mirror,
-  matchingFile,
-  mirrorRow,
-  type StateRow,
-  startMirror,
-  stateRow,
-  unlessCorrupt,
-} from './compat/index.ts'
 import { placeIn, placeOf, type ReplicaConfig, type ReplicaMembership } from './config.ts'
 import { newFollowerReads } from './follower-reads.ts'
 import { beginRebuild, type Rebuild } from './rebuild.ts'
@@ -36,6 +30,7 @@ import {
   pointerRow,
   requireCheckpoint,
   type StatePointer,
+  unlessCorrupt,
 } from './state-pointer.ts'
 
 export function startReplica(
@@ -47,7 +42,7 @@ export function startReplica(
   const first = placeOf(start)
   const files = filesOf(rows)
   const pointer = rows.get(pointerRow) as StatePointer | undefined
-  const { mirror, opened, rebuild } = findState(rows, pointer, machine, first, out)
+  const { opened, rebuild, staleSegments } = findState(rows, pointer, machine, first, out)
   const host = opened?.host ?? newHost(machine)
 
   let known = (rows.get(leftRow) as Left | undefined)?.group ?? first.config
@@ -68,7 +63,7 @@ export function startReplica(
     files,
     file: opened && { name: opened.name, id: opened.id, inFlight: new Set() },
     lastFile: Math.max(0, ...[...files.names(), pointer?.name].map(Number).filter(Number.isSafeInteger)),
-    mirror,
+    staleSegments,
     rebuild,
     flushed: host.applied,
     digests: new Map([[host.applied, host.digest]]),
@@ -105,27 +100,25 @@ function findState(
   rows: Rows,
   pointer: StatePointer | undefined,
   machine: StateMachine,
-  { group, tuning }: ReplicaMembership,
+  { group }: ReplicaMembership,
   out: Outbox,
-): { mirror: Mirror; opened?: OpenState; rebuild?: Rebuild } {
+): { opened?: OpenState; rebuild?: Rebuild; staleSegments?: StaleSegments } {
+  const imported = retireSegments(group, machine, rows, out)
+  if (imported !== undefined || pointer === undefined) return imported ?? {}
   const files = filesOf(rows)
-  const { mirror, state } = startMirror({ rows, files, machine, tuning, pointer }, out)
-  if (typeof state === 'object') return { mirror, opened: state }
-  if (state === 'empty' || pointer === undefined) return { mirror }
   try {
-    return { mirror, opened: openState(files, pointer, machine) }
+    return { opened: openState(files, pointer, machine) }
   } catch (error) {
     if (!(error instanceof StateCorrupt)) throw error
-    return { mirror, rebuild: beginRebuild(files, group, pointer, error.message, out) }
+    return { rebuild: beginRebuild(files, group, pointer, error.message, out) }
   }
 }
 
 /** The name of the only state file that the replica would neither replace nor delete. */
 export function fileKeptAtStart(rows: Rows, files: StateFiles): string | undefined {
-  const row = rows.get(stateRow) as StateRow | undefined
-  if (row !== undefined) return matchingFile(rows, files, row)?.pointer.name
+  if (segmentPosition(rows) !== undefined) return matchingFile(rows, files)?.name
   const pointer = rows.get(pointerRow) as StatePointer | undefined
-  if (pointer === undefined || rows.get(mirrorRow) !== undefined) return undefined
+  if (pointer === undefined) return undefined
   const meta = unlessCorrupt(() =>
     requireCheckpoint(readMeta<CheckpointMeta>(files.open(pointer.name)), pointer),
   )

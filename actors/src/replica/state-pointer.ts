@@ -60,6 +60,15 @@ export function requireCheckpoint(
   return meta
 }
 
+export function unlessCorrupt<Result>(read: () => Result): Result | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof StateCorrupt) return undefined
+    throw error
+  }
+}
+
 export function newFileId(random: () => number): string {
   return Math.floor(random() * 2 ** 52).toString(36)
 }

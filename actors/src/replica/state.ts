@@ -11,10 +11,10 @@ import type { RelayRoutes } from '../replicated/relay-routes.ts'
 import type { Seat } from '../replicated/state-machine.ts'
 import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { StoreReader } from '../replicated/store/store.ts'
+import type { StaleSegments } from '../upgrade/retire-segments.ts'
 import type { Pending } from './apply.ts'
 import type { AuditPoint } from './audit.ts'
 import type { Checkpoint } from './checkpoint.ts'
-import type { Mirror } from './compat/index.ts'
 import type { ReplicaMembership } from './config.ts'
 import type { Cut } from './consistent-cut.ts'
 import type { DiskPressure } from './disk-pressure.ts'
@@ -37,8 +37,6 @@ export interface ReplicaState {
   readonly files: StateFiles
   /** The file of `host.store`. The first checkpoint creates it. */
   file: FileWriter | undefined
-  /** The copy of the state that earlier releases read. */
-  readonly mirror: Mirror
   /** The slot of the last durable checkpoint. */
   flushed: number
 
@@ -62,6 +60,7 @@ export interface ReplicaState {
   readonly followerReads: FollowerReads
   /** The nodes that seem to be away, for the next leader side. */
   readonly away: Set<NodeId>
+  staleSegments: StaleSegments | undefined
   /** The highest file name in use since the start. */
   lastFile: number
   /** Set until a lost state file is replaced. `host` starts from slot 0 meanwhile. */

@@ -22,7 +22,7 @@ function kept(
     firstLeased: Infinity,
     retention,
   }
-  return slots - compactionPoint(log, resolveTuning({ trimBytes: Infinity, ...tuning }), {}).base
+  return slots - compactionPoint(log, resolveTuning({ trimBytes: Infinity, ...tuning })).base
 }
 
 test('[PX52] the log keeps what a replica lacks, up to half the data size', () => {

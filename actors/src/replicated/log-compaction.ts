@@ -1,7 +1,6 @@
 /** How much of its flushed prefix a log keeps (../paxos/SPEC.md, PX10, PX34, PX52, PX53). */
-import { newestClusterVersion, type Outbox, supports } from '@synod/runtime/protocol'
 import type { Retention } from './log.ts'
-import { defaultTuning, type LogTuning } from './log-tuning.ts'
+import type { LogTuning } from './log-tuning.ts'
 
 export interface RetainedLog {
   bytesAt(slot: number): number
@@ -17,9 +16,6 @@ export interface RetainedLog {
   readonly retention: Retention | undefined
 }
 
-/** After a rollback, release 0.2.0 loads the whole log into memory, and 0.3.0 an object for each slot. */
-const maxRollbackBytes = 128 << 20
-const maxRollbackSlots = 300_000
 /** The disk space of a slot besides its value. */
 const rowBytes = 80
 /** Trimming reads the rows of evicted slots. */
@@ -31,7 +27,6 @@ const minLogBytes = 256 << 10
 export function compactionPoint(
   log: RetainedLog,
   tuning: LogTuning,
-  { level = newestClusterVersion }: Pick<Outbox, 'level'>,
 ): { readonly base: number; readonly stoppedBy?: 'lease' | 'trimBytes' } {
   const {
     missingFrom = Infinity,
@@ -49,19 +44,13 @@ export function compactionPoint(
   )
   const maxMissedBytes = Math.min(dataBytes * (tuning.retainedShare ?? 0), (availableBytes + diskBytes()) / 4)
   const { maxRetainedSlots, maxRetainedBytes } = tuning
-  const maxBytes = supports(level, 'stateFiles')
-    ? maxRetainedBytes
-    : Math.min(maxRetainedBytes, maxRollbackBytes)
-  const maxSlots =
-    !supports(level, 'scaledRetention') && maxRetainedSlots === defaultTuning.maxRetainedSlots
-      ? maxRollbackSlots
-      : maxRetainedSlots
   const fits = (slots: number, valueBytes: number): boolean =>
     log.chosen - base <= slots && bytes <= valueBytes && diskBytes() <= maxDiskBytes
   while (base < log.limit && (base < purgeTo || !fits(tuning.tailSlots, tuning.tailBytes))) {
     const isLeased = base + 1 >= Math.min(log.firstLeased, leasedFrom)
     const isMissed = base >= purgeTo && base + 1 >= missingFrom && diskBytes() <= maxMissedBytes
-    if ((isLeased || isMissed) && fits(maxSlots, maxBytes)) return { base, stoppedBy: 'lease' }
+    if ((isLeased || isMissed) && fits(maxRetainedSlots, maxRetainedBytes))
+      return { base, stoppedBy: 'lease' }
     if (log.bytes - bytes >= tuning.trimBytes || Math.min(base, log.evicted) - log.base >= maxTrimReads)
       return { base, stoppedBy: 'trimBytes' }
     bytes -= log.bytesAt(++base)

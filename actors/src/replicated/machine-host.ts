@@ -13,30 +13,32 @@ import { StoreWriter } from './store/store.ts'
 
 /**
  * The newest rules for applying batches; each batch names its own. To change the answers or writes of `apply`, or the
- * group's clock, add a level, and keep the old behaviour for batches below it (RM10).
+ * group's clock, add a cluster version, and keep the old behaviour for batches below it (../upgrade/old-rules.ts).
  */
 export const currentRules = newestClusterVersion
 
-/** The rules for new batches: those of the level that all nodes understand. */
+/** Leaders propose commands for these rules or later ones only. */
+const minNewRules = 7
+
+/** The rules for new batches: those of the cluster version, which all nodes understand. */
 export function rulesFor({ level = currentRules }: Pick<Outbox, 'level'>): number {
-  return level
+  return Math.max(minNewRules, level)
 }
 
 /** The value of one slot: the commands of one turn of a leader. The proposer encodes it once. */
 export interface Batch {
   /** The group's clock when the commands were proposed; 0 if there are none. */
   readonly timeMs: number
-  /** The proposer's wall clock. In batches of earlier versions, `timeMs` was both clocks. */
+  /** The proposer's wall clock. If a stored batch lacks it, `timeMs` is both clocks. */
   readonly wallMs: number
   readonly commands: readonly unknown[]
-  /** 0 for batches from before they named their rules. */
+  /** 0 if a stored batch names none. */
   readonly rules: number
 }
 
 type NewBatch = Omit<Batch, 'rules'> & Partial<Batch>
 
-/** A batch as this version or an earlier one wrote it. */
-type Written = Pick<Batch, 'timeMs' | 'commands'> & Partial<Batch>
+type StoredBatch = Pick<Batch, 'timeMs' | 'commands'> & Partial<Batch>
 
 export interface Host {
   store: StoreData
@@ -62,7 +64,7 @@ export function encodeBatch({ timeMs, wallMs, commands, rules = currentRules }: 
 }
 
 export function decodeBatch(value: Uint8Array): Batch {
-  const { timeMs, wallMs = timeMs, commands, rules = 0 } = decode(value) as Written
+  const { timeMs, wallMs = timeMs, commands, rules = 0 } = decode(value) as StoredBatch
   return { timeMs, wallMs, commands, rules }
 }
 

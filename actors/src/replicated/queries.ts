@@ -33,14 +33,12 @@ export type GroupQuery =
 
 export interface ChunkAsked {
   readonly slot: number
-  /** Goes on with this snapshot, from this entry. */
+  /** Goes on with this snapshot, from this byte. */
   readonly capture?: string
   readonly offset: number
-  /** The number of bytes of a long entry that have already arrived. */
-  readonly from?: number
-  /** The reader accepts the blocks of a checkpoint. It still gets rows below cluster version 4. */
+  /** Without it, a member of 0.7.0 would send rows instead of blocks. */
   readonly blocks?: true
-  /** Limits the size of the response, for slow links. 0 only keeps the capture alive. Earlier releases ignore it. */
+  /** Limits the size of the response, for slow links. 0 only keeps the capture alive. */
   readonly maxBytes?: number
 }
 

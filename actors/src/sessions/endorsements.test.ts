@@ -25,12 +25,9 @@ test('[EX43] each read carries only the endorsement that was requested for it', 
   expect(actor.message(log, responseTo(first)).sent).toEqual([])
 })
 
-test('[EX43] local reads, fast reads and earlier cluster versions need no endorsement', () => {
+test('[EX43] local reads and fast reads need no endorsement', () => {
   expect(targets(start().request(read(k0)))).toEqual([member('n1', 'kv.0')])
   expect(targets(start().request(read(k1, { fast: true })))).toEqual([leader])
-  const earlier = start()
-  Object.defineProperty(earlier.out, 'level', { value: 4 })
-  expect(targets(earlier.request(read(k1)))).toEqual([leader])
 })
 
 test('[EX43] a silent log delays reads only until the next tick', () => {

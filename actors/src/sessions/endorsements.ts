@@ -3,10 +3,9 @@
  * then needs no round trip of its own. The log normally responds within the turn. An endorsement is only an optimization,
  * so reads go without one while the log is silent, for example because it waits for a stalled disk.
  */
-import { type Address, address, supports } from '@synod/runtime/protocol'
+import { type Address, address } from '@synod/runtime/protocol'
 import type { Endorse } from '../replicated/endorsement.ts'
 import { logName, majority } from '../replicated/group.ts'
-import { rulesFor } from '../replicated/machine-host.ts'
 import { firstTarget } from './routes.ts'
 import type { SessionCall, SessionContext, SessionState } from './state.ts'
 
@@ -16,8 +15,7 @@ const probeIntervalMs = 1_000
 export function requestEndorsement({ state, nowMs, out }: SessionContext, call: SessionCall): boolean {
   if (!needsReadPoint(state, call) || firstTarget(state, call.group) === state.node) return false
   const log = localLog(state, call.group)
-  const feature = call.work.kind === 'submit' ? 'readPoints' : 'endorsedReads'
-  if (log === undefined || !supports(rulesFor(out), feature)) return false
+  if (log === undefined) return false
   const probedAt = state.silentLogs.get(call.group)
   if (probedAt !== undefined && nowMs - probedAt < probeIntervalMs) return false
   out.send(log, { type: 'endorse', tag: state.firstTag + call.number } satisfies Endorse)

@@ -55,9 +55,7 @@ test('[FR6] the leader serves a read that the local replica declines or ignores'
   expect(runs(tickUntil(anySent))).toMatchObject(fromLeader)
 })
 
-test('[FR6] the leader is asked at once below level 3, and by a node without a replica', () => {
-  Object.defineProperty(actor.out, 'level', { value: 2 })
-  expect(runs(actor.request(read(k1)))).toMatchObject(fromLeader)
+test('[FR6] the leader is asked at once by a node without a replica', () => {
   const other = startActor(session, { map }, {}, { self: address(nodeId('n4'), 'session', 'main') })
   expect(other.request(read(k1)).sent).toMatchObject([{ message: { type: 'readKeys' } }])
 })

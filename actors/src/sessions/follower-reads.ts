@@ -1,9 +1,7 @@
 /** Routes a read with `maxAgeMs` to the replica on this node, and combines the ages of its parts (SPEC.md, FR). */
 
-import { supports } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import { replicaAddress } from '../replicated/group.ts'
-import { rulesFor } from '../replicated/machine-host.ts'
 import { hostsReplica } from '../sharding/shard-map.ts'
 import type { ReadKeys, ScanKeys } from '../transactions/messages.ts'
 import { messageOf } from './call-message.ts'
@@ -16,8 +14,7 @@ const localTimeoutMs = 500
 /** [FR6] Returns false if the call must go to the leader. */
 export function sendLocally(context: SessionContext, call: SessionCall, maxAgeMs: number): boolean {
   const { state, nowMs, out } = context
-  if (!supports(rulesFor(out), 'followerReads') || !hostsReplica(state.map, state.node, call.group))
-    return false
+  if (!hostsReplica(state.map, state.node, call.group)) return false
   call.phase = 'local'
   call.retryAt = nowMs + Math.min(localTimeoutMs, (call.deadlineAt - nowMs) / 2)
   const query = messageOf(context, call) as ReadKeys | ScanKeys

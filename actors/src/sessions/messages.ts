@@ -133,7 +133,7 @@ export type ReadAnswer =
   | {
       readonly type: 'read'
       readonly status: 'unavailable' | 'overloaded' | 'refused'
-      /** Set if a read of fewer keys can succeed. Releases before 0.5.0 omit and ignore it. */
+      /** Set if a read of fewer keys can succeed. */
       readonly reason?: 'tooLarge'
       readonly detail: string
       readonly tag?: number

@@ -1,6 +1,5 @@
 /** Transactions run exactly once, however often they are sent (SPEC.md, EX). */
-import { type NodeId, supports } from '@synod/runtime/protocol'
-import { rulesFor } from '../replicated/machine-host.ts'
+import type { NodeId } from '@synod/runtime/protocol'
 import type { Share, Submitted, TxKey } from '../transactions/messages.ts'
 import { isRead, type Operation, type Outcome, type TxId } from '../transactions/operations.ts'
 import { txKey } from '../transactions/rows.ts'
@@ -41,9 +40,7 @@ export function onTransact(context: SessionContext, asker: Caller, request: Tran
   }
   // [TX50] A service plans each retry again, and might then write. So its keyed requests always need a record.
   const isReadOnly =
-    request.operations.every(isRead) &&
-    (asker.kind === 'request' || request.id === undefined) &&
-    supports(rulesFor(context.out), 'unloggedReads')
+    request.operations.every(isRead) && (asker.kind === 'request' || request.id === undefined)
   const work = submit(context, [number], request.operations, shares, request, isReadOnly)
   state.asks.set(number, { kind: 'transact', number, asker, deadlineAt, id: work.id })
 }

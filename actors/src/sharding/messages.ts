@@ -17,7 +17,7 @@ export interface GetMap {
 export interface MapAnswer {
   readonly type: 'map'
   readonly map: ShardMap
-  /** If they were requested. Earlier releases omit them. */
+  /** If they were requested. */
   readonly tokens?: TokenTable
   readonly tag?: number
 }

@@ -144,11 +144,11 @@ export interface Assignment {
   readonly shards: readonly (Shard & { readonly keyspace: string })[]
   /** All groups, so that a coordinator finds its participants, and a participant in doubt its coordinator. */
   readonly groups: Readonly<Record<string, GroupConfig>>
-  /** All of them, so that a leader can plan (TX34). Missing if an earlier release has sent it. */
+  /** All of them, so that a leader can plan (TX34). Missing in old stored assignments. */
   readonly keyspaces?: ShardMap['keyspaces']
   /** [SH11] A shard that comes or goes. It is none of `shards`. */
   readonly moving?: MovingShard
-  /** [TX41] A hint, which `apply` and earlier releases ignore. */
+  /** [TX41] A hint, which `apply` ignores. */
   readonly outgoing?: OutgoingShard
   /** [SH16] The group is to end. */
   readonly ends?: true

@@ -27,7 +27,7 @@ export interface TokenTable {
   readonly disabled?: readonly DisabledToken[]
 }
 
-/** Replaces the table if it still has the expected version. Requires cluster level 3. */
+/** Replaces the table if it still has the expected version. */
 export interface TokenChange {
   readonly expected: number
   readonly table: TokenTable

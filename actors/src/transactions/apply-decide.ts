@@ -3,8 +3,8 @@
  * wins. `execute` decides a transaction whose keys all lie in this group.
  */
 
-import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
+import { oldRules } from '../upgrade/old-rules.ts'
 import { applyWrites, type Measures } from './changes.ts'
 import type { Abort, AbortResult, Decide, Decision, Execute, NumberedResult, Refuse } from './commands.ts'
 import { addRetainedBytes, hasCapacity, recordBytes } from './dedup/capacity.ts'
@@ -36,7 +36,8 @@ export function applyDecide(
   if (assignmentOf(store)?.epoch !== command.epoch) return { status: 'wrongEpoch' }
   const work = workOf(command.operations)
   if (isLocked(store, work)) return { status: 'locked' }
-  const at = supports(context.rules, 'reconfiguration') ? placeOf(command.operations) : undefined
+  const old = oldRules(context.rules)
+  const at = old.omitsKeyPositions ? undefined : placeOf(command.operations)
   const version = context.index
   const votes = command.type === 'decide' ? command.votes : noVotes
   const own = evaluate(store, work, { version, decides: true, room: roomFor(context, votes) })
@@ -56,10 +57,7 @@ export function applyDecide(
   }
   if (command.type === 'decide' && command.probe === true) return { status: 'possible' }
   const outcome = { status: 'committed', results: inOrder(own.results, votes) } as const
-  if (
-    supports(context.rules, 'storageLimits') &&
-    !hasCapacity(store, outcome, command.retainMs !== undefined, context.rules)
-  ) {
+  if (!old.hasNoLimits && !hasCapacity(store, outcome, command.retainMs !== undefined, context.rules)) {
     return { status: 'overloaded' }
   }
   const { tx } = before
@@ -85,8 +83,7 @@ function inOrder(own: readonly NumberedResult[], votes: Decide['votes']): Operat
 export function applyRefuse(store: Store, command: Refuse, context: ApplyContext): Decision {
   const before = recorded(store, command, command.fingerprint)
   if (before.status !== 'new') return before
-  // [TX37] Earlier rules recorded a refusal in any epoch.
-  if (supports(context.rules, 'reconfiguration') && assignmentOf(store)?.epoch !== command.epoch)
+  if (!oldRules(context.rules).refusesInAnyEpoch && assignmentOf(store)?.epoch !== command.epoch)
     return { status: 'wrongEpoch' }
   return record(
     store,
@@ -115,7 +112,7 @@ export function applyAbort(store: Store, command: Abort, context: ApplyContext):
       const place = before?.at ?? at
       const closing: RecordRow = { closed: last, timeMs: context.timeMs }
       // [EO10]
-      const isKeyed = retainMs !== undefined && supports(context.rules, 'fullRetention')
+      const isKeyed = retainMs !== undefined && !oldRules(context.rules).ignoresAbortRetention
       const retainUntilMs = isKeyed ? context.timeMs + retainMs : before?.retainUntilMs
       if (isKeyed) addRetainedBytes(store, recordBytes - (before?.bytes ?? 0))
       table.records(store).put(tx, {

@@ -63,7 +63,7 @@ export interface Decide extends Attempt, Retention {
 /** Records the no of a participant as the final answer. */
 export interface Refuse extends Attempt, Retention {
   readonly type: 'refuse'
-  /** Counts from level 2 on. */
+  /** Missing in old log entries (`refusesInAnyEpoch`). */
   readonly epoch?: number
   readonly refused: RefusedOperation
   /** [PG2] The placement of the rejected operation's key. */
@@ -91,11 +91,11 @@ export interface Forget {
   readonly finished: readonly (Attempt & { readonly group: string })[]
   /** Candidates; those that have expired by the group's clock are removed. */
   readonly records: readonly TxKey[]
-  /** [EO9] Candidates whose results may expire while their records stay. From level 3 on. */
+  /** [EO9] Candidates whose results may expire while their records stay. */
   readonly results?: readonly TxKey[]
   readonly tombstones: readonly TxKey[]
   readonly sessions: readonly string[]
-  /** [EO11] Where the next leader resumes the sweep of the records. From level 3 on. */
+  /** [EO11] Where the next leader resumes the sweep of the records. */
   readonly cursor?: string
 }
 /** [PG2] Removes the keys and values of erased tenants from stored responses. */

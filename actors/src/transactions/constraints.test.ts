@@ -74,7 +74,7 @@ test.each<[string, number | undefined, number[], string, string[]]>([
   ['the same fields under another name', 9, [readsRecordLabel, 5], 'committed', []],
   ['other fields', 9, [id, readsRecordLabel, 6], 'invalid', []],
   ['other fields and an acknowledgement', 9, [readsRecordLabel, 9], 'committed', ['p']],
-  ['the labels of 0.6.0', 9, [id, 6], 'committed', ['p']],
+  ['only its name, by a writer that does not read the record', 9, [id, 6], 'committed', ['p']],
 ])('[TX80] [TX81] a write with %s', (_, acknowledgement, labels, outcome, marks) => {
   const shard = oneShard()
   const watch = { period: 'p', labels: [5], ...(acknowledgement && { acknowledgement }) }

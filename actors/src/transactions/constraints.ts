@@ -45,7 +45,7 @@ export const constraintKeys: readonly string[] = Array.from(shardDigits, digit =
 /** The same for the lists of marked periods. Only the groups write them. */
 export const constraintMarkKeys: readonly string[] = Array.from(shardDigits, digit => digit + markSuffix)
 
-/** The label of a writer that reads the record after a rejection, which 0.6.0 does not. */
+/** The label of a writer that reads the record after a rejection (TX81). */
 export const readsRecordLabel: number = hash32('reads the record of constraints')
 
 export function isRecordKey(key: string): boolean {

@@ -3,10 +3,11 @@
  * conflict check of FoundationDB (Zhou and others, SIGMOD 2021), except that the window is replicated. Forgetting a change
  * raises a low-water mark, so it can only add conflicts.
  */
-import { supports } from '@synod/runtime/protocol'
+
 import { entriesIn, hasEntryIn, type IndexLabels, type RangeRead, scopeOf } from '../concurrency/ranges.ts'
 import type { ApplyContext, ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import { placement } from '../sharding/shard-map.ts'
+import { oldRules } from '../upgrade/old-rules.ts'
 import { afterPrefix, rowKey } from './rows.ts'
 
 /** The keyspace of actors. Writes to any other do not pay for the window. */
@@ -79,7 +80,7 @@ export function hasWindow(store: ReadonlyStore): boolean {
 
 /** Once it exists, commands of every cluster version maintain it, because a new leader may still propose an earlier one. */
 export function openWindow(store: Store, { index, rules }: ApplyContext): void {
-  if (supports(rules, 'rangeReads') && !hasWindow(store)) putEmptyWindow(store, index - 1)
+  if (!oldRules(rules).opensNoWindow && !hasWindow(store)) putEmptyWindow(store, index - 1)
 }
 
 /** [TX58] Every range that was read before `position` has a conflict afterwards. */

@@ -51,58 +51,51 @@ function countScanned({ store }: Bench) {
   return count
 }
 
-test.each([
-  { level: 3, indexedPortions: 99 },
-  { level: 3, indexedPortions: 2 },
-  { level: 2, indexedPortions: 99 },
-])(
-  '[TX41] a piece moves whole at level $level, with an index for $indexedPortions portions',
-  ({ level, indexedPortions }) => {
-    const rows = [
-      ...values(12_000),
-      ...records(3_000, () => 1e9),
-      ['r/unplaced:1', { closed: 1, timeMs: 0 }] as const,
-    ]
-    const [source, target] = [leaderBench({ level, rows }), leaderBench({ level })]
-    const outgoing = { shard: 'kv.0', keyspace: 'kv', from: 1e8, to: 2e9 }
-    const piece = { ...outgoing, from: 3e8, to: 9e8 }
-    const groups = {
-      'kv.1': { group: 'kv.1', protocol: 'paxos', members: [nodeId('n1')], preferred: nodeId('n1') },
+test.each([99, 2])('[TX41] a piece moves whole, with an index for %i portions', indexedPortions => {
+  const rows = [
+    ...values(12_000),
+    ...records(3_000, () => 1e9),
+    ['r/unplaced:1', { closed: 1, timeMs: 0 }] as const,
+  ]
+  const [source, target] = [leaderBench({ rows }), leaderBench()]
+  const outgoing = { shard: 'kv.0', keyspace: 'kv', from: 1e8, to: 2e9 }
+  const piece = { ...outgoing, from: 3e8, to: 9e8 }
+  const groups = {
+    'kv.1': { group: 'kv.1', protocol: 'paxos', members: [nodeId('n1')], preferred: nodeId('n1') },
+  }
+  const assignment = (from: string, group: string) => ({
+    epoch: 2,
+    shards: [],
+    groups,
+    moving: { ...piece, group, source: { group: from, since: 2 } },
+  })
+  source.applyForeign({ type: 'assign', assignment: { ...assignment('kv.0', 'kv.1'), outgoing } })
+  expect(outgoingStatus(source.store).rows).toBeUndefined()
+  buildIndexes(source, source.machine)
+  expect(outgoingStatus(source.store).rows?.length).toBeGreaterThan(256)
+  const scanned = countScanned(source)
+  target.applyForeign({ type: 'assign', assignment: assignment('kv.1', 'kv.0') })
+  for (let portions = 0; ; portions++) {
+    const request = target.takeType('takeRows').at(-1)?.message
+    if (request === undefined) break
+    expect('items' in request).toBe(portions > 0)
+    if (portions === indexedPortions) buildIndexes(source, {})
+    for (const _ of ['original', 'duplicate']) source.message(leaderOf('kv.1'), request as never)
+    source.applyAll()
+    for (const { message } of source.takeType('movedRows')) {
+      expect((message.rows as unknown[]).length).toBeLessThanOrEqual(maxPortionRows)
+      target.message(leaderOf('kv.1'), { ...message, group: 'kv.1' } as never)
     }
-    const assignment = (from: string, group: string) => ({
-      epoch: 2,
-      shards: [],
-      groups,
-      moving: { ...piece, group, source: { group: from, since: 2 } },
-    })
-    source.applyForeign({ type: 'assign', assignment: { ...assignment('kv.0', 'kv.1'), outgoing } })
-    expect(outgoingStatus(source.store).rows).toBeUndefined()
-    buildIndexes(source, source.machine)
-    expect(outgoingStatus(source.store).rows?.length).toBeGreaterThan(256)
-    const scanned = countScanned(source)
-    target.applyForeign({ type: 'assign', assignment: assignment('kv.1', 'kv.0') })
-    for (let portions = 0; ; portions++) {
-      const request = target.takeType('takeRows').at(-1)?.message
-      if (request === undefined) break
-      expect('items' in request).toBe(level === 3 && portions > 0)
-      if (portions === indexedPortions) buildIndexes(source, {})
-      for (const _ of ['original', 'duplicate']) source.message(leaderOf('kv.1'), request as never)
-      source.applyAll()
-      for (const { message } of source.takeType('movedRows')) {
-        expect((message.rows as unknown[]).length).toBeLessThanOrEqual(maxPortionRows)
-        target.message(leaderOf('kv.1'), { ...message, group: 'kv.1' } as never)
-      }
-      target.applyAll()
-    }
-    expect(scanned.rows === 0).toBe(level === 3 && indexedPortions === 99)
-    const misplaced = rows.filter(([key, row]) => {
-      const at = 'value' in row ? placement(`${row.value}`) : 'at' in row ? row.at : piece.from
-      const moves = at >= piece.from && at < piece.to
-      return target.store.has(key) !== moves || source.store.has(key) === (moves && 'value' in row)
-    })
-    expect(misplaced).toEqual([])
-  },
-)
+    target.applyAll()
+  }
+  expect(scanned.rows === 0).toBe(indexedPortions === 99)
+  const misplaced = rows.filter(([key, row]) => {
+    const at = 'value' in row ? placement(`${row.value}`) : 'at' in row ? row.at : piece.from
+    const moves = at >= piece.from && at < piece.to
+    return target.store.has(key) !== moves || source.store.has(key) === (moves && 'value' in row)
+  })
+  expect(misplaced).toEqual([])
+})
 
 test.each([
   ['', 0],

@@ -35,7 +35,6 @@ interface Sent {
 
 interface BenchOptions {
   readonly assigned?: boolean
-  readonly level?: number
   readonly measures?: Measures
   readonly planner?: Planner
   readonly rows?: Iterable<readonly [key: string, row: unknown]>
@@ -43,7 +42,7 @@ interface BenchOptions {
   readonly away?: readonly string[]
 }
 
-export function leaderBench({ measures = {}, planner, level = currentRules, ...options }: BenchOptions = {}) {
+export function leaderBench({ measures = {}, planner, ...options }: BenchOptions = {}) {
   const machine = shardMachine({ measures, ...(planner && { planner }) })
   const side = machine.leader
   if (side === undefined) throw new Error('a shard has a leader side')
@@ -64,7 +63,6 @@ export function leaderBench({ measures = {}, planner, level = currentRules, ...o
   let tokens: number[] = []
   const timers = new Map<string, number>()
   const out: LeaderOutbox<Command> = {
-    level,
     get timeMs() {
       return nowMs
     },
@@ -86,7 +84,7 @@ export function leaderBench({ measures = {}, planner, level = currentRules, ...o
         index,
         timeMs: nowMs,
         wallMs: nowMs,
-        rules: level,
+        rules: currentRules,
       })
       writer.commit()
       return { ok: true, result } as const

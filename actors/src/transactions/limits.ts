@@ -1,6 +1,7 @@
 /** The limits of a transaction, and of the work that a leader accepts. */
-import { type Json, supports } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import type { ApplyContext } from '../replicated/state-machine.ts'
+import { oldRules } from '../upgrade/old-rules.ts'
 import type { NumberedResult, RefusedOperation } from './commands.ts'
 import type { Share } from './messages.ts'
 import type { Operation, OperationResult } from './operations.ts'
@@ -76,14 +77,13 @@ export function sizeOfResult(result: OperationResult): number {
 }
 
 /**
- * [TX25] The number of bytes that a command may read, in addition to the values in its votes. Batches with rules 0 had
- * no limit.
+ * [TX25] The number of bytes that a command may read, in addition to the values in its votes.
  */
 export function roomFor(
   { rules }: Pick<ApplyContext, 'rules'>,
   votes: readonly { readonly results: readonly NumberedResult[] }[] = [],
 ): number {
-  if (!supports(rules, 'storageLimits')) return Number.POSITIVE_INFINITY
+  if (oldRules(rules).hasNoLimits) return Number.POSITIVE_INFINITY
   let room: number = limits.resultBytes
   for (const { results } of votes) for (const { result } of results) room -= sizeOfResult(result)
   return room

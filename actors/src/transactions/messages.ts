@@ -132,7 +132,7 @@ export interface Lookup {
   /** Repeated in the answer, because an earlier lookup of this id may have a different result. */
   readonly tag: number
   /** Of the shard map by which the group was chosen. Only "nothing known" depends on it. */
-  readonly epoch?: number
+  readonly epoch: number
 }
 /** The shares or keys were placed with another shard map than this group's. Fetch the map and plan again. Definite. */
 export interface WrongEpoch {
@@ -293,8 +293,7 @@ export interface Heated {
   readonly leader: NodeId
   /** In changes a second. */
   readonly marks: readonly Mark[]
-  /** From level 3 on. */
-  readonly outgoing?: OutgoingStatus
+  readonly outgoing: OutgoingStatus
 }
 /** [TX41] */
 export interface OutgoingStatus {

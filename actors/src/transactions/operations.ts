@@ -1,8 +1,8 @@
 /** The operations of a transaction, and its possible outcomes, as used by clients, services and `POST /tx`. */
 import type { Json } from '@synod/runtime/protocol'
-import type { Labels, Predicate } from '../concurrency/compat/predicates.ts'
 import { itemOf } from '../concurrency/lock-modes.ts'
 import type { IndexLabels, RangeRead } from '../concurrency/ranges.ts'
+import type { Labels, Predicate } from '../upgrade/predicate-locks.ts'
 
 interface OnKey {
   readonly keyspace: string

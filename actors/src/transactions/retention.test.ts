@@ -1,6 +1,6 @@
 /** Retention of idempotency keys in a group that is short of capacity. */
 import { expect, test } from 'vitest'
-import { dedupCapacity, tightRetentionMs as hourMs, recordBytes } from './dedup/capacity.ts'
+import { tightRetentionMs as hourMs, recordBytes } from './dedup/capacity.ts'
 import { idempotencyFigures } from './leader/status.ts'
 import { type Bench, client, leaderBench, submit } from './leader-bench.fixture.ts'
 import { limits } from './limits.ts'
@@ -31,34 +31,33 @@ function pass(bench: Bench, ms: number) {
 }
 
 test.each([
-  { level: 1, usedBytes: 2 ** 29, request: large },
-  { level: 2, usedBytes: 2 ** 29, request: large },
-  { level: 3, usedBytes: half, request: small },
-  { level: 3, usedBytes: 0, request: large },
+  { usedBytes: half, request: small },
+  { usedBytes: 0, request: large },
+])('[EO6] a key keeps its retention with $usedBytes bytes used', ({ usedBytes, request }) => {
+  const bench = leaderBench({ rows: rowsWith(usedBytes) })
+  const first = send(bench, request)
+  expect(first?.outcome).toMatchObject({ status: 'committed' })
+  pass(bench, keyed.retainMs - 1)
+  expect(send(bench, request)).toEqual(first)
+})
+
+test.each([
+  [0, 2 ** 29, ['r/key:1']],
+  [2, 2 ** 29, []],
+  [3, half, ['r/key:1']],
 ])(
-  '[EO6] a key keeps its retention at level $level with $usedBytes bytes used',
-  ({ level, usedBytes, request }) => {
-    const bench = leaderBench({ level, rows: rowsWith(usedBytes) })
-    const first = send(bench, request)
-    expect(first?.outcome).toMatchObject({ status: 'committed' })
-    pass(bench, keyed.retainMs - 1)
-    expect(send(bench, request)).toEqual(first)
+  '[EO6, RM10] an early removal applies only with rules 1 and 2: rules %i',
+  (rules, usedBytes, remaining) => {
+    const shard = oneShard({}, rowsWith(usedBytes))
+    shard.execute('key:1', [put('a', 1)], keyed)
+    shard.clock.timeMs += hourMs
+    shard.apply({ ...forget, records: ['key:1'] }, rules)
+    expect(shard.rows('r/')).toEqual(remaining)
   },
 )
 
-test.each([
-  [2, []],
-  [3, ['r/key:1']],
-])('[EO6, RM10] an early removal applies only below level 3: level %i', (rules, remaining) => {
-  const shard = oneShard({}, rowsWith(dedupCapacity(rules) / 2))
-  shard.execute('key:1', [put('a', 1)], keyed)
-  shard.clock.timeMs += hourMs
-  shard.apply({ ...forget, records: ['key:1'] }, rules)
-  expect(shard.rows('r/')).toEqual(remaining)
-})
-
-test.each([2, 3])('[EO6] at capacity, level %i rejects new keys and answers retries', level => {
-  const bench = leaderBench({ level, rows: rowsWith(dedupCapacity(level) - recordBytes) })
+test('[EO6] at capacity, a leader rejects new keys and answers retries', () => {
+  const bench = leaderBench({ rows: rowsWith(limits.answerBytes - recordBytes) })
   const first = send(bench, small)
   expect(send(bench, large)).toMatchObject({
     type: 'overloaded',
@@ -67,7 +66,7 @@ test.each([2, 3])('[EO6] at capacity, level %i rejects new keys and answers retr
   expect(send(bench, small)).toEqual(first)
   expect(figuresOf(bench)).toMatchObject({
     idempotencyRejections: 1,
-    idempotencyBytes: dedupCapacity(level),
+    idempotencyBytes: limits.answerBytes,
   })
 })
 

@@ -47,7 +47,7 @@ export interface RecordRow {
    */
   readonly retainUntilMs?: number
   readonly timeMs: number
-  /** [EO8] The `placement` of the key by which this group coordinated. Missing if an earlier level wrote the record. */
+  /** [EO8] The `placement` of the key by which this group coordinated. Missing in old records (`omitsKeyPositions`). */
   readonly at?: number
   /** [PG2] The placements of the keys whose names or values are in the outcome. */
   readonly sources?: readonly number[]

@@ -224,7 +224,6 @@ export function compact(state: LogState, out: Outbox): void {
       firstLeased,
     },
     member.tuning,
-    out,
   )
   state.isTrimming = stoppedBy === 'trimBytes'
   if (base > state.base) advanceBase(state, base, out)

@@ -49,10 +49,15 @@ export async function openSnapshot(
     for (const { node, applied } of found) {
       if (node === asker.localNode && applied < slot) await waitForSlot(asker, node, group, slot)
       const chunk = await requestChunk(asker, node, group, request, maxAttempts.first)
-      if (chunk) return new SnapshotReader(asker, node, group, chunk, options)
+      if (chunk && isReadable(chunk)) return new SnapshotReader(asker, node, group, chunk, options)
     }
   }
   throw new Failure(`no member of ${group} can provide a snapshot`)
+}
+
+/** A member of 0.7.0 without capacity for another capture may offer one of rows, and send a long list in pieces (`of`). */
+function isReadable(first: SnapshotChunk): boolean {
+  return first.blockBytes !== undefined || (first.count >= first.total && !('of' in first))
 }
 
 /** A follower usually lags by one round trip, which is cheaper to wait for than a transfer. */
@@ -137,27 +142,22 @@ export class SnapshotReader {
   /** A replica releases a snapshot that is not read. */
   async keepAlive(): Promise<void> {
     if (this.isEnded) return
-    await ask(this.#asker, this.node, this.group, { type: 'group.rows', ...this.#request(0, 0) })
+    await ask(this.#asker, this.node, this.group, { type: 'group.rows', ...this.#request(0) })
   }
 
   async #nextChunk(): Promise<Uint8Array> {
-    let piece = this.#offset === 0 ? this.first : await this.#nextPiece(0)
-    const parts = [piece.entries]
-    for (let from = piece.entries.length; from < (piece.of ?? 0); from += piece.entries.length) {
-      piece = await this.#nextPiece(from)
-      parts.push(piece.entries)
-    }
+    const piece = this.#offset === 0 ? this.first : await this.#nextPiece()
     this.#offset += piece.count
     this.isEnded = this.#offset >= piece.total
-    return parts.length === 1 ? piece.entries : Buffer.concat(parts)
+    return piece.entries
   }
 
-  #request(from: number, maxBytes: number): ChunkRequest {
+  #request(maxBytes: number): ChunkRequest {
     const { capture, slot } = this.first
-    return { slot, capture, offset: this.#offset, from, maxBytes, ...(this.hasBlocks && { blocks: true }) }
+    return { slot, capture, offset: this.#offset, maxBytes, blocks: true }
   }
 
-  async #nextPiece(from: number): Promise<SnapshotChunk> {
+  async #nextPiece(): Promise<SnapshotChunk> {
     const { node, group } = this
     const { outside } = this.#asker
     const startedMs = outside.nowMs()
@@ -165,7 +165,7 @@ export class SnapshotReader {
       this.#asker,
       node,
       group,
-      this.#request(from, this.#pieceBytes),
+      this.#request(this.#pieceBytes),
       maxAttempts.later,
     )
     if (piece?.capture !== this.first.capture) {

@@ -172,7 +172,7 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['verify', '--history', folder], `${folder}: it is a folder`],
     [
       ['sim', '--search', 'foo'],
-      '--search: there is no model "foo"; known: paxos, slow-commit, reads, queries, queries-failover, queries-disk, queries-upgrade, commit, conflict, saga, saga-small, saga-upgrade, saga-attempts, saga-by-key, saga-undo, saga-results, saga-abandoned, saga-crashes, saga-irreversible, saga-irreversible-added, saga-no-definition, saga-queue, saga-shutdown, saga-restart',
+      '--search: there is no model "foo"; known: paxos, slow-commit, reads, queries, queries-failover, queries-disk, commit, conflict, saga, saga-small, saga-upgrade, saga-attempts, saga-by-key, saga-undo, saga-results, saga-abandoned, saga-crashes, saga-irreversible, saga-irreversible-added, saga-no-definition, saga-queue, saga-shutdown, saga-restart',
     ],
     [['sim', '--search', 'comit'], '--search: there is no model "comit"; did you mean "commit"?'],
   ])('%j', async (argv, message) => {

@@ -1,11 +1,8 @@
 /** Compares the redundant forms of a replica's state at intervals, because few histories would read a wrong one. */
 import { deepStrictEqual } from 'node:assert'
-import { type Address, assert, type Rows, type StateFiles } from '@synod/runtime/protocol'
-import { segmentPosition, segmentRows } from '../../../actors/src/replica/compat/import.ts'
+import { type Address, assert } from '@synod/runtime/protocol'
 import type { ReplicaState } from '../../../actors/src/replica/state.ts'
-import type { CheckpointMeta } from '../../../actors/src/replica/state-pointer.ts'
 import type { StoreData } from '../../../actors/src/replicated/store/data.ts'
-import { openStore } from '../../../actors/src/replicated/store/file.ts'
 import { IndexReader } from '../../../actors/src/replicated/store/index-reader.ts'
 import type { Index } from '../../../actors/src/replicated/store/indexes.ts'
 import { liveEntries, StoreReader } from '../../../actors/src/replicated/store/store.ts'
@@ -23,8 +20,6 @@ export function checkStoredState(run: Run): void {
       const state = sim.state(`${node}/${actor}` as Address) as ReplicaState | undefined
       if (state?.file === undefined || files.data.get(state.file.name)?.corruption !== undefined) continue
       const { store } = state.host
-      if (compareSegments(sim.storage(node).rows(actor), files, state.file.name))
-        run.reached('segments compared')
       const count = [...liveEntries(store)].length
       assert(count === store.size, `${node}/${actor} has ${count} rows, but counts ${store.size}`)
       for (const index of store.indexes?.all ?? [])
@@ -32,21 +27,6 @@ export function checkStoredState(run: Run): void {
     }
   }
   for (let at = 1; at <= checks; at++) sim.after(at * intervalMs, check)
-}
-
-/** [LG1] A rollback to the previous release reads the segments. Returns false unless both are at the same slot. */
-function compareSegments(rows: Rows, files: StateFiles, name: string): boolean {
-  const position = segmentPosition(rows)
-  if (position === undefined) return false
-  const { store, meta } = openStore<CheckpointMeta>(files.open(name), {}, files.budget)
-  if (meta?.applied !== position.applied) return false
-  const fromSegments = new Map<string, unknown>()
-  for (const [prefix, key, value] of [...segmentRows(rows)].flat()) {
-    if (value === undefined) fromSegments.delete(prefix + key)
-    else fromSegments.set(prefix + key, value)
-  }
-  deepStrictEqual(fromSegments, new Map(liveEntries(store)), 'the segments differ from the state file')
-  return true
 }
 
 /** Returns false if the index is not ready. */

@@ -19,7 +19,7 @@ import { AppliedCommands } from '../applied-commands.ts'
 import { appendsHold, registersAreLinearizable, replicasBecomeEqual } from '../checks/replicated-checks.ts'
 import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
-import { groupGoals, memoryGoals, segmentGoals } from '../goals.ts'
+import { groupGoals, memoryGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
 import { type Ask, type Command, nameOf, registers, type Waiting } from '../machines/registers.ts'
 import { Observed } from '../observed.ts'
@@ -162,7 +162,6 @@ export function suiteOf(log: LogUnderTest): Suite {
       'gave up',
       'stood still',
       ...groupGoals,
-      ...segmentGoals,
       'went on without its leader',
       ...memoryGoals,
       'most disks lost',

@@ -14,14 +14,12 @@ import { type ReplicaState, toLog } from '../../../actors/src/replica/state.ts'
 import { thaw } from '../../../actors/src/replicated/store/file.ts'
 import { dataOf } from '../../../actors/src/replicated/store/store.ts'
 import type { ActorBugs } from './logs.ts'
-import { forgets, misbuilt } from './wrappers.ts'
+import { misbuilt } from './wrappers.ts'
 
 type Replica = ActorType<ReplicaState, unknown, unknown>
 type Bug = (type: AnyActorType) => AnyActorType
 
 export const stateFileBugs: ActorBugs = {
-  /** Some segments never reach the disk. */
-  segmentNotSaved: inReplica(type => forgets(type, key => /^seg.*[37]$/.test(key))),
   /** The log is truncated before the checkpoint is durable. */
   logTruncatedEarly: afterEvents((state, out) => {
     const { checkpoint } = state

@@ -106,7 +106,6 @@ export const transactionBugs: readonly string[] = [
   'decisionForgottenTooEarly',
   'escrowOnTheWrongCopy',
   'agesByWallClock',
-  'rulesOfTheNode',
 ]
 
 export const moveBugs: readonly string[] = ['versionsGoBack']
@@ -145,15 +144,7 @@ export function plantedShard(
   map: ShardMap,
   portion?: ShardOptions['portion'],
 ): StateMachine<unknown> {
-  const machine = plantedMachine(run.planted, () => run.sim.wallMs(node), shardOf(map, { portion }))
-  return run.planted === 'rulesOfTheNode' ? byOwnRules(machine, () => run.sim.levelOf(node)) : machine
-}
-
-/** Each member applies commands by the rules that it would write, whatever the batch says. */
-function byOwnRules(machine: StateMachine<unknown>, rules: () => number): StateMachine<unknown> {
-  const apply: Apply = (store, command, context) =>
-    machine.apply(store, command, { ...context, rules: rules() })
-  return { ...machine, apply }
+  return plantedMachine(run.planted, () => run.sim.wallMs(node), shardOf(map, { portion }))
 }
 
 /** `clock`: the node's clock, for bugs that use it. */

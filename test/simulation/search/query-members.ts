@@ -1,6 +1,6 @@
 /**
  * The members in the searches of queries (query-model.ts): the real acceptor, proposer and learner, in wrappers that add what
- * a search lacks. That is a host that requests a read point and reads the replica, a cluster version, and a disk to lose.
+ * a search lacks. That is a host that requests a read point and reads the replica, and a disk to lose.
  */
 import { type GroupConfig, groupActors, type ReadPointRequest, type StateMachine } from '@synod/actors'
 import {
@@ -28,19 +28,11 @@ export const queryBugs = [
   'leaderNotConfirmed',
   'promiseNotCompared',
   'requestIdReused',
-  'versionIgnored',
 ]
 
 export const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')] as const
 export const members = [n1, n2, n3]
 export const client = address(nodeId('client'), 'client', 'main')
-
-export interface MemberOptions {
-  readonly clusterVersion: number
-  /** It behaves as 0.5.0, which serves read indexes, but has no read points for its host. */
-  readonly isReleased: boolean
-  readonly bug: string | undefined
-}
 
 export type Input =
   | { readonly type: 'query'; readonly id: number }
@@ -78,19 +70,13 @@ const machine: StateMachine = {
   },
 }
 
-export function memberActors(node: NodeId, options: MemberOptions): Placement[] {
+export function memberActors(node: NodeId, bug: string | undefined): Placement[] {
   const group: GroupConfig = { group: 'g', protocol: 'paxos', members, preferred: n1 }
-  const { clusterVersion, isReleased, bug } = options
-  const level = bug === 'versionIgnored' && !isReleased ? 6 : clusterVersion
   return groupActors({ group }, machine).map(placement => {
     let { type } = placement
     if (type.type === 'proposer') type = withCampaign(type)
     if (type.type === 'learner') type = withHost(withBug(type, bug), bug)
-    if (isReleased) type = asReleased(type)
-    return {
-      ...placement,
-      type: inPlace(atVersion(withDiskLoss(type, node, placement.config), level) as AnyActorType),
-    }
+    return { ...placement, type: inPlace(withDiskLoss(type, node, placement.config) as AnyActorType) }
   })
 }
 
@@ -110,13 +96,6 @@ function overriding(out: Outbox, members: Partial<Outbox>): Outbox {
       return typeof member === 'function' ? member.bind(out) : member
     },
   })
-}
-
-function atVersion<State>(type: Actor<State>, level: number): Actor<State> {
-  return {
-    ...type,
-    receive: (state, event, out) => type.receive(state, event, overriding(out, { level })),
-  }
 }
 
 /** It skips the pre-vote, which would fail because the clocks stand still. */
@@ -157,18 +136,6 @@ function withHost(type: Actor<ReplicaState>, bug: string | undefined): Actor<Rep
       }
       const request = { node: state.place.node, id: input.id }
       type.receive(state, { kind: 'request', request, message: message as never, now: event.now }, out)
-    },
-  }
-}
-
-/** A leader of 0.5.0 ignores the endorsement of an index request, and announces a commit to all members. */
-function asReleased(type: Actor<object>): Actor<object> {
-  return {
-    ...type,
-    receive(state, event, out) {
-      if (event.kind !== 'message') return type.receive(state, event, out)
-      const message: unknown = { ...event.message, endorsement: undefined, announceTo: undefined }
-      type.receive(state, { ...event, message: message as Message }, out)
     },
   }
 }

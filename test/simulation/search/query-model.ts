@@ -27,8 +27,6 @@ interface History {
 type Model = SearchModel<History>
 
 interface Scenario extends Pick<Model, 'about' | 'inputs' | 'goals'> {
-  /** The members that behave as 0.5.0. With any, the cluster version is 5. */
-  readonly released?: readonly NodeId[]
   /** How often an index request may be repeated, to all members. */
   readonly retries: number
   /** The number of steps that the tests search. */
@@ -93,27 +91,18 @@ export const queryScenarios = {
         servedBy(seen).includes(n3) && hasLostDisk(replica(seen.after, n3)),
     },
   },
-  'queries-upgrade': {
-    about: '2 queries on a follower at cluster version 5, where a leader of 0.5.0 deposes another',
-    inputs: [query(n3, 1), query(n3, 2), campaign],
-    released: [n1, n2],
-    retries: 1,
-    depth: 8,
-    goals: { ...followerGoals, ...failoverGoals },
-  },
 } satisfies Record<string, Scenario>
 
 export type QueryModelName = keyof typeof queryScenarios
 
 export function queryModel(name: QueryModelName, bug?: string): Model {
-  const { about, inputs, goals, retries, released = [] }: Scenario = queryScenarios[name]
-  const clusterVersion = released.length > 0 ? 5 : 6
+  const { about, inputs, goals, retries }: Scenario = queryScenarios[name]
   return {
     name,
     about,
     nodes: members.map(node => ({
       node,
-      actors: memberActors(node, { clusterVersion, isReleased: released.includes(node), bug }),
+      actors: memberActors(node, bug),
     })),
     // A follower ignores a write, so the first message only lets the election finish.
     prelude: [input(n3, 'learner', { type: 'write' }), write],
@@ -121,17 +110,11 @@ export function queryModel(name: QueryModelName, bug?: string): Model {
     bounds: { crashes: 0, losses: 0, copies: 0, timers: { 'learner readIndex': retries } },
     wallMs: node => members.indexOf(node) + 1,
     isPrompt,
-    // At cluster version 5, a heartbeat tells the reader what is chosen.
+    // A heartbeat can tell the reader what is chosen.
     isOver: flight => typeOf(flight) === 'heartbeat' && nodeOf(flight.to) !== n3,
     ghost: { began: {} },
     remember,
     rules: {
-      'FR10 an endorsed index request needs cluster version 6': ({ flights }) =>
-        assert(
-          clusterVersion >= 6 ||
-            flights.every(({ message }) => !Object.hasOwn(message as object, 'endorsement')),
-          'a request in flight has an endorsement',
-        ),
       'FR12 a query is not stale': ({ ghost: { violation } }) =>
         assert(violation === undefined, `${violation}`),
     },

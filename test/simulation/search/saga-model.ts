@@ -1,5 +1,4 @@
 /** Finite models of one saga. The rules compare its outcome with what the service and the ledger really did. */
-import { deepStrictEqual } from 'node:assert'
 import { actorOf, address, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, SearchNode, World } from '@synod/runtime/simulation'
 import {
@@ -16,7 +15,6 @@ import {
   sagaState,
   supports,
 } from '../../../cluster/src/app/model/sagas/journal.ts'
-import { decodeJournal, encodeJournal } from '../../../cluster/src/app/model/sagas/journal-format.ts'
 import { ticketsOf } from '../../../cluster/src/app/model/sagas/lanes.ts'
 import {
   type Account,
@@ -360,8 +358,6 @@ function storeRule(
   }
 }
 
-const viaJson = (value: unknown): object => JSON.parse(JSON.stringify(value))
-
 /** The step whose execution was claimed in this transition, as it was before. */
 function claimedStep(
   { journal: { attempt, lease } }: Store,
@@ -430,10 +426,6 @@ const turnRules = {
       journal,
     ),
   ),
-  'SG17 the format of 0.2.0 loses nothing': storeRule(({ journal }) => {
-    const stored = { ...journal, id: 'id', revision: 1 }
-    deepStrictEqual(viaJson(decodeJournal(viaJson(encodeJournal(stored, true)))), viaJson(stored))
-  }),
 }
 
 function checkSettled({ mayPark = {}, steps, deployed = steps }: Scenario, world: World<null>): void {

@@ -9,7 +9,7 @@ import { Clients } from '../clients.ts'
 import { corruptStateFiles } from '../corruption.ts'
 import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
-import { groupGoals, segmentGoals, shardGoals } from '../goals.ts'
+import { groupGoals, shardGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
 import { MapChanger } from '../map-changer.ts'
 import { settles, startSharded } from '../sharded.ts'
@@ -75,7 +75,6 @@ export const elastic: Suite = {
     'members changed',
     'bank: read all',
     ...groupGoals,
-    ...segmentGoals,
     ...shardGoals,
   ],
   planted: [],

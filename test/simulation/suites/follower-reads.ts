@@ -1,5 +1,4 @@
-/** Follower reads under faults, while shards move, members change, disks are lost or the cluster level rises. */
-import { newestClusterVersion } from '@synod/runtime/host'
+/** Follower reads under faults, while shards move, members change or disks are lost. */
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
 import { corruptStateFiles } from '../corruption.ts'
@@ -21,13 +20,12 @@ function runFollowerReads(run: Run): void {
     clients: run.clients(random.integer(2, 4)),
     faultsMs: random.integer(2_000, 5_000),
     tuning: drawTuning(random),
-    also: random.pick(['moves', 'members', 'amnesia', 'upgrade', 'nothing'] as const),
+    also: random.pick(['moves', 'members', 'amnesia', 'nothing'] as const),
     log: random.pick(['paxos', 'vr']),
   }
   const { also, faultsMs } = drawn
   const logs = drawn.log === 'vr' ? { 'kv.0': 'vr', 'kv.1': 'vr', 'kv.2': 'vr' } : undefined
   const { sim, map } = startSharded(run, ['kv'], drawn, logs)
-  if (also !== 'upgrade') for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
   const workload = new AgedReads({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
   const clients = new Clients(run, workload, drawn.clients, faultsMs + 500)
   for (const node of sim.nodes) workload.keepReading(node, faultsMs + 500)

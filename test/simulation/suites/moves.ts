@@ -11,7 +11,6 @@ import {
   type ScanAnswer,
   type ShardMap,
 } from '@synod/actors'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { address, assert } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import type { Audit } from '../../../actors/src/transactions/audit.ts'
@@ -44,7 +43,6 @@ function runMoves(run: Run): void {
   }
   const cluster = startSharded(run, ['kv', 'bank', 'stock'], drawn)
   const { sim, map } = cluster
-  for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
   const workload = random.pick(workloads)({
     sim,
     random: random.fork('workload'),

@@ -3,7 +3,6 @@
  * promoted. They must reach the voters' state, and can neither block a commit nor complete a quorum.
  */
 import { replicaAddress, type ShardMap, trackedVoters, trackingChanges } from '@synod/actors'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { type ActorType, type Address, address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { answerTo, replicasBecomeEqual } from '../checks/replicated-checks.ts'
@@ -37,7 +36,6 @@ function runReadReplicas(run: Run): void {
   }
   const logs = { 'bank.0': random.pick(['paxos', 'vr']) }
   const { sim, map, observed } = startSharded(run, ['bank'], drawn, logs)
-  for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
   const [candidate, permanent] = sim.nodes.slice(voters) as [NodeId, NodeId]
   const learners = new Set([candidate, permanent])
   const bank = new Bank({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })

@@ -13,7 +13,6 @@ import {
   replicaAddress,
   type ShardMap,
 } from '@synod/actors'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { type Address, address, assert, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { fairWeather, type Simulation } from '@synod/runtime/simulation'
 import { leaderOf, statusOn, votes } from '../group-status.ts'
@@ -57,7 +56,6 @@ class SlowCluster {
     // The tail is shorter than an outage, so catching up depends on the scaled retention.
     const tuning = { tailSlots: 4, retainedShare: 0.5, subscriptionMs: 3_000, handOverMs: deadlineMs }
     for (const node of nodes) {
-      sim.setLevel(node, newestClusterVersion)
       for (const actor of nodeActors({ node, map, tuning }))
         sim.place(node, { ...actor, type: bug(actor.type) })
     }

@@ -3,7 +3,6 @@
  * space for two copies. Its disk must never fill, the group must keep committing, and the member must catch up.
  */
 import { initialMap, nodeActors, type Operation, replicaAddress, type SessionAnswer } from '@synod/actors'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { replicasBecomeEqual } from '../checks/replicated-checks.ts'
@@ -62,7 +61,6 @@ function runSmallDisks(run: Run): void {
   sim.limitDisk(small, limit)
   sim.place(small, { type: host, name: 'main', config: undefined })
   for (const node of nodes) {
-    sim.setLevel(node, newestClusterVersion)
     for (const actor of nodeActors({ node, map, tuning }))
       sim.place(node, { ...actor, type: bug(actor.type) })
   }

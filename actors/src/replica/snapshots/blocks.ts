@@ -11,7 +11,6 @@ import { localPrefix } from '../../replicated/store/format.ts'
 import type { ChunkBody } from '../messages.ts'
 
 export interface BlockSource {
-  readonly kind: 'blocks'
   readonly pin: BlockStream
   readonly catalog: Uint8Array | undefined
   readonly pageBytes: number
@@ -24,7 +23,7 @@ const maxCachedPages = 8
 /** No commit of `file` may be in flight. */
 export function blockSource(file: StateFile, pageBytes: number): BlockSource {
   const catalog = file.get(`${localPrefix}catalog`)
-  return { kind: 'blocks', pin: file.stream(), catalog, pageBytes, pages: new Map() }
+  return { pin: file.stream(), catalog, pageBytes, pages: new Map() }
 }
 
 /** After `pending`, call it again once a barrier has completed. */

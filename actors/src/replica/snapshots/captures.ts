@@ -1,23 +1,19 @@
 /** Captures: the pinned states that lagging replicas and backups read (RP6). */
-import { type Address, barrierBatch, type Outbox, writeState } from '@synod/runtime/protocol'
-import type { ChunkAsked } from '../../replicated/queries.ts'
+import { type Address, barrierBatch, type Outbox, type StateFile, writeState } from '@synod/runtime/protocol'
 import type { StateMachine } from '../../replicated/state-machine.ts'
 import { hasUnsavedIndexes } from '../../replicated/store/export.ts'
 import { readMeta } from '../../replicated/store/file.ts'
-import { snapshotStore } from '../../replicated/store/snapshot.ts'
 import { beginCheckpoint } from '../checkpoint.ts'
 import { resumeMs } from '../config.ts'
-import { type SnapshotChunk, usesBlocks } from '../messages.ts'
+import type { SnapshotChunk } from '../messages.ts'
 import { hasUnwritableRow, type ReplicaState, releaseCaptures } from '../state.ts'
 import { type Position, positionOf } from '../state-pointer.ts'
 import { type BlockSource, blockSource, readBlocks } from './blocks.ts'
-import { type RowSource, readRows, rowSource } from './rows.ts'
 import type { Receiver } from './serving.ts'
-import type { Cursor } from './window.ts'
 
 export interface Capture extends Position {
   readonly id: string
-  readonly source: RowSource | BlockSource
+  readonly source: BlockSource
   /** The readers that have not finished. Backups are anonymous, so their number is an estimate. */
   readonly receivers: Map<Address, Receiver>
   backups: number
@@ -41,29 +37,22 @@ export function findCapture({ captures }: ReplicaState, id: string | undefined):
 export function openCapture(
   state: ReplicaState,
   machine: StateMachine,
-  { slot, blocks }: ChunkAsked,
+  slot: number,
   out: Outbox,
 ): Capture | 'pending' | undefined {
-  const { host, place } = state
-  const { chunkBytes } = place.tuning
-  const kind = blocks && usesBlocks(out) ? 'blocks' : 'rows'
+  const { host, flushed } = state
   expireCaptures(state)
   // Only a state from `base` on can be continued with this member's log.
-  const usable = state.captures.filter(({ applied }) => applied >= Math.max(slot, state.base))
-  const shared = usable.findLast(({ source }) => source.kind === kind)
+  const shared = state.captures.findLast(({ applied }) => applied >= Math.max(slot, state.base))
   if (shared !== undefined) return shared
   if (host.applied < slot || state.rebuild !== undefined || hasUnwritableRow(state)) return undefined
-  if (!freeCapacity(state)) return usable.findLast(({ source }) => source.kind === 'rows')
-  if (kind === 'blocks') {
-    const { file } = host.store
-    const isRecent =
-      file !== undefined && state.flushed >= Math.max(slot, 1) && !hasUnsavedIndexes(host.store)
-    if (isRecent && state.checkpoint?.phase !== 'committing')
-      return addCapture(state, readMeta(file) as Position, blockSource(file, chunkBytes), out)
+  if (!freeCapacity(state)) return undefined
+  const file = flushed >= Math.max(slot, 1) ? host.store.file : undefined
+  if (file === undefined || hasUnsavedIndexes(host.store) || state.checkpoint?.phase === 'committing') {
     beginCheckpoint(state, machine, out)
     if (state.checkpoint !== undefined) return 'pending'
   }
-  return addCapture(state, host, rowSource(snapshotStore(host.store), chunkBytes), out)
+  return file && addCapture(state, file, out)
 }
 
 function freeCapacity(state: ReplicaState): boolean {
@@ -74,54 +63,39 @@ function freeCapacity(state: ReplicaState): boolean {
   return unused !== undefined
 }
 
-function addCapture(
-  state: ReplicaState,
-  position: Position,
-  source: Capture['source'],
-  out: Outbox,
-): Capture {
-  const { node, incarnation } = state.place
+function addCapture(state: ReplicaState, file: StateFile, out: Outbox): Capture {
+  const { node, incarnation, tuning } = state.place
+  const position = readMeta(file) as Position
   const capture: Capture = {
     id: `${node}.${incarnation}/${position.applied}/${Math.floor(out.random() * 2 ** 32).toString(36)}`,
     ...positionOf(position),
-    source,
+    source: blockSource(file, tuning.chunkBytes),
     receivers: new Map(),
     backups: 0,
     readMs: state.clock.now.monotonicMs,
     isLoading: false,
   }
   state.captures.push(capture)
-  if (source.kind === 'rows' && !source.isVerified) out.setTimer('serve', 0)
   return capture
 }
 
-/** After `pending`, a timer event follows. Undefined if the chunk does not exist. */
+/** After `pending`, a timer event follows. Undefined if the host has closed the capture. */
 export function readChunk(
   state: ReplicaState,
   capture: Capture,
-  cursor: Cursor,
+  offset: number,
   maxBytes: number,
   out: Outbox,
 ): SnapshotChunk | 'pending' | undefined {
   const { id, applied: slot, index, timeMs, digest, source } = capture
   if (source.pin.isClosed) return undefined
-  const body =
-    source.kind === 'rows' ? readRows(source, cursor, maxBytes) : readBlocks(source, cursor.offset, maxBytes)
+  const body = readBlocks(source, offset, maxBytes)
   if (typeof body === 'object') return { capture: id, slot, index, timeMs, digest, ...body }
-  if (source.kind === 'blocks' && !capture.isLoading && state.file !== undefined) {
+  if (!capture.isLoading && state.file !== undefined) {
     capture.isLoading = true
     writeState(out, { write: state.file.name, batch: barrierBatch, done: barrierPrefix + id })
   }
   return body
-}
-
-/** [RP33] One step. A block stream verifies itself. */
-export function verifyCaptures({ captures }: ReplicaState, out: Outbox): void {
-  for (const { source } of captures) {
-    if (source.kind === 'blocks' || source.isVerified || source.pin.isClosed) continue
-    source.isVerified = source.pin.verifyStep()
-    if (!source.isVerified) out.setTimer('serve', 0)
-  }
 }
 
 function isFinished({ receivers, backups }: Capture): boolean {

@@ -12,7 +12,7 @@ import type { StateMachine } from '../../replicated/state-machine.ts'
 import { checkpointWhenDue, reportGapCovered } from '../checkpoint.ts'
 import { resumeMs } from '../config.ts'
 import { canWrite } from '../file-writer.ts'
-import { type Of, type ReplicaMessage, type SnapshotChunk, usesBlocks } from '../messages.ts'
+import type { Of, ReplicaMessage, SnapshotChunk } from '../messages.ts'
 import { onNoSource } from '../rebuild.ts'
 import { type ReplicaState, sourcesOf, toOtherReplica } from '../state.ts'
 import { abortTransfer, dropOldState, install, releaseSender } from './installing.ts'
@@ -25,7 +25,7 @@ import {
   type Staging,
   stageChunk,
 } from './staging.ts'
-import { chunksPerWindow, firstCursor } from './window.ts'
+import { chunksPerWindow } from './window.ts'
 
 /** A snapshot that is being received. */
 export interface Incoming {
@@ -125,15 +125,13 @@ function newIncoming({ clock }: ReplicaState, node: NodeId, slot: number): Incom
 
 function request(state: ReplicaState, incoming: Incoming, kind: 'acknowledge' | 'resend', out: Outbox): void {
   const { node, slot, staging } = incoming
-  const { offset, from } = staging?.cursor ?? firstCursor
   const message: ReplicaMessage = {
     type: 'replica.snapshotAsked',
     slot,
-    offset,
+    offset: staging?.bytes ?? 0,
     window: chunksPerWindow * state.place.tuning.chunkBytes,
+    blocks: true,
     ...(staging && { capture: staging.capture }),
-    ...(from > 0 && { from }),
-    ...(usesBlocks(out) && { blocks: true }),
     ...(kind === 'resend' && { resend: true }),
   }
   incoming.asked.add(node)
@@ -226,20 +224,15 @@ export function onChunk(
 ): void {
   const { incoming } = state
   if (!incoming?.asked.has(nodeOf(from)) || (incoming.staging && hasAllChunks(incoming.staging))) return
-  // [LG4] Blocks leave no segments, which a node needs until it knows the cluster version.
-  if (chunk.blockBytes !== undefined && !usesBlocks(out)) return
   if (incoming.staging?.capture !== chunk.capture) onOffer(state, machine, incoming, nodeOf(from), chunk, out)
   const { staging } = incoming
   if (staging?.capture !== chunk.capture) return
-  const { cursor } = staging
-  if (!stageChunk(state, staging, chunk, out)) {
-    // The log will ask again. By then, the value may have been deleted.
-    out.note('cannot write a snapshot', { group: state.place.group, from: incoming.node })
-    abortTransfer(state, out, 'a value is too large')
-  } else if (hasAllChunks(staging)) {
+  const { bytes } = staging
+  stageChunk(state, staging, chunk, out)
+  if (hasAllChunks(staging)) {
     out.cancelTimer('snapshot')
     releaseSender(state, incoming.node, staging.capture, out)
-  } else if (staging.cursor !== cursor) {
+  } else if (staging.bytes > bytes) {
     incoming.investedMs += state.clock.now.monotonicMs - incoming.requestedMs
     incoming.tries = 0
     incoming.silentMs = 0
@@ -259,8 +252,9 @@ function onOffer(
   chunk: SnapshotChunk,
   out: Outbox,
 ): void {
-  const { slot, capture, blockBytes: estimatedBytes = 0 } = chunk
-  if (chunk.offset !== 0 || (chunk.from ?? 0) !== 0 || slot < incoming.slot) return
+  const { slot, capture, blockBytes: estimatedBytes } = chunk
+  // A member of 0.7.0 without capacity for another capture may offer one of rows.
+  if (estimatedBytes === undefined || chunk.offset !== 0 || slot < incoming.slot) return
   if (incoming.staging !== undefined) {
     if (node !== incoming.node) {
       releaseSender(state, node, capture, out)
@@ -271,7 +265,7 @@ function onOffer(
   }
   incoming.node = node
   if (reserveSpace(state, { bytes: 0, estimatedBytes })) {
-    incoming.staging = beginStaging(state, machine, node, chunk, out)
+    incoming.staging = beginStaging(state, node, chunk, estimatedBytes, out)
     return
   }
   // [RP35] The next request reports the current size, which deletions may have reduced.
@@ -280,8 +274,7 @@ function onOffer(
   incoming.silent = undefined
   if (state.rebuild !== undefined) state.rebuild.unansweredMs = 0
   incoming.offers.set(node, slot)
-  if (estimatedBytes > 0 && shouldDropOldState(state, incoming.offers, estimatedBytes))
-    dropOldState(state, machine, incoming, out)
+  if (shouldDropOldState(state, incoming.offers, estimatedBytes)) dropOldState(state, machine, incoming, out)
 }
 
 /** Without an acknowledgement, the sender stops after one window. */

@@ -5,12 +5,11 @@ import { type Host, newHost } from '../../replicated/machine-host.ts'
 import type { StateMachine } from '../../replicated/state-machine.ts'
 import { releaseAudit } from '../audit.ts'
 import { pointerTo, savePointer } from '../checkpoint.ts'
-import { discardMirror, installMirror } from '../compat/index.ts'
 import { startSideWhenCurrent, stopSide } from '../leader-side.ts'
 import { endRebuild } from '../rebuild.ts'
 import { takeOutdatedCopy } from '../repair.ts'
 import { askForReplay, type ReplicaState, releaseCaptures, toOtherReplica } from '../state.ts'
-import { openState, pointerRow, positionOf } from '../state-pointer.ts'
+import { openState, pointerRow } from '../state-pointer.ts'
 import type { Incoming } from './fetching.ts'
 import { transferActivity } from './space.ts'
 import { discardStaging, hasAllChunks, type Staging, stagingRow } from './staging.ts'
@@ -19,19 +18,18 @@ import { discardStaging, hasAllChunks, type Staging, stagingRow } from './stagin
 export function install(
   state: ReplicaState,
   machine: StateMachine,
-  { file, loader, bytes, position: { applied: slot } }: Staging,
+  { file, bytes, position: { applied: slot } }: Staging,
   out: Outbox,
 ): void {
   const { host } = openState(state.files, { name: file.name, id: file.id, applied: slot }, machine)
   replaceHost(state, machine, host, out)
   state.file = file
   state.incoming = undefined
-  if (loader === undefined) out.erase(stagingRow)
+  out.erase(stagingRow)
   activitiesOf(state.files).progress(transferActivity, { done: bytes, total: bytes, unit: 'bytes' })
   activitiesOf(state.files).release(transferActivity)
   state.chosen = Math.max(state.chosen, slot)
   follow(state.clock, host.timeMs)
-  installMirror(state.mirror, positionOf(host), out)
   out.note('installed a snapshot', { group: state.place.group, slot, keys: host.store.size })
   savePointer(state, pointerTo(state, machine, file), out)
   askForReplay(state, out)
@@ -57,7 +55,6 @@ export function discardState(state: ReplicaState, machine: StateMachine, out: Ou
   abortTransfer(state, out)
   replaceHost(state, machine, newHost(machine), out)
   endRebuild(state, out)
-  discardMirror(state.mirror, out)
   out.erase(pointerRow)
   state.flushed = 0
   state.chosen = 0
@@ -98,17 +95,12 @@ export function abortTransfer(state: ReplicaState, out: Outbox, reason = 'it is 
   activitiesOf(state.files).release(transferActivity, reason)
   if (incoming?.staging === undefined) return
   if (!hasAllChunks(incoming.staging)) releaseSender(state, incoming.node, incoming.staging.capture, out)
-  discardStaging(state, incoming.staging, out)
+  discardStaging(incoming.staging, out)
 }
 
-/** [RP6] An earlier release has no chunk at this offset, and so does not respond. */
+/** [RP6] */
 export function releaseSender(state: ReplicaState, node: NodeId, capture: string, out: Outbox): void {
-  toOtherReplica(
-    state,
-    node,
-    { type: 'replica.snapshotAsked', slot: 0, capture, offset: -1, done: true },
-    out,
-  )
+  toOtherReplica(state, node, { type: 'replica.snapshotAsked', capture, done: true }, out)
 }
 
 /** The caller changes the pointer in the same turn, so that is durable before the old file is removed. */

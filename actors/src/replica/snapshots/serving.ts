@@ -1,45 +1,26 @@
 /** Sends captures in chunks: to replicas within a window (RP30), and to backups one for each request. */
-import type { Address, Outbox, Request } from '@synod/runtime/protocol'
+import { type Address, encode, type Outbox, type Request } from '@synod/runtime/protocol'
 import type { ChunkAsked } from '../../replicated/queries.ts'
 import type { StateMachine } from '../../replicated/state-machine.ts'
-import type { Of, ReplicaMessage } from '../messages.ts'
+import type { Of, ReplicaMessage, SnapshotChunk } from '../messages.ts'
 import type { ReplicaState } from '../state.ts'
-import {
-  barrierPrefix,
-  type Capture,
-  findCapture,
-  openCapture,
-  readChunk,
-  verifyCaptures,
-} from './captures.ts'
-import {
-  acknowledge,
-  type Cursor,
-  chunksPerWindow,
-  compareCursors,
-  cursorAfter,
-  cursorOf,
-  firstCursor,
-  isFull,
-  newWindow,
-  recordSent,
-  type SendWindow,
-} from './window.ts'
+import { barrierPrefix, type Capture, findCapture, openCapture, readChunk } from './captures.ts'
+import { acknowledge, chunksPerWindow, isFull, newWindow, recordSent, type SendWindow } from './window.ts'
 
 /** A replica that reads a capture. */
 export interface Receiver {
   readonly window: SendWindow
-  /** It runs a release that requests each chunk separately, and repeats the request at a fixed interval. */
-  readonly isLegacy: boolean
   /** It has accepted this capture, so several chunks may be in flight. */
   isStreaming: boolean
-  /** Undefined once the last chunk has been sent. */
-  next: Cursor | undefined
+  /** The offset of the next chunk. Undefined once the last one has been sent. */
+  next: number | undefined
 }
 
-/** A request that waits for a checkpoint, a read or a verification. */
+type ChunkRequest = Exclude<Of<'replica.snapshotAsked'>, { done: true }>
+
+/** A request that waits for a checkpoint or a read. */
 export type DeferredRead =
-  | { readonly from: Address; readonly message: Of<'replica.snapshotAsked'> }
+  | { readonly from: Address; readonly message: ChunkRequest }
   | { readonly request: Request; readonly message: ChunkAsked }
 
 /** Beyond this, the oldest request is dropped. Its sender repeats it. */
@@ -58,54 +39,45 @@ export function onSnapshotAsked(
     return
   }
   state.deferredReads &&= state.deferredReads.filter(read => !('from' in read) || read.from !== from)
-  const capture = named ?? openCapture(state, machine, message, out)
+  const capture = named ?? openCapture(state, machine, message.slot, out)
   if (capture === 'pending') defer(state, { from, message })
   if (typeof capture !== 'object') return
   for (const other of state.captures) if (other !== capture) other.receivers.delete(from)
   capture.readMs = state.clock.now.monotonicMs
   // If the requested capture is gone, the new ID tells the receiver to start again.
-  const cursor = named === undefined ? firstCursor : cursorOf(message)
-  const receiver = advance(state, capture.receivers.get(from), message, cursor)
-  receiver.isStreaming = named !== undefined && !receiver.isLegacy
+  const offset = named === undefined ? 0 : message.offset
+  const receiver = advance(state, capture.receivers.get(from), message, offset)
+  receiver.isStreaming = named !== undefined
   capture.receivers.set(from, receiver)
   sendNext(state, capture, from, receiver, out)
 }
 
-/** Treats a request as an acknowledgement, or goes back to its cursor with a new window. */
+/** Treats a request as an acknowledgement, or goes back to its offset with a new window. */
 function advance(
-  { place, clock }: ReplicaState,
+  { clock }: ReplicaState,
   receiver: Receiver | undefined,
-  { window: offeredBytes, resend }: Of<'replica.snapshotAsked'>,
-  cursor: Cursor,
+  { window: maxBytes, resend }: ChunkRequest,
+  offset: number,
 ): Receiver {
-  const { chunkBytes, retryMs } = place.tuning
-  const nowMs = clock.now.monotonicMs
-  const isLegacy = offeredBytes === undefined
-  const maxBytes = offeredBytes ?? chunkBytes
-  if (receiver?.isLegacy === isLegacy && !resend) {
-    acknowledge(receiver.window, cursor, nowMs, maxBytes)
-    const [oldest] = receiver.window.inFlight
-    if (isLegacy || compareCursors(cursor, receiver.next ?? cursor) > 0) receiver.next = cursor
-    // An earlier release gives up after its third repetition.
-    if (!isLegacy || oldest === undefined || nowMs - oldest.sentMs < 2.5 * retryMs) return receiver
-  }
-  return { window: newWindow(maxBytes), isLegacy, isStreaming: false, next: cursor }
+  if (receiver === undefined || resend)
+    return { window: newWindow(maxBytes), isStreaming: false, next: offset }
+  acknowledge(receiver.window, offset, clock.now.monotonicMs, maxBytes)
+  if (receiver.next !== undefined) receiver.next = Math.max(receiver.next, offset)
+  return receiver
 }
 
 /** One chunk at a time: the messages of a turn share a frame, which is delivered only as a whole. */
 function sendNext(state: ReplicaState, capture: Capture, to: Address, receiver: Receiver, out: Outbox): void {
-  const { window, next, isLegacy } = receiver
+  const { window, next } = receiver
   if (next === undefined || !hasCredit(receiver)) return
-  const maxBytes = isLegacy ? window.bytes : Math.ceil(window.bytes / chunksPerWindow)
+  const maxBytes = Math.ceil(window.bytes / chunksPerWindow)
   const chunk = readChunk(state, capture, next, maxBytes, out)
   if (typeof chunk !== 'object') return
   out.send(to, { type: 'replica.snapshotChunk', ...chunk } satisfies ReplicaMessage)
-  const end = cursorAfter(chunk)
+  const end = chunk.offset + chunk.count
   recordSent(window, end, chunk.entries.length, state.clock.now.monotonicMs)
-  receiver.next = end.offset < chunk.total ? end : undefined
+  receiver.next = end < chunk.total ? end : undefined
   if (receiver.next !== undefined && hasCredit(receiver)) out.setTimer('serve', 0)
-  // It does not acknowledge the last chunk.
-  if (receiver.next === undefined && isLegacy) capture.receivers.delete(to)
 }
 
 function hasCredit({ window, isStreaming }: Receiver): boolean {
@@ -121,21 +93,31 @@ export function onBackupRead(
 ): void {
   const { maxBytes = state.place.tuning.chunkBytes } = message
   const isNew = message.capture === undefined
-  const capture = isNew ? openCapture(state, machine, message, out) : findCapture(state, message.capture)
+  if (isNew && message.slot === 0 && state.host.applied === 0 && state.rebuild === undefined) {
+    out.reply(request, emptySnapshot())
+    return
+  }
+  const capture = isNew ? openCapture(state, machine, message.slot, out) : findCapture(state, message.capture)
   if (capture === 'pending') defer(state, { request, message })
   if (capture === undefined) out.reply(request, null)
   if (typeof capture !== 'object') return
   capture.readMs = state.clock.now.monotonicMs
   if (isNew) capture.backups++
-  const cursor = isNew ? firstCursor : cursorOf(message)
-  const chunk = maxBytes > 0 ? readChunk(state, capture, cursor, maxBytes, out) : undefined
-  if (chunk === 'pending') defer(state, { request, message: { ...message, ...cursor, capture: capture.id } })
+  const offset = isNew ? 0 : message.offset
+  const chunk = maxBytes > 0 ? readChunk(state, capture, offset, maxBytes, out) : undefined
+  if (chunk === 'pending') defer(state, { request, message: { ...message, offset, capture: capture.id } })
   else if (chunk === undefined) out.reply(request, null)
   else {
-    if (cursorAfter(chunk).offset >= chunk.total) capture.backups = Math.max(0, capture.backups - 1)
-    const catalog = capture.source.kind === 'blocks' && chunk.offset === 0 && capture.source.catalog
+    if (offset + chunk.count >= chunk.total) capture.backups = Math.max(0, capture.backups - 1)
+    const catalog = offset === 0 && capture.source.catalog
     out.reply(request, { ...chunk, ...(catalog && { catalog }) })
   }
+}
+
+/** A replica that has applied nothing has no state file. */
+function emptySnapshot(): SnapshotChunk {
+  const position = { slot: 0, index: 0, timeMs: 0, digest: 0 }
+  return { capture: 'empty', ...position, offset: 0, total: 0, entries: encode([]), count: 0 }
 }
 
 function defer(state: ReplicaState, read: DeferredRead): void {
@@ -155,7 +137,6 @@ export function isServeTimer(name: string): boolean {
 }
 
 export function onServeTimer(state: ReplicaState, machine: StateMachine, name: string, out: Outbox): void {
-  verifyCaptures(state, out)
   for (const capture of state.captures) {
     if (name === barrierPrefix + capture.id) capture.isLoading = false
     for (const [to, receiver] of capture.receivers) sendNext(state, capture, to, receiver, out)

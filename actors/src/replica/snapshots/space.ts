@@ -7,18 +7,15 @@ import type { Staging } from './staging.ts'
 
 export const transferActivity = 'snapshot transfer'
 
-/** `estimatedBytes` is 0 for rows, which reserve one step at a time. False if the transfer must pause. */
+/** False if the transfer must pause. */
 export function reserveSpace(
   state: ReplicaState,
   { bytes, estimatedBytes }: Pick<Staging, 'bytes' | 'estimatedBytes'>,
 ): boolean {
   const activities = activitiesOf(state.files)
-  const total = estimatedBytes === 0 ? undefined : Math.max(bytes, estimatedBytes)
+  const total = Math.max(bytes, estimatedBytes)
   activities.progress(transferActivity, { done: bytes, total, unit: 'bytes' })
-  const diskBytes = neededBytes(
-    state,
-    total === undefined ? state.place.tuning.stagingCommitBytes : total - bytes,
-  )
+  const diskBytes = neededBytes(state, total - bytes)
   return activities.reserve(transferActivity, { diskBytes, priority: 'recovery' })
 }
 

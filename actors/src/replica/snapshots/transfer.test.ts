@@ -36,7 +36,7 @@ const machine: StateMachine = {
 }
 
 /** n3 is down, and has missed `dataBytes` that are no longer in any log. The round-trip time is 70 ms. */
-function lagging({ protocol = 'paxos', level = 4, bytesPerMs = 125, rows = 50, dataBytes = 1_000_000 } = {}) {
+function lagging({ protocol = 'paxos', bytesPerMs = 125, rows = 50, dataBytes = 1_000_000 } = {}) {
   const notes: string[] = []
   const sim = new Simulation({
     seed: 1,
@@ -46,7 +46,6 @@ function lagging({ protocol = 'paxos', level = 4, bytesPerMs = 125, rows = 50, d
   })
   const config = { group: { ...groupOf(3).group, protocol }, tuning: { tailSlots: 0, flushMs: 500 } }
   for (const node of sim.nodes) {
-    sim.setLevel(node, level)
     for (const actor of groupActors(config, machine)) sim.place(node, actor)
   }
   const state = (node: string): ReplicaState => sim.state(at(node, 'learner')) as ReplicaState
@@ -69,9 +68,9 @@ function lagging({ protocol = 'paxos', level = 4, bytesPerMs = 125, rows = 50, d
 }
 
 test.each([
-  { protocol: 'paxos', level: 4, bytesPerMs: 2_000, dataBytes: 6_000_000, rows: 100 },
-  { protocol: 'vr', level: 4, bytesPerMs: 125, dataBytes: 1_200_000, rows: 1 },
-  { protocol: 'paxos', level: 3, bytesPerMs: 125, dataBytes: 1_200_000, rows: 1 },
+  { protocol: 'paxos', bytesPerMs: 2_000, dataBytes: 6_000_000, rows: 100 },
+  { protocol: 'vr', bytesPerMs: 125, dataBytes: 1_200_000, rows: 1 },
+  { protocol: 'paxos', bytesPerMs: 125, dataBytes: 1_200_000, rows: 1 },
 ])('[RP30] one snapshot fills the link, while commits that need this link continue: %o', options => {
   const { sim, notes, state, run, write, isInstalled, traffic } = lagging(options)
   sim.restart('n3')
@@ -109,20 +108,17 @@ test.each(Object.entries(interruptions))('[RP31, RP34] a transfer resumes after 
   expect(state('n3').host.store.size).toBe(50)
 })
 
-test.each([3, 4])(
-  '[RP33] at version %i, a sender with a stale block rebuilds, and another member sends',
-  level => {
-    const { sim, notes, state, run, write, isInstalled } = lagging({ level, dataBytes: 50_000 })
-    sim
-      .storage('n1')
-      .files(actorOf(at('n1', 'learner')))
-      .dropWrites('1', 'dt/a0')
-    write({ prefix: 'a', rows: 1, bytes: 3 })
-    run(1_500)
-    sim.restart('n3')
-    sim.run(isInstalled)
-    expect(new StoreReader(state('n3').host.store).get('t/a0')).toBe('xxx')
-    expect(notes).toContain('n1 state file corrupt')
-    sim.run(() => notes.includes('n1 state rebuilt'))
-  },
-)
+test('[RP33] a sender with a stale block rebuilds, and another member sends', () => {
+  const { sim, notes, state, run, write, isInstalled } = lagging({ dataBytes: 50_000 })
+  sim
+    .storage('n1')
+    .files(actorOf(at('n1', 'learner')))
+    .dropWrites('1', 'dt/a0')
+  write({ prefix: 'a', rows: 1, bytes: 3 })
+  run(1_500)
+  sim.restart('n3')
+  sim.run(isInstalled)
+  expect(new StoreReader(state('n3').host.store).get('t/a0')).toBe('xxx')
+  expect(notes).toContain('n1 state file corrupt')
+  sim.run(() => notes.includes('n1 state rebuilt'))
+})

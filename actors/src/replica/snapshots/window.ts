@@ -2,13 +2,6 @@
  * The send window of a snapshot transfer (RP30). It follows the round-trip time, so that it fills the link but keeps the
  * queue short for the heartbeats and commits that share it.
  */
-import type { ChunkBody } from '../messages.ts'
-
-/** A position in a snapshot: a byte of the block stream, or a row and a byte of the part that starts with it. */
-export interface Cursor {
-  readonly offset: number
-  readonly from: number
-}
 
 export interface SendWindow {
   bytes: number
@@ -21,7 +14,8 @@ export interface SendWindow {
 }
 
 interface SentChunk {
-  readonly end: Cursor
+  /** The offset after its last byte. */
+  readonly end: number
   readonly bytes: number
   readonly sentMs: number
   readonly windowBytes: number
@@ -30,21 +24,6 @@ interface SentChunk {
 export const chunksPerWindow = 4
 const minWindowBytes = 8 << 10
 const queueDelayMs = { usual: 100, max: 300 }
-
-export const firstCursor: Cursor = { offset: 0, from: 0 }
-
-export function cursorOf({ offset, from = 0 }: Pick<ChunkBody, 'offset' | 'from'>): Cursor {
-  return { offset, from }
-}
-
-export function cursorAfter({ offset, count, entries, from = 0, of = 0 }: ChunkBody): Cursor {
-  const end = from + entries.length
-  return end < of ? { offset, from: end } : { offset: offset + count, from: 0 }
-}
-
-export function compareCursors(left: Cursor, right: Cursor): number {
-  return left.offset - right.offset || left.from - right.from
-}
 
 export function newWindow(maxBytes: number): SendWindow {
   return {
@@ -60,17 +39,17 @@ export function isFull({ bytes, inFlight }: SendWindow): boolean {
   return inFlight.reduce((sum, chunk) => sum + chunk.bytes, 0) >= bytes
 }
 
-export function recordSent(window: SendWindow, end: Cursor, bytes: number, sentMs: number): void {
+export function recordSent(window: SendWindow, end: number, bytes: number, sentMs: number): void {
   window.inFlight.push({ end, bytes, sentMs, windowBytes: window.bytes })
 }
 
-/** Everything before `cursor` has arrived. Adjusts the window once per round trip. */
-export function acknowledge(window: SendWindow, cursor: Cursor, nowMs: number, maxBytes: number): void {
-  const count = window.inFlight.findLastIndex(({ end }) => compareCursors(end, cursor) <= 0) + 1
+/** Everything before `offset` has arrived. Adjusts the window once per round trip. */
+export function acknowledge(window: SendWindow, offset: number, nowMs: number, maxBytes: number): void {
+  const count = window.inFlight.findLastIndex(({ end }) => end <= offset) + 1
   const acked = window.inFlight.splice(0, count)
   const last = acked.at(-1)
   // Otherwise an earlier transmission has arrived, which says nothing about the round-trip time.
-  if (last === undefined || compareCursors(last.end, cursor) !== 0) return
+  if (last?.end !== offset) return
   const rttMs = Math.max(1, nowMs - last.sentMs)
   window.minRttMs = Math.min(window.minRttMs, rttMs)
   for (const { bytes } of acked) window.ackedBytes += bytes

@@ -5,7 +5,6 @@
 import {
   assert,
   exceedsEncodedSize,
-  type PageRequest,
   type StateBatch,
   type StateBudget,
   StateCorrupt,
@@ -21,14 +20,12 @@ import {
   type Frozen,
   loadResident,
   markChanged,
-  nameIn,
   newStore,
   reportChanges,
   type StoreData,
   sortLater,
   sortWaiting,
   type TableData,
-  tableOf,
 } from './data.ts'
 import {
   decodeRow,
@@ -37,8 +34,6 @@ import {
   headerKey,
   pagesBetween,
   readHeader,
-  readPage,
-  readRow,
   rowPrefix,
   tryEncode,
 } from './format.ts'
@@ -212,16 +207,6 @@ function encodeWithin(
   return encoded !== undefined && encoded.length <= maxBytes ? encoded : undefined
 }
 
-/** The replicated rows of the running checkpoint. A deleted row has the value undefined. */
-export function frozenRows(store: StoreData): PlacedRow[] {
-  const { entries, values } = frozenOf(store)
-  const rows: PlacedRow[] = []
-  for (const [at, { table, name }] of entries.entries()) {
-    if (table !== store.local) rows.push([table.prefix, name, values[at]])
-  }
-  return rows
-}
-
 /** Ends a checkpoint whose commit is visible to reads of the file. Its rows can be evicted from now on. */
 export function thaw(store: StoreData): void {
   const { entries, counts, written } = frozenOf(store)
@@ -282,25 +267,4 @@ export function checkpointSync(store: StoreData, meta: unknown): void {
     isCommitted = batch.commit
   }
   thaw(store)
-}
-
-/** The value in the file, without later changes. */
-export function checkpointedValue(store: StoreData, key: string): unknown {
-  return readRow(store, rowPrefix + key)
-}
-
-/** A page of the replicated rows in the file, without later changes. `next` is the `after` of the following page. */
-export function checkpointedRows(
-  store: StoreData,
-  after: string | undefined,
-  { maxRows, maxBytes }: Pick<PageRequest, 'maxRows' | 'maxBytes'>,
-): { readonly rows: PlacedRow[]; readonly next: string | undefined } {
-  const from = after === undefined ? rowPrefix : `${rowPrefix}${after}\0`
-  const { keys, values, more } = readPage(store, { from, to: endOf(rowPrefix), maxRows, maxBytes })
-  const rows = keys.map((fileKey, at): PlacedRow => {
-    const key = fileKey.slice(rowPrefix.length)
-    const table = tableOf(store, key)
-    return [table.prefix, nameIn(table, key), decodeRow(store, values[at] as Uint8Array)]
-  })
-  return { rows, next: more ? keys.at(-1)?.slice(rowPrefix.length) : undefined }
 }

@@ -1,7 +1,7 @@
 /** Stores on state files in memory. */
 import { MemoryStateFiles } from '@synod/runtime/testing'
 import type { StoreData } from './data.ts'
-import { freeze, frozenRows, nextBatch, openStore, type Schema, thaw } from './file.ts'
+import { freeze, nextBatch, openStore, type Schema, thaw } from './file.ts'
 import { StoreWriter } from './store.ts'
 
 export const schema: Schema = { tables: ['l', 'r', 'v'], diskTables: ['r', 'v'] }
@@ -21,10 +21,13 @@ export function diskStore(cacheBytes = 0, machine = schema) {
 /** Runs a checkpoint, also of a store without a file. Returns the rows that it wrote. */
 export function checkpoint(data: StoreData): [key: string, value: unknown][] {
   freeze(data, 'meta')
-  const rows = frozenRows(data)
+  const { entries = [], values = [] } = data.frozen ?? {}
+  const rows = entries.flatMap(({ table, name }, at): [string, unknown][] =>
+    table === data.local ? [] : [[table.prefix + name, values[at]]],
+  )
   const batch = nextBatch(data, noLimits)
   if ('unwritable' in batch) throw new Error(`cannot write ${batch.unwritable[1]}`)
   data.file?.writeSync(batch)
   thaw(data)
-  return rows.map(([prefix, name, value]) => [prefix + name, value])
+  return rows
 }

@@ -3,9 +3,9 @@
  * results and those with their own retention count. The others are removed when their session acknowledges them.
  */
 
-import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, ReadonlyStore, Store } from '../../replicated/state-machine.ts'
 import { setNumbered } from '../../replicated/store/store.ts'
+import { oldRules } from '../../upgrade/old-rules.ts'
 import { limits, mebibytes, sizeOfResult } from '../limits.ts'
 import type { TxKey } from '../messages.ts'
 import type { Outcome, TxId } from '../operations.ts'
@@ -14,9 +14,8 @@ import { ownText, type RecordRow, rowKey, table } from '../rows.ts'
 /** The capacity that a record uses in addition to the values in it, in bytes. */
 export const recordBytes = 1_024
 
-/** [EO6, RM10] Earlier releases hold all records in memory. */
-export function dedupCapacity(rules: number): number {
-  return supports(rules, 'fullRetention') ? limits.answerBytes : 2 ** 30
+function dedupCapacity(rules: number): number {
+  return oldRules(rules).hasSmallCapacity ? 2 ** 30 : limits.answerBytes
 }
 
 /** [EO9] How long a large result is kept while the group is under pressure. */
@@ -55,13 +54,13 @@ export function hasCapacity(
 }
 
 /** Checked before execution, when the size of the result is unknown. */
-export function isFull(store: ReadonlyStore, rules: number): boolean {
-  return retainedBytes(store) + recordBytes > dedupCapacity(rules)
+export function isFull(store: ReadonlyStore): boolean {
+  return retainedBytes(store) + recordBytes > limits.answerBytes
 }
 
-export function capacityMessage(group: string, rules: number): string {
+export function capacityMessage(group: string): string {
   return (
-    `${group} has reached its capacity for idempotency keys (${mebibytes(dedupCapacity(rules))}); no changes were applied. ` +
+    `${group} has reached its capacity for idempotency keys (${mebibytes(limits.answerBytes)}); no changes were applied. ` +
     'Retry with the same key after older keys expire. To prevent this, lower idempotency.retentionMs or add groups'
   )
 }
@@ -76,7 +75,7 @@ export function mayExpireResult(
   record: RecordRow,
   { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
 ): boolean {
-  if (!supports(rules, 'fullRetention') || record.retainUntilMs === undefined) return false
+  if (oldRules(rules).keepsLargeResults || record.retainUntilMs === undefined) return false
   const isLarge = (record.bytes ?? 0) >= 2 * recordBytes
   return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store, rules)
 }

@@ -7,9 +7,9 @@
  * expired ids (expired-ids.ts) rejects the others.
  */
 
-import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, ReadonlyStore, ReadonlyTable, Store } from '../../replicated/state-machine.ts'
 import { getNumbered, setNumbered } from '../../replicated/store/store.ts'
+import { oldRules } from '../../upgrade/old-rules.ts'
 import type { Decision, Retention } from '../commands.ts'
 import type { Attempt, TxKey } from '../messages.ts'
 import type { Outcome, TxId } from '../operations.ts'
@@ -125,8 +125,9 @@ export function record(
 ): Decision {
   const plain: RecordRow =
     at === undefined ? { outcome, closed: attempt, timeMs } : { outcome, closed: attempt, timeMs, at }
-  const row = sources !== undefined && supports(rules, 'purges') ? { ...plain, sources } : plain
-  const bytes = supports(rules, 'storageLimits') ? chargedBytes(outcome, retainMs !== undefined) : 0
+  const old = oldRules(rules)
+  const row = sources === undefined || old.ignoresErasures ? plain : { ...plain, sources }
+  const bytes = old.hasNoLimits ? 0 : chargedBytes(outcome, retainMs !== undefined)
   addRetainedBytes(store, bytes - usedBytes)
   setNumbered(
     table.records(store),
@@ -182,21 +183,16 @@ export function mayExpire(
   { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
 ): boolean {
   if (table.unfinished(store).has(tx)) return false
-  // [RM10] Earlier releases shortened the retention under pressure, and their commands must replay as they ran.
-  const mayShorten =
-    supports(rules, 'storageLimits') &&
-    !supports(rules, 'fullRetention') &&
-    record.retainUntilMs !== undefined
+  const old = oldRules(rules)
+  const mayShorten = old.shortensRetention && record.retainUntilMs !== undefined
   if (mayShorten && isUnderPressure(store, rules) && record.timeMs + tightRetentionMs <= timeMs) return true
-  return (
-    expiresAt(store, record, rules) <= timeMs || (supports(rules, 'storageLimits') && isOversized(record))
-  )
+  return expiresAt(store, record, rules) <= timeMs || (!old.hasNoLimits && isOversized(record))
 }
 
 /** By the group's clock. [EO6] Only records without a retention of their own can expire sooner. */
 export function expiresAt(store: ReadonlyStore, record: RecordRow, rules: number): number {
   if (record.retainUntilMs !== undefined) return record.retainUntilMs
-  const isCrowded = supports(rules, 'storageLimits') && table.records(store).size > recordsAtEase
+  const isCrowded = !oldRules(rules).hasNoLimits && table.records(store).size > recordsAtEase
   return record.timeMs + (isCrowded ? crowdedRetentionMs : defaultRetentionMs)
 }
 

@@ -2,9 +2,10 @@
  * [PG1, PG2] Removes the keys and values of erased tenants from stored responses (cluster/src/node/purge/SPEC.md). A tenant
  * is identified by its placement, because its name must not be stored.
  */
-import { supports } from '@synod/runtime/protocol'
+
 import type { ApplyContext, ReadonlyStore, Store } from '../../replicated/state-machine.ts'
 import { placement } from '../../sharding/shard-map.ts'
+import { oldRules } from '../../upgrade/old-rules.ts'
 import type { Redact } from '../commands.ts'
 import type { Numbered } from '../messages.ts'
 import { ownText, type RecordRow, rowKey, table } from '../rows.ts'
@@ -27,7 +28,7 @@ export function purgeRequestIn(store: ReadonlyStore): number {
 }
 
 export function recordErasure(store: Store, tenant: number, { index, timeMs, rules }: ApplyContext): void {
-  if (!supports(rules, 'purges')) return
+  if (oldRules(rules).ignoresErasures) return
   const others = pendingErasures(store).filter(erasure => erasure.tenant !== tenant)
   store.put(rowKey.erasures, [...others, { tenant, index, timeMs }])
 }

@@ -3,7 +3,7 @@
  * For the others, the leader locks its own share in memory, sends prepares in parallel, logs the decision, and answers.
  * Nobody waits for the steps after that (finish, forget).
  */
-import { type Address, type Request, supports } from '@synod/runtime/protocol'
+import type { Address, Request } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import { recordResponse } from '../../retransmission-timer.ts'
 import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } from '../commands.ts'
@@ -94,7 +94,7 @@ function propose(turn: Turn, running: Running, as: 'decision' | 'probe'): void {
     operations,
     votes,
     ...probe,
-    ...sourcesFor(turn, sources),
+    ...sourcesFor(sources),
   })
 }
 
@@ -164,23 +164,20 @@ function onAllVotes(turn: Turn, running: Running, votes: ReadonlyMap<string, Yes
 function refuse(turn: Turn, running: Running, refused: RefusedOperation): void {
   running.phase = { at: 'proposed' }
   const operations = running.submit.shares.flatMap(share => share.operations)
-  const sources = sourcesFor(turn, refusalSources(operations, refused.operation))
-  turn.out.propose({ type: 'refuse', ...common(running), ...placeFor(turn, running), refused, ...sources })
+  const sources = sourcesFor(refusalSources(operations, refused.operation))
+  turn.out.propose({ type: 'refuse', ...common(running), ...placeFor(running), refused, ...sources })
 }
 
 /** [PG2] A command does not have the operations of other groups. */
-function sourcesFor({ out }: Turn, sources: readonly number[] | undefined): Pick<Decide, 'sources'> {
-  return sources !== undefined && supports(rulesFor(out), 'purges') ? { sources } : {}
+function sourcesFor(sources: readonly number[] | undefined): Pick<Decide, 'sources'> {
+  return sources === undefined ? {} : { sources }
 }
 
 /** [TX13, TX14] The next step begins only after the log has closed this attempt. */
 export function close(turn: Turn, running: Running, then: AfterClosing): void {
   const { tx, attempt, age } = running
   running.phase = { at: 'closing', then }
-  const closing = retained(
-    { tx, attempt, age, ...placeFor(turn, running) },
-    { retainMs: running.submit.retainMs },
-  )
+  const closing = retained({ tx, attempt, age, ...placeFor(running) }, { retainMs: running.submit.retainMs })
   turn.out.propose({ type: 'abort', attempts: [closing] })
 }
 
@@ -225,7 +222,7 @@ export function onFailed(turn: Turn, command: Execute | Decide, failed: string):
   if (running === undefined || !isOurs(running, command)) return
   const operation = command.operations[0]?.index ?? 0
   const refused = { reason: 'invalid', operation, detail: `it failed: ${failed}` } as const
-  turn.out.propose({ type: 'refuse', ...common(running), ...placeFor(turn, running), refused })
+  turn.out.propose({ type: 'refuse', ...common(running), ...placeFor(running), refused })
 }
 
 function isOurs(running: Running, { attempt }: Attempt): boolean {
@@ -281,7 +278,7 @@ function end(turn: Turn, running: Running, how: Exclude<AfterClosing, 'retry'>):
     rejectAll(turn, running, {
       type: 'overloaded',
       closed,
-      detail: capacityMessage(turn.seat.group, rulesFor(turn.out)),
+      detail: capacityMessage(turn.seat.group),
     })
     return
   }
@@ -319,8 +316,8 @@ export function entrantOf(running: Running): Entrant {
 }
 
 /** [EO8] For commands that do not have the operations themselves. */
-function placeFor({ out }: Turn, running: Running): { readonly at?: number } {
-  const at = supports(rulesFor(out), 'reconfiguration') ? placeOf(ownOperations(running)) : undefined
+function placeFor(running: Running): { readonly at?: number } {
+  const at = placeOf(ownOperations(running))
   return at === undefined ? {} : { at }
 }
 

@@ -2,15 +2,7 @@
  * The leader side of a shard: coordinator and participant at once. This file lists its events and their handlers. Every
  * event ends by serving the lock queue, so that transactions continue as soon as their locks are free.
  */
-import {
-  type Address,
-  type Event,
-  type NodeId,
-  type Request,
-  supports,
-  unreachable,
-} from '@synod/runtime/protocol'
-import { rulesFor } from '../../replicated/machine-host.ts'
+import { type Address, type Event, type NodeId, type Request, unreachable } from '@synod/runtime/protocol'
 import type { Applied, LeaderOutbox, LeaderSide, Seat } from '../../replicated/state-machine.ts'
 import { releaseFileCheck } from '../../replicated/store/file-check.ts'
 import type {
@@ -185,7 +177,7 @@ function onMessage(turn: Turn, from: Address | Request, message: TransactionMess
         group: seat.group,
         leader: seat.node,
         marks,
-        ...(supports(rulesFor(turn.out), 'itemizedMoves') && { outgoing: verifiedOutgoingStatus(turn) }),
+        outgoing: verifiedOutgoingStatus(turn),
       } satisfies Heated)
     }
     default:

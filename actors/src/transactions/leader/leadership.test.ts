@@ -38,7 +38,7 @@ test('[TX16] a leader that loses the lead says so; its proposals stay open', () 
     keys: [{ keyspace: 'kv', key: 'a' }],
     fast: false,
   })
-  bench.message(client, { type: 'lookup', id: { session: 's', sequence: 3 }, tag: 8 })
+  bench.message(client, { type: 'lookup', id: { session: 's', sequence: 3 }, tag: 8, epoch: 1 })
   bench.take()
   bench.restart()
   const notLeader = { type: 'notLeader', group: 'kv.0', leader: null }

@@ -29,7 +29,7 @@ export function dropOutdatedCheck(turn: Turn): void {
   state.moveCheck = undefined
 }
 
-/** An assignment from an earlier release names only the piece, by its epoch. */
+/** An assignment without `outgoing` names only the piece, by its epoch. */
 function currentMove({ seat }: Turn): string | number | undefined {
   const { outgoing, moving } = assignmentOf(seat.store) ?? {}
   return outgoing?.shard ?? moving?.source.since

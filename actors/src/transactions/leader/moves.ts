@@ -2,8 +2,7 @@
  * Both sides of a shard that moves (../../sharding/SPEC.md, SH11). The leader of its new group asks for the rows, portion
  * by portion. The leader of the old one waits until nobody uses them.
  */
-import { type Address, supports } from '@synod/runtime/protocol'
-import { rulesFor } from '../../replicated/machine-host.ts'
+import type { Address } from '@synod/runtime/protocol'
 import type { MovingShard } from '../../sharding/shard-map.ts'
 import type { MoveResult, ReleaseRows } from '../commands.ts'
 import type { MovedRows, TakeRows } from '../messages.ts'
@@ -49,14 +48,18 @@ export function onReleased(turn: Turn, { since, last, to }: ReleaseRows, result:
   const moving = assignmentOf(seat.store)?.moving
   if (result === null || moving?.source.since !== since) return
   if (!verifyForMove(turn)) return
-  const isItemized = supports(rulesFor(out), 'itemizedMoves')
-  const portion = {
-    ...rowsAfter(seat.store, moving, last, state.portion, isItemized),
-    ...(isItemized && { isItemized }),
-  }
+  const portion = rowsAfter(seat.store, moving, last, state.portion)
   const { group } = seat
   const { position } = result
-  const message: MovedRows = { type: 'movedRows', since, group, ...portion, position, timeMs: out.timeMs }
+  const message: MovedRows = {
+    type: 'movedRows',
+    since,
+    group,
+    ...portion,
+    isItemized: true,
+    position,
+    timeMs: out.timeMs,
+  }
   out.send(to, message)
 }
 

@@ -125,7 +125,7 @@ test('[TX11] a read that waited while its key moved away is refused', () => {
 test('a lookup returns the record, or waits for a running transaction; it says "nothing known" only after a read point', () => {
   const bench = leaderBench()
   const lookup = (sequence: number) =>
-    bench.message(client, { type: 'lookup', id: { session: 's', sequence }, tag: sequence })
+    bench.message(client, { type: 'lookup', id: { session: 's', sequence }, tag: sequence, epoch: 1 })
   const statuses = () =>
     bench.takeType('submitted').map(({ message }) => (message.outcome as { status: string }).status)
   bench.message(client, submit(1, { 'kv.0': [put('a', 1)] }))
@@ -148,11 +148,11 @@ test('[EO2] a lookup does not get the outcome of a different request that runs u
   const id = { session: 's', sequence: 1 }
   const told = () =>
     bench.takeType('submitted').map(({ message }) => [message.send ?? `tag ${message.tag}`, message.outcome])
-  bench.message(client, { type: 'lookup', id, fingerprint: 'g', tag: 1 })
+  bench.message(client, { type: 'lookup', id, fingerprint: 'g', tag: 1, epoch: 1 })
   bench.message(client, submit(1, { 'kv.0': [put('a', 1)] }, { fingerprint: 'f', send: 7 }))
   bench.confirmAll()
   expect(told()).toMatchObject([['tag 1', { status: 'conflictingRequest' }]])
-  bench.message(client, { type: 'lookup', id, fingerprint: 'f', tag: 2 })
+  bench.message(client, { type: 'lookup', id, fingerprint: 'f', tag: 2, epoch: 1 })
   bench.applyAll()
   expect(told()).toMatchObject([
     [7, { status: 'committed' }],

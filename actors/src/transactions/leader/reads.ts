@@ -220,7 +220,7 @@ function finishLookup(turn: Turn, token: number): void {
   const assignment = assignmentOf(turn.seat.store)
   const { epoch, tag } = lookup
   if (running !== undefined) waitFor(turn, running, asker, lookup)
-  else if (epoch !== undefined && (assignment?.epoch !== epoch || assignment.moving !== undefined)) {
+  else if (assignment?.epoch !== epoch || assignment.moving !== undefined) {
     const { group } = turn.seat
     respond(turn, asker.to, { type: 'wrongEpoch', group, epoch: epochTold(assignment), tag })
   } else {

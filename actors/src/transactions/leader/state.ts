@@ -176,7 +176,6 @@ export interface LeaderState {
     keys: number | undefined
     /** Undefined if the current sweep began under another leader. */
     keysSeen: number | undefined
-    capacity: number
     expiredResults: number
     rejections: number
   }
@@ -230,7 +229,7 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     armed: { tick: false, flush: false },
     forgetAt: 0,
     sweep: { records: '', tombstones: '', sessions: '', pages: 0 },
-    idempotency: { keys: undefined, keysSeen: 0, capacity: 0, expiredResults: 0, rejections: 0 },
+    idempotency: { keys: undefined, keysSeen: 0, expiredResults: 0, rejections: 0 },
   }
 }
 

@@ -1,10 +1,12 @@
 /** Lists the current transactions of a group, for operators. */
+
 import type { Figures, Json } from '@synod/runtime/protocol'
 import type { LockRequest } from '../../concurrency/lock-modes.ts'
 import { conflicting } from '../../concurrency/lock-table.ts'
 import type { Age } from '../../concurrency/waiting.ts'
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
 import { retainedBytes } from '../dedup/capacity.ts'
+import { limits } from '../limits.ts'
 import type { TxKey } from '../messages.ts'
 import { firstKeys } from '../operations.ts'
 import { table } from '../rows.ts'
@@ -178,7 +180,7 @@ export function idempotencyFigures({ idempotency }: LeaderState, store: Readonly
   return {
     ...(idempotency.keys !== undefined && { idempotencyKeys: idempotency.keys }),
     idempotencyBytes: retainedBytes(store),
-    idempotencyCapacity: idempotency.capacity,
+    idempotencyCapacity: limits.answerBytes,
     idempotencyExpiredResults: idempotency.expiredResults,
     idempotencyRejections: idempotency.rejections,
   }

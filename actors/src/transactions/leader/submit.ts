@@ -1,8 +1,7 @@
 /**
  * Handles a submit of a session: the answer is already recorded, the transaction is already running, or it starts now.
  */
-import { type Address, featureVersions, type Request, supports } from '@synod/runtime/protocol'
-import { rulesFor } from '../../replicated/machine-host.ts'
+import type { Address, Request } from '@synod/runtime/protocol'
 import { capacityMessage, isFull } from '../dedup/capacity.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
 import { firstUnfit, limits } from '../limits.ts'
@@ -89,42 +88,22 @@ function start(
     respond(turn, from, { type: 'overloaded', group, tx, ...echo(message) })
     return
   }
-  // The sender may have learned of the upgrade before this leader, so it should retry.
-  if (!supports(rulesFor(turn.out), 'rangeReads') && message.shares.some(hasRanges)) {
-    const detail = `ranges need cluster version ${featureVersions.rangeReads}`
-    respond(turn, from, { type: 'overloaded', group, tx, detail, ...echo(message) })
-    return
-  }
   if (message.isReadOnly) {
     beginReadOnly(turn, callerOf(from, message), tx, message)
     return
   }
-  if (message.retainMs !== undefined && isFull(seat.store, rulesFor(turn.out))) {
+  if (message.retainMs !== undefined && isFull(seat.store)) {
     state.idempotency.rejections += 1
     respond(turn, from, {
       type: 'overloaded',
       group,
       tx,
-      detail: capacityMessage(group, rulesFor(turn.out)),
+      detail: capacityMessage(group),
       ...echo(message),
     })
     return
   }
-  // [TX45] The sender may have learned of the upgrade before this leader, so it should retry.
-  if (!supports(rulesFor(turn.out), 'validatedReads') && message.shares.some(hasPredicate)) {
-    const detail = `predicates need cluster version ${featureVersions.validatedReads}`
-    respond(turn, from, { type: 'overloaded', group, tx, detail, ...echo(message) })
-    return
-  }
   begin(turn, from, tx, withAddsInOrder(message), record)
-}
-
-function hasRanges({ operations }: Share): boolean {
-  return operations.some(({ operation }) => 'ranges' in operation)
-}
-
-function hasPredicate({ operations }: Share): boolean {
-  return operations.some(({ operation }) => 'predicate' in operation)
 }
 
 /** [TX19] The reason why the request can never run. It depends on the request alone. */

@@ -5,12 +5,11 @@
  * An index by expiry would cost each keyed request further writes, and would delete in random key order.
  */
 
-import { supports } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { ReadonlyTable } from '../../replicated/state-machine.ts'
 import { tombstoneMs } from '../apply-forget.ts'
 import type { ForgetResult } from '../commands.ts'
-import { dedupCapacity, isOversized, mayExpireResult, retainedBytes } from '../dedup/capacity.ts'
+import { isOversized, mayExpireResult, retainedBytes } from '../dedup/capacity.ts'
 import { defaultRetentionMs, expiresAt, sessionsKept } from '../dedup/exactly-once.ts'
 import { rowKey, table } from '../rows.ts'
 import type { Turn } from './state.ts'
@@ -61,8 +60,7 @@ export function onForgotten(turn: Turn, { forgotten, expiredResults = 0 }: Forge
   if (forgotten + expiredResults >= sweepLimits.candidates / 4) armSweep(turn, true)
 }
 
-function armSweep({ state, seat: { store }, out }: Turn, hasBacklog: boolean): void {
-  state.idempotency.capacity = dedupCapacity(rulesFor(out))
+function armSweep({ seat: { store }, out }: Turn, hasBacklog: boolean): void {
   const rows = Math.max(table.records(store).size, table.tombstones(store).size)
   const pages = Math.max(rows / sweepLimits.rows, Math.min(rows, retainedBytes(store) / sweepLimits.bytes))
   const usualMs = Math.min(pauseMs.small, Math.max(pauseMs.large, cycleMs / pages))
@@ -70,9 +68,9 @@ function armSweep({ state, seat: { store }, out }: Turn, hasBacklog: boolean): v
 }
 
 /** A long cycle saves its position, so that frequent elections do not keep it from reaching the last rows. */
-function cursorToSave({ state: { sweep }, seat, out }: Turn): string | undefined {
+function cursorToSave({ state: { sweep }, seat }: Turn): string | undefined {
   sweep.pages = sweep.records === '' ? 0 : sweep.pages + 1
-  if (!supports(rulesFor(out), 'fullRetention') || sweep.pages % pagesPerSavedCursor !== 0) return undefined
+  if (sweep.pages % pagesPerSavedCursor !== 0) return undefined
   return sweep.records === (seat.store.get(rowKey.sweep) ?? '') ? undefined : sweep.records
 }
 

@@ -40,7 +40,7 @@ export interface Portion {
   /** The old group's position and clock after all its commands for these rows. */
   readonly position: number
   readonly timeMs: number
-  /** [TX41] The new group confirms these values by name, so that the old one deletes them without a scan. */
+  /** [TX41] The new group confirms these values by name, so that the old one deletes them without a scan. Old log entries lack it. */
   readonly isItemized?: true
 }
 
@@ -60,13 +60,12 @@ export const maxPortionRows = 500
 
 type Range = Pick<MovingShard, 'keyspace' | 'from' | 'to'>
 
-/** Only the last row may exceed the bytes. Only an itemized portion uses the index, because any other is released by a scan. */
+/** Only the last row may exceed the bytes. */
 export function rowsAfter(
   store: ReadonlyStore,
   shard: Range,
   after: RowPlace | null,
   most = usualPortion,
-  isItemized = false,
 ): Pick<Portion, 'after' | 'rows' | 'last'> {
   const rows: Portion['rows'][number][] = []
   let last: RowPlace | null = null
@@ -74,8 +73,7 @@ export function rowsAfter(
   for (const kind of kinds.slice(after === null ? 0 : kinds.indexOf(after.kind))) {
     const all = store.table(kind)
     const from = after?.kind === kind ? `${after.name}\u0000` : ''
-    const indexed =
-      isItemized && (kind === 'r' || kind === 'v') ? indexedNames(store, shard, kind, from) : undefined
+    const indexed = kind === 'r' || kind === 'v' ? indexedNames(store, shard, kind, from) : undefined
     for (const name of indexed ?? namesAfter(store, shard, kind, after)) {
       last = { kind, name }
       const row = kind === 'v' && !hasItem(shard, name) ? undefined : all.get(name)

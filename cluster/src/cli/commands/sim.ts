@@ -20,7 +20,6 @@ export const searched: readonly string[] = [
   'queries',
   'queries-failover',
   'queries-disk',
-  'queries-upgrade',
   'commit',
   'conflict',
   'saga',

@@ -203,7 +203,6 @@ export class CapacityMonitor implements GossipSubscriber {
       segmentBytes: totalOf(figures, 'segmentBytes'),
     })
     this.#updateReport(running, figures, disk)
-    if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
     this.#lowDiskTicks = disk.freeBytes < disk.lowBytes ? this.#lowDiskTicks + 1 : 0
     if (this.#lowDiskTicks > 0) this.#reportLowDisk(running)
   }
@@ -259,14 +258,6 @@ export class CapacityMonitor implements GossipSubscriber {
     this.#measuredTurn = turn
     this.#ticksLeft = this.#backoffTicks
     this.#backoffTicks = Math.min(2 * this.#backoffTicks, maxBackoffTicks)
-  }
-
-  #holdSweeps(running: Running): void {
-    const { node, groups, isReadReplica } = this.#ports
-    for (const { group, members } of groups()) {
-      if (members.includes(node) || isReadReplica?.())
-        running.tell(replicaAddress(node, group), { type: 'replica.noSweep' })
-    }
   }
 
   /** [FU31] */

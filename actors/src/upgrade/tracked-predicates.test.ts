@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest'
-import { exclude, locksOf } from '../../concurrency/lock-modes.ts'
-import { client, leaderBench, submit } from '../leader-bench.fixture.ts'
-import { add, del, type OneShard, oneShard } from '../one-shard.fixture.ts'
-import type { Operation } from '../operations.ts'
+import { exclude, locksOf } from '../concurrency/lock-modes.ts'
+import { add, del, type OneShard, oneShard } from '../transactions/one-shard.fixture.ts'
+import type { Operation } from '../transactions/operations.ts'
 import { trackingLimits } from './tracked-predicates.ts'
 
 const put = (key: string, labels?: number[]): Operation => ({
@@ -79,12 +78,4 @@ test.each([
     track(shard, at * indexStep, 1 + at * valueStep),
   )
   expect(checks.slice(0, 2).map(check => outcomeOf(shard, check))).toEqual(['refused', 'committed'])
-})
-
-test('[TX45] below cluster version 4, a leader accepts no predicate', () => {
-  const bench = leaderBench({ level: 3 })
-  bench.message(client, submit(1, { 'kv.0': [track(oneShard())] }))
-  expect(bench.takeType('overloaded')).toMatchObject([
-    { message: { detail: 'predicates need cluster version 4' } },
-  ])
 })

@@ -1,14 +1,15 @@
 /**
  * [TX43–TX45] Detects phantoms. A `get` starts tracking a predicate, a write that may satisfy it ends the tracking, and a
- * `check` holds if tracking was uninterrupted. Evicting an entry is therefore always safe. Code of 0.6.0 uses it only
- * below cluster version 6, and validates ranges afterwards (../label-window.ts).
+ * `check` holds if tracking was uninterrupted. Evicting an entry is therefore always safe. predicate-locks.ts says
+ * which writers use predicates.
  */
-import { labelIn, type Predicate } from '../../concurrency/compat/predicates.ts'
-import type { WriteLabels } from '../../concurrency/lock-modes.ts'
-import { entriesIn, scopeOf } from '../../concurrency/ranges.ts'
-import type { ReadonlyStore, Store } from '../../replicated/state-machine.ts'
-import { hash32 } from '../../sharding/shard-map.ts'
-import { assignmentOf, rowKey } from '../rows.ts'
+
+import type { WriteLabels } from '../concurrency/lock-modes.ts'
+import { entriesIn, scopeOf } from '../concurrency/ranges.ts'
+import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
+import { hash32 } from '../sharding/shard-map.ts'
+import { assignmentOf, rowKey } from '../transactions/rows.ts'
+import { labelIn, type Predicate } from './predicate-locks.ts'
 
 /** Values are spread over buckets, so that a change copies only a small row. */
 export const trackingLimits = { indexes: 128, buckets: 256, valuesPerBucket: 32 } as const

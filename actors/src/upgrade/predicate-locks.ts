@@ -1,8 +1,9 @@
 /**
  * [CC9] Predicate locks (Eswaran, Gray, Lorie, Traiger, 1976) on one value of a secondary index. They serve the validated
- * takes of 0.4.0 and 0.5.0, and of clusters below version 6. Later code locks ranges (../ranges.ts).
+ * takes of 0.4.0 and 0.5.0, whose logs and prepared transactions hold them. A writer of 0.7.0 also sends them while it
+ * does not know the cluster version yet. All other writers lock ranges (../concurrency/ranges.ts).
  */
-import { entriesIn, type IndexLabels, scopeOf } from '../ranges.ts'
+import { entriesIn, type IndexLabels, scopeOf } from '../concurrency/ranges.ts'
 
 /** The rows of one type that have one value in an index. */
 export interface Predicate {

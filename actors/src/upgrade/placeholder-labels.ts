@@ -1,8 +1,9 @@
 /** [TX62] 0.6.0 labels the placeholder of a deleted actor like an actor in its initial state. */
-import { type Json, supports } from '@synod/runtime/protocol'
-import { entriesIn, type IndexLabels } from '../../concurrency/ranges.ts'
-import type { ApplyContext } from '../../replicated/state-machine.ts'
-import type { Operation } from '../operations.ts'
+import type { Json } from '@synod/runtime/protocol'
+import { entriesIn, type IndexLabels } from '../concurrency/ranges.ts'
+import type { ApplyContext } from '../replicated/state-machine.ts'
+import type { Operation } from '../transactions/operations.ts'
+import { oldRules } from './old-rules.ts'
 
 /** Later releases label the key in this index whenever an actor is created or deleted. */
 const keyIndex = 0
@@ -15,7 +16,7 @@ export function trustedLabels(
 ): IndexLabels | undefined {
   const labels = 'indexLabels' in write ? write.indexLabels : undefined
   if (write.op !== 'put' || holdsActor(before) === holdsActor(write.value)) return labels
-  return supports(rules, 'placeholderLabels') && entriesIn(labels, keyIndex)?.length === 0
+  return !oldRules(rules).trustsPlaceholderLabels && entriesIn(labels, keyIndex)?.length === 0
     ? undefined
     : labels
 }
