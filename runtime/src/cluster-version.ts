@@ -1,5 +1,5 @@
 /**
- * The cluster version, and the features that it gates. A release reads all its versions and writes that of its cluster,
+ * The cluster version, and the features that it gates. A release runs at its own version and at the previous one,
  * which permits a rolling upgrade and a rollback (cluster/src/node/cluster-version/SPEC.md). Released fields call the
  * version `level`, and log entries call it `rules`.
  */
@@ -13,17 +13,12 @@ export interface ClusterVersionInfo {
 }
 
 export const clusterVersions: readonly ClusterVersionInfo[] = [
-  { level: 1, file: 7, release: '0.1.0' },
-  { level: 2, file: 8, release: '0.2.0' },
-  { level: 3, file: 9, release: '0.3.0' },
-  { level: 4, file: 10, release: '0.4.0' },
-  { level: 5, file: 11, release: '0.5.0' },
-  { level: 6, file: 12, release: '0.6.0' },
   { level: 7, file: 13, release: '0.7.0' },
   { level: 8, file: 14, release: '0.8.0' },
 ]
-export const oldestClusterVersion: number = 1
-export const newestClusterVersion: number = clusterVersions.length
+/** No actor runs below it. */
+export const oldestClusterVersion: number = 7
+export const newestClusterVersion: number = 8
 
 /** The first cluster version of each feature. Below it, a node of an earlier release would misread the feature's data. */
 export const featureVersions = {
@@ -100,11 +95,6 @@ export type Feature = keyof typeof featureVersions
 /** A log entry replays under the version that it records, which is 0 if it predates cluster versions. */
 export function supports(version: number, feature: Feature): boolean {
   return version >= featureVersions[feature]
-}
-
-/** Undefined if this release does not know the format. */
-export function versionOfFileFormat(format: number): number | undefined {
-  return clusterVersions.find(({ file }) => file === format)?.level
 }
 
 /** Throws a `RangeError` if this release does not know the version. */

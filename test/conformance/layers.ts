@@ -280,9 +280,13 @@ export const trees: Readonly<Record<string, SourceTree>> = {
           'node/tokens',
         ],
       },
+      'upgrade/node': {
+        holds: 'opens older data folders',
+        imports: ['process', 'config', 'node/logging', 'node/status', 'node/capacity'],
+      },
       node: {
         holds: 'one node process; `host.ts` puts it together',
-        imports: ['process', 'config', 'backup'],
+        imports: ['process', 'config', 'backup', 'upgrade/node'],
       },
       client: { holds: '`@synod/cluster/client`: `connect(urls)`', imports: ['config', 'node/socket'] },
       browser: { holds: '`synod/browser` and `synod/react`', imports: [] },
@@ -387,6 +391,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
           'app',
           'lab',
           'cli',
+          'upgrade/node',
         ],
       },
     },

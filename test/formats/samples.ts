@@ -70,6 +70,7 @@ import { encodeBlock } from '../../runtime/src/state-files/block.ts'
 import { encodeEntry } from '../../runtime/src/storage/journal/entry.ts'
 import { storedKey } from '../../runtime/src/storage/sqlite/stored-key.ts'
 import { mergeWrites } from '../../runtime/src/storage/turn-writes.ts'
+import { olderClusterVersions } from '../../runtime/src/upgrade/older-versions.ts'
 import { type Inventory, quoted } from './inventory.ts'
 
 const node = nodeId('n1')
@@ -118,7 +119,9 @@ function constants(): Record<string, unknown> {
     'client socket': { path: clientPath, protocol: briefAnswers },
     'client socket leader reports': leaderReports,
     'client socket close codes': clientCloseCodes,
-    'cluster versions and file formats': clusterVersions.map(({ level, file }) => `${level}/${file}`),
+    'cluster versions and file formats': [...olderClusterVersions, ...clusterVersions].map(
+      ({ level, file }) => `${level}/${file}`,
+    ),
     'codec shapes of earlier releases': Object.values(replaced),
     'group of the directory': directoryGroup,
     'index counter of failures': failedRows,

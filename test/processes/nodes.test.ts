@@ -136,7 +136,7 @@ describe('nodes without a launcher', () => {
     await nodes.stop('n1', 'SIGKILL')
     for (const id of ['n1', 'n2']) nodes.start(id, {}, ['--begin'])
     await nodes.ready('n1')
-    await expect.poll(() => readLayout(nodes.data('n1'))?.isBootstrapping).toBe(true)
+    await expect.poll(() => readLayout(nodes.data('n1'))).not.toHaveProperty('mayBeEmpty')
     const reported = proposedId()
     expect([unused, undefined]).not.toContain(reported)
     await nodes.stop('n1', 'SIGKILL')

@@ -5,8 +5,8 @@ import { bytesToImport, replicaType } from '@synod/actors'
 import { openSqlite } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
 import { readLayout } from '../../cluster/src/config/stored-layout.ts'
-import { convertData } from '../../cluster/src/node/convert-data.ts'
 import { isConverting } from '../../cluster/src/process/conversion-marker.ts'
+import { convertData } from '../../cluster/src/upgrade/node/convert-data.ts'
 import { opened } from './archives.fixture.ts'
 
 function inspect(folder: string): { turn: number; pendingBytes: number } {
@@ -20,16 +20,18 @@ function inspect(folder: string): { turn: number; pendingBytes: number } {
 
 test('[LV10, LV11] a conversion checks the free space, yields, and commits no turn', async () => {
   const folder = join((await opened('d7cd9f5c-cluster.tar.br')).data, 'n1')
-  const data = { folder, isNew: false, map: readLayout(folder) as never }
+  const data = { folder, map: readLayout(folder) as never }
   const log = () => undefined
   const before = inspect(folder)
-  await expect(convertData(data, log, { freeBytes: () => before.pendingBytes })).rejects.toThrow(
+  const storage = openSqlite(folder)
+  await expect(convertData(storage, data, log, () => before.pendingBytes)).rejects.toThrow(
     'no data was lost: free some space',
   )
   expect(existsSync(join(folder, 'state'))).toBe(false)
 
-  const conversion = convertData(data, log)
+  const conversion = convertData(storage, data, log)
   expect(isConverting(folder)).toBe(true)
   await conversion
+  storage.close()
   expect([inspect(folder), isConverting(folder)]).toEqual([{ turn: before.turn, pendingBytes: 0 }, false])
 })

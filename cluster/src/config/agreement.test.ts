@@ -1,7 +1,7 @@
 import { termsFit } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { agreementOf } from './agreement.ts'
+import { agreementOf, type Levels } from './agreement.ts'
 import { settings } from './keyspace-settings.fixture.ts'
 import { mapOf } from './shard-map.ts'
 
@@ -40,58 +40,50 @@ test('[LV4, LV7] nodes whose releases have no level in common refuse each other,
   const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
   const at = (level: number) =>
     agreementOf('n1', members, map, undefined, {
-      report: () => ({ stored: level, written: level }),
-      onHandshake() {},
+      announced: () => ({ stored: level, written: level }),
+      onHandshake: () => undefined,
     })
   const told = (levels?: object, level?: number) => {
-    const { level: _level, levels: _levels, ...others } = JSON.parse(at(1).terms)
+    const { level: _level, levels: _levels, ...others } = JSON.parse(at(7).terms)
     return JSON.stringify({ ...others, aLaterField: 1, ...(levels && { levels, level }) })
   }
   const differs = (level: number, theirs: string) => at(level).differs(nodeId('n2'), theirs)
-  const first = told()
-  expect(differs(1, first)).toBeUndefined()
-  expect(differs(2, first)).toBe('this cluster has finalized 0.2.0: run that or a later release on n2')
-  expect(differs(3, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toContain('has finalized 0.3.0')
-  const future = {
-    2: '0.2.0',
-    3: '0.3.0',
-    4: '0.4.0',
-    5: '0.5.0',
-    6: '0.6.0',
-    7: '0.7.0',
-    8: '0.8.0',
-    9: '0.9.0',
-  }
-  expect(differs(2, told(future, 2))).toBeUndefined()
-  expect(differs(1, told(future, 2))).toBe('run 0.2.0 on n2 first: its release is too far ahead')
-  const later = 'this cluster has finalized 0.9.0: run that or a later release on n1'
-  expect(differs(2, told(future, 9))).toBe(later)
-  // It has not heard of the level yet.
-  expect(differs(1, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toBeUndefined()
+  const finalized = (release: string, node: string) =>
+    `this cluster has finalized ${release}: run that or a later release on ${node}`
+  const previous = { 1: 'the first', 7: '0.7.0' }
+  expect(differs(7, told())).toBe(finalized('0.7.0', 'n2'))
+  // An empty node of the previous release announces version 1.
+  for (const level of [1, 7]) expect(differs(7, told(previous, level))).toBeUndefined()
+  expect(differs(8, told(previous, 7))).toBe(finalized('0.8.0', 'n2'))
+  const future = { 8: '0.8.0', 9: '0.9.0' }
+  expect(differs(8, told(future, 8))).toBeUndefined()
+  expect(differs(7, told(future, 8))).toBe('run 0.8.0 on n2 first: its release is too far ahead')
+  expect(differs(8, told(future, 9))).toBe(finalized('0.9.0', 'n1'))
 })
 
-test('[LV3, LV8] a node learns levels only from an accepted peer, and the ID only from a founder', () => {
+test('[LV3, LV6, LV8] a node learns versions only from an accepted peer, and the ID only from a founder', () => {
   const members = ['n1', 'n2', 'n3']
   const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
   const met: unknown[] = []
-  const of = (id: string, stored: number, written: number) =>
+  const of = (id: string, levels?: Levels) =>
     agreementOf(
       'n1',
       members,
       map,
       undefined,
       {
-        report: () => ({ stored, written }),
-        onHandshake: (peer, clusterId) => met.push({ ...peer, clusterId }),
+        announced: () => levels,
+        onHandshake: (peer, clusterId) => void met.push([peer.levels, peer.knows, clusterId]),
       },
       () => id,
     )
-  of('ours', 1, 1).differs(nodeId('n2'), of('theirs', 3, 3).terms)
-  of('ours', 1, 1).differs(nodeId('n2'), of('ours', 3, 2).terms)
-  of('ours', 1, 1).differs(nodeId('n4'), of('ours', 3, 3).terms)
+  const levels = { stored: 8, written: 7 }
+  of('ours').differs(nodeId('n2'), of('theirs', levels).terms)
+  of('ours').differs(nodeId('n2'), of('ours', levels).terms)
+  of('ours').differs(nodeId('n4'), of('ours').terms)
   expect(met).toEqual([
-    { stored: 3, written: 2, clusterId: 'ours' },
-    { stored: 3, written: 3 },
+    [levels, 8, 'ours'],
+    [undefined, 8, undefined],
   ])
 })
 
@@ -143,6 +135,6 @@ test.each(['', 'null', '7', '{}', '{"digest":7,"keyspaces":7}', '{"digest":"x","
   },
 )
 
-test('the digest is the one that 0.2.0 computes, or a rolling upgrade could not connect', () => {
+test('the digest is the one that 0.7.0 computes, or a rolling upgrade could not connect', () => {
   expect(JSON.parse(agreement('n1', usual).terms).digest).toBe('b9019c5768a09039c8dbb3dcad3bd881')
 })

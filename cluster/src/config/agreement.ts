@@ -9,10 +9,9 @@ import {
   type ConfigCheck,
   clusterVersions,
   newestClusterVersion,
-  oldestClusterVersion,
+  olderClusterVersions,
   termsFit,
 } from '@synod/runtime/host'
-import { featureVersions } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { type History, restoreOfferSchema, timelineSchema } from './history.ts'
 import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
@@ -35,42 +34,45 @@ const termsSchema = z.object({
    * help to explain the difference.
    */
   digest: z.string(),
-  /** Missing if the release does not know cuts (actors/src/replica/SPEC.md, RP9). */
   release: z.string().exactOptional(),
-  /** The level of the cluster, as the node has stored it (../node/cluster-version). The first releases do not tell it. */
+  /** The cluster version that the node has stored, and the one that it writes. A node without one omits both (LV6, LV14). */
   level: z.int().exactOptional(),
-  /** The level that the node writes. Missing before 0.3.0. */
   written: z.int().exactOptional(),
-  /** The levels that the release knows → the first release with each. */
+  /** The cluster versions that the release knows → the first release with each. */
   levels: z.record(z.string(), z.string()).exactOptional(),
-  /** Of the timeline of a restored cluster. Before 0.3.0, of the backup. */
+  /** Of the timeline of a restored cluster. */
   id: z.string().optional(),
   timeline: timelineSchema.optional(),
   restore: restoreOfferSchema.optional(),
   /** The id that the cluster has given itself (LV8), once the node has heard of it. */
   named: z.string().exactOptional(),
-  /** The node has no data. Before 0.3.0: it had none when it started. */
+  /** The node has no data. */
   isNew: z.literal(true).exactOptional(),
   members: z.array(z.string()).readonly().exactOptional(),
   keyspaces: z.record(z.string(), settingsSchema).exactOptional(),
 })
 type Terms = z.output<typeof termsSchema>
 
-export interface NodeAgreement extends ConfigCheck {
-  /** Peers whose releases do not know cuts. */
-  earlier(): readonly string[]
-}
-
-interface Levels {
+export interface Levels {
   readonly stored: number
   readonly written: number
 }
 
-/** [LV3] The cluster level of this node. */
-export interface LevelExchange {
-  report(): Levels
-  /** Called for each peer whose terms are accepted. `clusterId` comes only from a founding member. */
-  onHandshake(peer: Levels, clusterId?: string): void
+/** What the terms of a peer say about its release and its cluster version. */
+export interface PeerVersion {
+  readonly node: string
+  readonly release: string
+  /** The newest cluster version that the release supports. */
+  readonly knows: number
+  readonly levels: Levels | undefined
+  readonly isEmpty: boolean
+}
+
+/** [LV3] The cluster version of this node. */
+export interface VersionExchange {
+  announced(): Levels | undefined
+  /** Called for each peer whose other terms agree. Returns a reason to reject it. `clusterId` comes only from a founder. */
+  onHandshake(peer: PeerVersion, clusterId?: string): string | undefined
 }
 
 /** Room for the terms that are added while the node runs. */
@@ -81,22 +83,17 @@ export function agreementOf(
   members: readonly string[],
   map: ShardMap,
   history?: History,
-  level?: LevelExchange,
+  version?: VersionExchange,
   named: () => string | undefined = () => undefined,
-): NodeAgreement {
-  const earlier = new Set<string>()
+): ConfigCheck {
   const digest = digestOf(map)
   const keyspaces = Object.fromEntries(keyspacesOf(map).map(name => [name, settingsOf(map, name)]))
   const brief = { digest, release, levels: known }
   const full = { ...brief, members, keyspaces }
   const told = termsFit(JSON.stringify({ ...full, level: newestClusterVersion, reserve })) ? full : brief
   const present = () => {
-    const own = level?.report()
-    return {
-      level: own?.stored ?? oldestClusterVersion,
-      written: own?.written ?? oldestClusterVersion,
-      named: named(),
-    }
+    const own = version?.announced()
+    return { ...(own && { level: own.stored, written: own.written }), named: named() }
   }
   return {
     get terms() {
@@ -104,18 +101,23 @@ export function agreementOf(
     },
     differs(peer, theirs) {
       const terms = termsIn(theirs)
-      if (terms.release === undefined) earlier.add(peer)
-      else earlier.delete(peer)
       const own = { ...full, ...present(), ...history?.required() }
       const reason = difference({ node, terms: own }, { node: peer, terms })
       if (reason !== undefined) return reason
-      history?.met(peer, terms, Object.hasOwn(terms.levels ?? {}, featureVersions.timelines))
-      const clusterId = members.includes(peer) ? terms.named : undefined
-      if (terms.level !== undefined && terms.written !== undefined)
-        level?.onHandshake({ stored: terms.level, written: terms.written }, clusterId)
-      return undefined
+      history?.met(peer, terms)
+      return version?.onHandshake(versionIn(peer, terms), members.includes(peer) ? terms.named : undefined)
     },
-    earlier: () => [...earlier].sort(),
+  }
+}
+
+function versionIn(node: string, terms: Terms): PeerVersion {
+  const { level: stored, written, levels = {}, release = 'an unknown release', isNew = false } = terms
+  return {
+    node,
+    release,
+    knows: Math.max(0, ...Object.keys(levels).map(Number)),
+    levels: stored === undefined || written === undefined ? undefined : { stored, written },
+    isEmpty: isNew,
   }
 }
 
@@ -125,8 +127,10 @@ export function digestOf(map: ShardMap): string {
   return createHash('sha256').update(places.sort().join('')).digest('hex').slice(0, 32)
 }
 
-const known = Object.fromEntries(clusterVersions.map(one => [one.level, one.release]))
-const firstLevels: Readonly<Record<string, string>> = { [oldestClusterVersion]: '' }
+/** Includes the older versions, because an empty node of 0.7.0 announces the first one. */
+const known = Object.fromEntries(
+  [...olderClusterVersions, ...clusterVersions].map(one => [one.level, one.release]),
+)
 
 interface Side {
   readonly node: string
@@ -150,11 +154,12 @@ function difference(own: Side, other: Side): string | undefined {
 
 /** [LV7] One node no longer knows, or does not know yet, what the cluster of the other one writes. */
 function levelsDiffer({ terms: { level, levels } }: Side, other: Side): string | undefined {
-  const { levels: theirs = firstLevels } = other.terms
+  const { levels: theirs = {} } = other.terms
   if (level === undefined || levels === undefined || Object.hasOwn(theirs, level)) return undefined
   const numbers = Object.keys(theirs).map(Number)
   const oldest = Math.min(...numbers)
-  if (level < oldest) return `run ${theirs[oldest]} on ${other.node} first: its release is too far ahead`
+  if (numbers.length > 0 && level < oldest)
+    return `run ${theirs[oldest]} on ${other.node} first: its release is too far ahead`
   return `this cluster has finalized ${levels[level]}: run that or a later release on ${other.node}`
 }
 
@@ -166,7 +171,7 @@ function clustersDiffer({ terms: { named: ours } }: Side, { node, terms: { named
 
 /** [BU30] */
 function timelinesDiffer(own: Side, other: Side): string | undefined {
-  if (own.terms.isNew || other.terms.isNew || other.terms.release === undefined) return undefined
+  if (own.terms.isNew || other.terms.isNew) return undefined
   const [ours = 'original', theirs = 'original'] = [own.terms.id?.slice(0, 8), other.terms.id?.slice(0, 8)]
   if (ours === theirs) return undefined
   return `empty the data folder of the node on the wrong timeline: ${own.node} has ${ours}, ${other.node} ${theirs}`

@@ -68,7 +68,7 @@ export interface History {
   /** What a peer with data must match. An empty node requires the history of the first such peer. */
   required(): HistoryTerms
   /** Called for each peer whose terms are accepted. */
-  met(peer: string, terms: HistoryTerms, knowsTimelines: boolean): void
+  met(peer: string, terms: HistoryTerms): void
 }
 
 /**

@@ -24,13 +24,12 @@ export function ensureLayout(data: string, map: ShardMap): ShardMap & StoredFact
   const difference = differenceOf(stored, map)
   if (difference !== undefined)
     throw new Failure(`the data in ${data} was created ${difference}`, exitCode.usage)
-  const { id, isNamed, held, written: version, present } = stored
+  const { id, isNamed, written: version, present } = stored
   return {
     ...map,
     ...(present && { present }),
     ...(id !== undefined && { id }),
     ...(isNamed && { isNamed }),
-    ...(held !== undefined && { held }),
     ...(version !== undefined && { written: version }),
   }
 }
@@ -123,7 +122,7 @@ function placementDifference(stored: ShardMap, configured: ShardMap): string | u
   return undefined
 }
 
-/** Facts that the node stores later. `held` and `written` are cluster versions (../node/gossip/messages.ts). */
+/** Facts that the node stores later. */
 export interface StoredFacts {
   /** Whether this folder is older than cluster IDs (BU20). */
   readonly isUpgraded?: boolean
@@ -134,8 +133,8 @@ export interface StoredFacts {
   readonly timeline?: RestoredTimeline
   /** The node started empty, and was not yet known to be ready. Only `readLayout` returns it. */
   readonly mayBeEmpty?: true
-  /** The cluster is new, and its nodes have not all met yet (LV6). Only `readLayout` returns it. */
-  readonly isBootstrapping?: boolean
+  /** The node started empty, and is new until `written` is stored (LV6). Only `readLayout` returns it. */
+  readonly awaitsVersion?: true
   /** The cluster ID that this node proposed during bootstrap (LV8). Only `readLayout` returns it. */
   readonly proposedId?: string
   /** The unresolved mismatch between replicas (VF13). Only `readLayout` returns it. */
@@ -146,7 +145,7 @@ export interface StoredFacts {
   readonly origin?: Origin
   /** The node was replaced while it was unreachable (ME23). Only `readLayout` returns it. */
   readonly isReplaced?: boolean
-  readonly held?: number
+  /** The cluster version that the node writes (LV1). */
   readonly written?: number
   /** The cluster version of the data before its last upgrade or its restore (VD10). Only `readLayout` returns it. */
   readonly upgradedFrom?: number

@@ -35,7 +35,7 @@ test('[BU32] an emptied founder does not restore its timeline again before a joi
   const timeline = newTimeline(begin, 2)
   const store = { storage, counted: ['b', 'c'].map(nodeId), remembering: [], seen: [], begin: false }
 
-  bootstrap.met('d', { id: timeline.id, timeline }, true)
+  bootstrap.met('d', { id: timeline.id, timeline })
   const reason = bootstrap.initialize(store)
   expect(storage.identity()).toBeUndefined()
   expect(reason).toContain('the cluster has data on d')

@@ -36,8 +36,6 @@ export class Bootstrap implements History {
   /** Undefined while no node with data is known. It has no id if the cluster was never restored. */
   #history: Pick<HistoryTerms, 'id' | 'timeline'> | undefined
   #storage: Storage | undefined
-  /** Before 0.3.0, a node that started empty claims to be new until it restarts, and does not name its history. */
-  #hasAmbiguousPeer = false
   #responses = { count: 0, sinceMs: monotonicMs() }
 
   constructor(config: NodeConfig, data: OpenData, level: ClusterVersion, log: Log) {
@@ -73,19 +71,15 @@ export class Bootstrap implements History {
   }
 
   required(): HistoryTerms {
-    return this.#history ?? (this.#isEmpty || this.#hasAmbiguousPeer ? { isNew: true } : {})
+    return this.#history ?? (this.#isEmpty ? { isNew: true } : {})
   }
 
-  met(peer: string, { id, timeline, isNew, restore }: HistoryTerms, knowsTimelines: boolean): void {
+  met(peer: string, { id, timeline, isNew, restore }: HistoryTerms): void {
     if (restore === undefined) this.#offers.delete(peer)
     else this.#offers.set(peer, restore)
     if (isNew) this.#peersWithData.delete(peer)
     else if (this.#isEmpty) this.#peersWithData.add(peer)
-    if (this.required().isNew !== true) return
-    if (isNew) {
-      this.#hasAmbiguousPeer ||= !knowsTimelines
-      return
-    }
+    if (isNew || this.required().isNew !== true) return
     if (id !== undefined) {
       storeFacts(this.#data.folder, { id, ...(timeline && { timeline }) }, ['isNamed'])
       this.#level.clusterId.adoptRestored(id)

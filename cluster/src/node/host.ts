@@ -6,12 +6,11 @@ import type { Member, NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { groupStatuses } from './admin/admin.ts'
 import type { CapacityMonitor } from './capacity/monitor.ts'
-import { convertData } from './convert-data.ts'
 import type { Fence } from './fence.ts'
 import { meshPath, type NodeServer } from './http/server.ts'
 import { announce, type Membership } from './members/announce.ts'
 import { type OpenData, openData } from './open-data.ts'
-import { checkOrphanedState, openStore } from './orphaned-state.ts'
+import { checkOrphanedState } from './orphaned-state.ts'
 import { type Logs, type Served, serve } from './serve.ts'
 import { clientPath } from './socket/client-socket.ts'
 import { type ActorParts, type StartedActors, startActors } from './start-actors.ts'
@@ -83,7 +82,6 @@ async function startOnData(
 ): Promise<HostedNode> {
   const { log } = logs
   const { server } = door
-  if (parts.openStorage === undefined) await convertData(data, log, { open: () => openStore(config, log) })
   door.upgrades.add(meshPath).add(clientPath)
   const records = startRecording(config, data, server)
   const tlsAgent = door.tls?.agent

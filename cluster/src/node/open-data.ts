@@ -11,6 +11,7 @@ import type { RestoredTimeline } from '../config/history.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { ensureLayout, readLayout, type StoredFacts, storeFacts } from '../config/stored-layout.ts'
 import { failureFrom } from '../process/failure.ts'
+import { type OlderFolder, olderFolder } from '../upgrade/node/older-folder.ts'
 import type { Log } from './logging/log.ts'
 import { checkFolder, isDrill, openPrefix } from './open-prefix.ts'
 import { type PendingRestore, prepareRestore, type RestoreRequest } from './prepare-restore.ts'
@@ -20,6 +21,8 @@ export interface OpenData {
   readonly folder: string
   /** Whether the node has nothing stored yet, not even a backup. */
   readonly isNew: boolean
+  /** [LV14] Set if the folder is below the oldest cluster version. */
+  readonly older: OlderFolder | undefined
   /** [ME15] Whether it must give joined nodes the time to contact it before it creates a cluster. */
   readonly awaitsContact: boolean
   readonly map: ShardMap & StoredFacts
@@ -89,9 +92,9 @@ async function openFolder(
   if (isNew) {
     // An empty node learns its timeline from its peers. [LV8] Its folder may be a copy, so it proposes a new ID.
     const { isNamed } = ensureLayout(data, first)
-    storeFacts(data, { mayBeEmpty: true }, [
+    storeFacts(data, { mayBeEmpty: true, awaitsVersion: true }, [
       'proposedId',
-      'upgradedFrom',
+      'written',
       ...(isNamed ? [] : (['id', 'timeline'] as const)),
     ])
   }
@@ -99,6 +102,7 @@ async function openFolder(
   return {
     folder: data,
     isNew,
+    older: olderFolder(readLayout(data) ?? {}),
     awaitsContact,
     map,
     timeline: readLayout(data)?.timeline,

@@ -211,8 +211,6 @@ export function serve(
   const node = {
     ...admitting(running, admission, options),
     anchors: anchorsOf(map),
-    mayRunFirstRelease: () => level.mayRunFirstRelease(),
-    hasReachedLevel: (wanted: number) => level.hasReached(wanted),
     operatorTokens: [config.secret, config.acceptedSecret].flatMap(secret =>
       secret ? [adminToken(secret)] : [],
     ),

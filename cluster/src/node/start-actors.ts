@@ -12,6 +12,7 @@ import {
 } from '@synod/actors'
 import {
   type DiskStorage,
+  HeldNode,
   monotonicMs,
   type NodeOptions,
   oldestClusterVersion,
@@ -19,13 +20,16 @@ import {
   startNode,
 } from '@synod/runtime/host'
 import { address, errorMessage, nodeId, type Placement } from '@synod/runtime/protocol'
-import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
+import { agreementOf } from '../config/agreement.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
 import type { RestoredTimeline } from '../config/history.ts'
 import { servedRegisters } from '../config/scenario-keyspace.ts'
 import { readLayout, storeFacts } from '../config/stored-layout.ts'
 import { exitCode, Failure, failureFrom } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
+import { convertData } from '../upgrade/node/convert-data.ts'
+import { raiseFolder } from '../upgrade/node/older-folder.ts'
+import { UpgradeGate } from '../upgrade/node/upgrade-gate.ts'
 import { firstFaults } from './admin/faults.ts'
 import { Bootstrap } from './bootstrap.ts'
 import { oldLimitBytes } from './capacity/heap-limit.ts'
@@ -81,7 +85,6 @@ export interface StartedActors {
   readonly discovery: Pick<Discovery, 'laterOf'>
   /** The replica sets that the node serves. */
   readonly registers: ShardMap['registers']
-  readonly agreement: NodeAgreement
   readonly level: ClusterVersion
   readonly capacity: CapacityMonitor
   readonly leaders: LocalLeaders
@@ -96,7 +99,7 @@ export interface StartedActors {
 }
 
 const finalizeReminder =
-  'the upgrade is not finalized, so new features are disabled (and data of 0.2.0 must fit in memory); to finalize it (this disables rollback): synod upgrade --confirm, or the option finalizeUpgrade of join'
+  'the upgrade is not finalized, so new features are disabled; to finalize it (this disables rollback): synod upgrade --confirm, or the option finalizeUpgrade of join'
 
 /** Throws `Failure` if the store is damaged or belongs to another node. */
 export async function startActors(
@@ -106,7 +109,7 @@ export async function startActors(
   { changes, onPosition, beside = [], hopeless, finalizeUpgrade, hasLauncher, ...parts }: ActorParts,
 ): Promise<StartedActors> {
   const { data, events, metrics, recording } = records
-  const { folder, isNew, map } = data
+  const { folder, isNew, older, map } = data
   const node = nodeId(config.node)
   const fence = new Fence(log)
   const first = config.members.map(({ id }) => nodeId(id))
@@ -115,15 +118,14 @@ export async function startActors(
   const self = present.configured().find(({ id }) => id === node) as Member
   const members = () => present.ids()
   const registers = servedRegisters(map, config)
-  const level = new ClusterVersion({
+  const level: ClusterVersion = new ClusterVersion({
     node,
     members,
     areConfirmed: () => present.isConfirmed,
-    isNew,
-    wasBootstrapping: readLayout(folder)?.isBootstrapping === true,
     proposedId: readLayout(folder)?.proposedId,
-    held: map.held ?? 0,
-    written: map.written ?? oldestClusterVersion,
+    // [LV17] An older folder has that version by the time the node starts.
+    written: older === undefined ? map.written : oldestClusterVersion,
+    olderStatus: () => gate.status(),
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },
     map: () => present.storedEpoch,
     save: facts => storeFacts(folder, facts),
@@ -132,6 +134,8 @@ export async function startActors(
     onFinalized: () => log('info', 'the upgrade is finalized: rollback is no longer possible', {}),
     nowMs: monotonicMs,
   })
+  const peers = () => members().filter(id => id !== node)
+  const gate: UpgradeGate = new UpgradeGate({ older, peers, version: level, nowMs: monotonicMs, log })
   const onThisMachine = nodesBeside(self, present)
   const groups = () => Object.values(present.now.groups)
   let storage: DiskStorage | undefined
@@ -168,7 +172,7 @@ export async function startActors(
   }
   const gossip = { type: gossipResponder, name: 'main', config: report }
   const bootstrap = new Bootstrap(config, data, level, log)
-  const agreement = agreementOf(node, first, map, bootstrap, level, () =>
+  const agreement = agreementOf(node, first, map, bootstrap, gate, () =>
     discovery.clusterId?.isNamed ? discovery.clusterId.id : undefined,
   )
   const membership = new MembershipFences(config, {
@@ -188,7 +192,7 @@ export async function startActors(
     present,
     agreement,
     clusterId: () => level.report().identity,
-    recordAddress: member => recordAddress(member, { node: running, map: () => present.now, first, level }),
+    recordAddress: member => recordAddress(member, { node: running, map: () => present.now, first }),
     onDuplicate: message => void stop().then(() => onFatal(new Failure(message, exitCode.usage)), onFatal),
     log,
   })
@@ -205,7 +209,7 @@ export async function startActors(
     leaders.observe(onPosition ? withPositionListener(placement, onPosition) : placement)
   let hasFailed = false
   const activate = laterActors(hosted)
-  const running = await startNode({
+  const options: NodeOptions = {
     cluster: config.cluster,
     node,
     folder,
@@ -214,12 +218,17 @@ export async function startActors(
     agreement,
     members: firstWitnesses(config, present.nodes(), present.now),
     initialize: store =>
+      gate.whyNotJoin() ??
       awaitedReadReplicas(config, present.now, store.counted) ??
       bootstrap.initialize(store) ??
       awaitedPeerWithData(folder, store),
     openStorage: () => {
       storage = openStore(config, log, { state: { heapBytes: oldLimitBytes(), budget: capacity.budget } })
       return storage
+    },
+    async prepare(opened) {
+      if (storage !== undefined) await convertData(storage, data, log)
+      raiseFolder(folder, opened, older)
     },
     whyNotStart: lists => membership.replacedDisk.whyNotStart(lists),
     asked: () => present.witnessLists,
@@ -246,12 +255,20 @@ export async function startActors(
       onFatal(error)
     },
     ...parts,
-  }).catch((error: unknown) => {
-    capacity.stop()
-    // The error itself says what to change, for example for a damaged store or one of another node.
-    throw error instanceof Error ? failureFrom(error) : error
-  })
-  level.start(running)
+  }
+  const start = async (given: NodeOptions): Promise<RunningNode> => {
+    const started = await startNode(given).catch((error: unknown) => {
+      capacity.stop()
+      // The error itself says what to change, for example for a damaged store or one of another node.
+      throw error instanceof Error ? failureFrom(error) : error
+    })
+    level.start(started)
+    return started
+  }
+  const running: RunningNode =
+    gate.whyWait() === undefined
+      ? await start(options)
+      : new HeldNode(options, { reason: () => gate.whyWait(), start })
   bootstrap.complete(running).catch(onFatal)
   present.begin(running)
   recording.begin(running)
@@ -289,7 +306,6 @@ export async function startActors(
     unconfirmedMap: () => (isNew && running.identity?.amnesiac !== true ? undefined : present.unconfirmed),
     discovery,
     registers,
-    agreement,
     level,
     capacity,
     leaders,

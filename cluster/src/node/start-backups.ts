@@ -74,7 +74,7 @@ export function startBackups(
   const { backup, cluster, node, keyspaces, data } = config
   const { running, present, level, records } = actors
   const clusterId = (): string | null => level.report().identity?.id ?? null
-  const isUpgraded = readLayout(data)?.isUpgraded === true
+  const isUpgraded = (records.data.older ?? readLayout(data))?.isUpgraded === true
   const dataDisk = { folder: data, budget: actors.capacity.budget }
   const { prefix } = records.data
   const source: BackupSource = new BackupSource({

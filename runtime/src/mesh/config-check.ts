@@ -16,9 +16,9 @@ export function termsFit(terms: string): boolean {
   return Buffer.byteLength(JSON.stringify(terms)) <= maxTermsBytes
 }
 
-/** Throws a `Refusal` if the configurations differ. A peer of an earlier release sends none, and passes. */
-export function checkPeerConfig(check: ConfigCheck | undefined, peer: NodeId, theirs: unknown): void {
-  if (check === undefined || theirs === undefined) return
+/** Throws a `Refusal` if the configurations differ. */
+export function checkPeerConfig(check: ConfigCheck | undefined, peer: NodeId, theirs: unknown = ''): void {
+  if (check === undefined) return
   if (typeof theirs !== 'string') throw new Refusal('notAFrame', 'the handshake terms are not a string')
   const difference = check.differs(peer, theirs)
   if (difference !== undefined) throw new Refusal('disagree', difference)

@@ -219,14 +219,13 @@ describe('the handshake', () => {
   })
   const having = (node: NodeId, own: string) => party(node, { agreement: terms(own) })
 
-  test('[MS16] members with equal terms connect, and so do members of which one has no terms', () => {
-    for (const [first, second] of [
-      [having(n1, 'A'), having(n2, 'A')],
-      [having(n1, 'A'), party(n2)],
-      [party(n1), having(n2, 'A')],
-    ] as const) {
-      expect(play(first, second)).toMatchObject({ dialler: { peer: n2 }, accepter: { peer: n1 } })
-    }
+  test('[MS16] members with equal terms connect, but not one without terms', () => {
+    expect(play(having(n1, 'A'), having(n2, 'A'))).toMatchObject({
+      dialler: { peer: n2 },
+      accepter: { peer: n1 },
+    })
+    expect(play(having(n1, 'A'), party(n2))).toMatchObject({ refusedBy: 'dialler', why: 'disagree' })
+    expect(play(party(n1), having(n2, 'A'))).toMatchObject({ refusedBy: 'accepter', why: 'disagree' })
   })
 
   test('[MS16] members with different terms do not connect: the first to notice reports the difference', () => {

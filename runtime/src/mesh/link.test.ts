@@ -84,12 +84,11 @@ test('[MS11] so is the queue when a turn brings many large messages at once', as
 })
 
 test.each([
-  ['small frames', 10, true, true, 'heartbeat,resumed'],
-  ['no frames', 0, true, true, Array(6).fill('heartbeat').join()],
-  ['large frames', 5_000, true, true, Array(6).fill('heartbeat').join()],
-  ['an unreachable peer', 10, false, true, Array(6).fill('suspicion').join()],
-  ['an earlier cluster version', 10, true, false, Array(6).fill('heartbeat').join()],
-])('[MS60] the pings of six intervals with %s', (_, bytes, isReachable, shares, purposes) => {
+  ['small frames', 10, true, 'heartbeat,resumed'],
+  ['no frames', 0, true, Array(6).fill('heartbeat').join()],
+  ['large frames', 5_000, true, Array(6).fill('heartbeat').join()],
+  ['an unreachable peer', 10, false, Array(6).fill('suspicion').join()],
+])('[MS60] the pings of six intervals with %s', (_, bytes, isReachable, purposes) => {
   const written: Uint8Array[] = []
   const socket = Object.assign(new EventEmitter(), {
     bufferedAmount: 0,
@@ -98,7 +97,6 @@ test.each([
   const ports = {
     claim: () => ({ incarnation: '1-a', turn: 1 }),
     monotonicMs: () => 1,
-    sharesHeartbeats: () => shares,
   }
   const traffic = { sent: 0, received: 0, dropped: 0, sentBytes: 0, receivedBytes: 0 }
   const link = new Link(n2, socket as never, ports as never, defaultMeshLimits, traffic, () => undefined, {

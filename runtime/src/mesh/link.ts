@@ -144,8 +144,7 @@ export class Link {
     const sentBytes = traffic.sentBytes - last.sentBytes
     const isQuiet = sentBytes + traffic.receivedBytes - last.receivedBytes <= maxQuietBytes
     const maySkip = isReachable && last.isReachable && sentBytes > 0 && isQuiet
-    if (maySkip && this.#skippedBeats < maxSkippedBeats && this.#ports.sharesHeartbeats?.())
-      this.#skippedBeats++
+    if (maySkip && this.#skippedBeats < maxSkippedBeats) this.#skippedBeats++
     else {
       this.ping(!isReachable ? 'suspicion' : this.#skippedBeats > 0 ? 'resumed' : 'heartbeat')
       this.#skippedBeats = 0

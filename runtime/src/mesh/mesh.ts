@@ -81,10 +81,12 @@ export class Mesh {
     }
   }
 
-  /** Takes the upgrades of `/mesh` and leaves all others alone. */
-  attach(server: Server): void {
+  /** Takes the upgrades of `/mesh` and leaves all others alone. Without `acceptsLinks`, it serves only exchanges. */
+  attach(server: Server, { acceptsLinks = true } = {}): void {
     const upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-      if (request.url?.split('?', 1)[0] === meshPath) this.#upgrade(request, socket, head)
+      if (request.url?.split('?', 1)[0] !== meshPath) return
+      if (acceptsLinks || request.url.endsWith(exchangeQuery)) this.#upgrade(request, socket, head)
+      else socket.destroy()
     }
     server.on('upgrade', upgrade)
     this.#detach = () => server.off('upgrade', upgrade)

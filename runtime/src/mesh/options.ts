@@ -115,8 +115,6 @@ export interface MeshPorts {
   readonly recorder?: Recorder | undefined
   /** Links that come up and go down, for readers. */
   note?(name: string, attributes: Readonly<Record<string, Json>>): void
-  /** Whether all peers understand that other frames replace pings (MS60). */
-  sharesHeartbeats?(): boolean
   monotonicMs(): number
   wallMs(): number
   random(): number

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '../actor.ts'
 import { type Address, type NodeId, nodeId, nodeOf } from '../address.ts'
-import { newestClusterVersion, oldestClusterVersion, supports } from '../cluster-version.ts'
+import { newestClusterVersion, oldestClusterVersion } from '../cluster-version.ts'
 import type { CrashRule } from '../faults/crash-steps.ts'
 import { NodeFaults } from '../faults/node-faults.ts'
 import { SlowedStorage } from '../faults/slowed-storage.ts'
@@ -266,7 +266,6 @@ export class ProductionNode implements RunningNode {
       deliver: (peer, envelopes) => this.#faultFilter.deliver(peer, envelopes),
       lost: (envelopes, why) => this.#lost(envelopes, why),
       reachable: (peer, reachable) => this.kernel?.peer(peer, reachable),
-      sharesHeartbeats: () => supports(this.writtenLevel, 'sharedHeartbeats'),
       agreement,
       tlsAgent: this.#options.tlsAgent,
       onExchange: this.#options.onExchange,

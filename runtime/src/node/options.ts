@@ -106,6 +106,8 @@ export interface NodeOptions {
   readonly onFatal: (error: unknown) => void
   /** Opens the store in the data folder. Default: SQLite, with a commit thread. */
   readonly openStorage?: (folder: string) => Storage
+  /** Converts the opened store before the node uses it. The port is open meanwhile. */
+  readonly prepare?: ((storage: Storage) => Promise<void>) | undefined
   /** For tests: makes protocols fail that change a value after passing it on. */
   readonly freeze?: boolean
 }
@@ -152,11 +154,11 @@ export interface RunningNode {
   /** The number of the last committed turn. */
   turn(): number
   space(): StoreSpace
-  /** The level whose format its store has (../cluster-version.ts). */
+  /** The cluster version whose format its store has (../cluster-version.ts). */
   storedLevel(): number
-  /** Takes over the format of a later level. Durable when it returns. */
+  /** Takes over the format of a later cluster version. Durable when it returns. */
   raiseStore(level: number): void
-  /** What its actors write and say. It begins with the oldest level, which every node understands. */
+  /** The cluster version that its actors write and send. It starts at the oldest one, which every member understands. */
   writtenLevel: number
   /** Closes all links permanently. The actors still respond to local requests until `stop`. */
   disconnect(): Promise<void>

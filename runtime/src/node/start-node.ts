@@ -16,13 +16,14 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const storage = (options.openStorage ?? openThreaded)(options.folder)
   try {
     checkOwner(storage.identity(), options)
+    await options.port?.open()
+    await options.prepare?.(storage)
   } catch (error) {
     storage.close()
     throw error
   }
   const node = new ProductionNode(options, storage)
   try {
-    await options.port?.open()
     node.begin()
   } catch (error) {
     await node.stop()

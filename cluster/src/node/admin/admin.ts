@@ -114,7 +114,7 @@ export interface AdminOptions
   readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
   readonly level: Pick<
     ClusterVersion,
-    'status' | 'report' | 'absentFounders' | 'incarnations' | 'storedMapEpochs' | 'confirm' | 'hold'
+    'status' | 'report' | 'absentFounders' | 'incarnations' | 'storedMapEpochs' | 'confirm'
   >
   readonly backups: Pick<BackupSource, 'begin'>
   readonly recordings: RecordingSource

@@ -1,4 +1,4 @@
-/** `POST /admin/level`: finalizes an upgrade, or keeps the rollback window open (../cluster-version/SPEC.md). */
+/** `POST /admin/level`: finalizes an upgrade (../cluster-version/SPEC.md). */
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { Failure } from '../../process/failure.ts'
@@ -7,16 +7,16 @@ import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { problem } from '../gateway/problem.ts'
 
-const schema = z.strictObject({ way: z.enum(['confirm', 'hold']) })
+const schema = z.strictObject({ way: z.literal('confirm') })
 export type VersionRequest = z.output<typeof schema>
 
 export async function changeClusterVersion(
   c: Context,
-  level: Pick<ClusterVersion, 'status' | 'confirm' | 'hold'>,
+  level: Pick<ClusterVersion, 'status' | 'confirm'>,
 ): Promise<Response> {
-  const { way } = parse(schema, await jsonBody(c))
+  parse(schema, await jsonBody(c))
   try {
-    level[way]()
+    level.confirm()
   } catch (error) {
     if (error instanceof Failure) return problem(c, 409, 'refused', error.message)
     throw error

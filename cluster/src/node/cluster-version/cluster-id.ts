@@ -1,7 +1,6 @@
 /** Decides the cluster ID (SPEC.md, LV8). `ClusterVersion` calls each step, because their durable writes are ordered. */
-import { oldestClusterVersion } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
-import type { ClusterId, VersionReport } from '../gossip/messages.ts'
+import { type ClusterId, hasVersion, type VersionReport } from '../gossip/messages.ts'
 
 export interface IdentityPorts {
   readonly node: NodeId
@@ -53,7 +52,7 @@ export class ClusterIdentity {
   /** The first member creates an ID once no peer can still adopt a proposal. */
   adoptOrCreate(peers: readonly VersionReport[], mayMissPeers: boolean): void {
     const { node, members } = this.#ports
-    const settled = peers.filter(({ isNew, stored }) => !isNew || stored > oldestClusterVersion)
+    const settled = peers.filter(hasVersion)
     const createsId = node === members()[0] && !mayMissPeers && settled.length === members().length - 1
     this.ensure(() => (createsId ? crypto.randomUUID() : undefined))
   }

@@ -3,7 +3,7 @@ import { nodeId } from '@synod/runtime/protocol'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { ClusterId } from '../gossip/messages.ts'
-import { ClusterVersion, type VersionPorts } from './cluster-version.ts'
+import { ClusterVersion } from './cluster-version.ts'
 
 const ids = ['n1', 'n2', 'n3'].map(nodeId)
 const secondMs = 1_000
@@ -20,23 +20,22 @@ class Nodes {
   readonly levels: ClusterVersion[]
   readonly notes: string[] = []
   readonly finalized: string[] = []
-  readonly kept: number[] = []
   readonly keptWritten = new Map<number, number>()
-  readonly bootstrapping = new Map<number, boolean>()
   readonly ids = new Map<number, ClusterId>()
   readonly proposedIds = new Map<number, string>()
-  /** Nodes that run the first release. */
+  /** Nodes that run the previous release. */
   readonly old = new Set<number>()
   readonly silent = new Set<number>()
 
   constructor(isNew: boolean) {
-    this.levels = ids.map((_, at) => this.#start(at, isNew))
+    if (!isNew) for (const at of ids.keys()) this.keptWritten.set(at, 7)
+    this.levels = ids.map((_, at) => this.#start(at))
   }
 
-  #run(stored = 1) {
+  #run(stored = 7, amnesiac = false) {
     return {
       stored,
-      writtenLevel: 1,
+      writtenLevel: 7,
       storedLevel() {
         return this.stored
       },
@@ -44,46 +43,47 @@ class Nodes {
         this.stored = level
       },
       note: (name: string) => void this.notes.push(name),
-      identity: undefined as RunningNode['identity'],
+      identity: { incarnation: '1-a', amnesiac } as RunningNode['identity'],
     }
   }
 
-  #start(at: number, isNew: boolean, held = 0): ClusterVersion {
+  #start(at: number): ClusterVersion {
     const node = ids[at] ?? nodeId('n0')
-    const ports = {
+    const level = new ClusterVersion({
       node,
       members: () => this.members,
       areConfirmed: () => this.areConfirmed,
-      isNew,
-      wasBootstrapping: this.bootstrapping.get(at) === true,
-      held,
-      written: this.keptWritten.get(at) ?? 1,
+      written: this.keptWritten.get(at),
       identity: this.ids.get(at),
       proposedId: this.proposedIds.get(at),
       map: () => 1,
+      olderStatus: () => undefined,
       finalizesUpgrade: this.finalizesUpgrade,
       remind: () => void this.reminders++,
       onFinalized: () => void this.finalized.push(node),
       nowMs: () => this.nowMs,
-    }
-    const save: VersionPorts['save'] = facts => {
-      if (this.isDiskFull) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
-      if ('held' in facts) this.kept.push(facts.held)
-      else if ('written' in facts) this.keptWritten.set(at, facts.written)
-      else if ('isBootstrapping' in facts) this.bootstrapping.set(at, facts.isBootstrapping)
-      else if ('proposedId' in facts) this.proposedIds.set(at, facts.proposedId)
-      else this.ids.set(at, facts)
-    }
-    const level = new ClusterVersion({ ...ports, save })
+      save: facts => {
+        if (this.isDiskFull) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
+        if ('written' in facts) this.keptWritten.set(at, facts.written)
+        else if ('proposedId' in facts) this.proposedIds.set(at, facts.proposedId)
+        else this.ids.set(at, facts)
+      },
+    })
     level.start(this.running[at] as Nodes['running'][number])
     return level
   }
 
   /** `stored`: what its disk has. */
-  restart(at: number, isNew: boolean, stored = this.running[at]?.stored): void {
-    if (isNew) this.proposedIds.delete(at)
-    this.running[at] = this.#run(stored)
-    this.levels[at] = this.#start(at, isNew, Math.max(0, ...this.kept))
+  restart(at: number, stored = this.running[at]?.stored): void {
+    this.running[at] = this.#run(stored, this.running[at]?.identity?.amnesiac)
+    this.levels[at] = this.#start(at)
+  }
+
+  /** Restarts it with an empty folder. A node that joins is not `amnesiac`. */
+  empty(at: number, amnesiac = true): void {
+    for (const stored of [this.proposedIds, this.keptWritten, this.ids]) stored.delete(at)
+    this.running[at] = this.#run(7, amnesiac)
+    this.levels[at] = this.#start(at)
   }
 
   seconds(count: number, eachMs = secondMs): void {
@@ -91,18 +91,16 @@ class Nodes {
       this.nowMs += eachMs
       for (const [at, level] of this.levels.entries()) {
         if (this.old.has(at) || this.silent.has(at)) continue
-        for (const [from, other] of this.levels.entries()) {
-          const id = ids[from]
-          if (from === at || id === undefined || this.silent.has(from)) continue
-          level.onReport(id, this.old.has(from) ? {} : { level: other.report() })
-        }
+        for (const from of ids.keys()) if (from !== at && !this.silent.has(from)) this.report(from, at)
         level.tick()
       }
     }
   }
 
   report(from: number, to: number): void {
-    this.levels[to]?.onReport(nodeId(`n${from + 1}`), { level: this.levels[from]?.report() })
+    const own = (this.levels[from] as ClusterVersion).report()
+    const level = this.old.has(from) ? { ...own, release: '0.7.0', knows: 7 } : own
+    this.levels[to]?.onReport(nodeId(`n${from + 1}`), { level })
   }
 
   get distinctIds() {
@@ -123,7 +121,7 @@ describe('the cluster version', () => {
     const nodes = new Nodes(true)
     nodes.silent.add(2)
     nodes.seconds(10)
-    expect(nodes.stored).toEqual(all(1))
+    expect(nodes.stored).toEqual(all(7))
     nodes.silent.clear()
     nodes.seconds(3)
     expect([nodes.stored, nodes.written, nodes.notes]).toEqual([
@@ -142,23 +140,33 @@ describe('the cluster version', () => {
     nodes.seconds(1)
     nodes.levels[0]?.confirm()
     nodes.seconds(3)
-    nodes.restart(1, false)
+    nodes.restart(1)
     nodes.seconds(3)
     expect(nodes.finalized).toEqual(finalized)
   })
 
   test.each([
-    { stored: 2, written: 2 },
-    { stored: 3, written: 2 },
-    { stored: 3, written: 3 },
-  ])('[LV3] an emptied node adopts %o in the handshake, and keeps it', peer => {
+    { stored: 7, written: 7 },
+    { stored: 8, written: 7 },
+    { stored: 8, written: 8 },
+  ])('[LV3, LV6] an emptied node adopts %o in the handshake, and keeps it', levels => {
     const nodes = new Nodes(false)
-    nodes.restart(0, true, 1)
-    nodes.levels[0]?.onHandshake(peer)
-    nodes.levels[0]?.onHandshake({ stored: 1, written: 1 })
-    expect(nodes.levels[0]?.report()).toMatchObject(peer)
-    nodes.restart(0, false)
-    expect(nodes.levels[0]?.report()).toMatchObject(peer)
+    nodes.empty(0)
+    const emptyPreviousRelease = { levels: { stored: 1, written: 1 } }
+    nodes.levels[0]?.onHandshake(emptyPreviousRelease)
+    expect([nodes.levels[0]?.announced(), nodes.written[0]]).toEqual([undefined, 7])
+    nodes.levels[0]?.onHandshake({ levels })
+    nodes.levels[0]?.onHandshake(emptyPreviousRelease)
+    expect(nodes.levels[0]?.report()).toMatchObject({ ...levels, isNew: false })
+    nodes.restart(0)
+    expect([nodes.levels[0]?.announced(), nodes.finalized]).toEqual([levels, []])
+  })
+
+  test('[LV6] a crash between storing and writing the newest version does not stall a bootstrap', () => {
+    const nodes = new Nodes(true)
+    nodes.restart(1, newestClusterVersion)
+    nodes.seconds(4)
+    expect([nodes.written, nodes.ids.size, nodes.distinctIds]).toEqual([all(newestClusterVersion), 3, 1])
   })
 
   test('[LV2] a node that fails to store the level reports no finalization', () => {
@@ -175,9 +183,8 @@ describe('the cluster version', () => {
     nodes.silent.add(2)
     nodes.levels[0]?.confirm()
     nodes.seconds(10)
-    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 1], all(1)])
-    nodes.restart(2, true, 1)
-    Object.assign(nodes.running[2] ?? {}, { identity: { amnesiac: true } })
+    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 7], all(7)])
+    nodes.empty(2)
     nodes.silent.clear()
     nodes.seconds(3)
     expect(nodes.written).toEqual(all(newestClusterVersion))
@@ -185,27 +192,27 @@ describe('the cluster version', () => {
 
   test.each([
     { absence: 'silent', level: newestClusterVersion },
-    { absence: 'old', level: 1 },
+    { absence: 'old', level: 7 },
   ] as const)(
-    '[LV6] a restart resumes a bootstrap, unless a node ran an earlier release: %o',
+    '[LV6] a restart resumes a bootstrap, unless a node ran the previous release: %o',
     ({ absence, level }) => {
       const nodes = new Nodes(true)
       nodes[absence].add(2)
       nodes.seconds(1)
-      for (const at of [0, 1]) nodes.restart(at, false)
+      for (const at of [0, 1]) nodes.restart(at)
       nodes[absence].clear()
       nodes.seconds(3)
       expect([nodes.written, nodes.notes]).toEqual([all(level), []])
-      expect([...nodes.bootstrapping.values()]).not.toContain(true)
+      expect(nodes.levels.map(one => one.report().isNew)).not.toContain(true)
     },
   )
 
   test('[LV6] a new cluster writes the newest level although a founder fails after its first report', () => {
     const nodes = new Nodes(true)
-    nodes.levels[0]?.onReport(nodeId('n3'), { level: nodes.levels[2]?.report() })
+    nodes.report(2, 0)
     nodes.silent.add(2)
     nodes.seconds(3)
-    expect(nodes.written).toEqual([newestClusterVersion, newestClusterVersion, 1])
+    expect(nodes.written).toEqual([newestClusterVersion, newestClusterVersion, 7])
     nodes.silent.clear()
     nodes.seconds(1)
     expect(nodes.written).toEqual(all(newestClusterVersion))
@@ -218,29 +225,26 @@ describe('the cluster version', () => {
     expect(nodes.written[0]).toBe(newestClusterVersion)
   })
 
-  test.each([
-    { level: 1, amnesiac: true },
-    { level: 2, amnesiac: true },
-    { level: 2, amnesiac: false },
-  ])('[LV6] replacing every disk or node does not finalize an upgrade: %o', ({ level, amnesiac }) => {
-    const nodes = new Nodes(false)
-    for (const at of [0, 1, 2]) nodes.restart(at, false, level)
-    for (const at of [0, 1, 2]) {
-      nodes.restart(at, true, 1)
-      Object.assign(nodes.running[at] ?? {}, { identity: { incarnation: '2-a', amnesiac } })
-      nodes.seconds(5)
-    }
-    expect(nodes.stored).toEqual(all(level))
-    expect(nodes.levels[0]?.status().next).toMatchObject({ missing: [] })
-    nodes.levels[0]?.confirm()
-    nodes.seconds(3)
-    expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
-  })
+  test.each([true, false])(
+    '[LV6] replacing every disk or node does not finalize an upgrade: %s',
+    amnesiac => {
+      const nodes = new Nodes(false)
+      for (const at of [0, 1, 2]) {
+        nodes.empty(at, amnesiac)
+        nodes.seconds(5)
+      }
+      expect(nodes.stored).toEqual(all(7))
+      expect(nodes.levels[0]?.status().next).toMatchObject({ missing: [] })
+      nodes.levels[0]?.confirm()
+      nodes.seconds(3)
+      expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
+    },
+  )
 
   test('[LV2] an upgrade waits for its confirmation, with a daily reminder', () => {
     const nodes = new Nodes(false)
     nodes.seconds(48, 3_600 * secondMs)
-    expect([nodes.stored, nodes.reminders]).toEqual([all(1), 2 * ids.length])
+    expect([nodes.stored, nodes.reminders]).toEqual([all(7), 2 * ids.length])
     expect(nodes.levels[0]?.status().next).toEqual({ release: '0.8.0', missing: [], held: true })
     nodes.levels[2]?.confirm()
     nodes.seconds(3)
@@ -250,21 +254,13 @@ describe('the cluster version', () => {
   test('[LV2] a confirmation in advance waits for the last node', () => {
     const nodes = new Nodes(false)
     nodes.finalizesUpgrade = true
-    nodes.restart(0, false)
+    nodes.restart(0)
     nodes.old.add(2)
     nodes.seconds(5)
-    expect(nodes.stored).toEqual(all(1))
+    expect(nodes.stored).toEqual(all(7))
     nodes.old.clear()
     nodes.seconds(3)
     expect(nodes.written).toEqual(all(newestClusterVersion))
-  })
-
-  test('[LV2] a hold is passed on for nodes of 0.2.0, also after a restart', () => {
-    const nodes = new Nodes(false)
-    nodes.levels[0]?.hold()
-    nodes.seconds(2)
-    nodes.restart(0, false)
-    expect(nodes.levels.map(level => level.report().held)).toEqual(all(newestClusterVersion))
   })
 
   test('[LV2] it needs the word of every node', () => {
@@ -274,11 +270,11 @@ describe('the cluster version', () => {
     nodes.seconds(2)
     const { missing = [] } = nodes.levels[0]?.status().next ?? {}
     expect(missing).toEqual([
-      'n2 runs an earlier release: restart it with 0.8.0 first',
+      'n2 runs 0.7.0: restart it with 0.8.0 first',
       'n3 is unreachable: start it with 0.8.0 first',
     ])
     expect(() => nodes.levels[0]?.confirm()).toThrow(missing[0])
-    expect(nodes.stored).toEqual(all(1))
+    expect(nodes.stored).toEqual(all(7))
   })
 
   test('[LV2, ME8] a node that has left holds nobody back', () => {
@@ -290,7 +286,7 @@ describe('the cluster version', () => {
     nodes.silent.add(2)
     nodes.levels[0]?.confirm()
     nodes.seconds(5)
-    expect(nodes.stored).toEqual([newestClusterVersion, newestClusterVersion, 1])
+    expect(nodes.stored).toEqual([newestClusterVersion, newestClusterVersion, 7])
   })
 
   test('[LV1, LV3] a newer level is written once every node has stored it, and those that were away follow', () => {
@@ -299,12 +295,12 @@ describe('the cluster version', () => {
     nodes.levels[0]?.confirm()
     nodes.silent.add(2)
     nodes.seconds(60)
-    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 1], all(1)])
+    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 7], all(7)])
     nodes.silent.clear()
     nodes.seconds(3)
     expect([nodes.stored, nodes.written]).toEqual([all(newestClusterVersion), all(newestClusterVersion)])
     // With an empty disk.
-    nodes.restart(1, true, 1)
+    nodes.empty(1)
     nodes.seconds(3)
     expect([nodes.stored, nodes.written]).toEqual([all(newestClusterVersion), all(newestClusterVersion)])
   })
@@ -313,7 +309,7 @@ describe('the cluster version', () => {
     const nodes = new Nodes(true)
     nodes.seconds(5)
     nodes.silent.add(2)
-    for (const at of [0, 1]) nodes.restart(at, false)
+    for (const at of [0, 1]) nodes.restart(at)
     expect(nodes.written.slice(0, 2)).toEqual([newestClusterVersion, newestClusterVersion])
   })
 
@@ -323,8 +319,7 @@ describe('the cluster version', () => {
     const id = nodes.ids.get(0)
     expect(id).toEqual({ id: expect.stringMatching(/^[0-9a-f-]{36}$/), isNamed: true })
     for (const at of [0, 1, 2]) {
-      nodes.ids.delete(at)
-      nodes.restart(at, true, 1)
+      nodes.empty(at)
       nodes.seconds(5)
     }
     expect([...nodes.ids.values()]).toEqual([id, id, id])
@@ -336,7 +331,7 @@ describe('the cluster version', () => {
     nodes.silent.add(0)
     nodes.seconds(2)
     expect([nodes.ids.size, nodes.distinctIds]).toEqual([2, 1])
-    nodes.restart(0, false)
+    nodes.restart(0)
     nodes.silent.clear()
     nodes.seconds(2)
     expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
@@ -353,9 +348,9 @@ describe('the cluster version', () => {
         for (const [step, from, to] of schedule) {
           const peer = nodes.levels[from] as ClusterVersion
           if (step === 'tick') nodes.levels[to]?.tick()
-          else if (step === 'restart') nodes.restart(to, false)
+          else if (step === 'restart') nodes.restart(to)
           else if (step === 'handshake')
-            nodes.levels[to]?.onHandshake(peer.report(), peer.clusterId.generated())
+            nodes.levels[to]?.onHandshake({ levels: peer.announced() }, peer.clusterId.generated())
           else if (from !== to) nodes.report(from, to)
           if (nodes.written[to] === newestClusterVersion) expect(nodes.ids.has(to)).toBe(true)
         }
@@ -370,8 +365,7 @@ describe('the cluster version', () => {
     const nodes = new Nodes(true)
     nodes.report(0, 1)
     nodes.report(2, 1)
-    nodes.restart(0, true, 1)
-    Object.assign(nodes.running[0] ?? {}, { identity: { amnesiac: true } })
+    nodes.empty(0)
     nodes.report(0, 2)
     nodes.report(1, 2)
     nodes.levels[2]?.tick()
@@ -386,14 +380,12 @@ describe('the cluster version', () => {
     const nodes = new Nodes(true)
     nodes.seconds(5)
     const id = nodes.ids.get(0)
-    nodes.ids.delete(0)
-    nodes.restart(0, true, 1)
+    nodes.empty(0)
     const [emptied] = nodes.running
-    Object.assign(emptied ?? {}, { identity: { incarnation: '2-a', amnesiac: true } })
     nodes.members = ids.slice(0, 1)
     nodes.areConfirmed = false
     nodes.seconds(5)
-    expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 1])
+    expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 7])
     expect(() => nodes.levels[0]?.confirm()).toThrow('n1 has lost its durable state: wait until it is ready')
     // As if its folder had been put back from a time before the id.
     emptied?.raiseStore(newestClusterVersion)
@@ -405,13 +397,10 @@ describe('the cluster version', () => {
     expect([nodes.ids.get(0), emptied?.stored]).toEqual([id, newestClusterVersion])
   })
 
-  test('[LV8] until all nodes write level 2, a cluster has no id', () => {
+  test('[LV8] a converted cluster without an ID gets one', () => {
     const nodes = new Nodes(false)
     nodes.seconds(5)
-    expect(nodes.ids.size).toBe(0)
-    nodes.levels[1]?.confirm()
-    nodes.seconds(5)
-    expect(new Set([...nodes.ids.values()].map(({ id }) => id)).size).toBe(1)
+    expect([nodes.ids.size, nodes.distinctIds, nodes.written]).toEqual([3, 1, all(7)])
   })
 
   test('[BU6, LV8] a cluster that began with a backup keeps its id', () => {
@@ -419,35 +408,21 @@ describe('the cluster version', () => {
     const restored = { id: 'of the backup' }
     for (const at of [0, 2]) {
       nodes.ids.set(at, restored)
-      nodes.restart(at, false, newestClusterVersion)
+      nodes.restart(at, newestClusterVersion)
     }
     nodes.seconds(5)
     expect(nodes.ids.get(1)).toEqual(restored)
   })
 })
 
-test.each([2, 3])('[GW39] an emptied node learns from a peer that the level is %i', level => {
-  const nodes = new Nodes(false)
-  for (const at of [1, 2]) nodes.restart(at, false, level)
-  nodes.restart(0, true, 1)
-  Object.assign(nodes.running[0] ?? {}, { identity: { incarnation: '2-a', amnesiac: true } })
-  expect(nodes.levels[0]?.hasReached(3)).toBeUndefined()
-  nodes.seconds(1)
-  expect(nodes.levels[0]?.hasReached(3)).toBe(level === 3)
-})
-
-test('[GW39] a new cluster has the newest level from its first request', () => {
-  expect(new Nodes(true).levels[0]?.hasReached(newestClusterVersion)).toBe(true)
-})
-
 test('[FU32] on a full disk, a node uses a new level only after it could store it', () => {
   const nodes = new Nodes(false)
   nodes.finalizesUpgrade = true
-  nodes.restart(0, false)
+  nodes.restart(0)
   nodes.isDiskFull = true
   nodes.seconds(3)
-  nodes.levels[0]?.onHandshake({ stored: newestClusterVersion, written: newestClusterVersion })
-  expect(nodes.running[0]?.writtenLevel).toBe(1)
+  nodes.levels[0]?.onHandshake({ levels: { stored: newestClusterVersion, written: newestClusterVersion } })
+  expect(nodes.running[0]?.writtenLevel).toBe(7)
   nodes.isDiskFull = false
   nodes.seconds(1)
   expect([nodes.running[0]?.writtenLevel, nodes.keptWritten.get(0)]).toEqual([

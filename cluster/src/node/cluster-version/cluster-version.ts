@@ -7,38 +7,30 @@ import {
   oldestClusterVersion,
   type RunningNode,
 } from '@synod/runtime/host'
-import { type NodeId, supports } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
+import type { Levels, PeerVersion, VersionExchange } from '../../config/agreement.ts'
 import { release } from '../../config/release.ts'
 import { Failure } from '../../process/failure.ts'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
-import type { ClusterId, VersionReport } from '../gossip/messages.ts'
+import { type ClusterId, type GossipReport, hasVersion, type VersionReport } from '../gossip/messages.ts'
 import type { VersionStatus } from '../status/node-status.ts'
 import { ClusterIdentity, type IdentityPorts } from './cluster-id.ts'
 
 export interface VersionPorts extends IdentityPorts {
   /** Whether the directory has confirmed the members since the process started. */
   readonly areConfirmed: () => boolean
-  readonly isNew: boolean
-  /** Whether the node was bootstrapping a new cluster before it restarted. */
-  readonly wasBootstrapping?: boolean
-  readonly held: number
-  /** The version that this node wrote before it restarted. */
-  readonly written: number
+  /** The version that this node wrote before it restarted. Undefined if the node is new (LV6). */
+  readonly written: number | undefined
   /** The epoch of the shard map on this node's disk. */
   readonly map: () => number
-  save(
-    facts:
-      | { readonly held: number }
-      | { readonly written: number; readonly upgradedFrom?: number }
-      | { readonly isBootstrapping: boolean }
-      | { readonly proposedId: string }
-      | ClusterId,
-  ): void
+  save(facts: { readonly written: number } | { readonly proposedId: string } | ClusterId): void
+  /** [LV16] The status of a node that waits with an older folder. */
+  olderStatus(): VersionStatus | undefined
   /** Whether the operator has confirmed an upgrade in advance. */
   readonly finalizesUpgrade: boolean
   /** Called daily while an upgrade only awaits the operator's confirmation. */
   remind(): void
-  /** Called when a node that started with data reaches the newest version, which disables rollback. */
+  /** Called when a node that was not new reaches the newest version, which disables rollback. */
   onFinalized(): void
   nowMs(): number
 }
@@ -49,29 +41,18 @@ const dayMs = 24 * 60 * 60 * 1_000
 /** A peer with an older report counts as unreachable. */
 const freshMs = 5_000
 
-const firstReleaseReport: VersionReport = {
-  release: 'an earlier release',
-  knows: oldestClusterVersion,
-  stored: oldestClusterVersion,
-  written: oldestClusterVersion,
-  held: 0,
-  isNew: false,
-}
-
-export class ClusterVersion implements GossipSubscriber {
+export class ClusterVersion implements GossipSubscriber, VersionExchange {
   readonly clusterId: ClusterIdentity
   readonly #ports: VersionPorts
   readonly #reports = new Map<NodeId, { readonly report: VersionReport; readonly atMs: number }>()
   #node: Running | undefined
-  #held: number
   /** As stored. */
-  #resumesBootstrap: boolean
+  #written: number | undefined
   #remindedMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: VersionPorts) {
     this.#ports = ports
-    this.#held = ports.held
-    this.#resumesBootstrap = ports.wasBootstrapping === true
+    this.#written = ports.written
     this.clusterId = new ClusterIdentity(ports, () => [this.report(), ...this.#peerReports])
   }
 
@@ -88,8 +69,9 @@ export class ClusterVersion implements GossipSubscriber {
     return this.#node?.storedLevel() ?? oldestClusterVersion
   }
 
+  /** [LV6] */
   get #isNew(): boolean {
-    return this.#ports.isNew || this.#resumesBootstrap
+    return this.#written === undefined && this.#stored === oldestClusterVersion
   }
 
   /** [LV9] */
@@ -97,20 +79,27 @@ export class ClusterVersion implements GossipSubscriber {
     return this.#node?.identity?.amnesiac === true && !this.#ports.areConfirmed()
   }
 
-  /** [LV6] An empty disk is not enough: the node may have lost its data, or joined a cluster of an earlier release. */
+  /** [LV8] A node that lost its disk may have made another proposal before. */
   get #isBootstrapping(): boolean {
-    return this.#isNew && this.#node?.identity?.amnesiac !== true && this.#stored === oldestClusterVersion
+    return this.#isNew && this.#node?.identity?.amnesiac !== true
   }
 
   get #areAllNew(): boolean {
-    return this.#isBootstrapping && this.#peerReports.every(({ isNew }) => isNew)
+    return this.#isNew && !this.#peerReports.some(hasVersion)
   }
 
   /** Call it as soon as the node has its store. */
   start(node: Running): void {
     this.#node = node
-    node.writtenLevel = Math.min(this.#ports.written, node.storedLevel())
+    node.writtenLevel = Math.min(this.#written ?? oldestClusterVersion, node.storedLevel())
     if (this.#isBootstrapping) this.clusterId.propose()
+  }
+
+  announced(): Levels | undefined {
+    const node = this.#node
+    return node === undefined || this.#isNew
+      ? undefined
+      : { stored: this.#stored, written: node.writtenLevel }
   }
 
   report(): VersionReport {
@@ -120,7 +109,7 @@ export class ClusterVersion implements GossipSubscriber {
       knows: newestClusterVersion,
       stored: this.#stored,
       written: this.#node?.writtenLevel ?? oldestClusterVersion,
-      held: this.#held,
+      held: 0,
       isNew: this.#isNew,
       map: this.#ports.map(),
       ...(identity && { identity }),
@@ -129,25 +118,11 @@ export class ClusterVersion implements GossipSubscriber {
     }
   }
 
-  /** The running node has restored a backup. All nodes that restore it store the same version. */
-  restored(id: string, version: number = newestClusterVersion): void {
+  /** The node has restored a backup, and stored this version. All nodes that restore it store the same one. */
+  restored(id: string, version: number): void {
     this.clusterId.adoptRestored(id)
-    if (this.#node !== undefined) this.#write(this.#node, version)
-  }
-
-  /** Whether nodes of 0.1.0 may be members, now or after a rollback. */
-  mayRunFirstRelease(): boolean {
-    return this.report().stored === oldestClusterVersion && !this.#isBootstrapping
-  }
-
-  /** Whether releases below this version are ruled out. Undefined until an emptied or joining node has a report. */
-  hasReached(version: number): boolean | undefined {
-    const own = this.report().stored
-    if (own >= version) return true
-    const peers = this.#peerReports
-    if (this.#isBootstrapping) return peers.every(({ knows }) => knows >= version)
-    if (this.#ports.isNew && own === oldestClusterVersion && peers.length === 0) return undefined
-    return peers.some(({ stored }) => stored >= version)
+    this.#written = version
+    if (this.#node !== undefined) this.#node.writtenLevel = version
   }
 
   /** Of this node and its reachable peers. */
@@ -174,21 +149,19 @@ export class ClusterVersion implements GossipSubscriber {
     )
   }
 
-  onReport(
-    member: NodeId,
-    { level: report = firstReleaseReport }: { readonly level?: VersionReport | undefined },
-  ): void {
+  onReport(member: NodeId, { level: report }: Pick<GossipReport, 'level'>): void {
     this.#reports.set(member, { report, atMs: this.#ports.nowMs() })
   }
 
   /** [LV3, LV8] Adopts the versions from a peer's handshake and, during bootstrap, its cluster ID. */
-  onHandshake({ stored, written }: Pick<VersionReport, 'stored' | 'written'>, clusterId?: string): void {
+  onHandshake({ levels }: Pick<PeerVersion, 'levels'>, clusterId?: string): undefined {
     const node = this.#node
-    if (node === undefined) return
+    if (node === undefined || levels === undefined) return
     unlessDiskFull(() => {
-      if (this.#resumesBootstrap && this.#isBootstrapping) this.clusterId.ensure(() => clusterId)
-      this.#follow(node, stored)
-      this.#write(node, Math.min(written, node.storedLevel()))
+      // A node that has not settled may have a wrong address in its configuration.
+      if (this.#isBootstrapping && node.identity !== undefined) this.clusterId.ensure(() => clusterId)
+      this.#follow(node, levels.stored)
+      this.#write(node, levels.written)
     })
   }
 
@@ -200,32 +173,23 @@ export class ClusterVersion implements GossipSubscriber {
   #advance(node: Running): void {
     for (const one of this.#reports.keys()) if (!this.#peers.includes(one)) this.#reports.delete(one)
     const all = this.#peerReports
-    this.#hold(Math.max(0, ...all.map(({ held }) => held)))
     this.#follow(node, Math.max(...all.map(({ stored }) => stored)))
     this.#finalizeWhenDue(node)
-    this.#recordBootstrap(this.#areAllNew)
+    if (this.#areAllNew) return
     const everywhere = Math.min(
       ...this.#peers.map(one => this.#reports.get(one)?.report.stored ?? oldestClusterVersion),
     )
-    const written = Math.max(everywhere, ...all.map(one => one.written))
-    this.#write(node, Math.min(written, node.storedLevel()))
-    if (supports(node.writtenLevel, 'clusterId')) this.clusterId.adoptOrCreate(all, this.#mayMissPeers)
-  }
-
-  /** [LV6] */
-  #recordBootstrap(isBootstrapping: boolean): void {
-    if (isBootstrapping === this.#resumesBootstrap) return
-    this.#ports.save({ isBootstrapping })
-    this.#resumesBootstrap = isBootstrapping
+    this.#write(node, Math.max(oldestClusterVersion, everywhere, ...all.map(one => one.written)))
+    this.clusterId.adoptOrCreate(all, this.#mayMissPeers)
   }
 
   /** [LV1] */
-  #write(node: Running, version: number): void {
-    if (version <= node.writtenLevel) return
-    // A new node also starts at the oldest version, so a rise from there is not recorded as an upgrade.
-    const upgradedFrom = node.writtenLevel
-    this.#ports.save({ written: version, ...(upgradedFrom > oldestClusterVersion && { upgradedFrom }) })
-    node.writtenLevel = version
+  #write(node: Running, wanted: number): void {
+    const written = Math.min(wanted, node.storedLevel())
+    if (written < node.writtenLevel) return
+    if (written !== this.#written) this.#ports.save({ written })
+    this.#written = written
+    node.writtenLevel = written
   }
 
   /** What blocks finalization. Empty if nothing does, or if the cluster has the newest version. */
@@ -251,35 +215,25 @@ export class ClusterVersion implements GossipSubscriber {
 
   /** Finalizes the upgrade. Throws `Failure` if a node is not ready for it. */
   confirm(): void {
-    const [missing] = this.missing()
+    const [missing] = this.#ports.olderStatus()?.next?.missing ?? this.missing()
     if (missing !== undefined) throw new Failure(missing)
     const next = this.#next()
     if (this.#node !== undefined && next !== undefined) this.#finalize(this.#node, next)
   }
 
-  /** Keeps nodes of 0.2.0 from finalizing their own upgrade after a day. */
-  hold(): void {
-    this.#hold(this.#next()?.level ?? 0)
-  }
-
   status(): VersionStatus {
+    const older = this.#ports.olderStatus()
+    if (older !== undefined) return older
     const { stored } = this.report()
     const next = this.#next()
     const since = clusterVersions.find(({ level }) => level === stored)?.release ?? release
-    if (next === undefined || this.#isBootstrapping) return { level: stored, since }
+    if (next === undefined || this.#isNew) return { level: stored, since }
     const missing = this.missing()
     return { level: stored, since, next: { release: next.release, missing, held: true } }
   }
 
-  /** [LV2] An upgrade goes directly to the newest version. */
   #next(): ClusterVersionInfo | undefined {
     return this.report().stored < newestClusterVersion ? clusterVersions.at(-1) : undefined
-  }
-
-  #hold(version: number): void {
-    if (version <= this.#held) return
-    this.#ports.save({ held: version })
-    this.#held = version
   }
 
   /** [LV3] */
@@ -289,9 +243,10 @@ export class ClusterVersion implements GossipSubscriber {
   }
 
   #store(node: Running, version: number): void {
+    const wasNew = this.#isNew
     node.raiseStore(version)
     // A failed write stops the node without throwing.
-    if (node.storedLevel() === newestClusterVersion && !this.#isNew) this.#ports.onFinalized()
+    if (node.storedLevel() === newestClusterVersion && !wasNew) this.#ports.onFinalized()
   }
 
   /** [LV2, LV6] */
@@ -307,12 +262,11 @@ export class ClusterVersion implements GossipSubscriber {
   }
 
   #finalize(node: Running, { level: version, release: since }: ClusterVersionInfo): void {
-    const isUpgrade = !this.#isBootstrapping
     const isNewCluster = this.#areAllNew
     if (isNewCluster) this.clusterId.adoptProposal()
     this.#store(node, version)
     if (isNewCluster) this.#write(node, version)
-    if (isUpgrade) node.note('confirmed', { release: since })
+    else node.note('confirmed', { release: since })
   }
 }
 

@@ -46,10 +46,6 @@ export interface GatewayNode {
 export interface TransactingNode extends GatewayNode {
   /** The keyspace that coordinates requests with an `Idempotency-Key` (`anchorsOf`). */
   readonly anchors: string
-  /** Whether a retry may reach a node of 0.1.0, which takes quotes for a part of the key (GW31). */
-  readonly mayRunFirstRelease?: () => boolean
-  /** Undefined while the node does not know the cluster version. */
-  readonly hasReachedLevel?: (level: number) => boolean | undefined
   /** The built-in operator tokens that the node accepts: two during a secret rotation. */
   readonly operatorTokens?: readonly string[]
   /** The setting `idempotency.retentionMs`, if configured. */

@@ -1,11 +1,10 @@
 /** The gossip poll and its response. Their names and the order of their fields are a released wire format. */
-import type { StoreSpace } from '@synod/runtime/host'
+import { newestClusterVersion, oldestClusterVersion, type StoreSpace } from '@synod/runtime/host'
 
 export const gossipPoll = { type: 'fullness' } as const
 
-/** The first releases send no `level`. */
 export type GossipReport = CapacityReport & {
-  readonly level?: VersionReport
+  readonly level: VersionReport
   /** [PG3] The latest purge request of each local replica that has one. */
   readonly purges?: Readonly<Record<string, number>>
   /** The ID of the process as a writer of its bucket, and the restore points that its folder records. */
@@ -54,9 +53,9 @@ export interface VersionReport {
   readonly knows: number
   readonly stored: number
   readonly written: number
-  /** The highest version to which nodes of 0.2.0 must not raise the cluster automatically; 0 if there is none. */
+  /** Always 0. Release 0.7.0 requires it. */
   readonly held: number
-  /** The node started without data, and has run no other release. */
+  /** [LV6] */
   readonly isNew: boolean
   readonly identity?: ClusterId
   /** [LV8] Reported by the first member during bootstrap. */
@@ -65,6 +64,11 @@ export interface VersionReport {
   readonly incarnation?: string
   /** The epoch of the stored shard map. */
   readonly map?: number
+}
+
+/** [LV6] Whether the node has the version of its cluster. A node of 0.7.0 reports `isNew` until it restarts. */
+export function hasVersion({ isNew, knows, stored }: VersionReport): boolean {
+  return stored >= oldestClusterVersion && (!isNew || knows < newestClusterVersion)
 }
 
 /** `isNamed`: the running cluster generated the ID; it did not come from a restore. */

@@ -25,7 +25,7 @@ class Cluster {
       map: () => this.map,
       level: {
         absentFounders: () => [],
-        report: () => ({ release: '', knows: 2, stored: 2, written: 2, held: 0, isNew: false }),
+        report: () => ({ release: '', knows: 8, stored: 8, written: 8, held: 0, isNew: false }),
         incarnations: () => new Map(),
         storedMapEpochs: () => new Map(nodes.map(id => [id, this.map.epoch])),
       },
@@ -123,20 +123,21 @@ describe('a keyspace begins', () => {
     await expect(new Cluster({ ...shop, visitors }, 'orders').begin(name)).rejects.toThrow(why)
   })
 
-  test('once the way back to an earlier release has ended', async () => {
-    const told = { release: '', knows: 2, stored: 1, written: 1, held: 0, isNew: false }
+  test('[LV6] once the bootstrap is complete', async () => {
+    const report = { release: '', knows: 8, stored: 7, written: 7, held: 0, isNew: true }
     const level = {
       absentFounders: () => [],
-      report: () => told,
+      report: () => report,
       incarnations: () => new Map(),
       storedMapEpochs: () => new Map(),
     }
-    await expect(new Cluster(shop, 'orders', { level }).begin('carts')).rejects.toThrow('upgrade --confirm')
-    told.stored = 2
-    const begun = new Cluster(shop, 'orders', { level }).begin('carts')
+    const cluster = new Cluster(shop, 'orders', { level })
+    const begun = cluster.begin('carts')
     await new Promise(resolve => setImmediate(resolve))
-    told.written = 2
-    await expect(begun).resolves.not.toBeInstanceOf(Error)
+    expect(cluster.map.keyspaces).not.toHaveProperty('carts')
+    report.isNew = false
+    await begun
+    expect(cluster.map.keyspaces).toHaveProperty('carts')
   })
 
   test('[KS5] up to a number of shards, and not in an application', async () => {

@@ -8,9 +8,9 @@ import { settingsOf } from '../../config/stored-layout.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem } from '../gateway/problem.ts'
+import { awaitBootstrap } from '../members/await-bootstrap.ts'
 import { changeMap } from '../members/directory.ts'
 import type { MembersPorts } from '../members/place.ts'
-import { whenOnLevel } from '../members/place.ts'
 import { mostShards, refused } from '../shards/ports.ts'
 import { clear, isEmpty, type RowsPorts, whenKept } from './rows.ts'
 
@@ -139,7 +139,7 @@ async function check(name: string, { level, isEverywhere, isApplication }: Keysp
   if (error !== undefined) throw new HttpProblem(`${JSON.stringify(name)}: ${error.issues[0]?.message}`)
   if (shopKeyspaces.includes(name)) throw refused(`${name} belongs to the shop`)
   if (name === scenarioKeyspace) throw refused(`${name} is reserved for a fault scenario`)
-  await whenOnLevel(level)
+  await awaitBootstrap(level)
 }
 
 function keyspaceIn({ keyspaces, registers = {} }: ShardMap, name: string): MapKeyspace | undefined {

@@ -51,7 +51,7 @@ class Cluster {
       isEverywhere: false,
       level: {
         absentFounders: () => [],
-        report: () => ({ written: 2, identity: { id: 'ours', isNamed: true } }) as never,
+        report: () => ({ isNew: false, identity: { id: 'ours', isNamed: true } }) as never,
         incarnations: () => new Map(),
         storedMapEpochs: () => new Map(),
       },
@@ -162,27 +162,23 @@ test.each([
   expect(await cluster.order({ node: 'n2', leaves: true })).toEqual({ leaves: true })
 })
 
-test('[ME13] the new address of a founding member needs level 3, and does not start the plan', async () => {
+test('[ME13] the new address of a founding member does not start the plan', async () => {
   const cluster = new Cluster()
   const ports = cluster.ports()
   const moved = { ...member('n2'), port: 9 }
-  expect(await recordAddress(moved, ports)).toBe(false)
-  expect(cluster.map.nodes).toBeUndefined()
-  const level = { ...ports.level, report: () => ({ written: 3 }) as never }
-  expect(await recordAddress(moved, { ...ports, level })).toBe(true)
+  expect(await recordAddress(moved, ports)).toBe(true)
   expect(cluster.map.nodes).toMatchObject({ n2: { at: { port: 9 }, isFounder: true } })
   expect(hasMembershipChanged(cluster.map)).toBe(false)
 })
 
-test('[ME16, ME18] a read replica joins from level 3 on, and its configuration does not undo a promotion', async () => {
+test('[ME16, ME18] a read replica joins, and its configuration does not undo a promotion', async () => {
   const cluster = new Cluster()
   const { id: node, ...at } = member('n4')
   const joins: NodeOrder = { node, at, readReplica: true }
-  await expect(cluster.order(joins)).rejects.toThrow('synod upgrade --confirm')
   const reachable = new Map<NodeId, string>()
   const level = {
     absentFounders: () => [],
-    report: () => ({ written: 3 }) as never,
+    report: () => ({ isNew: false }) as never,
     incarnations: () => reachable,
     storedMapEpochs: () => new Map(),
   }

@@ -1,18 +1,19 @@
 /** `POST /admin/nodes`: a node joins the cluster, or is to leave it. Any node can be asked. */
 import { isDeepStrictEqual } from 'node:util'
 import { hasLeft, type MapNode, type ShardMap } from '@synod/actors'
-import { type NodeId, supports } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import type { Member } from '../../config/config.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem } from '../gateway/problem.ts'
+import { awaitBootstrap } from './await-bootstrap.ts'
 import { drainCapacityError } from './capacity-check.ts'
 import { changeMap, currentMap, requestDeadline, withDeadline } from './directory.ts'
 import { nodesIn } from './map-cache.ts'
 import { whyNotLeave } from './next-step.ts'
-import { type MembersPorts, whenOnLevel } from './place.ts'
+import type { MembersPorts } from './place.ts'
 import { withRole } from './roles.ts'
 
 export const addressSchema = z.strictObject({
@@ -52,9 +53,7 @@ export async function changeNode(c: Context, options: Receiver): Promise<Respons
   const order = parse(schema, await jsonBody(c))
   const refusal = (order.at && options.whyNoJoins?.()) ?? whyStranger(order, options)
   if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
-  // Earlier releases reject an unknown field in the body, but ignore a query parameter.
-  const replaces =
-    c.req.query('replaced') === 'true' && supports(options.level.report().written, 'replacedNodes')
+  const replaces = c.req.query('replaced') === 'true'
   return c.json({ node: order.node, ...(await orderNode(order, options, replaces)) })
 }
 
@@ -80,7 +79,7 @@ export async function orderNode(
   const node = withDeadline(unbounded, deadlineMs)
   if (readReplica && order.at === undefined)
     throw new HttpProblem('only a new node can become a read replica: synod join --read-replica')
-  await whenOnLevel(level, readReplica && 'readReplicas')
+  await awaitBootstrap(level)
   // This node may have been away, or have an emptied disk.
   const { map: known } = await currentMap(node, kept())
   const ids = nodesIn(known, first)
@@ -122,11 +121,10 @@ export async function orderNode(
 /** [ME13] Stores the verified new address of a member. Returns false if it has to be tried again later. */
 export async function recordAddress(
   { id: name, ...at }: Member,
-  { node, map, first, level }: Omit<MembersPorts, 'isEverywhere'>,
+  { node, map, first }: Pick<MembersPorts, 'node' | 'map' | 'first'>,
 ): Promise<boolean> {
   const id = name as NodeId
   const isFounder = first.includes(id)
-  if (isFounder && !supports(level.report().written, 'founderAddresses')) return false
   try {
     await changeMap(node, map(), ({ nodes }) => {
       const entry = nodes?.[id]

@@ -8,7 +8,7 @@ import {
   successionOf,
   successorOf,
 } from '@synod/actors'
-import { type Feature, type NodeId, supports } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { listed } from '../../text/format.ts'
@@ -16,8 +16,8 @@ import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem } from '../gateway/problem.ts'
+import { awaitBootstrap, type VersionView } from './await-bootstrap.ts'
 import { type Asking, changeMap, outcomeUnknown, requestDeadline, withDeadline } from './directory.ts'
-import { requireVersion, type VersionView } from './require-version.ts'
 
 const schema = z.strictObject({ group: z.string(), members: z.array(z.string()).min(1).max(7) })
 export interface PlaceOrder {
@@ -32,8 +32,6 @@ export interface PlacedGroup {
 
 const askMs = 1_000
 const lookMs = 25
-/** Nodes tell each other their levels once a second. */
-const levelWithinMs = 7_000
 
 export interface MembersPorts {
   readonly node: Asking
@@ -55,7 +53,7 @@ export async function placeGroup(c: Context, ports: MembersPorts): Promise<Respo
 export async function place(order: PlaceOrder, ports: MembersPorts): Promise<PlacedGroup> {
   const deadlineMs = requestDeadline()
   const node = withDeadline(ports.node, deadlineMs)
-  await whenOnLevel(ports.level)
+  await awaitBootstrap(ports.level)
   const { groups } = await changeMap(
     node,
     ports.map(),
@@ -72,19 +70,6 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
     await pause(lookMs)
   }
   throw outcomeUnknown(`${order.group} has no leader yet`)
-}
-
-/** Nodes of the first level do not know groups that change their members. */
-export function mayChange(level: Pick<ClusterVersion, 'report'>): boolean {
-  return supports(level.report().written, 'reconfiguration')
-}
-
-export function whenOnLevel(level: VersionView, feature: Feature = 'reconfiguration'): Promise<void> {
-  return requireVersion(level, {
-    feature,
-    deadlineMs: performance.now() + levelWithinMs,
-    notFinalized: 'finalize the upgrade first (this disables rollback): synod upgrade --confirm',
-  })
 }
 
 /** Undefined if these are the members already. */

@@ -102,24 +102,6 @@ test.each(['/tx', '/payment/pay/u/5'])(
   },
 )
 
-test.each([
-  ['unavailable', released.quoted],
-  ['committed', released.bare],
-])(
-  '[GW31] beside 0.1.0, a quoted key has the id of that release unless the bare key is recorded (%s)',
-  async (status, session) => {
-    const node = nodeWhere(async (_to, request) => {
-      expect(request).toMatchObject({ type: 'lookup', id: { session: released.bare } })
-      return { outcome: 'answered', result: { type: 'transacted', outcome: { status } } }
-    })
-    const mixed = new Hono().post('/', async c =>
-      c.json(await recordedIdempotency(c, { ...node, mayRunFirstRelease: () => true }, 1_000)),
-    )
-    const response = await mixed.request('/', { method: 'POST', headers: { 'Idempotency-Key': '"k9"' } })
-    expect(await response.json()).toMatchObject({ result: { id: { session } } })
-  },
-)
-
 test.each(['""', '"k9', '"k9" x', '"a", "b"', String.raw`"a\b"`, '"'])(
   '[GW31] %s is no key, and the answer says what one looks like',
   async header => {
@@ -149,13 +131,12 @@ test('[GW31] a request with several keys is refused, also if they are the same',
 })
 
 /** The ID under which key `k` runs for this caller, or the status of its rejection. */
-async function idFor(name: string, token: string, isFinalized: boolean | undefined, recorded?: string) {
+async function idFor(name: string, token: string, recorded?: string) {
   const node = {
     ...nodeWhere(async (_to, request) => {
       const status = (request as Idempotency).id.session === recorded ? 'committed' : 'unavailable'
       return { outcome: 'answered', result: { type: 'transacted', outcome: { status } } }
     }),
-    hasReachedLevel: () => isFinalized,
     operatorTokens: ['new', 'old'],
   }
   const server = new Hono().post('/', async c => {
@@ -170,20 +151,16 @@ async function idFor(name: string, token: string, isFinalized: boolean | undefin
 test.each(['operator', 'access'])(
   '[GW39] the %s token keeps its keys across a rotation and an upgrade',
   async name => {
-    const stable = await idFor(name, 'first', true)
-    expect(await idFor(name, 'new', true)).toBe(stable)
-    expect(await idFor(name, 'new', false, stable)).toBe(stable)
+    const stable = await idFor(name, 'first')
+    expect(await idFor(name, 'new')).toBe(stable)
     const { session } = (await of('k', { token: 'old' })).id
-    expect(await idFor(name, 'old', false)).toBe(session)
-    expect(await idFor(name, 'old', true, session)).toBe(session)
-    expect(await idFor(name, 'old', undefined)).toBe('unavailable')
+    expect(await idFor(name, 'old', session)).toBe(session)
   },
 )
 
 test('[GW39] only the operator finds the keys of the previous operator token', async () => {
   const { session } = (await of('k', { token: 'old' })).id
-  for (const isFinalized of [false, true])
-    expect(await idFor('operator', 'new', isFinalized, session)).toBe(session)
-  const others = await Promise.all(['access', 'web'].map(name => idFor(name, 'own', true, session)))
-  expect(new Set([...others, session, await idFor('operator', 'new', true)]).size).toBe(4)
+  expect(await idFor('operator', 'new', session)).toBe(session)
+  const others = await Promise.all(['access', 'web'].map(name => idFor(name, 'own', session)))
+  expect(new Set([...others, session, await idFor('operator', 'new')]).size).toBe(4)
 })

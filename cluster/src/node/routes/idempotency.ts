@@ -5,7 +5,6 @@
 
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { anchorKey, type TxId } from '@synod/actors'
 import type { Context } from 'hono'
 import { principalIn, requestOf } from '../gateway/http-request.ts'
@@ -62,7 +61,7 @@ export async function recordedIdempotency(
   // [TK14] Its requests have no effect, so a retry can run again.
   if (isReadOnly(principalIn(c))) return { status: 'answered', result: undefined }
   const key = keyIn(text)
-  const spellings = node.mayRunFirstRelease?.() ? [text, key] : [key, text]
+  const spellings = [key, text]
   const caller = principalIn(c)?.name
   const headers = [
     c.req.header('authorization') ?? '',
@@ -70,16 +69,8 @@ export async function recordedIdempotency(
   ]
   // A new request is recorded under the first ID.
   const ids = [...new Set(headers)].flatMap(header => [...new Set(spellings)].map(one => idOf(header, one)))
-  if (caller === 'operator' || caller === 'access') {
-    const isFinalized = await hasReachedLevel3(node, deadlineMs)
-    if (isFinalized === undefined) {
-      return { status: 'unavailable', detail: `node ${node.node} is still joining its cluster` }
-    }
-    // It has three parts, so no header yields the same ID.
-    const stableId = idOf('built-in', caller, key)
-    if (isFinalized) ids.unshift(stableId)
-    else ids.push(stableId)
-  }
+  // [GW39] It has three parts, so no header yields the same ID.
+  if (caller === 'operator' || caller === 'access') ids.unshift(idOf('built-in', caller, key))
   const [newId = result.id, ...otherIds] = ids
   for (const id of otherIds) {
     const found = await hasRecord(c, node, id, deadlineMs)
@@ -87,17 +78,6 @@ export async function recordedIdempotency(
     if (found.result) return { status: 'answered', result: { ...result, id } }
   }
   return { status: 'answered', result: { ...result, id: newId } }
-}
-
-const levelPollMs = 50
-
-/** An emptied or joining node can be ready shortly before it knows the level. Undefined after the timeout. */
-async function hasReachedLevel3(node: TransactingNode, timeoutMs: number): Promise<boolean | undefined> {
-  for (let waitedMs = 0; ; waitedMs += levelPollMs) {
-    const hasReached = node.hasReachedLevel === undefined || node.hasReachedLevel(3)
-    if (hasReached !== undefined || waitedMs >= timeoutMs || !node.ready()) return hasReached
-    await sleep(levelPollMs)
-  }
 }
 
 async function hasRecord(

@@ -5,8 +5,8 @@ import { z } from 'zod'
 import { listed } from '../../text/format.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
+import { awaitBootstrap } from '../members/await-bootstrap.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
-import { whenOnLevel } from '../members/place.ts'
 import { rebalanceStepText } from './apply-plan.ts'
 import { loadOfShards, type NodeLoad } from './node-load.ts'
 import { planRebalancing, type RebalancePlan } from './plan.ts'
@@ -46,7 +46,7 @@ const hotShare = 0.5
 /** `?fresh=true`: measures all sizes again. */
 export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Response> {
   // Leaders of the first level cannot be asked.
-  await whenOnLevel(ports.level)
+  await awaitBootstrap(ports.level)
   const { map } = await currentMap(ports.node, ports.map())
   const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true' ? 'fresh' : 'known')
   const judgement = judge(survey, ports)

@@ -162,10 +162,8 @@ test('[BL5] a calm minute begins the ten again, and sizes are not measured for e
   expect(cluster.measured - before).toBeLessThanOrEqual(1)
 })
 
-test('[BL5] three nodes measure no sizes, and leaders of the last release are asked nothing', async () => {
+test('[BL5] three nodes measure no sizes', async () => {
   const cluster = grown(3, { bytes: spread('kv', 60e6) })
   await pass(cluster, 3 * balancing.lookEveryMs)
-  Object.assign(cluster, { written: 1, nodes: nodesUpTo(5) })
-  await pass(cluster, 3 * balancing.lookEveryMs)
-  expect([(await cluster.order(tellBalance))[0], cluster.measured]).toEqual([409, 0])
+  expect(cluster.measured).toBe(0)
 })

@@ -75,7 +75,6 @@ test.each<[string, number, Partial<FakeCluster>]>([
     { bytes: [['kv', 5, 65e6]] },
   ],
   ['shard kv.0 has a value that is too large to move', 409, { tooLarge: [['kv', 5, 9e6]] }],
-  ['finalize the upgrade first (this disables rollback): synod upgrade --confirm', 409, { written: 1 }],
   [
     'n4 needs 12 MB more capacity for shard kv.0',
     507,

@@ -12,7 +12,6 @@ import {
 import { errorMessage } from '@synod/runtime/errors'
 import type { Log } from '../logging/log.ts'
 import { changeMap } from '../members/directory.ts'
-import { mayChange } from '../members/place.ts'
 import { lookEveryMs } from '../members/planner.ts'
 import { Balancer, type BalancerPorts } from './balancer.ts'
 import { checkMove } from './move-check.ts'
@@ -55,7 +54,7 @@ export class Mover {
 
   async #look(): Promise<void> {
     const { leads, level, isApplication, map, log } = this.#ports
-    if (this.#isBusy || isApplication || !mayChange(level)) return
+    if (this.#isBusy || isApplication || level.report().isNew) return
     if (!leads()) {
       this.#balancer.forget()
       return

@@ -9,7 +9,8 @@ import {
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { HttpProblem } from '../gateway/problem.ts'
-import { type MembersPorts, whenOnLevel } from '../members/place.ts'
+import { awaitBootstrap } from '../members/await-bootstrap.ts'
+import type { MembersPorts } from '../members/place.ts'
 import type { Surveyor } from './survey.ts'
 
 export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'level'> {
@@ -29,7 +30,7 @@ export const refused = (detail: string): HttpProblem => new HttpProblem(detail, 
 /** Throws `HttpProblem` if the shards of this cluster stay as they are. */
 export async function refuseFixed({ level, isApplication }: ShardsPorts): Promise<void> {
   if (isApplication) throw refused('the shards of an application cannot be changed')
-  await whenOnLevel(level)
+  await awaitBootstrap(level)
 }
 
 /** Throws `HttpProblem` if there is no such shard, or if it is about to end. */

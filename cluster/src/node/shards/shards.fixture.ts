@@ -41,7 +41,6 @@ export class FakeCluster {
   tooLarge: readonly Mark[] = []
   heat: readonly Mark[] = []
   room = Number.POSITIVE_INFINITY
-  written = 2
   outgoing: Heated['outgoing']
   counting: Measured['counting']
   readonly leaders = new Map<string, NodeId>()
@@ -63,7 +62,7 @@ export class FakeCluster {
       ids: () => this.nodes,
       level: {
         absentFounders: () => [],
-        report: () => ({ written: this.written }) as never,
+        report: () => ({ isNew: false }) as never,
         incarnations: () => new Map(this.nodes.filter(id => !this.away.includes(id)).map(id => [id, '1-a'])),
         storedMapEpochs: () => new Map(),
       },

@@ -93,10 +93,8 @@ export interface VersionStatus {
     readonly release: string
     /** What must be done first, a sentence for each node. */
     readonly missing: readonly string[]
-    /** The time until automatic finalization, if nothing is missing. */
-    readonly inMs?: number
-    /** Finalization is not automatic. */
-    readonly held?: true
+    /** Always true: an operator must finalize. Release 0.7.0 reads it. */
+    readonly held: true
   }
 }
 

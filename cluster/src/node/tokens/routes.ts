@@ -21,8 +21,8 @@ import { parse } from '../gateway/parse.ts'
 import { builtInNames } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 import { allTokens, generateToken, hasExpired, hashToken, tokenFormat } from '../http/auth/token-verifier.ts'
+import { awaitBootstrap, type VersionView } from '../members/await-bootstrap.ts'
 import { type Asking, askLeader, withDeadline } from '../members/directory.ts'
-import { requireVersion, type VersionView } from '../members/require-version.ts'
 import { isExpiring } from './token-monitor.ts'
 import type { TokenService } from './token-service.ts'
 
@@ -138,12 +138,7 @@ export async function createToken(
   if (scope.role !== 'client' && named.length > 0)
     throw new HttpProblem(`the ${scope.role} role cannot be combined with keyspace permissions`)
   // [TK2]
-  await requireVersion(ports.level, {
-    feature: 'tokens',
-    deadlineMs,
-    notFinalized:
-      'named tokens require a finalized upgrade (this disables rollback): synod upgrade --confirm',
-  })
+  await awaitBootstrap(ports.level, deadlineMs)
   const token = generateToken()
   const createdMs = Date.now()
   let record: TokenRecord = {

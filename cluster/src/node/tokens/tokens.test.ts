@@ -22,7 +22,7 @@ function cluster() {
   const rows = new Map<string, unknown>()
   const store = { get: rows.get.bind(rows), put: rows.set.bind(rows) } as never
   const apply = directoryMachine(map).apply as (store: never, command: never) => object
-  const network = { cuts: new Set<string>(), losesResponse: false, level: 3, sent: 0 }
+  const network = { cuts: new Set<string>(), losesResponse: false, sent: 0 }
   const receivers = new Map<string, (table?: TokenTable) => number>()
   const start = (id: string, stored?: TokenTable) => {
     const verifier = new TokenVerifier()
@@ -54,7 +54,7 @@ function cluster() {
       verifier,
       level: {
         absentFounders: () => [],
-        report: () => ({ stored: network.level, written: network.level }) as never,
+        report: () => ({ isNew: false }) as never,
       },
       tokens: { local: () => verifier as never, publish: (table: TokenTable) => sync.publish(table) },
       async ticks(count: number) {
@@ -91,17 +91,14 @@ test('[TK2] a lost response or a repeated request changes the table once', async
   await expect(revokeToken('a', n1)).rejects.toMatchObject({ status: 404 })
 })
 
-test('[TK2] invalid requests, an unconfirmed upgrade and a full table are rejected', async () => {
-  const { n1, network, rows } = cluster()
+test('[TK2] invalid requests and a full table are rejected', async () => {
+  const { n1, rows } = cluster()
   await expect(createToken('session', metrics, n1)).rejects.toThrow('reserved')
   await expect(createToken('a b', metrics, n1)).rejects.toThrow('token name')
   await expect(createToken('a', {}, n1)).rejects.toThrow('no permissions')
   await expect(createToken('a', { role: 'viewer', read: ['kv'] }, n1)).rejects.toThrow('cannot be combined')
   await expect(createToken('a', { read: ['vk'] }, n1)).rejects.toThrow('no keyspace "vk"')
-  network.level = 2
-  await expect(createToken('a', metrics, n1)).rejects.toThrow('upgrade --confirm')
   expect(rows.size).toBe(0)
-  network.level = 3
   for (let at = 0; at < maxTokens; at++) await createToken(`t${at}`, metrics, n1)
   await expect(createToken('a', metrics, n1)).rejects.toThrow('at most 256')
 })

@@ -129,7 +129,7 @@ describe('the journal', () => {
     expect([...store.rows(actor).entries()]).toHaveLength(2)
   })
 
-  it('[ST34] large rows lie apart, even those of older versions, and are removed when replaced', () => {
+  it('[ST34] large rows lie apart, even those of format 5, and are removed when replaced', () => {
     const folder = newFolder()
     const limits = { turnBytes: 0, largeBytes: 1_000 }
     const store = openSqlite(folder, { limits })
@@ -257,20 +257,5 @@ describe('the journal', () => {
       expect(refused).toMatch(/^[^\n]*turn 2 .*the node recovers from its peers.*$/)
       expect(refused).toContain(store.file)
     }
-  })
-
-  it('[ST21] the first open upgrades a store from before the journal', () => {
-    const folder = newFolder()
-    const store = openSqlite(folder)
-    store.commit(1, [{ actor: actors[0] as never, key: 'k', value: 1 }])
-    store.close()
-    settle(folder)
-    tamper(store.file, 'DROP TABLE journal; PRAGMA user_version = 1')
-    expect(() => openSqlite(folder, { readOnly: true })).toThrow(/start its node once/)
-    const brought = openSqlite(folder)
-    later(() => brought.close())
-    expect(brought.turn()).toBe(1)
-    expect(brought.rows(actors[0] as never).get('k')).toBe(1)
-    brought.commit(2, [])
   })
 })

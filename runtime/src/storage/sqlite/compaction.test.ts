@@ -39,14 +39,10 @@ function connect(folder: string): Database.Database {
   return database
 }
 
-test('[ST40] a sparse store shrinks at the first open after the upgrade is finalized', () => {
+test('[ST40] a sparse store shrinks when it is opened', () => {
   const folder = storeAfterErasure(65 << 20)
-  const store = openSqlite(folder)
-  expect(statSync(store.file).size).toBeGreaterThan(65 << 20)
-  store.raise(3)
-  store.close()
   expectIntact(folder)
-  expect(statSync(store.file).size).toBeLessThan(1 << 20)
+  expect(statSync(join(folder, 'node.db')).size).toBeLessThan(1 << 20)
 })
 
 test('[ST40] a crash after any page of a compaction loses nothing', () => {

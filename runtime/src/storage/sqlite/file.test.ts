@@ -1,11 +1,9 @@
 import { copyFileSync, existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import Database from 'better-sqlite3'
-import { Packr } from 'msgpackr'
 import { afterEach, describe, expect, it } from 'vitest'
 import { actorId, nodeId } from '../../address.ts'
 import { newestClusterVersion, oldestClusterVersion } from '../../cluster-version.ts'
-import { entryChecksum, rowChecksum } from '../checksum.ts'
 import { DamagedRow } from '../corruption.ts'
 import { StorageError } from '../storage.ts'
 import { openFile } from './file.ts'
@@ -84,7 +82,7 @@ describe('foreign files', () => {
           copyFileSync(written().file, file)
           tamper(file, 'PRAGMA user_version = 99')
         },
-        /version 99, this program reads version 7/,
+        /version 99, this program reads version 5 and 7 to 14/,
       ],
     ]
     for (const [make, words] of cases) {
@@ -101,20 +99,19 @@ describe('foreign files', () => {
     }
   })
 
-  it.each([
-    ['2, without a digest of its rows', "DELETE FROM meta WHERE name = 'table'; PRAGMA user_version = 2"],
-    ['3, with the names of all fields', 'PRAGMA user_version = 3'],
-    ["4, a row for each key of a group's state", 'PRAGMA user_version = 4'],
-    ['5, whose logs name no rules', 'PRAGMA user_version = 5'],
-  ])(
-    '[ST21] a file of version %s: an open upgrades it with its rows, a read-only open does not',
-    (_, older) => {
-      const { folder, file } = written()
-      tamper(file, older)
-      expect(refusal(() => openSqlite(folder, { readOnly: true }))).toMatch(/start its node once/)
-      expect(open(folder).rows(a).get('k')).toBe('value')
-    },
-  )
+  it('[ST21] a file of version 5: an open upgrades it with its rows, a read-only open does not', () => {
+    const { folder, file } = written()
+    tamper(file, 'PRAGMA user_version = 5')
+    expect(refusal(() => openSqlite(folder, { readOnly: true }))).toMatch(/start its node once/)
+    const store = open(folder)
+    expect([store.level(), store.rows(a).get('k')]).toEqual([1, 'value'])
+  })
+
+  it.each([1, 4, 6])('[ST21] version %i, which no release wrote, is refused', version => {
+    const { folder, file } = written()
+    tamper(file, `PRAGMA user_version = ${version}`)
+    expect(refusal(() => openSqlite(folder))).toContain(`its format is version ${version}`)
+  })
 
   it('[LV5] a store takes over a later format when it is told to, and not when it is opened', () => {
     const { folder } = written()
@@ -128,25 +125,6 @@ describe('foreign files', () => {
     expect(again.level()).toBe(newestClusterVersion)
     again.close()
     expect(open(folder, { readOnly: true }).rows(a).get('k')).toBe('later')
-  })
-
-  it('[ST21] rows and turns of an older version are read: they hold all field names, and 70 as one byte', () => {
-    const { folder, file } = written()
-    const older = new Packr({ useRecords: false, variableMapSize: true })
-    const row = older.pack({ value: 64, version: 70 })
-    const turn = older.pack([[[a, [], [], ['k3', [95, 'x', 96]]]], []])
-    const database = new Database(file)
-    database.exec("DELETE FROM meta WHERE name = 'table'; PRAGMA user_version = 2")
-    database.prepare('INSERT INTO rows VALUES (?, ?, ?, ?)').run(a, 'k2', row, rowChecksum(a, 'k2', row))
-    database.prepare('INSERT INTO journal VALUES (?, ?, ?)').run(2, turn, entryChecksum(2, turn))
-    database.close()
-    const store = open(folder)
-    expect(store.turn()).toBe(2)
-    expect([...store.rows(a).entries()]).toEqual([
-      ['k', 'value'],
-      ['k2', { value: 64, version: 70 }],
-      ['k3', [95, 'x', 96]],
-    ])
   })
 
   it('[ST21] an empty file becomes a store, because a crash at the first open leaves one', () => {

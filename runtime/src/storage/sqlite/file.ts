@@ -6,15 +6,17 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import Database from 'better-sqlite3'
+import { assert } from '../../actor.ts'
 import {
+  clusterVersions,
   fileFormatOfVersion,
   newestClusterVersion,
   oldestClusterVersion,
-  supports,
-  versionOfFileFormat,
 } from '../../cluster-version.ts'
 import { errorMessage } from '../../errors.ts'
 import { corruptionRemedy } from '../../remedies.ts'
+import { convertFirstFormat, firstFormat } from '../../upgrade/first-format.ts'
+import { olderClusterVersions } from '../../upgrade/older-versions.ts'
 import { makeRoomForStart } from '../ballast.ts'
 import { rowChecksum } from '../checksum.ts'
 import { lockWait_ms, tryLockDirectory } from '../directory-lock.ts'
@@ -26,9 +28,8 @@ import { inspectWal, recoverWal, sizeOf, type WalRecovery } from '../wal/recover
 import { rewriteWal } from '../wal/rewrite.ts'
 import { reserveWal } from '../wal/space.ts'
 import { compactIfSparse, vacuum } from './compaction.ts'
-import { findCorruptRows } from './corruption-check.ts'
 import { isSqliteError } from './error.ts'
-import { largeSchema, setApart } from './large-rows.ts'
+import { largeSchema } from './large-rows.ts'
 
 export const fileName = 'node.db'
 /** The store, and what a node keeps beside it. */
@@ -36,21 +37,11 @@ const dataFiles =
   /^(node\.(db|commit|lock|log|yaml)|(map|tokens)\.json|state($|\.orphaned-)|restoring$)|\.rec$/
 /** 'SYND', at a fixed place in the file's header. */
 const applicationId = 0x53594e44
-/**
- * Earlier versions differ as follows. 1: no journal. 2: no digest of the rows. 3: all field names written out. 4: one
- * row for each key of a group's state. 5: no batches in a group's log that name their rules, and large rows among the
- * others.
- */
-const firstFormat = fileFormatOfVersion(oldestClusterVersion)
 /** How many pages the WAL may have before a commit also moves them into the file: about 16 MB. */
 export const checkpointPages = 4_096
 /** The checkpoint comes with the commit that passes the mark, so the log gets a little longer. */
 const walBytes = 18 << 20
 const minPageBytes = 512
-
-const journalSchema = `
-  CREATE TABLE journal (turn INTEGER NOT NULL PRIMARY KEY, entry BLOB NOT NULL, crc INTEGER NOT NULL);
-`
 
 const inUse = 'in use by another process; stop that one first'
 
@@ -60,7 +51,7 @@ const schema = `
   CREATE TABLE meta (name TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL, crc INTEGER NOT NULL) WITHOUT ROWID;
   CREATE TABLE sightings (node TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL, crc INTEGER NOT NULL) WITHOUT ROWID;
   PRAGMA application_id = ${applicationId};
-  ${journalSchema}
+  CREATE TABLE journal (turn INTEGER NOT NULL PRIMARY KEY, entry BLOB NOT NULL, crc INTEGER NOT NULL);
   ${largeSchema}
 `
 
@@ -183,17 +174,15 @@ function settle(database: Database.Database, file: string): void {
   database
     .transaction(() => {
       if (fresh) create(database)
-      else bringUp(database, file)
-      // A later format comes when the whole cluster has it (LV5).
-      database.pragma(`user_version = ${Math.max(version(database), firstFormat)}`)
+      const found = version(database)
+      database.pragma(`user_version = ${found === firstFormat ? convertFirstFormat(database) : found}`)
     })
     .immediate()
   reserveWal(file, walBytes)
 }
 
-/** [ST40] Before level 3, segments reuse the free pages. */
+/** [ST40] */
 export function compact(database: Database.Database, file: string): void {
-  if (!supports(levelOf(database), 'stateFiles')) return
   compactIfSparse(database, spaceOf(database), file)
   reserveWal(file, walBytes)
 }
@@ -205,9 +194,11 @@ export function rewrite(database: Database.Database, file: string): boolean {
   return isRewritten
 }
 
-/** The level whose format an opened store has. */
+/** The cluster version whose format an opened store has. */
 export function levelOf(database: Database.Database): number {
-  return versionOfFileFormat(version(database)) ?? oldestClusterVersion
+  const level = versionOfFormat(version(database))
+  assert(level !== undefined, 'an opened store has a known format')
+  return level
 }
 
 export function setLevel(database: Database.Database, level: number): void {
@@ -251,24 +242,13 @@ const emptyTable = JSON.stringify([0, 0])
 
 function create(database: Database.Database): void {
   database.exec(schema)
+  // [LV5] The node may be joining a cluster that can still roll back.
+  setLevel(database, oldestClusterVersion)
   const meta = database.prepare('INSERT INTO meta VALUES (?, ?, ?)')
   // Both rows exist from the start, so a missing one means damage, not a new store.
   meta.run('turn', '0', rowChecksum('meta', 'turn', '0'))
   meta.run('identity', 'null', rowChecksum('meta', 'identity', 'null'))
   meta.run('table', emptyTable, rowChecksum('meta', 'table', emptyTable))
-}
-
-/** Upgrades a store that an older version wrote. */
-function bringUp(database: Database.Database, file: string): void {
-  const from = version(database)
-  database.exec(largeSchema)
-  if (from < 6) setApart(database)
-  if (from < 2) database.exec(journalSchema)
-  if (from >= 3) return
-  const table = JSON.stringify([findCorruptRows(database, file).stored, 0])
-  database
-    .prepare('INSERT OR REPLACE INTO meta VALUES (?, ?, ?)')
-    .run('table', table, rowChecksum('meta', 'table', table))
 }
 
 function version(database: Database.Database): number {
@@ -278,15 +258,17 @@ function version(database: Database.Database): number {
 function refuseForeign(database: Database.Database, file: string, { readOnly }: OpenOptions): void {
   if (pragmaNumber(database, 'application_id') !== applicationId) throw notOurs(file)
   const found = version(database)
-  const older = found >= 1 && found < firstFormat
-  if (versionOfFileFormat(found) !== undefined || (older && readOnly !== true)) return
-  const known = `${firstFormat} to ${fileFormatOfVersion(newestClusterVersion)}`
-  throw new (older ? StoreOutdated : StoreDamaged)(
-    `${file}: its format is version ${found}, this program reads version ${known}; ` +
-      (older
-        ? 'start its node once to upgrade it'
-        : `use the release that wrote it. If it is corrupt: ${corruptionRemedy(dirname(file))}`),
+  if (versionOfFormat(found) !== undefined || (found === firstFormat && readOnly !== true)) return
+  if (found === firstFormat)
+    throw new StoreOutdated(`${file}: its format is version ${found}; start its node once to upgrade it`)
+  throw new StoreDamaged(
+    `${file}: its format is version ${found}, this program reads version ${firstFormat} and 7 to ${fileFormatOfVersion(newestClusterVersion)}; ` +
+      `use the release that wrote it. If it is corrupt: ${corruptionRemedy(dirname(file))}`,
   )
+}
+
+function versionOfFormat(format: number): number | undefined {
+  return [...olderClusterVersions, ...clusterVersions].find(({ file }) => file === format)?.level
 }
 
 function notOurs(file: string, cause?: unknown): StorageError {

@@ -66,17 +66,3 @@ export class LargeRows {
     this.#ids.set(actor, ids)
   }
 }
-
-/** Moves the largest rows of older versions, which lie among the others. To copy all would make the open slow. */
-export function setApart(database: Database.Database, leastBytes = 2 << 20): void {
-  const found = database.prepare<[number], [string, string]>(
-    'SELECT actor, key FROM rows WHERE length(value) > ?',
-  )
-  const copy = database.prepare(
-    'INSERT INTO large (actor, key, value) SELECT actor, key, value FROM rows WHERE actor = ? AND key = ?',
-  )
-  const refer = database.prepare('UPDATE rows SET value = ? WHERE actor = ? AND key = ?')
-  for (const [actor, key] of found.raw().all(leastBytes)) {
-    refer.run(BigInt(copy.run(actor, key).lastInsertRowid), actor, key)
-  }
-}

@@ -1,25 +1,20 @@
-/**
- * [LV10] Imports the segments of an earlier release into state files before the node starts. A replica would do this
- * itself, but would block health checks for the duration.
- */
-import { existsSync, statfsSync } from 'node:fs'
-import { join } from 'node:path'
+/** [LV10] Imports the segments, in which releases before 0.3.0 stored the applied state, into state files. */
+import { statfsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { bytesToImport, importSegments, machineOf, replicaType } from '@synod/actors'
-import { type DiskStorage, monotonicMs, openSqlite, StorageError } from '@synod/runtime/host'
-import { actorId, supports } from '@synod/runtime/protocol'
-import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
-import { Failure, failureFrom } from '../process/failure.ts'
-import { inMb } from './capacity/messages.ts'
-import type { Log } from './logging/log.ts'
-import type { OpenData } from './open-data.ts'
+import { bytesToImport, importSegments, machineOf, replicaType, type ShardMap } from '@synod/actors'
+import { type DiskStorage, monotonicMs } from '@synod/runtime/host'
+import { actorId } from '@synod/runtime/protocol'
+import { inMb } from '../../node/capacity/messages.ts'
+import type { Log } from '../../node/logging/log.ts'
+import { markConversion, unmarkConversion } from '../../process/conversion-marker.ts'
+import { Failure } from '../../process/failure.ts'
 
-type Folder = Pick<OpenData, 'folder' | 'isNew' | 'map'>
-
-interface Ports {
-  readonly freeBytes?: (folder: string) => number
-  readonly open?: (folder: string) => DiskStorage
+interface Folder {
+  readonly folder: string
+  readonly map: ShardMap
 }
+
+type Store = Pick<DiskStorage, 'actors' | 'rows' | 'files'>
 
 /** State files have partly filled pages. */
 const sizeFactor = 1.6
@@ -29,29 +24,25 @@ const maxWalBytes = 256 << 20
 const pauseMs = 5
 const reportIntervalMs = 10_000
 
-/** Throws `Failure` if the store cannot be read, or the disk is too small. It commits no turn, so peers notice nothing. */
+/**
+ * Throws `Failure` if the disk is too small. It commits no turn, so peers notice nothing. Call it at every start, because a
+ * node can stop between raising its version and erasing its segments.
+ */
 export async function convertData(
+  storage: Store,
   data: Folder,
   log: Log,
-  { freeBytes = freeBytesOf, open = openSqlite }: Ports = {},
+  freeBytes: (folder: string) => number = freeBytesOf,
 ): Promise<void> {
-  const { folder, isNew, map } = data
-  if (isNew || (supports(map.written ?? 0, 'stateFiles') && existsSync(join(folder, 'state')))) return
   try {
-    const storage = open(folder)
-    try {
-      await importGroups(storage, data, log, freeBytes)
-    } finally {
-      storage.close()
-      unmarkConversion(folder)
-    }
-  } catch (error) {
-    throw error instanceof StorageError ? failureFrom(error) : error
+    await importGroups(storage, data, log, freeBytes)
+  } finally {
+    unmarkConversion(data.folder)
   }
 }
 
 async function importGroups(
-  storage: DiskStorage,
+  storage: Store,
   { folder, map }: Folder,
   log: Log,
   freeBytes: (folder: string) => number,
@@ -97,7 +88,7 @@ function requireSpace(folder: string, neededBytes: number, freeBytes: number): v
   if (freeBytes >= neededBytes) return
   throw new Failure(
     `${folder}: converting the data to state files needs about ${Math.max(1, inMb(neededBytes))} MB, but the disk has ${inMb(freeBytes)} MB left; ` +
-      'no data was lost: free some space and start the node again, or start the earlier release',
+      'no data was lost: free some space and start the node again',
   )
 }
 
