@@ -155,9 +155,6 @@ importers:
       '@synod/runtime':
         specifier: workspace:*
         version: link:../runtime
-      acorn:
-        specifier: 8.19.2
-        version: 8.19.2
       age-encryption:
         specifier: 0.3.1
         version: 0.3.1
@@ -1511,11 +1508,6 @@ packages:
     resolution: {integrity: sha512-jdpqcFEhvwdUEdHxxN80wBLjKpYDtIs3RzFb9vwOeLImKpGKrEvvDIybiziTtVXqFmccmIwVjz0hoM+mQiY2ng==}
     cpu: [x64]
     os: [win32]
-
-  acorn@8.19.2:
-    resolution: {integrity: sha512-UlXz1bm+5jr58+6wbIbp2doUeFW8j+aQzLQjdP5o3jymYJ4GzQcYgqEKrMXG+4GSaQ3UB6pF6TmtxQwLmLq6gA==}
-    engines: {node: '>=0.4.0'}
-    hasBin: true
 
   age-encryption@0.3.1:
     resolution: {integrity: sha512-bYgd7lxM7tEANmb9bXf7xTFB3Qpq+JGKinVSdFh5MV+t2fJJZSTdKhWkvXTFJQGysZd+K9Dt3F+n+4DKazXlnQ==}
@@ -3136,8 +3128,6 @@ snapshots:
 
   '@yuku-toolchain/win32-x64@0.30.1':
     optional: true
-
-  acorn@8.19.2: {}
 
   age-encryption@0.3.1:
     dependencies:

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { ensureChromium } from '../e2e/chromium.ts'
 import { filesOf, installProject, projectEnv, runIn, writeFiles } from './recipe.fixture.ts'
+import { startMember } from './watch/member.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-nextjs-'))
 const next = 'node_modules/next/dist/bin/next'
@@ -37,10 +38,18 @@ const files: Record<string, string> = {
 beforeAll(() => installProject(folder, ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1']))
 afterAll(() => rmSync(folder, { recursive: true }))
 
-async function resetProject(): Promise<void> {
+async function resetProject(entry: 'join' | 'connect' = 'join'): Promise<void> {
   for (const name of ['data', '.next']) rmSync(join(folder, name), { recursive: true, force: true })
   writeFiles(folder, files)
   await runIn(folder, process.execPath, 'due-saga.js')
+  if (entry === 'join') return
+  const access = await startMember(join(folder, 'data'))
+  writeFiles(folder, {
+    'lib/app.js': String(files['lib/app.js'])
+      .replaceAll(/\bjoin\b/g, 'connect')
+      .replace("data: 'data'", `...${JSON.stringify(access)}`),
+    'lib/lifecycle.js': String(files['lib/lifecycle.js']).replace('app.leave()', 'app.close()'),
+  })
 }
 
 /** Resolves when the server has run the due saga, without a request. */
@@ -63,13 +72,21 @@ async function serve(command: string, env: NodeJS.ProcessEnv = {}, givenPort?: n
   return { child, exited, url, buy, page, output: () => output }
 }
 
-test.each(['--turbopack', '--webpack'])(
-  '[AP111, AP114] the recipe builds, serves and shuts down with %s',
-  async bundler => {
-    await resetProject()
+test.each([
+  ['--turbopack', 'join'],
+  ['--webpack', 'join'],
+  ['--turbopack', 'connect'],
+  ['--webpack', 'connect'],
+] as const)(
+  '[AP111, AP114, CN37] the recipe builds, serves and shuts down with %s and %s',
+  async (bundler, entry) => {
+    await resetProject(entry)
     const logBefore = memberLog()
-    expect(await runIn(folder, process.execPath, next, 'build', bundler)).not.toMatch(/receipt sent|SYNOD_/)
-    expect(memberLog()).toBe(logBefore)
+    const built = await runIn(folder, process.execPath, next, 'build', bundler)
+    expect(built).not.toContain('receipt sent')
+    // A client has no folder to protect, so the eager page connects during the build, with a warning.
+    if (entry === 'join')
+      expect([built, memberLog()]).toEqual([expect.not.stringContaining('SYNOD_'), logBefore])
 
     const { child, exited, url, buy, page, output } = await serve('start', { NEXT_MANUAL_SIG_HANDLE: 'true' })
     expect([await buy('ann'), await buy('bob')]).toEqual([200, 409])
@@ -92,18 +109,23 @@ test.each(['--turbopack', '--webpack'])(
   },
 )
 
-test('[AP91] next dev reloads a method, and keeps the data', async () => {
-  await resetProject()
-  const { buy, page } = await serve('dev')
-  expect(await buy('ann')).toBe(200)
-  expect(await page('/')).toContain('<p>ann</p>')
-  writeFiles(folder, {
-    'lib/shop.js': String(files['lib/shop.js']).replace('=> seat.user', '$&.toUpperCase()'),
-  })
-  await expect.poll(() => page('/')).toContain('<p>ANN</p>')
-  expect(await buy('bob')).toBe(409)
-  expect(await page('/')).toContain('<p>ANN</p>')
-})
+test.each(['join', 'connect'] as const)(
+  '[AP91, CN37] next dev reloads a method with %s, and keeps the data',
+  async entry => {
+    await resetProject(entry)
+    const { buy, page, output } = await serve('dev')
+    expect(await buy('ann')).toBe(200)
+    expect(await page('/')).toContain('<p>ann</p>')
+    writeFiles(folder, {
+      'lib/shop.js': String(files['lib/shop.js']).replace('=> seat.user', '$&.toUpperCase()'),
+    })
+    await expect.poll(() => page('/')).toContain('<p>ANN</p>')
+    expect(await buy('bob')).toBe(409)
+    expect(await page('/')).toContain('<p>ANN</p>')
+    expect(await page('/eager')).toContain('<p>true</p>')
+    expect(output()).not.toContain('SYNOD_')
+  },
+)
 
 test.each(['--turbopack', '--webpack'])(
   'with %s, a page is rendered with its data, hydrates, and stays current through a restart',

@@ -32,7 +32,7 @@ export { join } from './join/join.ts'
 export type { JoinOptions } from './join/join-options.ts'
 export type { Joined, LeaveOptions } from './join/member.ts'
 export type { TlsOptions } from './join/member-tls.ts'
-export { AlreadyJoined } from './join/open-folders.ts'
+export { AlreadyJoined } from './join/open-applications.ts'
 export {
   type LiveApi,
   type LiveCaller,

@@ -1,8 +1,11 @@
 /** [AP202] Checks the entries of the options `actors` and `runs` of `join`, `connect` and `simulate`. */
-import { inspect } from 'node:util'
+import { inspect, isDeepStrictEqual } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../model/actors/definition.ts'
+import { internalTypes } from '../model/internal-types.ts'
+import type { Queue } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
+import { queuesOf } from '../sagas/start-request.ts'
 
 interface RunTypes {
   readonly actors?: readonly unknown[]
@@ -29,4 +32,18 @@ function checkList(caller: string, name: keyof RunTypes, list: unknown): void {
         : 'job(), workflow() or saga()'
     throw usageError(`${where} is ${inspect(entry, { depth: 0 })}: use the result of ${remedy}`)
   }
+}
+
+/** [AP90] Throws a `TypeError` if two definitions would share their data. Returns the queues of the runs. */
+export function checkDefinitions(actors: readonly Actor[], runs: readonly Saga[] = []): readonly Queue[] {
+  const all = new Set([...actors, ...runs, ...internalTypes.map(type => ({ type }))])
+  for (const [type, same] of Map.groupBy(all, ({ type }) => type))
+    if (same.length > 1) throw usageError(`two definitions have the type ${type}: rename one`)
+  const queues = runs.flatMap(queuesOf)
+  // A queue has no code, so equal ones are interchangeable.
+  for (const [name, same] of Map.groupBy(queues, ({ name }) => name)) {
+    if (same.every(({ limits }) => isDeepStrictEqual(limits, same[0]?.limits))) continue
+    throw usageError(`two queues are named ${name}, and have different limits: rename one, or use one queue`)
+  }
+  return queues
 }

@@ -31,7 +31,7 @@ import type { QueryResponses } from '../groups/remote/protocol.ts'
 import { type ResponderPorts, respond } from '../groups/remote/responder.ts'
 import type { AnyQuery } from '../groups/remote/server.ts'
 import { Retention } from '../idempotency/retention.ts'
-import { type Actor, byType, type Methods, type Ref } from '../model/actors/definition.ts'
+import type { Actor, Methods, Ref } from '../model/actors/definition.ts'
 import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
@@ -44,7 +44,6 @@ import {
   type IdempotencyOptions,
   idempotencyLimits,
 } from '../model/idempotency/records.ts'
-import { internalTypes } from '../model/internal-types.ts'
 import { queueActor } from '../model/queues/queue-actor.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import type { DropReport } from '../model/schedules/timer-pass.ts'
@@ -81,6 +80,7 @@ import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
 import { type BackgroundPorts, BackgroundWork } from './background.ts'
 import { warnOfConstraints } from './constraint-status.ts'
+import { checkDefinitions } from './run-types.ts'
 import { checkIndexes, onIndexFinding, runStartupCheck } from './startup-check.ts'
 
 export interface ApplicationPorts extends WorkerOptions {
@@ -128,8 +128,6 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly onTimerError?: BackgroundPorts['onTimerError']
   /** Shows a warning to the developer; by default it is logged. */
   readonly warn?: ((code: string, message: string) => void) | undefined
-  /** A reloaded definition has replaced another one on its first use. */
-  readonly onReplaced?: (() => void) | undefined
   readonly idempotency?: IdempotencyOptions | undefined
   /** In a client, in place of `idempotency`. */
   readonly memberLimits?: (() => IdempotencyLimits) | undefined
@@ -221,14 +219,7 @@ export class Wiring {
     this.fence = new FenceGuard(node.fence, this.pacer)
     this.#deadlineMs = deadlineMs
     this.cluster = ports.cluster ?? this
-    this.registry = new Registry({
-      warn,
-      replaced: () => {
-        this.#preloadDefaults()
-        ports.onReplaced?.()
-      },
-      bind: actor => withEarlierDefaults(actor, replicas),
-    })
+    this.registry = new Registry(actor => withEarlierDefaults(actor, replicas))
     this.#warn = warn
     this.#register(ports.actors, ports.runs)
     const budget = applicationBudget(ports.budget, capacityError)
@@ -346,6 +337,7 @@ export class Wiring {
       groups,
       remote: this.remote,
       journals: type => journals.actor(type),
+      latest: queue => registry.queue(queue),
       points: readPoints.all,
       pointOf: readPoints.of,
       isWorker,
@@ -441,8 +433,8 @@ export class Wiring {
       level,
       clusterId,
       eraseDependents: async tenant => {
-        for (const erase of this.registry.dependentErasers.values())
-          await erase?.(application as never, tenant)
+        for (const actor of this.registry.actors.values())
+          await actor.eraseDependents?.(application as never, tenant)
       },
     }
     const background = new BackgroundWork({
@@ -491,15 +483,15 @@ export class Wiring {
     this.#preloadDefaults()
   }
 
-  /** [AP91] Adds or replaces definitions. */
-  define(actors: readonly Actor[], sagas?: readonly Saga[]): void {
-    this.#register(actors, sagas)
-    this.#preloadDefaults()
+  /** [AP91] Adds definitions. Returns whether the latest definition of a type has changed. */
+  define(actors: readonly Actor[], runs?: readonly Saga[]): boolean {
+    const isChanged = this.#register(actors, runs)
+    if (isChanged) this.#preloadDefaults()
+    return isChanged
   }
 
-  #register(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
-    byType([...actors, ...sagas, ...internalTypes.map(type => ({ type }))])
-    this.registry.register([...actors, ...sagas])
+  #register(actors: readonly Actor[], runs: readonly Saga[] = []): boolean {
+    return this.registry.register([...actors, ...runs], checkDefinitions(actors, runs))
   }
 
   /** [SC3] A call loads the defaults that it needs, but an index build has no caller, and a read with `maxAgeMs` may have no quorum. */
@@ -510,7 +502,7 @@ export class Wiring {
       void runStartupCheck(
         async () => loadDefaults(store, actor, { dueAt: store.environment.nowMs() + checkTimeoutMs }),
         this.#warn,
-        () => this.hasEnded,
+        () => this.hasEnded || this.registry.actors.get(actor.type) !== actor,
         store.environment,
         `read the defaults of earlier versions of ${actor.type}`,
         // A member is not ready until its indexes are built.

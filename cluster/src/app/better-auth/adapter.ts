@@ -61,7 +61,7 @@ export interface SynodAdapterOptions {
 }
 
 /**
- * Returns the `database` option of Better Auth. The application must have the actor types from `authActors`, and cluster version 6.
+ * Returns the `database` option of Better Auth. The application must have the actor types from `authActors`.
  *
  * @example
  * const options = { emailAndPassword: { enabled: true } }

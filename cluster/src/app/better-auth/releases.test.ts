@@ -1,15 +1,12 @@
-/** The adapter across releases of Better Auth, and beside the adapter of 0.6.0. */
+/** The adapter across releases of Better Auth, and with options that differ from the registered ones. */
 import { createHash } from 'node:crypto'
 import { type BetterAuthOptions, betterAuth } from 'better-auth'
 import { admin, organization } from 'better-auth/plugins'
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { type Application, UniqueViolation, unique } from '../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { define, keysOf, type LooseState } from '../queries/loose-types.fixture.ts'
-import { ScanLog } from '../replica/scan-reports.ts'
+import { define, type LooseState } from '../queries/loose-types.fixture.ts'
 import { authActors, synodAdapter } from './index.ts'
-
-afterEach(() => vi.restoreAllMocks())
 
 function withUserFields(additionalFields: object) {
   return {
@@ -31,28 +28,26 @@ function signUp(app: Application, options: BetterAuthOptions, name: string) {
   return betterAuth({ ...options, database: synodAdapter(app) }).api.signUpEmail({ body })
 }
 
-/** The table of users as the adapter of 0.6.0 defines it. */
+/** Writes users and records constraints with index functions, as stored data may have them. */
 const sha256 = (text: string, encoding: 'utf8' | 'utf16le') =>
   createHash('sha256').update(text, encoding).digest('hex')
-const released = (column: string) =>
+const hashed = (column: string) =>
   unique((row: LooseState) => {
     const value = row[column] as string | null | undefined
     if (value === null || value === undefined) return undefined
     return [value.length < 64 ? value : sha256(value, 'utf16le')]
   })
-const ReleasedUser = define({
+const StoredUser = define({
   type: 'auth.user',
   state: () => ({}),
   on: { create: (state: object, row: object) => void Object.assign(state, row) },
-  index: { email: released('email'), handle: released('handle') },
+  index: { email: hashed('email'), handle: hashed('handle') },
   indexIds: Object.fromEntries(
     ['email', 'handle'].map(name => [name, `better-auth-1 ${sha256(name, 'utf8')}`]),
   ),
 })
 
-describe.each([6, 7])('at cluster version %i', version => {
-  const level = () => version
-
+describe('data with constraints that were recorded for functions', () => {
   test.each([
     ['removes a unique field', {}],
     ['removes unique', { handle: { ...handle, unique: false } }],
@@ -60,11 +55,11 @@ describe.each([6, 7])('at cluster version %i', version => {
     ['renames its column', { handle: { ...handle, fieldName: 'nick' } }],
   ])('[BA1, BA10] sign-ups continue after an upgrade and a release that %s', (_, fields) => {
     const next = withUserFields(fields)
-    return deploy({ actors: authActors(next), level }, async ({ members: [member], connect }) => {
-      await connect({ actors: [ReleasedUser], level })
-        .get(ReleasedUser, 'a')
+    return deploy({ actors: authActors(next) }, async ({ members: [member], connect }) => {
+      await connect({ actors: [StoredUser] })
+        .get(StoredUser, 'a')
         .create({ id: 'a', email: 'a', handle: 'a' })
-      const upgraded = connect({ actors: authActors(first), level })
+      const upgraded = connect({ actors: authActors(first) })
       await signUp(upgraded, first, 'ann')
       expect(await member.constraints.list()).toContainEqual(
         expect.objectContaining({ index: 'handle', state: 'enforced' }),
@@ -76,60 +71,39 @@ describe.each([6, 7])('at cluster version %i', version => {
       await expect(addUser(upgraded, first, { email: 'b', handle: 'a' })).rejects.toThrow(UniqueViolation)
     })
   })
+})
 
-  test('[BA10] a member serves the adapter of 0.6.0 from its own indexes', () => {
-    const scans = vi.spyOn(ScanLog.prototype, 'report')
-    return deploy({ actors: authActors(first), level }, async ({ members: [current], connect }) => {
-      const old: Application = connect({ actors: [ReleasedUser], level })
-      await old.get(ReleasedUser, 'a').create({ id: 'a', email: long, handle: null })
-      await addUser(current, first, { id: 'b', email: 'bob' })
-      await expect(addUser(current, first, { email: long })).rejects.toThrow(UniqueViolation)
-      await expect(old.get(ReleasedUser, 'c').create({ email: 'bob' })).rejects.toThrow(UniqueViolation)
-      expect(keysOf(await old.find(ReleasedUser, 'email', ['bob']))).toEqual(['b'])
-      // One row lacks this field.
-      expect(await old.find(ReleasedUser, 'handle', ['bob'])).toHaveLength(0)
-      const where = [{ field: 'email', value: long }]
-      expect(await synodAdapter(current)(first).findOne({ model: 'user', where })).toMatchObject({ id: 'a' })
-      expect(scans).not.toHaveBeenCalled()
+test('[BA11] existing users have the defaults of fields that are added later', () => {
+  const next = withUserFields({
+    handle,
+    plan: { type: 'string', defaultValue: 'free', index: true, fieldName: 'tier' },
+    credits: { type: 'number', defaultValue: 5 },
+    tags: { type: 'string[]', defaultValue: ['new'] },
+    theme: { type: 'string', defaultValue: () => 'light' },
+    motto: { type: 'string', required: false },
+  })
+  return deploy({ actors: authActors(next) }, async ({ members: [app], connect }) => {
+    await connect({ actors: [StoredUser] })
+      .get(StoredUser, 'a')
+      .create({ id: 'a', email: 'a' })
+    await addUser(connect({ actors: authActors(first) }), first, { id: 'b', email: 'b' })
+    await addUser(app, next, { id: 'c', email: 'c', plan: 'pro' })
+    const db = synodAdapter(app)(next)
+    const free = { model: 'user', where: [{ field: 'plan', value: 'free' }] }
+    const defaults = { plan: 'free', credits: 5, tags: ['new'], theme: 'light', motto: null }
+    expect(await db.findMany(free)).toMatchObject([
+      { id: 'a', ...defaults },
+      { id: 'b', ...defaults },
+    ])
+    expect(await db.count(free)).toBe(2)
+    const { problems, notes = [] } = await app.check()
+    expect([...problems, ...notes]).toEqual([])
+    const where = [{ field: 'id', value: 'a' }, { field: 'credits', operator: 'gt', value: 0 } as const]
+    expect(await db.incrementOne({ model: 'user', where, increment: { credits: -1 } })).toMatchObject({
+      credits: 4,
     })
   })
 })
-
-test.each([6, 7])(
-  '[BA11] at cluster version %i, existing users have the defaults of fields that are added later',
-  version => {
-    const next = withUserFields({
-      handle,
-      plan: { type: 'string', defaultValue: 'free', index: true, fieldName: 'tier' },
-      credits: { type: 'number', defaultValue: 5 },
-      tags: { type: 'string[]', defaultValue: ['new'] },
-      theme: { type: 'string', defaultValue: () => 'light' },
-      motto: { type: 'string', required: false },
-    })
-    const level = () => version
-    return deploy({ actors: authActors(next), level }, async ({ members: [app], connect }) => {
-      await connect({ actors: [ReleasedUser], level })
-        .get(ReleasedUser, 'a')
-        .create({ id: 'a', email: 'a' })
-      await addUser(connect({ actors: authActors(first), level }), first, { id: 'b', email: 'b' })
-      await addUser(app, next, { id: 'c', email: 'c', plan: 'pro' })
-      const db = synodAdapter(app)(next)
-      const free = { model: 'user', where: [{ field: 'plan', value: 'free' }] }
-      const defaults = { plan: 'free', credits: 5, tags: ['new'], theme: 'light', motto: null }
-      expect(await db.findMany(free)).toMatchObject([
-        { id: 'a', ...defaults },
-        { id: 'b', ...defaults },
-      ])
-      expect(await db.count(free)).toBe(2)
-      const { problems, notes = [] } = await app.check()
-      expect([...problems, ...notes]).toEqual([])
-      const where = [{ field: 'id', value: 'a' }, { field: 'credits', operator: 'gt', value: 0 } as const]
-      expect(await db.incrementOne({ model: 'user', where, increment: { credits: -1 } })).toMatchObject({
-        credits: 4,
-      })
-    })
-  },
-)
 
 test('[BA1] a column may have a name that a list of fields cannot', () => {
   const options = withUserFields({ handle: { ...handle, fieldName: 'profile.handle' } })
@@ -221,3 +195,33 @@ test('[BA11] a default may be a bigint', () => {
     expect(await synodAdapter(app)(next).findMany({ model: 'user' })).toMatchObject([{ bytes: 5n }])
   })
 })
+
+test('[BA18] an adapter with other options changes neither the definitions nor the defaults', () => {
+  const withPlan = (defaultValue: unknown) => withUserFields({ plan: { type: 'string', defaultValue } })
+  return deploy({ actors: authActors(withPlan('free')) }, async ({ members: [app], connect }) => {
+    await addUser(connect({ actors: authActors(withUserFields({})) }), withUserFields({}), {
+      id: 'a',
+      email: 'a',
+    })
+    const registered = [...app.wiring.registry.actors.values()]
+    for (const options of [
+      withPlan('pro'),
+      withPlan(() => 'pro'),
+      { ...withPlan('pro'), plugins: [admin()] },
+    ])
+      expect(await synodAdapter(app)(options).findMany({ model: 'user' })).toMatchObject([{ plan: 'free' }])
+    expect([...app.wiring.registry.actors.values()].every((one, at) => one === registered[at])).toBe(true)
+  })
+})
+
+test.each([
+  ['that is not registered', { handle, nick: handle }],
+  ['of another column', { handle: { ...handle, fieldName: 'nick' } }],
+])('[BA18] an adapter with a unique index %s is rejected', (_, fields) =>
+  deploy({ actors: authActors(first) }, async ({ members: [app] }) => {
+    await expect(addUser(app, withUserFields(fields), { email: 'a' })).rejects.toThrow(
+      'pass the same options',
+    )
+    expect(await synodAdapter(app)(first).count({ model: 'user' })).toBe(0)
+  }),
+)

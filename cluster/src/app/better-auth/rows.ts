@@ -35,27 +35,7 @@ export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => re
 /** [BA8] Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
 
-/** The latest definition of each schema, so that the adapter usually has the one that the application has registered. */
-const definitions = new Map<string, { readonly defaults: Row; readonly actor: RowActor }>()
-
-/** Identifies a layout, apart from the values of its defaults. */
-export function schemaOf(layout: RowLayout): string {
-  return JSON.stringify({ ...layout, defaults: Object.keys(layout.defaults) })
-}
-
-/** `cascades` identifies all that the actor's `eraseDependents` uses. Applications share a definition only if that is equal. */
-export function rowActor(layout: RowLayout, cascades: string): RowActor {
-  const { defaults } = layout
-  const externalSchema = schemaOf(layout)
-  const latest = definitions.get(externalSchema + cascades)
-  if (latest !== undefined && Object.keys(defaults).every(name => defaults[name] === latest.defaults[name]))
-    return latest.actor
-  const defined = { ...define(layout), externalSchema }
-  definitions.set(externalSchema + cascades, { defaults, actor: defined })
-  return defined
-}
-
-function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor {
+export function rowActor({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor {
   const declarations = indexes.map(({ name, columns, isUnique }) => {
     const declaration = isFieldList(columns)
       ? columns.map(column => `${column}.${hashSuffix}`)
@@ -64,7 +44,7 @@ function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor 
   })
   const defined = actor({
     type,
-    // A hot reload needs a field that both definitions have.
+    // The initial state is recorded (AP82), so its fields must not change.
     state: (): Record<string, unknown> => ({ id: null, ...defaults }),
     index: Object.fromEntries(declarations) as never,
     // A bundler must not change the identity of a function.
@@ -90,7 +70,12 @@ function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor 
       },
     },
   })
-  return defined as unknown as RowActor
+  return external(defined)
+}
+
+/** [BA18] Each adapter, and each copy of this module, has its own definitions. They refer to those of `authActors`. */
+function external<Type extends Actor>(defined: object): Type {
+  return { ...defined, hasExternalSchema: true } as Type
 }
 
 /** A list of fields would take a dot in a column's name for a path, and rejects the other names. */
@@ -120,19 +105,23 @@ const keepTombstoneMs = 3_600_000
 type TombstoneMethods = { mark(state: object): void; isMarked(state: object): boolean }
 
 /** [BA12] Its key is that of the deleted row, a slash, and the row's actor type. */
-export const Tombstone: Actor<TombstoneMethods> = actor({
-  type: 'auth-tombstones',
-  state: () => ({}),
-  timers: { expire: (_state, { deleteActor }) => deleteActor() },
-  on: {
-    mark: (_state, _: undefined, { timer }: Context<'expire'>) => timer('expire', keepTombstoneMs),
-    isMarked: (_state, _: undefined, { exists }) => exists(),
-  },
-}) as never
+export const Tombstone: Actor<TombstoneMethods> = external(
+  actor({
+    type: 'auth-tombstones',
+    state: () => ({}),
+    timers: { expire: (_state, { deleteActor }) => deleteActor() },
+    on: {
+      mark: (_state, _: undefined, { timer }: Context<'expire'>) => timer('expire', keepTombstoneMs),
+      isMarked: (_state, _: undefined, { exists }) => exists(),
+    },
+  }),
+)
 
 /** Its key is the actor type of a model. */
-export const Sequence: Actor<{ next(state: object): number }> = actor({
-  type: 'auth-sequences',
-  state: () => ({ last: 0 }),
-  on: { next: sequence => ++sequence.last },
-}) as never
+export const Sequence: Actor<{ next(state: object): number }> = external(
+  actor({
+    type: 'auth-sequences',
+    state: () => ({ last: 0 }),
+    on: { next: sequence => ++sequence.last },
+  }),
+)

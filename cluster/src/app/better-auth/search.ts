@@ -86,7 +86,7 @@ function indexable(where: Conditions): Conditions {
 }
 
 function valuesOf(where: Conditions, column: string): readonly unknown[] | undefined {
-  // A member of 0.6.0 has no entries for null (BA10), so only a scan finds it.
+  // An index that is a function has no entries for null (BA1), so only a scan finds it.
   const found = indexable(where).find(
     ({ field, operator = 'eq', value }) => field === column && value !== null && /^(eq|in)$/.test(operator),
   )

@@ -2,7 +2,7 @@
 import type { BetterAuthOptions } from 'better-auth'
 import { getAuthTables } from 'better-auth/db'
 import { isDate } from '../model/values/value.ts'
-import { type Index, type Row, type RowActor, rowActor, schemaOf } from './rows.ts'
+import { type Index, type Row, type RowActor, rowActor } from './rows.ts'
 
 type Schema = ReturnType<typeof getAuthTables>
 type Model = Schema[string]
@@ -60,7 +60,7 @@ export function hasSerialIds(options: BetterAuthOptions): boolean {
 export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table> {
   const schema = getAuthTables(options)
   const references = Object.values(schema).flatMap(model => referencesOf(model, schema))
-  const models = Object.entries(schema).map(([name, model]) => {
+  const tables = Object.entries(schema).map(([name, model]) => {
     const indexes = indexesOf(model, undeclaredIndexes[name])
     const expiryColumn = expires(name, options) ? columnOf(model, 'expiresAt') : undefined
     const layout = {
@@ -69,16 +69,7 @@ export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table>
       expiryColumn,
       defaults: constantDefaults(model),
     }
-    return { name, model, layout }
-  })
-  const cascades = JSON.stringify([
-    references,
-    hasSerialIds(options),
-    models.map(({ layout }) => schemaOf(layout)),
-  ])
-  const tables = models.map(({ name, model, layout }) => {
-    const isReferenced = references.some(({ targetModel }) => targetModel === model.modelName)
-    return { name, model, indexes: layout.indexes, actor: rowActor(layout, isReferenced ? cascades : '') }
+    return { name, model, indexes, actor: rowActor(layout) }
   })
   return new Map(
     tables.map(({ model, ...table }): [string, Table] => [

@@ -33,8 +33,6 @@ export async function start<Type extends Actor>(
   type: Type,
   warnings: string[] = [],
 ): Promise<Type> {
-  // A restart has no earlier definition, whereas a reload rejects an unrelated one.
-  app.wiring.registry.actors.clear()
   app.wiring.define([type])
   await app.wiring.checkInitialStates(warning => warnings.push(warning))
   return type

@@ -105,6 +105,53 @@ test('[CN1] long keys, large results, claims and sagas pass the socket', async (
   expect(await app.list(Wallet, 'large/')).toEqual([])
 })
 
+test('[CN37] equal options share a client, which gains their definitions, and one close ends it', async () => {
+  const named = (name: string) => actor({ type: 'names', state: () => ({}), on: { name: () => name } })
+  const [First, Second] = [named('first'), named('second')]
+  const Added = job({ type: 'added', run: () => 'done' })
+  const [app, same] = await Promise.all([
+    open({ actors: [First] }),
+    open({
+      actors: [Second],
+      runs: [Added],
+      urls: [`${options.urls[0]}/_synod/`],
+      ca: Buffer.from(options.ca),
+    }),
+  ])
+  expect(same).toBe(app)
+  expect([await app.get(First, 'a').name(), await app.get(Second, 'a').name()]).toEqual(['first', 'second'])
+  expect(await app.run(Added, 'a')).toBe('done')
+  await expect(app.get(named('third'), 'a').name()).rejects.toThrow('join or connect again')
+  await expect(open({ actors: [First, Second] })).rejects.toThrow('two definitions have the type names')
+  const [, next] = await Promise.all([same.close(), open({ actors: [First] })])
+  await expect(app.get(First, 'a').name()).rejects.toThrow(Unavailable)
+  expect(await next.get(First, 'a').name()).toBe('first')
+})
+
+test('[CN37] a client is not shared across credentials or settings, or with shared: false', async () => {
+  const variants = [
+    { shared: false },
+    {},
+    { shared: false },
+    { token: adminToken(secret) },
+    { worker: false },
+    { deadlineMs: 59_000 },
+    { drainMs: 6_000 },
+    { leaseMs: 11_000 },
+  ]
+  expect(new Set(await Promise.all(variants.map(open))).size).toBe(variants.length)
+  await expect(open({ token: 'wrong' })).rejects.toThrow(AccessDenied)
+  await expect(open({ ca: undefined, deadlineMs: 500 })).rejects.toThrow(Unavailable)
+})
+
+test('[CN37] a client that the cluster rejects is not shared', async () => {
+  const token = await tokens('PUT', 'shared', { write: ['app'] })
+  const app = await open({ token })
+  await tokens('DELETE', 'shared')
+  await expect.poll(() => app.read(Wallet, 'a').catch(error => error)).toBeInstanceOf(AccessDenied)
+  await expect.poll(() => open({ token }).catch(error => error)).toBeInstanceOf(AccessDenied)
+})
+
 test('[CN36] a client reports its own calls and steps, also without a connection', async () => {
   const Job = job({
     type: 'measured',

@@ -10,10 +10,10 @@ import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
 import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
-import { checkRunTypes } from '../application/run-types.ts'
+import { checkDefinitions, checkRunTypes } from '../application/run-types.ts'
 import { runStartupCheck } from '../application/startup-check.ts'
 import { checkWorker, path } from '../join/join-options.ts'
-import { type Actor, byType } from '../model/actors/definition.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
@@ -21,6 +21,7 @@ import { callReporter } from './call-reports.ts'
 import { MemberPool } from './member-pool.ts'
 import { CallTimer, clientMetrics, reportCounts } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
+import { type ClientCode, type ClientSettings, type OpenClient, shareClient } from './shared-clients.ts'
 import { SocketLink } from './socket-link.ts'
 
 /** The options of `connect`. */
@@ -50,6 +51,8 @@ export interface ConnectionOptions extends WorkerOptions {
   readonly deadlineMs?: number | undefined
   /** Receives warnings and errors, such as failed saga steps. Default: they go to standard error. */
   readonly logger?: Logger | PinoLogger | undefined
+  /** With `false`, this call gets a client of its own, which no other `connect` returns or closes. Default: true. */
+  readonly shared?: boolean | undefined
 }
 
 /** The result of `connect`. */
@@ -58,7 +61,7 @@ export interface Connected extends App {
   metrics(): string
   /**
    * Waits for calls in progress, rejects new ones with `Unavailable`, ends subscriptions, hands unfinished sagas over to
-   * other processes, and closes the connections.
+   * other processes, and closes the connections. It ends the client for all modules that share it.
    */
   close(): Promise<void>
 }
@@ -66,6 +69,9 @@ export interface Connected extends App {
 /**
  * Connects to the members of an application as a client, which has no data folder and does not vote. It resolves when
  * one member has accepted the token. Afterwards, it reconnects and fails over automatically.
+ *
+ * If this process already has a client with the same options, apart from `actors`, `runs` and `logger`, `connect` adds the
+ * definitions to that client and returns it. So call it in each bundle, and again after a hot reload.
  *
  * Throws a `TypeError` for invalid options, `AccessDenied` if the token is rejected, and `Unavailable` if no member can
  * be used within `deadlineMs`.
@@ -76,19 +82,33 @@ export interface Connected extends App {
  * await app.close()
  */
 export function connect(options: ConnectionOptions): Promise<Connected> {
-  return detached(() => openClient(options))
+  return detached(() => findOrOpen(options))
 }
 
 /** How long after its start a client delays `close` to record its definitions. */
 const maxRecordingMs = 1_000
 
-async function openClient(options: ConnectionOptions): Promise<Connected> {
+async function findOrOpen(options: ConnectionOptions): Promise<Connected> {
   checkRunTypes('connect', options)
   checkOptions(options)
-  const { actors, runs, worker, logger, token = '' } = options
+  const { worker, token = '' } = options
   const urls = options.urls.map(mountUrl)
   const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
-  const tls = checkedTls(urls, options)
+  const settings = {
+    urls,
+    token,
+    tls: checkedTls(urls, options),
+    deadlineMs,
+    worker,
+    ...workerSettings(options),
+  }
+  if (options.shared === false) return (await openClient(settings, options)).app
+  return shareClient(settings, options, () => openClient(settings, options))
+}
+
+async function openClient(settings: ClientSettings, code: ClientCode): Promise<OpenClient> {
+  const { urls, token, tls, deadlineMs, worker, drainMs, leaseMs } = settings
+  let { logger } = code
   const { environment, releaseTimers } = releasableTimers(system)
   const toLogger = withLogger(
     () => undefined,
@@ -115,13 +135,13 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     let reported: Promise<void> | undefined
     const app = new Application({
       ...clientPorts(pool, info, environment),
-      actors,
-      runs,
+      actors: code.actors,
+      runs: code.runs,
       deadlineMs,
       worker: worker ?? info.canWrite,
       process: { host: hostname(), pid: process.pid },
-      drainMs: options.drainMs,
-      leaseMs: options.leaseMs,
+      drainMs,
+      leaseMs,
       spanAttributes: {},
       log: calls,
       onFunctionCounts: counts => {
@@ -138,10 +158,22 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
       await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
       await app.wiring.reportConstraints()
     }
-    const checked = runStartupCheck(check, warn, () => closing !== undefined, environment)
-    // [SC2] A short script would otherwise never record its definitions.
-    const recorded = Promise.race([checked, environment.sleep(info.canWrite ? maxRecordingMs : 0)])
+    let checks = 0
+    const record = (): Promise<void> => {
+      const number = ++checks
+      const checked = runStartupCheck(
+        check,
+        warn,
+        () => closing !== undefined || checks !== number,
+        environment,
+      )
+      // [SC2] A short script would otherwise never record its definitions.
+      return Promise.race([checked, environment.sleep(info.canWrite ? maxRecordingMs : 0)])
+    }
+    let recorded = record()
+    const closed = Promise.withResolvers<void>()
     const close = (): Promise<void> => {
+      closed.resolve()
       closing ??= app.wiring
         .end()
         .then(() => recorded)
@@ -149,7 +181,15 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
         .finally(release)
       return closing
     }
-    return Object.assign(app, { close, metrics: () => clientMetrics(app.wiring, pool, calls) })
+    return {
+      app: Object.assign(app, { close, metrics: () => clientMetrics(app.wiring, pool, calls) }),
+      closed: closed.promise,
+      isUsable: () => closing === undefined && !pool.access.aborted,
+      add(next) {
+        if (app.wiring.define(next.actors, next.runs)) recorded = record()
+        logger = next.logger ?? logger
+      },
+    }
   } catch (error) {
     release()
     throw error
@@ -171,6 +211,7 @@ const checkOptionNames = optionCheck<ConnectionOptions>(
     key: true,
     deadlineMs: true,
     logger: true,
+    shared: true,
   },
   { sagas: 'runs' },
 )
@@ -185,10 +226,10 @@ function checkOptions(options: ConnectionOptions): void {
   checkUrls(options.urls)
   if (!options.token)
     throw usageError('connect needs a token: create one with synod token create NAME --write app')
-  byType([...options.actors, ...(options.runs ?? [])])
+  checkDefinitions(options.actors, options.runs)
   checkLogger(options.logger)
   checkWorker(options.worker)
-  workerSettings(options)
+  if (typeof (options.shared ?? true) !== 'boolean') throw usageError('shared must be true or false')
 }
 
 /** Accepts the URL of a server, or the one that the CLI takes. */

@@ -56,7 +56,7 @@ class FakeMember implements Link {
       type: 'member',
       node: nodeId(this.#name),
       clusterId: this.clusterId,
-      level: 3,
+      level: 7,
       groups: [{ name: group, shards, members: names, isLeader: this.#name === 'n1' }],
       idempotency: idempotencyLimits(),
       canWrite: true,

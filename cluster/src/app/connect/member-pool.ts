@@ -1,6 +1,6 @@
 /** A client's connections, one per URL: handshakes, reconnection, and the choice of a member for each request. */
 import { placement } from '@synod/actors'
-import { type NodeId, supports } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import { LeaderReports } from '../../client/leader-reports.ts'
 import type { CallSpan } from '../../client/tracing.ts'
@@ -68,6 +68,8 @@ interface Endpoint {
   wake?: () => void
 }
 
+/** [CN4] */
+const minClusterVersion = 7
 const refreshMs = 1_000
 const firstRetryMs = 50
 const handshakeTimeoutMs = 5_000
@@ -354,12 +356,15 @@ function problemWith(
   if (response.type === 'noAnswer') return { detail: response.trouble ?? `${url}: no response` }
   if (response.type === 'failed' && response.status !== 'invalid') return problem(response.detail)
   if (response.type !== 'member')
-    return problem('this member does not support connect: upgrade it to release 0.3.0')
-  if (!supports(response.level, 'clients') || response.clusterId === undefined) {
+    return problem('this server does not accept clients: check the URL and its release')
+  if (response.level < minClusterVersion) {
     return problem(
-      'the cluster does not accept clients yet: start all members; after an upgrade to 0.3.0, finalize it (this disables rollback): synod upgrade --confirm',
+      `the cluster has version ${response.level}, and this client needs ${minClusterVersion}: upgrade all members to this release, ` +
+        'or finalize their upgrade to 0.7.0 with synod upgrade --confirm',
     )
   }
+  if (response.clusterId === undefined)
+    return problem('the cluster does not accept clients yet: start all members')
   if (first === undefined || identityOf(first) === identityOf(response)) return undefined
   return {
     ...problem(
@@ -377,9 +382,7 @@ function isSuccessor(next: MemberInfo, current: MemberInfo): boolean {
   const isLater =
     next.lineage !== undefined && next.lineage.id === id && next.lineage.generation >= generation
   const isOther = next.clusterId !== undefined && next.clusterId !== current.clusterId
-  return (
-    isOther && (isLater || next.predecessorId === current.clusterId) && layoutOf(next) === layoutOf(current)
-  )
+  return isOther && isLater && layoutOf(next) === layoutOf(current)
 }
 
 function identityOf({ clusterId, groups }: MemberInfo): string {

@@ -66,7 +66,7 @@ export class CallTimer {
 const reportTimeoutMs = 1_000
 
 /**
- * [FC6] Sends counts to one member, as a field of a handshake, which 0.6.0 ignores. It never sends them again, because a member
+ * [FC6] Sends counts to one member, as a field of a handshake. It never sends them again, because a member
  * that has not responded may have counted them.
  */
 export async function reportCounts(

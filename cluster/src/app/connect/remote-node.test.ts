@@ -19,7 +19,7 @@ const info: MemberInfo = {
   type: 'member',
   node: nodeId('n1'),
   clusterId: 'one',
-  level: 3,
+  level: 7,
   groups: [],
   idempotency: idempotencyLimits(),
   canWrite: true,
@@ -128,13 +128,13 @@ test('[CL18] a member stops at an expired outcome, and retries after overload', 
 })
 
 test('[CN1] a client learns of a finalized upgrade from any member', async () => {
-  let newest = 3
-  const pool = poolOf(['a', 'b'], (_, connection) => ({ ...info, level: connection === 0 ? newest : 3 }))
+  let newest = 7
+  const pool = poolOf(['a', 'b'], (_, connection) => ({ ...info, level: connection === 0 ? newest : 7 }))
   const { level } = clientPorts(pool, await pool.ready(1_000), environment)
-  expect(level?.()).toBe(3)
-  newest = 4
+  expect(level?.()).toBe(7)
+  newest = 8
   await vi.advanceTimersByTimeAsync(2_000)
-  expect(level?.()).toBe(4)
+  expect(level?.()).toBe(8)
 })
 
 /** Two members, of which the first is preferred. `fault` replaces its responses after the first handshake. */
@@ -217,11 +217,14 @@ test('[CN13] [CN14] a frozen member gets the release of an abandoned claim, and 
   expect(pool.shouldSkip(info.node, 'app.0')).toBe(false)
 })
 
-test('[CN4] old members and unfinished upgrades are reported', async () => {
-  expect(await commit(['a'], () => failed('invalid'))).toMatch(
-    /Unavailable.*a: .*upgrade it to release 0.3.0/,
+test('[CN4] a client waits for cluster version 7, and names the remedy at its deadline', async () => {
+  expect(await commit(['a'], () => failed('invalid'))).toMatch(/Unavailable.*a: .*does not accept clients/)
+  expect(await commit(['a'], () => ({ ...info, level: 6 }))).toMatch(
+    /Unavailable.*version 6.*upgrade --confirm/,
   )
-  expect(await commit(['a'], () => ({ ...info, level: 2 }))).toMatch(/Unavailable.*upgrade --confirm/)
+  const ready = poolOf(['a'], (_, connection) => ({ ...info, level: connection < 3 ? 6 : 7 })).ready(10_000)
+  await vi.advanceTimersByTimeAsync(5_000)
+  expect(await ready).toMatchObject({ level: 7 })
 })
 
 test('[CN4] a commit is never repeated on another cluster', async () => {

@@ -193,12 +193,11 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
   })
   const all = new Set(groups.flatMap(({ members }) => members))
   const isIsolated = 2 * [node, ...ports.reachablePeers()].filter(one => all.has(one)).length <= all.size
-  const { parent, takeover, lineage } = ports.timeline?.() ?? {}
+  const { lineage } = ports.timeline?.() ?? {}
   return {
     type: 'member',
     node,
     clusterId: clusterId(),
-    ...(takeover?.isSeamless && parent !== undefined && { predecessorId: parent }),
     ...(lineage && { lineage }),
     level: level(),
     groups,

@@ -35,7 +35,7 @@ test('`~` in the path of the data is the home directory', () => {
 })
 
 test.each<[Partial<JoinOptions>, string]>([
-  [{ actors: [Counter, Counter] }, 'two actor types are named counters: rename one'],
+  [{ actors: [Counter, { ...Counter }] }, 'two definitions have the type counters: rename one'],
   [{ name: 'd' }, 'name "d" is not among the members a, b, c; to join as a new member, set address'],
   [{ name: 'd', address: 'd' }, 'the address of member d is "d": use host:port'],
   [{ members: { a: 'a:1', b: 'b:1' } }, '2 members: use 1, 3, 5 or 7'],

@@ -14,8 +14,9 @@ import { pathFrom } from '../../config/path.ts'
 import { defaultLimits } from '../../config/schema.ts'
 import { type OptionNames, optionCheck } from '../../config/unknown-options.ts'
 import { checkLogger, type Logger, type PinoLogger } from '../application/logger.ts'
+import { checkDefinitions } from '../application/run-types.ts'
 import { carried, layoutFor } from '../groups/layout.ts'
-import { type Actor, byType } from '../model/actors/definition.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import { type IdempotencyOptions, idempotencyLimits } from '../model/idempotency/records.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
@@ -201,7 +202,7 @@ export function configOf(options: JoinOptions): NodeConfig {
     rejectMisplacedEncryption(options, optionNames, /backup.*(crypt|recip)|crypt.*backup/i)
   checkOptionNames(options)
   const { actors, runs = [], data, secret, replicas, deadlineMs = 10_000 } = options
-  byType([...actors, ...runs])
+  checkDefinitions(actors, runs)
   idempotencyLimits(options.idempotency)
   checkLogger(options.logger)
   checkWorker(options.worker)

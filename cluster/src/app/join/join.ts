@@ -9,14 +9,14 @@ import { explainBusyStore, lockFolder } from './join-folder.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
 import { LaunchedMember } from './launched.ts'
 import { checkLeaveOptions, type Joined, Member, operationFailed, Resources } from './member.ts'
-import { claimFolder, ownerOf } from './open-folders.ts'
+import { claim, ownersOf } from './open-applications.ts'
 
 /**
  * Starts a cluster member in this process. Calls wait for a majority of the members, up to their deadline, so
  * processes can start in any order.
  *
- * If this process has already joined with the same folder, as after a hot reload, `join` returns the running
- * application with the new definitions, or throws `AlreadyJoined` if the settings differ.
+ * If this process has already joined with the same folder, as after a hot reload or in another bundle, `join` adds the
+ * definitions to the running application and returns it, or throws `AlreadyJoined` if the settings differ.
  *
  * During `next build`, the member starts only when it is used, and runs no background work.
  *
@@ -52,13 +52,13 @@ async function openMember(options: JoinOptions): Promise<Joined> {
   const config = configOf(options)
   writableFolder(config.data)
   const folder = realpathSync(config.data)
-  for (let owner = ownerOf<Owner>(folder); owner !== undefined; owner = ownerOf<Owner>(folder)) {
+  for (let [owner] = ownersOf<Owner>(folder); owner !== undefined; [owner] = ownersOf<Owner>(folder)) {
     const app = await (await owner)?.rejoin(options)
     if (app !== undefined) return app
   }
   const started = Promise.withResolvers<Member | undefined>()
   const resources = new Resources()
-  resources.add(claimFolder<Owner>(folder, started.promise))
+  resources.add(claim<Owner>(folder, started.promise))
   try {
     await lockFolder(config.data, resources)
     // A process without `members` has no peers, and no address that its certificate must cover.
@@ -73,5 +73,5 @@ async function openMember(options: JoinOptions): Promise<Joined> {
   }
 }
 
-/** Undefined if the member failed to start. Other releases in this process call `rejoin`, so its name is fixed. */
+/** Undefined if the member failed to start. It may belong to another copy of the package. */
 type Owner = Promise<Pick<Member, 'rejoin'> | undefined>

@@ -41,7 +41,7 @@ import { type JoinOptions, path, restoreOf } from './join-options.ts'
 import type { LaunchedMember } from './launched.ts'
 import { MemberTls } from './member-tls.ts'
 import { mount } from './mount.ts'
-import { AlreadyJoined } from './open-folders.ts'
+import { AlreadyJoined } from './open-applications.ts'
 import { publishToken } from './publish-token.ts'
 
 /** The options of `leave`. */
@@ -121,6 +121,8 @@ export class Member {
   #hosted: HostedNode | undefined
   #app: (Application & Joined) | undefined
   #ending: Promise<void> | undefined
+  /** The number of checks that have started. A later one ends the retries of the earlier ones. */
+  #checks = 0
   #lastBackup: Promise<void> = Promise.resolve()
 
   constructor(options: JoinOptions, config: NodeConfig, resources: Resources, material?: TlsMaterial) {
@@ -252,7 +254,6 @@ export class Member {
       },
       logger: this.#log,
       warn: this.#warn,
-      onReplaced: () => void this.#checkInitialStates(),
     })
     attachAdmin(calls, app)
     const clients = new ClientService({
@@ -285,12 +286,12 @@ export class Member {
   async rejoin(next: JoinOptions): Promise<Joined | undefined> {
     if (this.#ending !== undefined) return Promise.allSettled([this.#ending]).then(() => undefined)
     requireSameSettings(this.#settings, next)
-    this.#logger = next.logger ?? this.#logger
-    this.#app?.wiring.define(next.actors, next.runs)
+    const isChanged = this.#app?.wiring.define(next.actors, next.runs)
     defineIndexes(this.#replicas, next.actors)
+    this.#logger = next.logger ?? this.#logger
     this.#onFatal = next.onFatal ?? this.#onFatal
     if (next.server !== undefined && next.server !== this.#server) this.#mountOn(next.server)
-    await this.#checkInitialStates()
+    if (isChanged) await this.#checkInitialStates()
     return this.#app
   }
 
@@ -310,18 +311,18 @@ export class Member {
     const app = this.#app
     if (app === undefined || this.#ending !== undefined) return
     const warn = this.#warn
+    const number = ++this.#checks
+    const isObsolete = (): boolean => this.#ending !== undefined || this.#checks !== number
     const check = async (): Promise<void> => {
       await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
     }
-    const checked = app.ready.then(() =>
-      runStartupCheck(check, warn, () => this.#ending !== undefined, this.#timers.environment),
-    )
+    const checked = app.ready.then(() => runStartupCheck(check, warn, isObsolete, this.#timers.environment))
     // It follows that check, which takes any row for the data of an earlier release.
     void checked.then(() =>
       runStartupCheck(
         () => app.wiring.reportConstraints().then(() => app.wiring.declareConstraints()),
         warn,
-        () => this.#ending !== undefined,
+        isObsolete,
         this.#timers.environment,
         'record the unique constraints',
       ),

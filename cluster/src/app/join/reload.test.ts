@@ -45,38 +45,30 @@ const counts = (step: number, n = 0) =>
   })
 const mails = (text: string) => saga({ type: 'mails', steps: { send: { call: () => text } } })
 
-test('[AP90] a definition that is evaluated again takes effect, and a different one is rejected', async () => {
-  const [Old, New] = [counts(1), counts(10)]
-  const app = await start([Old], { runs: [mails('old')] })
+test('[AP90, AP111] another join adds its definitions, and timers, indexes and runs use the latest', async () => {
+  const [Old, New, OldMails] = [counts(1), counts(10), mails('old')]
+  const app = await start([Old], { runs: [OldMails] })
   await app.get(Old, 'a').add()
   expect(await app.find(Old, 'step', 1)).toHaveLength(1)
-  expect(await app.find(New, 'step', 10)).toHaveLength(1)
+  await expect(app.get(New, 'a').add()).rejects.toMatchObject({ code: 'SYNOD_DEFINITION_CONFLICT' })
+  await expect(start([Old, New])).rejects.toThrow('two definitions have the type counts')
+  await start([New], { runs: [mails('new')] })
+  expect(await app.find(Old, 'step', 10)).toHaveLength(1)
   await app.get(Old, 'a').arm()
   await expect.poll(() => app.list(New, '')).toEqual([{ key: 'a', state: { n: 11 } }])
-  expect(await app.run(mails('new'), 'a')).toEqual({ send: 'new' })
-  const Other = actor({ type: 'counts', state: () => ({ title: '' }), on: { look: count => count } })
-  const conflict = { code: 'SYNOD_DEFINITION_CONFLICT', message: expect.stringContaining('reload.test.ts') }
-  await expect(app.get(Other, 'a').look()).rejects.toMatchObject(conflict)
-  await expect(start([Other])).rejects.toMatchObject(conflict)
-  await app.transaction(tx => tx.get(Other, 'a').look())
-  expect(warnings).toEqual([expect.stringContaining(conflict.code)])
-})
-
-test('[AP90] using a definition cannot change an initial value or drop a step', async () => {
-  const steps = { charge: { call: () => 1 }, send: { call: () => 2 } }
-  const app = await start([counts(1)], { runs: [saga({ type: 'mails', steps })] })
-  await expect(app.get(counts(1, 500), 'a').add()).rejects.toThrow('call join again with it')
-  await expect(app.run(mails('free'), 'a')).rejects.toThrow('call join again with it')
+  expect([await app.get(Old, 'a').add(), await app.get(New, 'a').add()]).toEqual([12, 22])
+  expect(await app.run(OldMails, 'a')).toEqual({ send: 'new' })
+  expect(warnings).toEqual([])
 })
 
 test('[AP91] joins for one folder share a member, and wait for one that leaves', async () => {
   const Old = counts(1)
   const [app, same] = await Promise.all([start([Old]), start([counts(10)])])
   expect(same).toBe(app)
-  expect(await app.get(Old, 'a').add()).toBe(10)
+  expect(await app.get(Old, 'a').add()).toBe(1)
   await expect(start([Old], { deadlineMs: 5 })).rejects.toThrow('these options differ: deadlineMs')
   const [, next] = await Promise.all([app.leave(), start([Old])])
-  expect(await next.get(Old, 'a').add()).toBe(11)
+  expect(await next.get(Old, 'a').add()).toBe(2)
 })
 
 test('[AP92] a failed join releases the folder and the server', async () => {

@@ -62,7 +62,7 @@ export class FieldCheck {
 
   /** `validated` is the output of the state's schema, if it has accepted the state. */
   visit(key: string, { storedRow, row }: CurrentRow, validated: unknown): void {
-    if (this.#actor.externalSchema !== undefined) return
+    if (this.#actor.hasExternalSchema) return
     const version = storedRow.form ?? 1
     const [stored, state] = [storedRow.state as Fields, row.state as Fields]
     const isOlder = version < (this.#actor.definition.version ?? 1)

@@ -59,11 +59,12 @@ test.each([
 ])('[QU15] a job with %s has its claim in the journal before it runs', (_, options, start) =>
   withCluster(
     async cluster => {
-      cluster.deploy(mails(hang))
+      const Mails = mails(hang)
+      cluster.deploy(Mails)
       const run: Run = async () => (await cluster.app.sagas.list()).runs[0]?.state
       // Only the worker's code has the options.
       cluster.connect({ worker: true, runs: [mails(run, options)] })
-      expect(await (await cluster.app.start(mails(hang), {}, start)).result()).toBe('running')
+      expect(await (await cluster.app.start(Mails, {}, start)).result()).toBe('running')
     },
     { worker: false },
   ),

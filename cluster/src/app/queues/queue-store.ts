@@ -67,6 +67,8 @@ export interface QueueStorePorts extends TicketSourcePorts {
   /** Whether this process runs steps. */
   readonly isWorker: boolean
   journals(type: string): JournalActor
+  /** [AP90] The latest registered definition of a queue. It throws for one that conflicts. */
+  latest(queue: Queue): Queue
   /** Whether the cluster version allows `slotsRow`. */
   supportsLeases(): boolean
   /** A linearizable read, also from within a transaction. */
@@ -111,7 +113,7 @@ export class QueueStore {
 
   /** [QU6] Undefined if the limits were published recently. */
   publish(queue: Queue): Promise<void> | undefined {
-    return this.publisher.publish(queue)
+    return this.publisher.publish(this.#ports.latest(queue))
   }
 
   /** Whether a rate limit is in effect, which an operator may have set. */

@@ -123,7 +123,7 @@ export class Drafts implements Transaction {
     const actor = this.#ports.registry.prefer(given)
     checkKey(actor.type, key)
     return refTo(
-      actor,
+      given,
       async method => {
         const { backlogs, caller, pace } = this.#ports
         try {
@@ -137,7 +137,7 @@ export class Drafts implements Transaction {
           if (pause !== undefined) await pause
         }
       },
-      given,
+      this.#ports.registry,
     )
   }
 

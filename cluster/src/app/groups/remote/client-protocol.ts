@@ -49,8 +49,6 @@ export interface MemberInfo {
   readonly node: NodeId
   /** Undefined until the cluster has chosen it. */
   readonly clusterId: string | undefined
-  /** The cluster whose current point this one continues (CN34). */
-  readonly predecessorId?: string
   /** Absent for the first cluster of an application. */
   readonly lineage?: Lineage
   /** The member is about to hand its data over, so workers must lengthen their leases (CN35). */

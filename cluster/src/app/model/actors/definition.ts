@@ -12,7 +12,6 @@ import type { NotAnActor, RunInput, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
-import { definingFile } from './defining-file.ts'
 import type { EarlierDefaults } from './earlier-defaults.ts'
 import { type RecordMethods, recordMethods } from './records.ts'
 import type { Schema } from './schema.ts'
@@ -193,14 +192,12 @@ export interface Actor<
   /** Its only method takes a request from the outbox, and it fires no timers (WT8). @internal */
   readonly isOutbox?: true
   /**
-   * Identifies the schema from which an adapter has derived it, without the values of its defaults. The initial state has only
-   * those defaults, so `check` does not compare stored fields with it (BA11). @internal
+   * An adapter has derived it from the schema of another library, and may do so again (BA18). The initial state has only the
+   * defaults of that schema, so `check` does not compare stored fields with it (BA11). @internal
    */
-  readonly externalSchema?: string
+  readonly hasExternalSchema?: true
   /** Deletes the actors that belong to an erased tenant, but have other keys (BA15). It receives the application. @internal */
   readonly eraseDependents?: (app: never, tenant: string) => Promise<void>
-  /** The module that defined it, if the stack trace names one (AP90). @internal */
-  readonly file?: string | undefined
   /** Only in the copy of a definition that one process uses (SC3). @internal */
   readonly earlierDefaults?: EarlierDefaults
   /** Only in the copy that has recorded indexes in place of its own (UQ9). `confirm` throws if the record has changed. @internal */
@@ -346,7 +343,7 @@ export function actor<
   checkType(definition.type)
   const completed = withMethods(withDeclarations(definition as unknown as AnyDefinition))
   validateDefinition(completed)
-  return { type: completed.type, definition: completed, file: definingFile(actor) }
+  return { type: completed.type, definition: completed }
 }
 
 function validateDefinition(definition: AnyDefinition): void {

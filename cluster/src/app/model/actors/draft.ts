@@ -24,7 +24,6 @@ import { type SagaRequest, type Scheduled, timerIn } from '../schedules/timers.t
 import { storedSizeOf } from '../values/tags.ts'
 import { type Captured, copyValue, valuesEqual } from '../values/value.ts'
 import { observeAssignments } from './assignments.ts'
-import { errorForCaller } from './caller-error.ts'
 import { answerOf, copyOf, copyTree } from './copy.ts'
 import { defineCounter, rowFields } from './counter-fields.ts'
 import type { Actor, Context } from './definition.ts'
@@ -33,6 +32,7 @@ import { DraftTimers, definesTimer } from './draft-timers.ts'
 import { withNumbers } from './field-values.ts'
 import { keyspace, rowKey } from './keys.ts'
 import { recordMethodOf } from './records.ts'
+import { definitionForCall, type Registry } from './registry.ts'
 import {
   captureState,
   firstState,
@@ -53,6 +53,10 @@ export interface Method {
   readonly name: string
   /** They are never changed, so that the method can run again. */
   readonly args: unknown
+  /** [AP111] The definition through which it was called. */
+  readonly origin?: Actor
+  /** [AP90] Checks the definitions that it passes to `context.run`. */
+  readonly registry?: Pick<Registry, 'lookUp'> | undefined
 }
 
 /** A call that only waits for the backlog. It resolves to true if a commit of the missed runs was rejected. */
@@ -73,6 +77,7 @@ interface RunOptions {
   /** The parent of the sagas that it requests (WT20). */
   readonly span?: CallSpan | undefined
   readonly args?: unknown
+  readonly registry?: Method['registry']
   readonly isTimer?: boolean
   readonly appended?: AppendTotals
 }
@@ -181,17 +186,13 @@ export class Draft {
     if (method === awaitBacklog) return this.timers.isBehind
     if (this.actor.isOutbox)
       return this.#atomically({}, ({ agenda }) => agenda.take(method.args as SagaRequest))
-    try {
-      const { failure } = this.timers
-      return failure ? this.timers.recover(failure, () => this.#call(method, span)) : this.#call(method, span)
-    } catch (error) {
-      const scratch = (origin: Actor): Draft => new Draft(origin, this.key, this.storedAs(0), this.now)
-      throw errorForCaller(error, this.actor, method, scratch)
-    }
+    const { failure } = this.timers
+    return failure ? this.timers.recover(failure, () => this.#call(method, span)) : this.#call(method, span)
   }
 
-  #call({ name, args }: Method, span: CallSpan | undefined): unknown {
-    const { type, isInternal, definition } = this.actor
+  #call({ name, args, origin, registry }: Method, span: CallSpan | undefined): unknown {
+    const { type, isInternal } = this.actor
+    const definition = definitionForCall(this.actor, origin)
     const method = Object.hasOwn(definition.on, name) ? definition.on[name] : undefined
     if (method === undefined) throw usageError(`${type} has no method ${name}`)
     const schema = definition.schema?.args?.[name]
@@ -200,7 +201,7 @@ export class Draft {
     const given =
       schema === undefined ? own : copyOf(checkedArguments(schema, own, `the arguments of ${name}`))
     const before = this.#row
-    const copy = this.#atomically({ span, args }, run => {
+    const copy = this.#atomically({ span, args, registry }, run => {
       const body = (): unknown => synchronous(method(run.state, given as never, run.context), 'method ', name)
       const onAssign = (): void => {
         run.isAssigned = true
@@ -267,7 +268,7 @@ export class Draft {
     }
   }
 
-  #open({ appended, args, span }: RunOptions): Run {
+  #open({ appended, args, span, registry }: RunOptions): Run {
     const { actor, row } = this
     const state = copyValue(row?.state ?? this.#initialState) as object
     const counters = this.#counters?.open() ?? noCounters
@@ -285,7 +286,10 @@ export class Draft {
         agenda.set(name, due)
       },
       cancelTimer: name => agenda.cancel(name),
-      run: (saga, key, ...input) => agenda.request(saga, key, withNumbers(input), span),
+      run(saga, key, ...input) {
+        registry?.lookUp(saga)
+        agenda.request(saga, key, withNumbers(input), span)
+      },
       deleteActor() {
         run.isDeleted = true
       },

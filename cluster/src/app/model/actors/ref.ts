@@ -1,13 +1,13 @@
 /** A reference to an actor: an object with its methods. */
-import type { CalledMethod } from './caller-error.ts'
 import { captureJson, copyOf, copyTree } from './copy.ts'
 import type { Actor, Methods, Ref } from './definition.ts'
+import type { Method } from './draft.ts'
 
-/** `origin`: the caller's definition, if `actor` has replaced it. */
+/** `actor` is the caller's definition, which need not be the latest one. */
 export function refTo<On extends Methods>(
   actor: Actor<On>,
-  call: (method: CalledMethod, argumentBytes?: number) => Promise<unknown>,
-  origin: Actor = actor,
+  call: (method: Method, argumentBytes?: number) => Promise<unknown>,
+  registry?: Method['registry'],
 ): Ref<On> {
   const copy = actor.isInternal ? copyTree : copyOf
   const ref: Record<string, unknown> = {}
@@ -15,7 +15,10 @@ export function refTo<On extends Methods>(
     ref[name] = async (args?: unknown) => {
       // The method runs later. Until then, the caller may change its objects.
       const json = actor.isInternal ? undefined : captureJson(args)
-      return call({ name, args: json === undefined ? copy(args) : json.value, origin }, json?.bytes)
+      return call(
+        { name, args: json === undefined ? copy(args) : json.value, origin: actor, registry },
+        json?.bytes,
+      )
     }
   }
   return ref as Ref<On>

@@ -2,7 +2,6 @@ import { expect, expectTypeOf, test } from 'vitest'
 import { indexId } from '../../groups/remote/protocol.ts'
 import { type Actor, actor, type IndexFunctions, type ValueOf } from '../actors/definition.ts'
 import { rowKey } from '../actors/keys.ts'
-import { Registry } from '../actors/registry.ts'
 import { encode } from './encoding.ts'
 import { identityOf } from './identity.ts'
 import { positionsIn } from './index-values.ts'
@@ -30,20 +29,6 @@ test('[OQ30, OQ8] a marked function gets the key only if it requires it', () => 
   const change = { row: rowKey('articles', 'k'), kept: { state: {} } }
   expect(positionsIn(Article, 'defaulted', change)).toEqual([`${encode('default')}k`])
   expect(positionsIn(Article, 'keyed', change)).toEqual([`${encode('k')}k`])
-})
-
-test('[OQ30] a reload notices an edit of a marked function, and a new marker', () => {
-  const warnings: string[] = []
-  const registry = new Registry({
-    warn: code => warnings.push(code),
-    replaced: () => undefined,
-    bind: one => one,
-  })
-  registry.register([articlesWith({ slug })])
-  registry.require(articlesWith({ slug: unique(slug) }))
-  registry.require(articlesWith({ slug: unique(slug) }))
-  registry.require(articlesWith({ slug: unique((article: State) => article.slug.trim()) }))
-  expect(warnings).toEqual(['SYNOD_DEFINITION_REPLACED', 'SYNOD_DEFINITION_REPLACED'])
 })
 
 test('[OQ30] the markers combine, and infer the state and the value', () => {

@@ -190,7 +190,6 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
   })
   return {
     ...defined,
-    run,
     argsSchema,
     specs: defined.specs.map(spec => ({ ...spec, isJob: true })),
   } as never

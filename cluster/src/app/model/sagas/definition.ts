@@ -294,8 +294,6 @@ export interface Saga<Of extends Steps = Steps> {
   readonly retention?: RunRetention | undefined
   /** @internal */
   readonly exclusiveAttempts?: boolean | undefined
-  /** The function of a job. Its step has only a wrapper, whose source is the same for all jobs (AP90). @internal */
-  readonly run?: unknown
   /** For the compiler only. */
   readonly [steps]?: Of
 }
