@@ -239,7 +239,7 @@ export class Batch {
       requestedAt,
       id,
       undoes,
-      origin: (origin?.basis ?? origin?.site) === undefined ? undefined : origin,
+      origin: origin?.basis === undefined ? undefined : origin,
       isCancelled: (isCancelling(this.view) && !this.#isShielded(operation)) || undefined,
       execution: this.view.restarts,
     }) as HistoryEntry

@@ -65,7 +65,7 @@ export class EarlierRuns {
     const outcome = entry.isCancelled ? null : outcomeOf(entry)
     const previous = this.operations.get(name)
     const implied = entry.isReused && previous ? previous.origin : originAt(requestedAt)
-    const origin = entry.origin?.basis === undefined ? { ...implied, ...entry.origin } : entry.origin
+    const origin = entry.origin?.basis === undefined ? implied : entry.origin
     const keepsRank = previous !== undefined && (hasSucceeded(previous.entry) || entry.isReused)
     this.operations.set(name, { entry, index, execution, origin, rank: keepsRank ? previous.rank : index })
     this.#origins.push({ basis: nextBasis(originAt(index).basis, entry, outcome), after: name })

@@ -10,26 +10,20 @@ import type { PromiseGraph } from './promise-graph.ts'
 export interface Reaction {
   /** The ID of the latest failed operation in its branch. */
   readonly handles: string | undefined
-  /** `CallSite.path` of the request. */
-  readonly path: string | undefined
 }
 
 export class FailureTracker {
-  /** By ID, in the order of the history. `paths` has the call sites of the requests that handled the failure. */
-  readonly #failures = new Map<string, { readonly index: number; readonly paths: Set<string | undefined> }>()
+  /** By ID, in the order of the history. `handler` has the names of the operations that its branch has requested since. */
+  readonly #failures = new Map<string, { readonly index: number; readonly handler: string[] }>()
   #lastRequest = 0
 
-  get isEmpty(): boolean {
-    return this.#failures.size === 0
-  }
-
   onFailure(id: string, index: number): void {
-    this.#failures.set(id, { index, paths: new Set() })
+    this.#failures.set(id, { index, handler: [] })
   }
 
-  onRequest({ handles, path }: Reaction, position: number): void {
+  onRequest({ handles }: Reaction, name: string, position: number): void {
     this.#lastRequest = position
-    if (handles !== undefined && path !== undefined) this.#failures.get(handles)?.paths.add(path)
+    if (handles !== undefined) this.#failures.get(handles)?.handler.push(name)
   }
 
   /**
@@ -49,10 +43,14 @@ export class FailureTracker {
       for (const group of groups)
         if ([...group].some(id => ids.has(id)) && groups.delete(group)) for (const id of group) ids.add(id)
     }
-    // The end of the run interrupts the other branches. Those in the same `catch` or `finally` block have not recovered.
-    const paths = new Set([...ids].flatMap(id => [...(this.#failures.get(id)?.paths ?? [])]))
-    for (const { handles, path } of unsettled.values())
-      if (handles !== undefined && paths.has(path)) ids.add(handles)
+    // The end of the run interrupts the other branches. One that has only begun the operations of a handler that
+    // has rethrown its error has not recovered either.
+    const rethrowing = [...ids].map(id => this.#failures.get(id)?.handler ?? [])
+    for (const id of new Set([...unsettled.values()].flatMap(({ handles }) => handles ?? []))) {
+      const begun = this.#failures.get(id)?.handler ?? []
+      if (begun.length > 0 && rethrowing.some(names => begun.every((name, at) => name === names[at])))
+        ids.add(id)
+    }
     const ranges: [number, number][] = []
     let current: [number, number] | undefined
     let needsRecord = false

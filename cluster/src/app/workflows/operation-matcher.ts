@@ -5,8 +5,8 @@
  * 1. the function had seen the same outcomes in the same order before both, and had not called `ctx.now()`, whose
  *    value is the only other input that changes;
  * 2. both have the same explicit `id`; or
- * 3. both are the only request with their name, from the same place in the code, and no earlier result has changed.
- *    The handler of a new failure does not qualify: in a loop, the same place then serves another item.
+ * 3. both are the only request with their name, and no earlier operation has had another result, or has failed in only one
+ *    of the executions.
  *
  * Any other request parks the run if it could be an earlier effect. A replay never depends on these decisions.
  */
@@ -41,11 +41,6 @@ interface Difference {
   outcome?: string
   /** The names of the operations that have returned another value. */
   readonly results: Set<string>
-  /** The names of the operations that had failed or timed out, and the IDs of those that have thrown only now. */
-  readonly failedNames: Set<string>
-  readonly newFailures: Set<string | undefined>
-  /** A new failure has one of `failedNames`. */
-  hasFailureMoved?: true
 }
 
 /** Keeps a message within its limit. */
@@ -56,10 +51,7 @@ export class OperationMatcher {
   readonly #confirmed: ReadonlySet<string>
   readonly #differences = new Map<Execution, Difference>()
   /** The outcomes that the function has seen, by ID. */
-  readonly #shown = new Map<string | undefined, string | null>([
-    [undefined, null],
-    [cancellationId, null],
-  ])
+  readonly #shown = new Map<string, string | null>([[cancellationId, null]])
   /** The labels that any execution has requested more than once. */
   readonly #repeated = new Set<string>()
   /** By label and execution: the effects that no request has been proven to be. */
@@ -71,7 +63,7 @@ export class OperationMatcher {
     this.#origin = { basis: earlier.initialBasis }
     this.#confirmed = new Set(confirmed)
     for (const execution of earlier.executions.values())
-      this.#differences.set(execution, { results: new Set(), failedNames: new Set(), newFailures: new Set() })
+      this.#differences.set(execution, { results: new Set() })
     for (const [id, operation] of earlier.operations) {
       this.#count(id)
       if (earlier.hasEffect(operation)) for (const ids of this.#unmatchedSetsOf(operation)) ids.add(id)
@@ -91,11 +83,6 @@ export class OperationMatcher {
     for (const [execution, difference] of this.#differences) {
       const before = execution.outcomes.get(name)
       if (kind === 'wait' && (before === undefined || !isReused)) difference.outcome ??= name
-      if (before === null) difference.failedNames.add(nameOf(entry))
-      else if (outcome === null) {
-        if (kind !== 'wait') difference.newFailures.add(name)
-        if (difference.failedNames.has(nameOf(entry))) difference.hasFailureMoved = true
-      }
       if (before === undefined || before === outcome) continue
       if (before === null || outcome === null) difference.outcome ??= name
       else difference.results.add(nameOf(entry))
@@ -146,17 +133,13 @@ export class OperationMatcher {
   }
 
   #matchesByName(request: MatchRequest, earlier: EarlierOperation, isUnique: boolean): boolean {
-    const { after, site } = earlier.origin
-    const isSamePlace = this.#shown.has(after) && site !== undefined && site === request.origin.site
-    const isSamePath = this.#isSamePath(request, earlier)
+    if (!this.#isSamePath(request, earlier)) return false
     // A failure without an effect has no stale input to confirm.
-    if (!this.#earlier.hasEffect(earlier)) return isSamePath || (isUnique && isSamePlace)
-    const { results, newFailures, hasFailureMoved } = this.#differenceFrom(earlier)
-    if (!isUnique || results.size > 0 || earlier.execution.hadOtherArgs) return false
-    return isSamePath || (isSamePlace && !hasFailureMoved && !newFailures.has(request.origin.after))
+    if (!this.#earlier.hasEffect(earlier)) return true
+    return isUnique && this.#differenceFrom(earlier).results.size === 0 && !earlier.execution.hadOtherArgs
   }
 
-  /** Whether no failure or timeout has led either execution elsewhere. Unlike a call site, this survives a deployment. */
+  /** Whether no failure or timeout has led either execution elsewhere. */
   #isSamePath(request: MatchRequest, earlier: EarlierOperation): boolean {
     const followsFailure = earlier.execution.firstFailure < (earlier.entry.requestedAt ?? 0)
     return (

@@ -7,7 +7,7 @@ import { promiseHooks } from 'node:v8'
 import { inEmptyContext } from '../../client/async-context.ts'
 import { currentWorkflow } from '../calls/nested-calls.ts'
 import { failedStepsIn } from '../model/sagas/errors.ts'
-import { type Combinator, callingCombinator } from './call-stack.ts'
+import { type Combinator, callingCombinator } from './combinators.ts'
 import { disconnect, type LoopGuard } from './loop-guard.ts'
 
 type AnyPromise = Promise<unknown>
@@ -75,8 +75,6 @@ export interface ResolvedLosers {
 }
 
 export class PromiseGraph {
-  /** Whether the function has called `Promise.allSettled`. */
-  hasAllSettled = false
   /** The IDs of the withdrawn waits that may have resumed. */
   readonly woken = new Set<string>()
   readonly #guard: LoopGuard
@@ -241,7 +239,6 @@ export class PromiseGraph {
     while (roots.at(-1)?.resolvedIn !== undefined) roots.pop()
     const root = input && this.#mayBeCombined(parent, input) ? roots.at(-1) : undefined
     const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
-    this.hasAllSettled ||= combinator === 'allSettled'
     this.#latest = { promise, parent: combinator ? undefined : input }
     if (input === undefined) return void roots.push(node)
     this.#unhandled.delete(input)

@@ -85,7 +85,6 @@ export class World {
 
 export interface Options {
   readonly naming: 'repeated' | 'unique' | 'ids'
-  readonly unwindOnCancel: boolean
   /** Whether the steps and transactions in `finally` have `cancellable: false`. */
   readonly shieldsCleanup?: boolean
 }
@@ -93,7 +92,7 @@ export interface Options {
 type Args = { readonly node: Node; readonly path: string; readonly run: string; readonly isCleanup?: boolean }
 
 export function interpreter(
-  { naming, unwindOnCancel, shieldsCleanup }: Options,
+  { naming, shieldsCleanup }: Options,
   worlds: ReadonlyMap<string, World>,
   sleep: (ms: number) => Promise<void>,
 ): Workflow<Args> {
@@ -189,7 +188,6 @@ export function interpreter(
 
   const Flow: Workflow<Args> = workflow({
     type: 'flows',
-    ...(unwindOnCancel && { unwindOnCancel }),
     run: async (ctx, args: Args) => void (await evaluate(ctx, args)),
   })
   return Flow

@@ -59,10 +59,10 @@ async function violationsOf(cluster: Cluster, run: string, world: World, state: 
 }
 
 test.for<Options & { maxParked: number }>([
-  { naming: 'repeated', unwindOnCancel: false, maxParked: 0.5 },
-  { naming: 'repeated', unwindOnCancel: true, shieldsCleanup: true, maxParked: 0.6 },
-  { naming: 'unique', unwindOnCancel: false, maxParked: 0.3 },
-  { naming: 'ids', unwindOnCancel: true, shieldsCleanup: true, maxParked: 0 },
+  { naming: 'repeated', maxParked: 0.5 },
+  { naming: 'repeated', shieldsCleanup: true, maxParked: 0.6 },
+  { naming: 'unique', maxParked: 0.4 },
+  { naming: 'ids', shieldsCleanup: true, maxParked: 0 },
 ])('[WF14, WF15, WF17, WF20, WF23] each effect happens once, or the run parks first: %o', async options => {
   const samples = fc.sample(programs, { unbiased: true })
   const restarted: Record<string, number> = { completed: 0, compensated: 0, parked: 0 }

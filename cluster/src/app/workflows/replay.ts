@@ -28,7 +28,6 @@ import {
   workflowLimits,
 } from '../model/workflows/state.ts'
 import { bodyOf, restartRecordOf, type WorkflowJournal } from '../model/workflows/transitions.ts'
-import { callSite } from './call-stack.ts'
 import { Cleanup } from './cleanup.ts'
 import { Compensations } from './compensations.ts'
 import { contextFor, type Request, requirePayload } from './context.ts'
@@ -245,8 +244,6 @@ export class Replay {
     const occurrence = (this.#occurrences.get(label) ?? 0) + 1
     this.#occurrences.set(label, occurrence)
     const name = `${label}#${occurrence}`
-    // Only a failure or a restart can lead two executions to different places, so other runs need no stack traces.
-    const site = this.#failures.isEmpty && this.#matcher === undefined ? undefined : callSite()
     const pending: Pending = {
       ...request,
       name,
@@ -256,11 +253,8 @@ export class Replay {
       branch: this.promises.branch,
       requestedMs: this.#nowMs,
       followsClockRead: this.#hasReadClock && this.#isChecked,
-      // After `Promise.allSettled`, failures are data, so the same place may have another input (WF17).
-      origin:
-        site && occurrence === 1 && !this.promises.hasAllSettled ? { site: site.path + site.branch } : {},
+      origin: {},
       handles: this.#handles,
-      path: site?.path,
     }
     this.promises.onRequested(pending.settle.promise)
     const hasLost = request.cancellable !== false && isStopped(pending.branch)
@@ -276,7 +270,7 @@ export class Replay {
   #schedule(pending: Pending): void {
     const { name } = pending
     this.#latestRequests.push(pending)
-    this.#failures.onRequest(pending, this.position)
+    this.#failures.onRequest(pending, nameOf(pending), this.position)
     if (this.#start > 0) this.#undecided.push(pending)
     if (pending.kind === 'change') this.changes.set(name, pending)
     else this.#addPending(pending)

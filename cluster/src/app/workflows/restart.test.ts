@@ -310,7 +310,7 @@ test.each<[string, number, Pattern]>([
         pattern(
           ctx,
           n => push(ctx, n),
-          id => ctx.step('report', report, { id }),
+          (id = 0) => ctx.step('report', report, { id }),
         ),
       ),
     )
@@ -320,10 +320,43 @@ test.each<[string, number, Pattern]>([
   }),
 )
 
+test('[WF17] a step in finally without an ID parks the restart, until skip confirms it', () =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster)
+    const report = vi.fn()
+    cluster.deploy(flow(ctx => push(ctx, 0).finally(() => ctx.step('report', report))))
+    await repair()
+    expect((await cluster.settles('parked')).waitingFor).toMatch(/report#1 took effect.*push#1.*skip.*an id/)
+    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.settles('completed')
+    expect(report).toHaveBeenCalledOnce()
+  }))
+
+test('[WF15] a failure stays if its fallback is followed by the operations of another handler', () =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster)
+    const notify = (ctx: WorkflowContext, id: number, ms: number) =>
+      ctx.step('notify', () => cluster.sleep(ms), { id })
+    cluster.deploy(
+      flow(ctx =>
+        Promise.all([
+          push(ctx, 0).catch(async () => {
+            const result = await ctx.step('fallback', () => 'fallback')
+            await notify(ctx, 0, 2_000)
+            return result
+          }),
+          push(ctx, 9).finally(() => notify(ctx, 9, 10)),
+        ]),
+      ),
+    )
+    await repair()
+    expect(await cluster.run()).toEqual(['fallback', 9])
+  }))
+
 test.each([
-  [false, 'parked', ['0']],
-  [true, 'completed', ['0', '9']],
-] as const)('[WF17] parallel items are billed at most once (with IDs: %s)', (hasIds, state, ledger) =>
+  [false, 'parked'],
+  [true, 'completed'],
+] as const)('[WF17] parallel items are billed at most once (with IDs: %s)', (hasIds, state) =>
   withCluster(async cluster => {
     const { push, repair } = outage(cluster, n => n === 0)
     const bill = (ctx: WorkflowContext, n: number) =>
@@ -331,7 +364,7 @@ test.each([
     cluster.deploy(flow(ctx => Promise.all([0, 9].map(n => push(ctx, n).finally(() => bill(ctx, n))))))
     await repair()
     await cluster.settles(state)
-    expect(await cluster.ledger()).toEqual(ledger)
+    expect(await cluster.ledger()).toEqual(['0', '9'])
   }),
 )
 
@@ -513,86 +546,71 @@ test('[WF14] from outlasts an execution that fails before it reaches the step', 
     expect(await cluster.run()).toBe(true)
   }))
 
-test.each([4, 5])(
-  '[WF17] a child that restarts with other arguments does not confuse its items (cluster version %d)',
-  level =>
-    withCluster(
-      async cluster => {
-        const [list, finish] = [vi.fn(() => 'BA').mockReturnValueOnce('A'), declinesOnce()]
-        const Child = workflow({
-          type: 'children',
-          async run(ctx, { items }: { items: string }) {
-            for (const item of items) await note(ctx, item)
-            await ctx.step('finish', finish)
-          },
-        })
-        cluster.deploy(
-          flow(async ctx =>
-            ctx.child('child', Child, { items: await ctx.step('list', list, { undo() {} }) }, { id: 1 }),
-          ),
-          Child,
-        )
-        await failAndRestart(cluster)
-        await cluster.sleep(2_000)
-        expect(await cluster.ledger()).toEqual(['A'])
-        expect(cluster.logs.join()).toMatch(/note#1.*other arguments/)
+test('[WF17] a child that restarts with other arguments does not confuse its items', () =>
+  withCluster(async cluster => {
+    const [list, finish] = [vi.fn(() => 'BA').mockReturnValueOnce('A'), declinesOnce()]
+    const Child = workflow({
+      type: 'children',
+      async run(ctx, { items }: { items: string }) {
+        for (const item of items) await note(ctx, item)
+        await ctx.step('finish', finish)
       },
-      { level: () => level },
-    ),
-)
+    })
+    cluster.deploy(
+      flow(async ctx =>
+        ctx.child('child', Child, { items: await ctx.step('list', list, { undo() {} }) }, { id: 1 }),
+      ),
+      Child,
+    )
+    await failAndRestart(cluster)
+    await cluster.sleep(2_000)
+    expect(await cluster.ledger()).toEqual(['A'])
+    expect(cluster.logs.join()).toMatch(/note#1.*other arguments/)
+  }))
 
 test.each([
-  ['B', 'parked', 5, ['B']],
-  ['B', 'parked', 4, ['B']],
-  ['BC', 'parked', 5, ['B', 'C']],
-  ['BC', 'parked', 4, ['B', 'C']],
-  ['BC', 'completed', 5, ['B', 'C', 'A']],
+  ['B', 'parked', ['B']],
+  ['BC', 'parked', ['B', 'C']],
+  ['BC', 'completed', ['B', 'C', 'A']],
 ] as const)(
-  '[WF17] an item that falls due before the restart does not displace %s (%s, cluster version %d)',
-  (items, state, level, ledger) =>
-    withCluster(
-      async cluster => {
-        const finish = declinesOnce()
-        let firstMs: number | undefined
-        cluster.deploy(
-          flow(async ctx => {
-            firstMs ??= ctx.now()
-            for (const item of ctx.now() > firstMs ? `A${items}` : items)
-              await ctx.transaction('bill', tx => tx.get(Ledger, 'a').append(item), {
-                id: state === 'completed' ? item : undefined,
-              })
-            await ctx.step('finish', finish)
-          }),
-        )
-        await failAndRestart(cluster)
-        await cluster.settles(state)
-        expect(await cluster.ledger()).toEqual(ledger)
-      },
-      { level: () => level },
-    ),
-)
-
-test.each([4, 5])('[WF17] one skip confirms that the time selects no items (cluster version %d)', level =>
-  withCluster(
-    async cluster => {
-      const [mail, finish] = [vi.fn(), declinesOnce()]
+  '[WF17] an item that falls due before the restart does not displace %s (%s)',
+  (items, state, ledger) =>
+    withCluster(async cluster => {
+      const finish = declinesOnce()
+      let firstMs: number | undefined
       cluster.deploy(
         flow(async ctx => {
-          const startMs = ctx.now()
-          for (const item of 'AB') await note(ctx, item).then(() => ctx.step('mail', mail))
+          firstMs ??= ctx.now()
+          for (const item of ctx.now() > firstMs ? `A${items}` : items)
+            await ctx.transaction('bill', tx => tx.get(Ledger, 'a').append(item), {
+              id: state === 'completed' ? item : undefined,
+            })
           await ctx.step('finish', finish)
-          return ctx.now() - startMs
         }),
       )
       await failAndRestart(cluster)
-      expect((await cluster.settles('parked')).waitingFor).toContain('ctx.now() has changed')
-      await cluster.app.sagas.skip(flows, 'a')
-      await cluster.settles('completed')
-      expect([await cluster.ledger(), mail.mock.calls.length]).toEqual([['A', 'B'], 2])
-    },
-    { level: () => level },
-  ),
+      await cluster.settles(state)
+      expect(await cluster.ledger()).toEqual(ledger)
+    }),
 )
+
+test('[WF17] one skip confirms that the time selects no items', () =>
+  withCluster(async cluster => {
+    const [mail, finish] = [vi.fn(), declinesOnce()]
+    cluster.deploy(
+      flow(async ctx => {
+        const startMs = ctx.now()
+        for (const item of 'AB') await note(ctx, item).then(() => ctx.step('mail', mail))
+        await ctx.step('finish', finish)
+        return ctx.now() - startMs
+      }),
+    )
+    await failAndRestart(cluster)
+    expect((await cluster.settles('parked')).waitingFor).toContain('ctx.now() has changed')
+    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.settles('completed')
+    expect([await cluster.ledger(), mail.mock.calls.length]).toEqual([['A', 'B'], 2])
+  }))
 
 test.each([
   [undefined, undefined],

@@ -63,14 +63,12 @@ export interface Operation extends StepRecord {
 
 export type Received = Pick<Operation, 'received' | 'result'>
 
-/** Where the function requested an operation. A first execution stores only `site`, because its history implies the rest. */
+/** What the function had seen when it requested an operation. A first execution stores none, because its history implies it. */
 export interface Origin {
   /** A digest of the outcomes that the function had seen, in their order. */
   readonly basis?: string | undefined
   /** The ID of the last of those operations. */
   readonly after?: string | undefined
-  /** A digest of the call stack. */
-  readonly site?: string | undefined
   /** A restart has matched it on the condition that no other operation has its name. */
   isMatchedByName?: true | undefined
 }
