@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import { WebSocket } from 'ws'
 import {
   type ClientMessage,
+  protocolRevision,
   protocolVersion,
   type ServerMessage,
 } from '../../cluster/src/browser/protocol.ts'
@@ -37,7 +38,7 @@ async function connect({ url, queries }: Audience, at: number): Promise<void> {
   const subscriptions = queries ?? 1
   const slotOf = (id: number): number => at * subscriptions + id - 1
   socket.on('upgrade', response => sockets.set(socket, response.socket))
-  socket.on('open', () => send({ type: 'hello', version: protocolVersion }))
+  socket.on('open', () => send({ type: 'hello', version: protocolVersion, revision: protocolRevision }))
   socket.on('close', code => {
     if (sockets.has(socket)) throw new Error(`a connection was closed with code ${code}`)
   })

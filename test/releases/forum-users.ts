@@ -80,6 +80,7 @@ export async function post(app: Offices, sequence: number): Promise<unknown> {
           name: 'post',
           args: String(sequence),
           expiresAt: message.keysExpireAt,
+          isOrdered: false,
           ...ids,
         }
       }

@@ -1,4 +1,4 @@
-/** The open mutations of a client, in the order of their calls (../app/live/SPEC.md, LQ6, LQ23 and LQ28). */
+/** The open mutations of a client, in the order of their calls (../app/live/SPEC.md, LQ6 and LQ23). */
 import { backoffMs, type Connection } from './connection.ts'
 import type { OptimisticUpdate } from './extensions.ts'
 import type { Failure, Outcome, Welcome } from './protocol.ts'
@@ -94,17 +94,15 @@ export class Mutations {
     })
   }
 
-  flush({ maxMutations, revision }: Welcome): void {
+  flush({ maxMutations }: Welcome): void {
     let count = 0
     for (const mutation of this.#open.values()) {
-      // A server of 0.5.0 runs concurrent mutations in any order.
-      const mustWait = !revision && mutation.dueMs - this.#connection.nowMs() > this.#timeoutMs / 2
-      if (++count > (mustWait ? 1 : maxMutations)) break
+      if (++count > maxMutations) break
       if (mutation.phase === 'queued') this.#send(mutation)
     }
   }
 
-  settle(key: string, outcome: Outcome, isReflected: boolean | undefined): void {
+  settle(key: string, outcome: Outcome, isReflected: boolean): void {
     this.#onProgress(key, Number.POSITIVE_INFINITY)?.settle(outcome, isReflected)
   }
 
@@ -151,8 +149,7 @@ export class Mutations {
   #onProgress(key: string, maxWaitMs: number): Mutation | undefined {
     const current = this.#open.get(key)
     const dueMs = this.#connection.nowMs() + this.#timeoutMs
-    // [LQ28] A server of 0.5.0 reports nothing, but all mutations take turns on it.
-    if (current === undefined || (!current.isOrdered && this.#connection.welcome?.revision)) return current
+    if (!current?.isOrdered) return current
     for (const other of this.#open.values())
       if (other.sequence > current.sequence && (other.isOrdered || other.phase === 'queued'))
         other.dueMs = Math.max(other.dueMs, Math.min(dueMs, other.calledMs + maxWaitMs))
@@ -185,7 +182,7 @@ export class Mutations {
   #abandon({ key, isInDoubt, phase, retries, settle }: Mutation, failure: Failure): void {
     const mayHaveTakenEffect = isInDoubt || phase === 'sent'
     const effect = mayHaveTakenEffect ? 'it may have taken effect' : 'no changes were applied'
-    if (this.#connection.welcome?.revision && (phase === 'sent' || retries > 0))
+    if (this.#connection.welcome !== undefined && (phase === 'sent' || retries > 0))
       this.#connection.send({ type: 'abandon', key })
     settle({ error: { ...failure, message: `${failure.message}; ${effect}`, mayHaveTakenEffect } })
   }

@@ -1,7 +1,7 @@
 /** The messages between `createClient` and `serve`. Open pages outlive deployments, so this is a format between releases. */
 
 export const protocolVersion = 1
-/** [LQ28] Synod 0.5.0 announces no revision. It ignores unknown fields, but its server rejects unknown types. */
+/** [LQ28] Each side ignores unknown fields, but a server rejects unknown types, so those need a new revision. */
 export const protocolRevision = 2
 
 /** [LQ24] A query of every endpoint. It takes the ID of a client, and returns the `sequence` of its last ordered commit. */
@@ -54,11 +54,11 @@ export interface MutateRequest {
   /** Whether an earlier attempt may have committed, or may still do so. */
   readonly isInDoubt: boolean
   /** [LQ23] Identifies the client across its connections. */
-  readonly client?: string
+  readonly client: string
   /** Rises with each call of that client. */
-  readonly sequence?: number
+  readonly sequence: number
   /** Orders this call, even if the mutation lacks `ordered`. */
-  readonly isOrdered?: boolean
+  readonly isOrdered: boolean
 }
 
 export interface SubscribeRequest {
@@ -67,7 +67,7 @@ export interface SubscribeRequest {
   readonly name: string
   readonly args: string
   /** Whether its results are part of the connection's batches (LQ19), and can be patches (LQ21). */
-  readonly isBatched?: boolean
+  readonly isBatched: boolean
 }
 
 /** The parts of a text: new ones, and ranges of the previous text. */
@@ -90,7 +90,7 @@ export type ClientMessage =
   | {
       readonly type: 'hello'
       readonly version: number
-      readonly revision?: number
+      readonly revision: number
       readonly token?: string | undefined
     }
   /** The response to `renew`. */
@@ -104,7 +104,7 @@ export type ClientMessage =
 
 export interface Welcome {
   readonly type: 'welcome'
-  readonly revision?: number
+  readonly revision: number
   /** A hash, because the name of a user can be a secret. */
   readonly user: string
   /** The server's monotonic clock. */
@@ -124,7 +124,7 @@ export type ServerMessage =
       readonly type: 'response'
       readonly key: string
       readonly outcome: Outcome
-      readonly isReflected?: boolean
+      readonly isReflected: boolean
     }
   /** [LQ23] The mutation is declared `ordered`, which its client cannot know. */
   | { readonly type: 'ordered'; readonly key: string }

@@ -70,16 +70,16 @@ async function receive(message: ServerMessage): Promise<void> {
   await act(async () => deliver?.(encode(message)))
 }
 
-function welcome(user: string, more = {}): Promise<void> {
+function welcome(user: string): Promise<void> {
   return receive({
     type: 'welcome',
+    revision: 2,
     user,
     atMs: 0,
     keysExpireAt: 0,
     maxMessageBytes: 1_000,
     maxSubscriptions: 10,
     maxMutations: 10,
-    ...more,
   })
 }
 
@@ -278,7 +278,7 @@ test.each([
 )
 
 test.each([
-  ['a server of 0.5.0', { error: { code: 'NOT_FOUND', message: '' } }, false],
+  ['a sequence query that fails', { error: { code: 'LIMIT_EXCEEDED', message: '' } }, false],
   ['a query that is always stale', { data: 0 }, true],
 ] as const)(
   '[LQ24] with %s, the response replaces an optimistic update by the result',
@@ -302,19 +302,6 @@ test('[LQ11] initial data ends with its user', async () => {
   expect(rendered.at(-1)).toEqual(loading)
 })
 
-test('[LQ28] mutations that take turns on a server of 0.5.0 do not time out while they wait', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] })
-  onTestFinished(() => void vi.useRealTimers())
-  const outcomes = Promise.allSettled([client.bid(), client.bid(), client.bid()])
-  await vi.advanceTimersByTimeAsync(0)
-  await welcome('ann')
-  for (const at of [0, 1, 2]) {
-    await vi.advanceTimersByTimeAsync(11_000)
-    await receive({ type: 'response', key: (sent[at] as MutateRequest).key, outcome: {} })
-  }
-  expect(await outcomes).toMatchObject(Array(3).fill({ status: 'fulfilled' }))
-})
-
 function Status({ seen }: { readonly seen: Set<string> }): null {
   useQuery(client.price, { lot: 'a' })
   seen.add(useConnection(client).status)
@@ -329,11 +316,8 @@ test('useConnection follows the connection', async () => {
   expect([...seen]).toEqual(['idle', 'connecting', 'connected', 'closed'])
 })
 
-test.each([
-  [undefined, 1],
-  [2, 3],
-])('[LQ28] a server of revision %s gets %i of three mutations at once', async (revision, count) => {
+test('a client sends its mutations without waiting for their responses', async () => {
   await act(async () => void Promise.allSettled([client.bid(), client.bid(), client.bid()]))
-  await welcome('ann', { revision })
-  expect(sentTypes()).toEqual(Array(count).fill('mutate'))
+  await welcome('ann')
+  expect(sentTypes()).toEqual(Array(3).fill('mutate'))
 })

@@ -76,7 +76,7 @@ describe.each([
     expect(await needlessRuns(at, replicas)).toBe(0)
   })
 
-  test('[SN8] counts and offsets stay correct without the previous rows, which 0.6.0 does not send', async () => {
+  test('[SN8] counts and offsets stay correct when the previous rows exceed their limit', async () => {
     overrideLimits(previousRowLimits, { maxBytes: 0 })
     expect(await needlessRuns(at, replicas)).toBeGreaterThan(0)
   })

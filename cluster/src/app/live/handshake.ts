@@ -1,6 +1,11 @@
 /** Validates the messages of a client, and establishes its caller (SPEC.md, LQ11 to LQ13). */
 import { errorMessage, usageError } from '@synod/runtime/protocol'
-import { type ClientMessage, type Failure, protocolVersion } from '../../browser/protocol.ts'
+import {
+  type ClientMessage,
+  type Failure,
+  protocolRevision,
+  protocolVersion,
+} from '../../browser/protocol.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { LiveCaller } from './definition.ts'
 import type { EndpointLog } from './endpoint-log.ts'
@@ -15,21 +20,17 @@ const isText: Check = value => typeof value === 'string'
 const isName: Check = value => typeof value === 'string' && value.length <= 200
 const isKey: Check = value => typeof value === 'string' && /^[\w-]{8,64}$/.test(value)
 const isBoolean: Check = value => typeof value === 'boolean'
-const optional =
-  (check: Check): Check =>
-  value =>
-    value === undefined || check(value)
 
 const fieldsByType: {
   readonly [Message in ClientMessage as Message['type']]: Record<Exclude<keyof Message, 'type'>, Check>
 } = {
   hello: {
     version: value => value === protocolVersion,
-    revision: optional(Number.isSafeInteger),
-    token: optional(isText),
+    revision: value => Number.isSafeInteger(value) && (value as number) >= protocolRevision,
+    token: value => value === undefined || isText(value),
   },
   authenticate: { token: isText },
-  subscribe: { id: Number.isSafeInteger, name: isName, args: isText, isBatched: optional(isBoolean) },
+  subscribe: { id: Number.isSafeInteger, name: isName, args: isText, isBatched: isBoolean },
   unsubscribe: { id: Number.isSafeInteger },
   mutate: {
     key: isKey,
@@ -37,9 +38,9 @@ const fieldsByType: {
     args: isText,
     expiresAt: Number.isFinite,
     isInDoubt: isBoolean,
-    client: optional(isKey),
-    sequence: optional(Number.isSafeInteger),
-    isOrdered: optional(isBoolean),
+    client: isKey,
+    sequence: Number.isSafeInteger,
+    isOrdered: isBoolean,
   },
   abandon: { key: isKey },
   pong: { nonce: isText },
@@ -57,7 +58,7 @@ export function parseMessage(text: string): ClientMessage | string {
     return 'a message has an unknown type: use createClient from synod/browser'
   for (const [name, isValid] of Object.entries(fieldsByType[message.type]))
     if (!isValid(Reflect.get(message, name)))
-      return `a message of type ${message.type} has an invalid ${name}`
+      return `a message of type ${message.type} has an invalid ${name}: reload the page`
   return message
 }
 

@@ -123,15 +123,23 @@ test('[LQ13, LQ14] the window and the rate limit count bytes, not characters', (
         { headers: {}, url: '/', remoteAddress: undefined },
       )
       const send = (message: object) => session.receive(JSON.stringify(message))
-      send({ type: 'hello', version: 1 })
+      send({ type: 'hello', version: 1, revision: 2 })
       await sleep(100)
       const request = { name: 'text', args: '{"$":[]}', expiresAt: Date.now() + 60_000, isInDoubt: false }
-      for (let count = 0; count < 4; count++) send({ ...request, type: 'mutate', key: `mutation-${count}` })
+      for (let count = 0; count < 4; count++)
+        send({
+          ...request,
+          type: 'mutate',
+          key: `mutation-${count}`,
+          client: 'the-client',
+          sequence: count,
+          isOrdered: false,
+        })
       await sleep(3_000)
       expect(responses).toBe(3)
       expect(session.bufferedBytes).toBeGreaterThan(60_000)
       expect(isPaused).toBe(false)
-      send({ type: 'subscribe', id: 1, name: 'text', args: '€'.repeat(20_000) })
+      send({ type: 'subscribe', id: 1, name: 'text', args: '€'.repeat(20_000), isBatched: false })
       expect(isPaused).toBe(true)
     },
     { limits: { maxMessagesPerSecond: 2 } },

@@ -26,7 +26,7 @@ type Place =
 
 /** An estimate of the heap that a transaction takes. */
 const transactionBytes = 8 << 10
-/** Longer than any backoff. A page of 0.5.0 does not report that it has given up. */
+/** Longer than any backoff. It frees the place of a client that neither sends its mutation again nor abandons it. */
 const maxReservedTicks = 15
 
 const bytesOf = ({ args }: MutateRequest): number => transactionBytes + 4 * args.length
@@ -50,7 +50,7 @@ export class MutationQueue {
     const { key } = request
     const places = this.#places
     const needsPlace = isOrdered(host.api, request)
-    if (needsPlace && request.isOrdered !== true) this.#owner.onOrdered(key)
+    if (needsPlace && !request.isOrdered) this.#owner.onOrdered(key)
     const hasPlace =
       needsPlace && (places.has(key) ? places.get(key)?.phase === 'reserved' : places.size < 2 * maxMutations)
     if (hasPlace) places.set(key, { phase: 'reserved', ticks: 0 })

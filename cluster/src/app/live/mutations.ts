@@ -33,7 +33,7 @@ export interface MutationHost {
 }
 
 export function isOrdered({ functions }: Api, request: MutateRequest): boolean {
-  return request.isOrdered === true || functions.get(request.name)?.ordered === true
+  return request.isOrdered || functions.get(request.name)?.ordered === true
 }
 
 /** The sequence number is the result in a record of `once`, so it expires and is erased with the keys of the mutations. */
@@ -58,7 +58,7 @@ export async function runMutation(
   lane: Lane,
 ): Promise<Verdict> {
   const { app, api, log, validations } = host
-  const { name, key, expiresAt, isInDoubt, client, sequence = 0 } = request
+  const { name, key, expiresAt, isInDoubt, client, sequence } = request
   const subject = subjectOf(api, 'mutation', name)
   // The key starts with the user, so that `erase` deletes the stored results with the tenant.
   const scopedKey = caller.user + mutationKeyInfix + key
@@ -90,7 +90,7 @@ export async function runMutation(
       args => validations.admit(args, { lane, pace: tx.pace }),
       tx.usage,
     )
-    if (client === undefined || !isOrdered(api, request)) return running
+    if (!isOrdered(api, request)) return running
     const record = tx.get(app.wiring.once, sequenceKey(caller, client))
     // The function runs first, so that a retry reports the same error as the attempt whose response was lost.
     const [outcome, last] = await Promise.all([running, record.read()])

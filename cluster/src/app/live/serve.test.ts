@@ -109,7 +109,7 @@ test.each([
   ['null', 'unknown type'],
   ['{"type":"constructor"}', 'unknown type'],
   ['{"type":"hello","version":2}', 'invalid version'],
-  ['{"type":"subscribe","id":1,"name":"price","args":"1"}', 'not expected'],
+  ['{"type":"subscribe","id":1,"name":"price","args":"1","isBatched":true}', 'not expected'],
   ['{"type":"mutate","key":"another/user"}', 'invalid key'],
 ])('[LQ13] the message %s closes its connection', async (message, problem) => {
   start()
@@ -122,14 +122,27 @@ test.each([
   })
 })
 
+test.each([
+  [undefined, { type: 'goodbye', error: { message: expect.stringContaining('revision: reload the page') } }],
+  [2, { type: 'welcome', revision: 2 }],
+  [3, { type: 'welcome', revision: 2 }],
+])('[LQ28] a client of revision %s is welcomed or told to reload', async (revision, expected) => {
+  start()
+  const socket = await open()
+  socket.send(JSON.stringify({ type: 'hello', version: 1, revision }))
+  const [response] = await once(socket, 'message')
+  expect(JSON.parse(response)).toMatchObject(expected)
+})
+
 test('[LQ13] the server enforces maxSubscriptions for a client that ignores it', async () => {
   start({ limits: { maxSubscriptions: 1 } })
   const socket = await open()
   const received: string[] = []
   socket.on('message', message => received.push(String(message)))
-  socket.send('{"type":"hello","version":1}')
+  socket.send('{"type":"hello","version":1,"revision":2}')
   await once(socket, 'message')
-  for (const id of [1, 2]) socket.send(JSON.stringify({ type: 'subscribe', id, name: 'price', args: '"a"' }))
+  for (const id of [1, 2])
+    socket.send(JSON.stringify({ type: 'subscribe', id, name: 'price', args: '"a"', isBatched: false }))
   await expect.poll(() => received.find(text => text.includes('"id":2'))).toContain('maxSubscriptions (1)')
 })
 

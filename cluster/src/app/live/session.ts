@@ -65,7 +65,6 @@ export class Session implements ViewOwner, MutationOwner {
   #expiresAtMs = Number.POSITIVE_INFINITY
   /** Each waits until the subscriptions are current at its ticket. */
   readonly #responses: { readonly ticket: Ticket; readonly text: string; readonly bytes: number }[] = []
-  #clientRevision = 1
   #ticks = 0
   #hasQueuedHeartbeat = false
   #isClosed = false
@@ -144,7 +143,7 @@ export class Session implements ViewOwner, MutationOwner {
   }
 
   onOrdered(key: string): void {
-    if (this.#clientRevision >= protocolRevision) this.#send({ type: 'ordered', key })
+    this.#send({ type: 'ordered', key })
   }
 
   onVerdict(key: string, verdict: Verdict): void {
@@ -201,10 +200,7 @@ export class Session implements ViewOwner, MutationOwner {
     else this.mutations.add(message)
   }
 
-  async #greet(
-    handshake: Handshake,
-    { token, revision = 1 }: ClientMessage & { type: 'hello' },
-  ): Promise<void> {
+  async #greet(handshake: Handshake, { token }: ClientMessage & { type: 'hello' }): Promise<void> {
     const { app, api } = this.host
     const identity = await identify(this.host, { ...handshake, token })
     if ('code' in identity) return this.close(identity)
@@ -212,8 +208,7 @@ export class Session implements ViewOwner, MutationOwner {
     if (this.host.isRevokedSince(identity.caller.user, this.openedAt)) return this.close(handshakeInterrupted)
     this.caller = identity.caller
     this.#expiresAtMs = identity.expiresAtMs
-    this.#clientRevision = revision
-    if (revision >= protocolRevision && token && Number.isFinite(identity.expiresAtMs)) {
+    if (token && Number.isFinite(identity.expiresAtMs)) {
       const bytes = JSON.stringify(handshake).length
       this.#renewal = {
         handshake,

@@ -57,7 +57,7 @@ class Subscription implements Subscriber {
   laggedAt: Ticket = 0
   readonly #owner: ViewOwner
 
-  constructor(owner: ViewOwner, { id, isBatched = false }: SubscribeRequest, query: LiveQuery) {
+  constructor(owner: ViewOwner, { id, isBatched }: SubscribeRequest, query: LiveQuery) {
     this.#owner = owner
     this.id = id
     this.isBatched = isBatched
