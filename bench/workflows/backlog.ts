@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { rowKey } from '../../cluster/src/app/model/actors/keys.ts'
 import { sagaState } from '../../cluster/src/app/model/sagas/journal.ts'
-import { decodeJournal, encodeJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
+import { decodeJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { count } from '../figures/figure.ts'
 import { latencyRatio, percentile, type Value } from '../figures/value.ts'
@@ -73,10 +73,7 @@ function copiesOf([prefix, name, stored]: Row, waiting: number): Copies | undefi
     count: waiting,
     row(number) {
       const steps = journal.steps.map(step => ({ ...step, queuedAt: (step.queuedAt as number) + 1 + number }))
-      const state = encodeJournal(
-        { ...journal, id: String(number).padStart(journal.id.length, '0'), steps },
-        false,
-      )
+      const state = { $saga: { ...journal, id: String(number).padStart(journal.id.length, '0'), steps } }
       return [
         prefix,
         name.replace(templateKey, accountKey(number)),

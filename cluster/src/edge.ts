@@ -14,7 +14,6 @@ export { addRoutes, clientNodes, nextHop, setEntryPoints } from './admin-client/
 export { networkFacts } from './admin-client/request-failure.ts'
 export { actorIn, rowKey } from './app/model/actors/keys.ts'
 export { isRow, type Row } from './app/model/actors/row.ts'
-export type { LegacyJournal as JournalState } from './app/model/compat/legacy-journal.ts'
 export { decodeOnce, onceType } from './app/model/idempotency/once.ts'
 export { decodeJournal } from './app/model/sagas/journal-format.ts'
 export { statusOf as sagaStatusOf } from './app/model/sagas/status.ts'

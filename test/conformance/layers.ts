@@ -69,7 +69,12 @@ const library: Readonly<Record<string, string>> = {
 const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client', 'browser']
 
 /** The files of `app/upgrade/` that the data model itself needs. */
-const upgradesOfModel = ['app/upgrade/adapter-indexes.ts']
+const upgradesOfModel = [
+  'app/upgrade/adapter-indexes.ts',
+  'app/upgrade/flat-journal.ts',
+  'app/upgrade/journals.ts',
+  'app/upgrade/step-list.ts',
+]
 
 function libraryLayers(): Record<string, Layer> {
   const folders = Object.keys(library).map(name => `app/${name}`)

@@ -35,7 +35,6 @@ import type { join } from '../../cluster/src/app/join/join.ts'
 import type { InitialStateRecord } from '../../cluster/src/app/model/actors/initial-state.ts'
 import type { Row } from '../../cluster/src/app/model/actors/row.ts'
 import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/format.ts'
-import type { LegacyJournal } from '../../cluster/src/app/model/compat/legacy-journal.ts'
 import type { ErasureRow } from '../../cluster/src/app/model/erasure/marker-format.ts'
 import type { OnceRecord } from '../../cluster/src/app/model/idempotency/once.ts'
 import type { StoredConstraint } from '../../cluster/src/app/model/indexes/constraints.ts'
@@ -50,6 +49,7 @@ import type { recordIndex } from '../../cluster/src/app/replica/record-index.ts'
 import type { runIndex } from '../../cluster/src/app/replica/run-index.ts'
 import type { scheduleIndex } from '../../cluster/src/app/replica/schedule-index.ts'
 import type { timerIndexes } from '../../cluster/src/app/replica/timer-index.ts'
+import type { FlatJournal } from '../../cluster/src/app/upgrade/flat-journal.ts'
 import type { BackupFrame } from '../../cluster/src/backup/format.ts'
 import type { FolderRecord } from '../../cluster/src/backup/head/folder-record.ts'
 import type { Head } from '../../cluster/src/backup/head/record.ts'
@@ -153,7 +153,7 @@ export interface DeclaredTypes {
   'library queue': QueueState
   'library deduplication ID': DedupeState
   'library schedule': ScheduleState
-  'library saga journal of 0.2.0': LegacyJournal
+  'library saga journal of 0.2.0': FlatJournal
   'log batch': Batch
   'machine shard table "e"': ShardRow<'escrow'>
   'machine shard table "l"': ShardRow<'locks'>

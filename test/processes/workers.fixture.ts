@@ -1,4 +1,4 @@
-/** A member that defines the types in its arguments, a producer, or a worker. It also runs on release 0.6.0. */
+/** A member that defines the types in its arguments, a producer, or a worker. */
 import { createServer } from 'node:http'
 import { actor, connect, type JoinOptions, job, join, queue, saga, workflow } from '@synod/cluster/app'
 import { type Handlers, openChannel, type Request } from '../contract/channel.ts'
@@ -22,9 +22,9 @@ const runs = {
   signalled: saga({ type: 'signalled', steps: { approval: { wait: 'approved' }, send: { call: done } } }),
   blocking: job({
     type: 'blocking',
-    async run() {
+    async run(_args, { progress }) {
       await request('blocking')
-      for (; ; await Promise.resolve()) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500)
+      for (; ; progress('blocked')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500)
     },
   }),
 }

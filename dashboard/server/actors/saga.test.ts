@@ -1,8 +1,7 @@
-import type { JournalState } from '@synod/cluster/edge'
 import { expect, test } from 'vitest'
 import { sagaIn } from './saga.ts'
 
-const legacy: JournalState = {
+const legacy = {
   args: { dish: 'pizza' },
   done: [{ step: 'packet', result: null }],
   next: 'card',

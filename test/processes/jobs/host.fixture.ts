@@ -9,7 +9,7 @@ const released = process.argv[2]
 const library: typeof Synod = await import(released ?? '@synod/cluster/app')
 
 function optionsOf(role: Role): { actors: []; sagas: Definition[]; worker: true; leaseMs: number } {
-  const sagas = [...sagaTypes, ...('job' in library ? jobTypes : [])]
+  const sagas = [...sagaTypes, ...jobTypes]
     .filter(type => (kinds[type].runsOn ?? role) === role)
     .map(type => define(library, type, service))
   return { actors: [], sagas, worker: true, leaseMs: 3_000 }

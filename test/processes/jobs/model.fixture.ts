@@ -1,4 +1,4 @@
-/** Job types for the current library and for 0.4.0, in which a job is a saga with one step. */
+/** Jobs, and sagas with one queued step, for the current library and for a released one. */
 import type * as Synod from '@synod/cluster/app'
 import type { Request } from '../../contract/channel.ts'
 

@@ -2,7 +2,6 @@
 import { createServer } from 'node:http'
 import { promiseHooks } from 'node:v8'
 import { actor, type JoinOptions, job, join } from '@synod/cluster/app'
-import { Kernel } from '../../../runtime/src/kernel/kernel.ts'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const leaseMs = 1_000
@@ -25,18 +24,16 @@ promiseHooks.createHook = callbacks => {
   return createHook(callbacks)
 }
 
-/** The kernel reads its clock while actors handle events. */
+/** The kernel reads its clock when a turn begins. */
 let duringTurn: (() => void) | undefined
-const { turn } = Kernel.prototype
 const now = performance.now.bind(performance)
-Kernel.prototype.turn = function (this: Kernel): void {
-  performance.now = (): number => {
-    const run = this.isInTurn ? duringTurn : undefined
-    if (run !== undefined) duringTurn = undefined
-    run?.()
-    return now()
+performance.now = (): number => {
+  const run = duringTurn
+  if (run !== undefined && new Error().stack?.includes('Kernel.turn')) {
+    duringTurn = undefined
+    run()
   }
-  turn.call(this)
+  return now()
 }
 
 const handlers: Handlers = {

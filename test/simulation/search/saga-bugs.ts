@@ -2,11 +2,7 @@
 import type { SagaEffects, SagaEvent } from '../../../cluster/src/app/model/sagas/events.ts'
 import { isTerminal, type Journal, outstanding } from '../../../cluster/src/app/model/sagas/journal.ts'
 import { journalActor } from '../../../cluster/src/app/model/sagas/journal-actor.ts'
-import {
-  decodeJournal,
-  encodeJournal,
-  type StoredJournal,
-} from '../../../cluster/src/app/model/sagas/journal-format.ts'
+import { decodeJournal } from '../../../cluster/src/app/model/sagas/journal-format.ts'
 import { transition } from '../../../cluster/src/app/model/sagas/transitions.ts'
 
 export interface Implementation {
@@ -25,7 +21,7 @@ const { start } = journalActor('orders', {} as never).definition.on as unknown a
 export const correct: Implementation = {
   transition,
   repeatStart(journal, args) {
-    const state = encodeJournal(journal as StoredJournal, false)
+    const state = { $saga: journal }
     try {
       start(state, { args }, { key: 'order' })
     } catch (error) {

@@ -103,9 +103,7 @@ export class BackgroundWork {
       environment: store.environment,
       poll: (group, types) => this.#poll(group, types),
     })
-    this.unserved =
-      directory &&
-      new UnservedWork({ store, directory, invite: (group, type) => this.#memberWorkers.invite(group, type) })
+    this.unserved = directory && new UnservedWork({ store, directory })
   }
 
   /** On a member. */

@@ -63,7 +63,6 @@ import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { SingleQueries, type ValidatedReads } from '../snapshots/single-queries.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
-import { versionWait } from '../store/version-gate.ts'
 import { ConstraintRecord } from '../transactions/constraint-record.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
@@ -325,7 +324,6 @@ export class Wiring {
       get limits(): IdempotencyLimits {
         return ports.memberLimits?.() ?? limits
       },
-      level,
       expireResult: row => this.#expireResult(row),
       log,
     })
@@ -341,7 +339,6 @@ export class Wiring {
       points: readPoints.all,
       pointOf: readPoints.of,
       isWorker,
-      supportsLeases: () => retention.supportsExtendedJournals(),
       read: row => this.#readRow(row),
       publish: (key, limits, role) => this.#internalRef(queueActor, key).publish({ limits, role }),
       transact: (body, caller) => this.transact(body)(caller),
@@ -351,7 +348,6 @@ export class Wiring {
       records: this.once,
       cluster,
       pacer: this.pacer,
-      awaitVersion: versionWait(environment),
       run: (name, key, body, origin) =>
         calls.run(name, key, this.transact(body), { kind: 'transaction', ...origin }),
     })
@@ -371,7 +367,6 @@ export class Wiring {
       expectsHandover: ports.expectsHandover,
       queues: this.queues,
       throttle: async (queue, delayMs) => {
-        await this.sagaRequests.requireExtendedJournals('pauseQueue')
         await this.#transactInternally(async tx => (await this.queues.slots(tx, queue)).throttle(delayMs))
       },
       drainMs: ports.drainMs,
@@ -430,7 +425,6 @@ export class Wiring {
       settings: retention,
       journals,
       log,
-      level,
       clusterId,
       eraseDependents: async tenant => {
         for (const actor of this.registry.actors.values())

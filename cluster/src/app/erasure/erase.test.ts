@@ -278,19 +278,3 @@ test('[ER5] under faults, retries that race with an erasure pay once', () => {
     },
   )
 })
-
-test('[ER6] nothing is erased before the upgrade is confirmed, and older records are erased after it', () => {
-  let level = 2
-  return withService(
-    async service => {
-      service.deploy({ book: append('booked') })
-      await service.run('acme/1')
-      await service.app().once('acme/1', async () => 1)
-      await expect(service.app().erase('acme/')).rejects.toThrow('upgrade --confirm')
-      level = 3
-      expect(await service.app().erase('acme/')).toEqual({ rows: 3 })
-      expect(await service.run('acme/1')).toBeInstanceOf(KeyErased)
-    },
-    { level: () => level },
-  )
-})

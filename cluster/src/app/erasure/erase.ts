@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import type { Operation } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
-import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
+import { IndefiniteError } from '../../client/errors.ts'
 import type { Attempt } from '../../client/optimistic-retry.ts'
 import type { SharedActivity } from '../budget/shared-activity.ts'
 import { checkKey, keyspace } from '../model/actors/keys.ts'
@@ -84,7 +84,6 @@ export class Erasure {
 
   /** For a call of `erase`. */
   async run(): Promise<EraseResult> {
-    await this.#ports.call(caller => this.#requireVersion(caller))
     try {
       if (await this.#eraseOrWithdraw()) return { rows: this.#deletedRows }
     } catch (error) {
@@ -177,16 +176,6 @@ export class Erasure {
       return page
     })
     return isEmpty
-  }
-
-  /** [ER6] A process that has just started needs a few seconds to learn the version. */
-  async #requireVersion(caller: Caller): Promise<void> {
-    while (this.#ports.settings.writesLegacyFormat()) {
-      if (await this.#pause(caller)) continue
-      throw new DefiniteError(
-        'erase needs cluster version 3; nothing was erased. Upgrade all members to 0.3.0, and run: synod upgrade --confirm',
-      )
-    }
   }
 
   /** [ER3] An actor or a saga can start a saga on a page that was already scanned, so several pages are scanned again. */

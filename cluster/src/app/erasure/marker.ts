@@ -1,6 +1,5 @@
 /** [ER9, ER10] One eraser's access to the marker of its tenant. Each write is conditional on the version last read. */
 import { type Operation, placement } from '@synod/actors'
-import { supports } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Attempt, type Committer, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Log } from '../../node/logging/log.ts'
@@ -15,7 +14,6 @@ export interface MarkerPorts {
   readonly store: Store
   readonly groups: Groups
   readonly log: Log
-  level(): number
   clusterId(): string | undefined
 }
 
@@ -86,9 +84,7 @@ export class ErasureMarker {
 
   /** Creates or updates the marker, and renews its lease. */
   put(changes: Partial<MarkerState>): Operation[] {
-    const { level } = this.#ports
     const target = { keyspace, key: this.#key, version: this.#version }
-    if (this.state === undefined && !supports(level(), 'resumableErasure')) return []
     if (this.#isStorageFull) return [{ op: 'check', ...target }]
     return [{ op: 'put', ...target, value: this.#rowWith(changes) }]
   }
@@ -118,8 +114,7 @@ export class ErasureMarker {
 
   /** [PG1] Ends the erasure, and requests a purge. Transactions across groups leave a tenant's data in any group. */
   delete(): Operation[] {
-    const { groups, level } = this.#ports
-    if (!supports(level(), 'purges')) return this.withdraw()
+    const { groups } = this.#ports
     const erases = placement(this.#key)
     const deletion: Operation = { op: 'delete', keyspace, key: this.#key, version: this.#version, erases }
     if (this.#hasStalled) return this.#postpone(deletion)

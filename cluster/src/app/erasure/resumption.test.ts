@@ -171,16 +171,6 @@ test('[ER12] a cluster with another ID resumes only the erasures that have delet
     expect(await app.sagas.status(Order, 'acme/order')).toMatchObject({ state: 'waiting' })
   }))
 
-test('[ER9] below cluster version 4, an erasure writes no marker', () =>
-  play({ level: () => 3 }, async ({ app, connect, startOrder, phase, sleep }) => {
-    await startOrder()
-    const erased = app.erase('acme/', cancel)
-    await sleep(500)
-    expect(phase()).toBeUndefined()
-    connect({ runs: [Order] })
-    expect(await erased).toEqual({ rows: 1 })
-  }))
-
 test('[ER9] a client erases without a marker while the cluster is full', () =>
   play({}, async ({ app, fill, logs }) => {
     await fill(2)

@@ -5,7 +5,6 @@ import { actorIn } from '../model/actors/keys.ts'
 import type { Change, Row } from '../model/actors/row.ts'
 import type { ClusterTime, Environment } from '../model/environment.ts'
 import { afterTurn, type Contender, nextInTurn, retryPriorities, type Turns } from '../model/queues/turns.ts'
-import { isWritableBy, newestJournalVersion } from '../model/sagas/journal-format.ts'
 import { currentJournalIn, readinessOf, withWakeTimer } from '../model/sagas/lanes.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import type { ReadyLane, RunIndex } from '../replica/run-index.ts'
@@ -19,8 +18,6 @@ const limits = {
   lent: 10_000,
   lanes: 100_000,
   rows: 64,
-  /** Per lane and poll of an earlier release. */
-  checkedRows: 500,
   bytes: 2 << 20,
   unattendedRows: 1_000,
   unattendedBytes: 4 << 20,
@@ -88,11 +85,8 @@ export class ReadyWork {
     )
   }
 
-  /** Records the poll, and lends the first sagas of each lane that fit. `journalVersion`: as in the poll. */
-  take(
-    capacities: readonly LaneCapacity[],
-    journalVersion?: number,
-  ): Required<Pick<WorkResponse, 'items' | 'backlog'>> {
+  /** Records the poll, and lends the first sagas of each lane that fit. */
+  take(capacities: readonly LaneCapacity[]): Required<Pick<WorkResponse, 'items' | 'backlog'>> {
     const nowMs = this.#environment.nowMs()
     if (this.#polled.size > limits.lanes) this.#polled.clear()
     if (this.#turns.size > limits.lanes) this.#turns.clear()
@@ -110,13 +104,7 @@ export class ReadyWork {
       const capacity = wanted.get(lane.name) as { free: number }
       let [rows, bytes] = [0, 0]
       // One more than fits shows whether there is a backlog.
-      for (const row of this.#inTurns(
-        index,
-        lane,
-        Math.min(capacity.free, limits.rows) + 1,
-        nowMs,
-        journalVersion,
-      )) {
+      for (const row of this.#inTurns(index, lane, Math.min(capacity.free, limits.rows) + 1, nowMs)) {
         if (capacity.free < 1 || rows >= limits.rows || bytes >= limits.bytes / lanes.length) {
           backlog.push(lane.name)
           break
@@ -133,25 +121,13 @@ export class ReadyWork {
   }
 
   /** Rows that are not lent, with first attempts and retries in turns (QU21). A row uses its turn when the caller continues. */
-  *#inTurns(
-    index: RunIndex,
-    lane: ReadyLane,
-    limit: number,
-    nowMs: number,
-    journalVersion: number | undefined,
-  ): Generator<string> {
-    // An earlier release would fail on such a row, and its loan would hide the row from the other workers (SG53).
-    let checksLeft = (journalVersion ?? 0) >= newestJournalVersion ? undefined : limits.checkedRows
+  *#inTurns(index: RunIndex, lane: ReadyLane, limit: number, nowMs: number): Generator<string> {
     const lines = new Map<string | undefined, Candidate[]>()
     const lineOf = (retryPriority?: string): Candidate[] => {
       const line = lines.get(retryPriority) ?? []
       if (lines.has(retryPriority)) return line
       for (const { row, priority } of index.readyIn(lane, retryPriority)) {
         if (nowMs < (this.#lent.get(row)?.resendAt ?? nowMs)) continue
-        if (checksLeft !== undefined) {
-          if (checksLeft-- <= 0) break
-          if (!isWritableBy(journalVersion, this.#feed.read(row).kept?.state)) continue
-        }
         if (!(line.push({ row, priority, lane: lane.id, isRetry: retryPriority !== undefined }) < limit))
           break
       }

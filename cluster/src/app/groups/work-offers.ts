@@ -2,9 +2,6 @@
 import { heapSizeOf } from '@synod/actors'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
-import { needsWorkflowSupport } from '../model/sagas/journal.ts'
-import { isWritableBy } from '../model/sagas/journal-format.ts'
-import { currentJournalIn } from '../model/sagas/lanes.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import { type Loan, nextLoan, presenceMs, type ReadyWork } from './ready-work.ts'
 import type { WorkQuery, WorkResponse } from './remote/client-protocol.ts'
@@ -89,16 +86,12 @@ export class WorkOffers {
   }
 
   async poll(query: WorkQuery): Promise<WorkResponse> {
-    // A worker of 0.5.0 would ignore the report, and start calls that then fail (BW5).
-    const busy = query.journalVersion === undefined && this.isStorageFull() ? query.lanes : undefined
-    const response = await this.#poll(
-      busy ? { ...query, lanes: busy.map(lane => ({ ...lane, free: 0 })) } : query,
-    )
+    const response = await this.#poll(query)
     return this.isStorageFull() ? { ...response, isStorageFull: true } : response
   }
 
   async #poll(query: WorkQuery): Promise<WorkResponse> {
-    const { types, limit, lanes, worker, journalVersion } = query
+    const { types, limit, lanes, worker } = query
     const announced = types.flatMap(type => this.#queueOf(type) ?? [])
     const queues = limit > 0 ? announced : []
     const pull = { isOver: false, wake: (): void => undefined }
@@ -116,12 +109,10 @@ export class WorkOffers {
     let cancel: (() => void) | undefined
     try {
       while (worker === undefined || this.#pulls.get(worker) === pull) {
-        const ready = lanes && this.#ready?.take(lanes, journalVersion)
+        const ready = lanes && this.#ready?.take(lanes)
         const waiting = queues.filter(({ rows }) => rows.size > 0)
         const share = Math.ceil(Math.min(limit, workLimits.batch) / waiting.length)
-        const due = waiting.flatMap(queue =>
-          this.#take(queue, share, workLimits.batchBytes / waiting.length, query),
-        )
+        const due = waiting.flatMap(queue => this.#take(queue, share, workLimits.batchBytes / waiting.length))
         const items = [...(ready?.items ?? []), ...due]
         const leased = worker === undefined ? undefined : this.exchange?.leasesFor({ ...query, worker })
         if (leased?.leases.length) return { ...ready, ...leased, items: [...items, ...leased.items] }
@@ -158,12 +149,7 @@ export class WorkOffers {
     return queue
   }
 
-  #take(
-    { rows, sent }: Queue,
-    limit: number,
-    maxBytes: number,
-    { lanes, journalVersion }: WorkQuery,
-  ): Change[] {
+  #take({ rows, sent }: Queue, limit: number, maxBytes: number): Change[] {
     let bytes = 0
     const items: Change[] = []
     if (sent.size >= workLimits.offers) sent.clear()
@@ -172,10 +158,6 @@ export class WorkOffers {
       rows.delete(row)
       const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
       if (kept === undefined) continue
-      const journal = currentJournalIn(kept)
-      // [SG46]
-      if (lanes === undefined && journal !== undefined && needsWorkflowSupport(journal)) continue
-      if (journal !== undefined && !isWritableBy(journalVersion, kept.state)) continue
       sent.set(row, { version, ...nextLoan(sent.get(row), this.#environment.nowMs()) })
       bytes += heapSizeOf(kept)
       items.push({ row, kept: this.#ready?.asDue(row, kept) ?? kept })

@@ -32,7 +32,6 @@ test('[IK2] by default, a key is honoured for a day', () =>
   ))
 
 test('[IK2, IK3] under pressure the oldest large results expire, but no key does', () => {
-  let level = 2
   return withService(
     async service => {
       const call = vi.fn(() => large)
@@ -41,10 +40,9 @@ test('[IK2, IK3] under pressure the oldest large results expire, but no key does
       await credit(app, 'small')
       await credit(app, 'large', large)
       for (const key of ['old', 'new']) await service.run(key, { args: { a: 1, b: 2 } })
-      await service.sleep(62_000)
+      await service.sleep(50_000)
       expect(await credit(app, 'large')).toBe(large)
-      level = 3
-      await service.sleep(2_000)
+      await service.sleep(14_000)
       expect(await credit(app, 'small', 'again')).toBe('ok')
       await expect(credit(app, 'large')).rejects.toThrow(ResultExpired)
       expect(await service.run('old', { args: { b: 2, a: 1 } })).toBeInstanceOf(ResultExpired)
@@ -52,7 +50,7 @@ test('[IK2, IK3] under pressure the oldest large results expire, but no key does
       expect(await service.run('new', { args: { a: 1, b: 2 } })).toEqual({ ask: large })
       expect([call.mock.calls.length, await service.ledger()]).toEqual([2, ['small', 'large']])
     },
-    { idempotency: { maxResultBytes: 10_000 }, level: () => level },
+    { idempotency: { maxResultBytes: 10_000 } },
   )
 })
 

@@ -1,6 +1,5 @@
 /** [IK3, IK4] Keeps the records of an application within their limits, without forgetting a key. */
 
-import { supports } from '@synod/runtime/protocol'
 import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { rowKey } from '../model/actors/keys.ts'
@@ -15,8 +14,6 @@ export interface RetentionPorts {
   /** In a client, they change when the members are deployed. */
   readonly limits: IdempotencyLimits
   readonly log: Log
-  /** The cluster version that this process may write. */
-  level(): number
   expireResult(row: string): Promise<void>
 }
 
@@ -44,24 +41,8 @@ export class Retention implements RecordSettings {
     return { maxKeys: Math.ceil(maxKeys / length), maxResultBytes: maxResultBytes / length }
   }
 
-  writesLegacyFormat(): boolean {
-    return !supports(this.#ports.level(), 'libraryRecords')
-  }
-
   nowMs(type: string, key: string): number {
     return Math.floor(this.#ports.groups.of(rowKey(type, key)).now().earliestMs)
-  }
-
-  supportsWorkflows(): boolean {
-    return supports(this.#ports.level(), 'workflows')
-  }
-
-  supportsIsolatedRuns(): boolean {
-    return supports(this.#ports.level(), 'isolatedRuns')
-  }
-
-  supportsExtendedJournals(): boolean {
-    return supports(this.#ports.level(), 'extendedJournals')
   }
 
   wallMs(type: string, key: string): number | undefined {
@@ -90,7 +71,7 @@ export class Retention implements RecordSettings {
 
   /** Expires the group's excess results. Its leader calls this regularly. Never rejects. */
   async trim(group: Group): Promise<void> {
-    if (this.#trimming.has(group) || this.writesLegacyFormat()) return
+    if (this.#trimming.has(group)) return
     this.#trimming.add(group)
     try {
       let previous: readonly string[] = []

@@ -315,22 +315,3 @@ test.each(['job', 'workflow'])(
       ])
     }),
 )
-
-test('[JB1, JB5, JB9, QU10] nothing new is stored before an upgrade is finalized', () =>
-  withCluster(
-    async cluster => {
-      const [{ Job }, Flow] = [recorder(), flow(async () => 1)]
-      cluster.deploy(Job, Flow)
-      const { app } = cluster
-      const commands = [
-        app.start(Job, { n: 1 }),
-        app.start(Flow, {}, { dedupe: 'a' }),
-        app.start(Flow, {}, { priority: 1 }),
-        app.queues.pause(Single),
-        app.schedules.set(Flow, { cron: '* * * * *' }),
-      ]
-      await Promise.all(commands.map(command => expect(command).rejects.toThrow('needs cluster version 5')))
-      expect(await (await app.start(Flow)).result()).toBe(1)
-    },
-    { level: () => 4 },
-  ))

@@ -58,7 +58,6 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
     settings: QueueSettings,
   ): Promise<void> => {
     const name = nameOf(given)
-    await ports.sagaRequests.requireExtendedJournals(`${command} of queue ${name}`)
     const apply = (): Promise<boolean> =>
       run(
         `queues ${command}`,

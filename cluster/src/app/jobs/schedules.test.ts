@@ -121,7 +121,7 @@ test('[JB41] the metrics distinguish a long run from a date that no process can 
     })
   }))
 
-test('[JB40] a record that a process of 0.5.0 has left behind is ignored', () => {
+test('[JB40] the record of a run before the last one is ignored', () => {
   const state = { schedule: null, dueAtMs: null, retryMs: 0, blockage: { runKey: 'a', sinceMs: 1, dates: 1 } }
   expect(['a', 'b'].map(lastKey => blockageOf({ ...state, lastKey }))).toEqual([state.blockage, undefined])
 })

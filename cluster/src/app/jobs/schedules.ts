@@ -99,7 +99,7 @@ export interface ScheduleControl {
 
 export const scheduleMethods = ['set', 'remove', 'list', 'status'] as const
 
-export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequests'> {
+export interface SchedulePorts extends Pick<ControlPorts, 'journals'> {
   readonly listPorts: TargetPorts
   readonly store: Store
   readonly registry: Registry
@@ -121,7 +121,6 @@ export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleCon
         throw usageError(`${where}: overlap is ${inspect(overlap)}: use 'skip', 'wait' or 'allow'`)
       scheduleOf(`of ${where}`, { cron, timeZone })
       const args = checkedStart(saga, name, options.args as object | undefined).args as object
-      await ports.sagaRequests.requireExtendedJournals(where)
       await run(
         `${saga.type} schedule`,
         name,

@@ -118,7 +118,7 @@ test('[JB21] a job that keeps exceeding its timeout is superseded', () =>
     expect(await first.result()).toBe(1)
   }))
 
-test('[JB21] an error that an earlier release has stored is a failure', () => {
+test('[JB21] a stored error without a date is a failure', () => {
   const journal = startSaga({ args: {}, definition: typeWith('job', reject).specs }, noEffects)
   Object.assign(journal.steps[0] as object, { error: '503', times: [10, 20] })
   expect(failingStepOf(journal, 99)).toEqual({ id: 'run 0 forward', sinceMs: 20, isIdle: true })
@@ -359,20 +359,6 @@ test('[JB19] an overdue run keeps its place in its queue', () =>
     expect(applied).toEqual([1, 2])
   }))
 
-test('[JB15, JB19] before the upgrade is finalized, no run waits for another', () =>
-  withCluster(
-    async cluster => {
-      const Job = typeWith('job', n => n || reject())
-      cluster.deploy(Job)
-      await cluster.app.start(Job, { n: 0 }, debounce)
-      await cluster.sleep(300)
-      expect(await (await cluster.app.start(Job, { n: 1 }, debounce)).result()).toBe(1)
-      const start = cluster.app.start(Job, { n: 1 }, { ...debounce, maxWaitMs: 1 })
-      await expect(start).rejects.toThrow('needs cluster version 6')
-    },
-    { level: () => 5 },
-  ))
-
 test.each(kinds.flatMap(kind => [[kind, 'at'] as const, [kind, 'delayMs'] as const]))(
   '[JB20] a %s that was cancelled before its start waits for its %s after a restart',
   (kind, option) =>
@@ -396,24 +382,20 @@ test.each(kinds.flatMap(kind => [[kind, 'at'] as const, [kind, 'delayMs'] as con
     }),
 )
 
-test.each([4, 6])('[JB20] a restart waits for a date that was moved, at cluster version %d', level =>
-  withCluster(
-    async cluster => {
-      const Saga = typeWith('saga', () => 1)
-      cluster.deploy(Saga)
-      const { app } = cluster
-      const at = Date.parse('2100-01-01')
-      await app.transaction(tx => tx.run(Saga, 'a', { n: 0 }, { at: at + 1 }))
-      await app.transaction(tx => tx.reschedule(Saga, 'a', { at }))
-      await app.sagas.cancel(Saga, 'a')
-      await cluster.until(
-        async () => (await app.wiring.journals.read({ type: 'runs', key: 'a' }))?.reportAttemptsLeft === 0,
-      )
-      expect(await app.sagas.restart(Saga, 'a')).toMatchObject({ state: 'waiting', at })
-    },
-    { level: () => level },
-  ),
-)
+test('[JB20] a restart waits for a date that was moved', () =>
+  withCluster(async cluster => {
+    const Saga = typeWith('saga', () => 1)
+    cluster.deploy(Saga)
+    const { app } = cluster
+    const at = Date.parse('2100-01-01')
+    await app.transaction(tx => tx.run(Saga, 'a', { n: 0 }, { at: at + 1 }))
+    await app.transaction(tx => tx.reschedule(Saga, 'a', { at }))
+    await app.sagas.cancel(Saga, 'a')
+    await cluster.until(
+      async () => (await app.wiring.journals.read({ type: 'runs', key: 'a' }))?.reportAttemptsLeft === 0,
+    )
+    expect(await app.sagas.restart(Saga, 'a')).toMatchObject({ state: 'waiting', at })
+  }))
 
 test.each([
   ['dedupe', 'running'],

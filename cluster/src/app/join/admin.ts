@@ -121,8 +121,7 @@ async function readStatus({ wiring }: Application, id: SagaId): Promise<SagaDeta
   )
 }
 
-async function drain(app: Application, name: string): Promise<DrainResult> {
-  await app.wiring.sagaRequests.requireExtendedJournals(`drain of queue ${name}`)
+function drain(app: Application, name: string): Promise<DrainResult> {
   return inBatches('drain', app.queues.drain(name))
 }
 

@@ -1,9 +1,16 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { job, queue, saga, workflow } from '../index.ts'
-import { queueRow, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import {
+  initialState,
+  queueActor,
+  queueKey,
+  queueRow,
+  slotsRow,
+  stateIn,
+} from '../model/queues/queue-actor.ts'
 import { JournalClient } from '../sagas/journal-client.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
-import { hang } from '../sagas/sagas.fixture.ts'
+import { hang, Ledger } from '../sagas/sagas.fixture.ts'
 import { aborted, type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
 
 type Run = Parameters<typeof job>[0]['run']
@@ -70,7 +77,7 @@ test.each([
   ),
 )
 
-test.each([4, 5])('[QU14] steps without a worker hold no slots (cluster version %i)', level =>
+test('[QU14] steps without a worker hold no slots', () =>
   withCluster(
     async cluster => {
       const [Old, New] = ['old', 'new'].map(type =>
@@ -84,9 +91,8 @@ test.each([4, 5])('[QU14] steps without a worker hold no slots (cluster version 
       cluster.connect({ worker: true })
       await cluster.settles('completed', 'c')
     },
-    { worker: false, level: () => level },
-  ),
-)
+    { worker: false },
+  ))
 
 test('[QU14] a busy worker takes no further slots', () =>
   withCluster(
@@ -221,18 +227,24 @@ test('[QU19] a queue continues while the group that lists all queues is unavaila
     { replicas: 3 },
   ))
 
-test('[QU3, QU19] the rate log survives the move to cluster version 5', () => {
-  let level = 4
+test('[QU3, QU19] the rate log of a stored queue survives the move to its own partition', () => {
   return withCluster(
     async cluster => {
       const starts: number[] = []
       const slow = queue({ name: 'slow', rate: { count: 1, perMs: 3_000 } })
+      cluster.deploy(job({ type: 'others', run() {} }))
+      const { app } = cluster
+      await app.get(Ledger, 'a').append('starts the clock')
+      const group = app.wiring.groups.of(queueRow('slow'))
+      await group.timeFor(undefined, { dueAt: cluster.nowMs() + 10_000 })
+      starts.push(cluster.nowMs())
+      const log = [[Math.ceil(group.now().latestMs), 1]] as const
+      const stored = { ...initialState(), limits: slow.limits, sequence: 2, admitted: 1, log }
+      await app.transaction(tx => tx.get(queueActor, queueKey('slow')).moveIn(stored))
       cluster.deploy(
         saga({ type: 'mails', steps: { send: { queue: slow, call: () => starts.push(cluster.nowMs()) } } }),
       )
-      await cluster.run()
       await cluster.sleep(500)
-      level = 5
       await cluster.run('b')
       expect(Math.floor(((starts[1] as number) - (starts[0] as number) + 50) / 1_000)).toBe(3)
       expect(await statusOf(cluster)).toMatchObject({ admitted: 2 })
@@ -242,6 +254,6 @@ test('[QU3, QU19] the rate log survives the move to cluster version 5', () => {
         )
       await cluster.until(() => listed().some(row => stateIn(row)?.admitted === 2))
     },
-    { replicas: 3, level: () => level },
+    { replicas: 3 },
   )
 })

@@ -249,7 +249,6 @@ export class QueueExchange {
             )
             .sort(),
         ),
-      arePresent: () => waitingLanes.some(lane => tracked.starved.get(lane) === undefined),
       onWaitingLanes: lanes => void waitingLanes.push(...lanes),
       lessees: state => this.#polls.lessees(queue, state, environment.nowMs()),
       hasExpired: ({ sequence, durationMs }) =>

@@ -19,8 +19,6 @@ export function holdsIdleSlot(group: Group, row: string, stored: Row | undefined
     // With a worker whose code is incompatible, the step would be admitted again and again, and never be parked (SG5).
     if (journal.lease === null) return !group.offers.exchange?.hasWorker(own)
     // The worker may only be disconnected. Its outcome stays acceptable unless other code needs the slot.
-    // Those steps may be in any group. A leader of 0.5.0 does not report them, so the local ones count too.
-    const local = group.feed.runs?.counts(ticket.name, false).lanes?.map(([lane]) => lane) ?? []
-    return [...local, ...(group.offers.exchange?.waitingLanes(ticket.name) ?? [])].some(lane => lane !== own)
+    return group.offers.exchange?.waitingLanes(ticket.name).some(lane => lane !== own) === true
   })
 }

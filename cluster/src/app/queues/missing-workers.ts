@@ -1,7 +1,7 @@
 /** Names the cause in the status of a run whose queued step has no worker (QU24). Only the row of its queue records that fact. */
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { queueRow, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import { slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { missingDefinition } from '../model/sagas/claims.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { type AwaitedLane, awaitedLanes } from '../model/sagas/lanes.ts'
@@ -19,13 +19,11 @@ interface Described {
 /** For one request. It reads each queue once. */
 export class MissingWorkers {
   readonly #store: Store
-  readonly #rowOf: (queue: string) => string
   readonly #caller: Caller
   readonly #unserved = new Map<string, Promise<readonly string[] | undefined>>()
 
-  constructor(store: Store, hasSlotsRow: boolean, caller: Caller) {
+  constructor(store: Store, caller: Caller) {
     this.#store = store
-    this.#rowOf = hasSlotsRow ? slotsRow : queueRow
     this.#caller = caller
   }
 
@@ -51,7 +49,7 @@ export class MissingWorkers {
     const known = this.#unserved.get(queue)
     if (known !== undefined) return known
     const dueAt = Math.min(this.#caller.dueAt, this.#store.environment.nowMs() + readTimeoutMs)
-    const rows = this.#store.readRows([{ keyspace, key: this.#rowOf(queue) }], { ...this.#caller, dueAt })
+    const rows = this.#store.readRows([{ keyspace, key: slotsRow(queue) }], { ...this.#caller, dueAt })
     const lanes = unlessTimedOut(rows).then(found => stateIn(found?.[0]?.value)?.unserved)
     this.#unserved.set(queue, lanes)
     return lanes

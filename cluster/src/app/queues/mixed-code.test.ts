@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { job, queue, saga, workflow } from '../index.ts'
 import { publishing } from '../model/queues/publications.ts'
-import { queueActor, queueKey, slotsRow } from '../model/queues/queue-actor.ts'
+import { slotsRow } from '../model/queues/queue-actor.ts'
 import { hang } from '../sagas/sagas.fixture.ts'
 import { type Cluster, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
 
@@ -10,11 +10,6 @@ const mails = (concurrency: number, run: () => unknown = hang) =>
   job({ type: 'mails', queue: queue({ name: 'mail', concurrency }), run })
 const statusOf = async ({ app }: Cluster) => (await app.queues.list())[0]
 const backlog = range(6).map(() => ({}))
-
-/** Publishes as a process of 0.5.0 does, which replaces the limits and records nothing else. */
-function publishAsEarlierRelease({ app }: Cluster, concurrency: number): Promise<void> {
-  return app.transaction(tx => tx.get(queueActor, queueKey('mail')).copyLimits({ concurrency }))
-}
 
 function shortenPublishing(): void {
   overrideLimits(publishing, { producerIntervalMs: 500, workerIntervalMs: 500, timeoutMs: 6_000 })
@@ -35,7 +30,6 @@ test.each([undefined, 3])(
         for (const _ of range(5)) {
           await cluster.sleep(2_000)
           await cluster.app.start(Old, {})
-          await publishAsEarlierRelease(cluster, 5)
         }
         expect(await statusOf(cluster)).toMatchObject({ limits: { concurrency: 2 }, running: 2 })
         expect(run).toHaveBeenCalledTimes(2)
@@ -60,23 +54,6 @@ test('[QU6, QU22] an old worker keeps the limit of idle newer members, until the
     }
     cluster.deploy(mails(5))
     await cluster.until(() => limitIs(5))
-  }))
-
-test('[QU22] a rollback to workers of 0.5.0 takes effect', () =>
-  withCluster(async cluster => {
-    shortenPublishing()
-    const Job = mails(2)
-    cluster.deploy(Job)
-    await cluster.until(() => statusOf(cluster))
-    // This code runs the job, but publishes no role, like a worker of 0.5.0.
-    const run = vi.fn(hang)
-    cluster.restart({ worker: false })
-    cluster.connect({ runs: [job({ type: 'mails', run })] })
-    await cluster.app.startMany(Job, backlog)
-    await publishAsEarlierRelease(cluster, 5)
-    await cluster.sleep(2_000)
-    expect(run).toHaveBeenCalledTimes(2)
-    await cluster.until(() => run.mock.calls.length === 5)
   }))
 
 test.each(['job', 'workflow'])(
@@ -106,7 +83,7 @@ test.each(['job', 'workflow'])(
     ),
 )
 
-test.each([{ level: () => 4 }, { replicas: 3 }])(
+test.each([{}, { replicas: 3 }])(
   '[QU24] the status of a renamed queued step names the cause until a worker has it (%o)',
   options =>
     withCluster(async cluster => {

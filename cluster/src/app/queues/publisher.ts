@@ -30,11 +30,11 @@ export class Publisher {
 
   /** Undefined if the limits were published recently. */
   publish(queue: Queue): Promise<void> | undefined {
-    if (!this.#ports.isWorker) return this.publishAs(queue, 'producer')
+    if (!this.#ports.isWorker) return this.#publishAs(queue, 'producer')
     this.#used.delete(queue.name)
     this.#used.set(queue.name, queue)
     if (this.#used.size > maxRenewedQueues) this.#used.delete(this.#used.keys().next().value as string)
-    return this.publishAs(queue, 'worker')
+    return this.#publishAs(queue, 'worker')
   }
 
   /** Shows that this worker is alive, also for the queues that its workflows use without listing them. */
@@ -43,10 +43,10 @@ export class Publisher {
     if (nowMs < this.#renewAtMs) return []
     // This is also the pause before a failed publication is repeated.
     this.#renewAtMs = nowMs + publishing.workerIntervalMs / 3
-    return [...this.#used.values()].flatMap(queue => this.publishAs(queue, 'worker') ?? [])
+    return [...this.#used.values()].flatMap(queue => this.#publishAs(queue, 'worker') ?? [])
   }
 
-  publishAs(queue: Queue, role: PublisherRole): Promise<void> | undefined {
+  #publishAs(queue: Queue, role: PublisherRole): Promise<void> | undefined {
     const nowMs = this.#ports.nowMs()
     const id = `${role} ${queue.name}${JSON.stringify(queue.limits)}`
     const known = this.#published.get(id)

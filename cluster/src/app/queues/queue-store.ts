@@ -3,7 +3,7 @@
 import type { Found } from '../../client/optimistic-retry.ts'
 import type { Group, Points } from '../groups/groups.ts'
 import type { Actor, Ref } from '../model/actors/definition.ts'
-import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Queue, QueueLimits } from '../model/queues/definition.ts'
@@ -69,8 +69,6 @@ export interface QueueStorePorts extends TicketSourcePorts {
   journals(type: string): JournalActor
   /** [AP90] The latest registered definition of a queue. It throws for one that conflicts. */
   latest(queue: Queue): Queue
-  /** Whether the cluster version allows `slotsRow`. */
-  supportsLeases(): boolean
   /** A linearizable read, also from within a transaction. */
   read(row: string): Promise<Row | undefined>
   /** Calls the row of a queue, also from within a transaction. */
@@ -85,8 +83,6 @@ export interface Workers extends Pick<AdmissionPorts, 'demand' | 'hasExpired'> {
   abandoned(): readonly string[]
   /** After the calls of `demand`: the lanes that have had no worker for some seconds, or since they were `recorded`. */
   unserved(recorded: readonly string[]): readonly string[]
-  /** After the calls of `demand`: whether a worker has the code of a waiting step. */
-  arePresent(): boolean
   /** Receives the lanes of the waiting steps from the leader that admits them. */
   onWaitingLanes(lanes: readonly string[]): void
 }
@@ -124,7 +120,7 @@ export class QueueStore {
   }
 
   missingWorkers(caller: Caller): MissingWorkers {
-    return new MissingWorkers(this.#ports.store, this.#ports.supportsLeases(), caller)
+    return new MissingWorkers(this.#ports.store, caller)
   }
 
   /** Limits that are already in effect need not wait for the group that lists all queues (QU19). */
@@ -138,7 +134,7 @@ export class QueueStore {
     await Promise.any([written, inEffect]).catch(() => written)
   }
 
-  /** The row with the state of a queue. It needs cluster version 5, and moves the state on first use. */
+  /** The row with the state of a queue. On first use, it takes the state from the row that lists the queue. */
   async slots(tx: Transaction, name: string): Promise<RefOf<typeof queueActor>> {
     const slots = tx.get(queueActor, slotsKey(name))
     const moved = (await slots.sequence()) === 0 && (await tx.get(queueActor, queueKey(name)).moveOut())
@@ -155,8 +151,8 @@ export class QueueStore {
   }
 
   /**
-   * One admission by the leader of `group` (QU1). Resolves to the new leases, or to undefined if it must be retried. From cluster
-   * version 5, the leaders of other groups only notify the one that has the queue's state.
+   * One admission by the leader of `group` (QU1). Resolves to the new leases, or to undefined if it must be retried. The
+   * leaders of other groups only notify the one that has the queue's state.
    */
   async exchange(
     name: string,
@@ -164,48 +160,40 @@ export class QueueStore {
     workers: Workers,
     caller: Caller,
   ): Promise<QueueLease[] | undefined> {
-    const { store, groups, remote, supportsLeases, transact } = this.#ports
+    const { store, groups, remote, transact } = this.#ports
     const home = groups.of(slotsRow(name))
-    if (supportsLeases() && home !== group) {
+    if (home !== group) {
       const query = { type: 'work', types: [], limit: 0, changedQueue: name } as const
       workers.onWaitingLanes((await remote.ask(home, query, caller)).waitingLanes ?? [])
       return []
     }
-    const { key, found, published } = await this.#load(name, caller)
-    const stored = stateIn(found.value)
-    if (!stored?.limits) return []
-    const state = key === queueKey(name) ? { ...stored, limits: publishedLimits(stored) } : stored
-    const clock = groups.of(rowKey(queueActor.type, key))
+    const key = slotsKey(name)
+    const found = await this.#load(name, caller)
+    const state = stateIn(found.value)
+    if (!state?.limits) return []
     const sources = await this.#sources.open(name, state, found.version, caller)
-    await clock.timeFor(undefined, caller)
+    await home.timeFor(undefined, caller)
     const admission = await planAdmission(state, timersOf(found), {
       ...sources,
       ...workers,
-      now: clock.now,
+      now: home.now,
       pause: () => store.environment.sleep(pagePauseMs),
     })
     const unserved = workers.unserved(state.unserved ?? [])
     if (!valuesEqual(unserved, state.unserved ?? []))
       await transact(tx => tx.get(queueActor, key).setUnserved(unserved), caller)
-    // The limits of an earlier release matter only if it has workers, which then are the only ones to poll (QU22).
-    if (
-      published?.limits &&
-      workers.arePresent() &&
-      !valuesEqual(published.limits, publishedLimits(published))
-    )
-      await this.publisher.publishAs({ name, limits: published.limits }, 'unknown')
     const abandoned = workers.abandoned()
     if (abandoned.length > 0)
       await Promise.all(sources.sources.map(one => this.#park(one, abandoned, caller)))
     if (admission === undefined) return []
     // The rate log needs the time at which each attempt starts, which only a claim in the journal shows.
-    const mayLease = home === group && state.movedAt !== undefined && limitsOf(state).rate === undefined
+    const mayLease = limitsOf(state).rate === undefined
     const lessees = mayLease ? workers.lessees({ ...state, leases: admission.update.leases }) : []
     try {
       return await transact(async tx => {
-        const leases = await this.#grant(tx, key, admission, lessees, clock.now().wallMs)
+        const leases = await this.#grant(tx, key, admission, lessees, home.now().wallMs)
         // An admission must not depend on another group. There, `#load` copies the count about once a second.
-        if (clock === groups.of(queueRow(name)))
+        if (home === groups.of(queueRow(name)))
           await tx.get(queueActor, queueKey(name)).copyAdmitted(admission.update.admitted)
         return leases
       }, caller)
@@ -232,32 +220,26 @@ export class QueueStore {
   }
 
   /** Reads the row that has the state, after it has received the published limits. */
-  async #load(
-    name: string,
-    caller: Caller,
-  ): Promise<{ key: string; found: Found; published?: QueueState | undefined }> {
-    const { store, groups, supportsLeases, transact } = this.#ports
+  async #load(name: string, caller: Caller): Promise<Found> {
+    const { store, groups, transact } = this.#ports
     const read = async (key: string): Promise<Found> =>
       groups.all.length === 1 && groups.all[0].isHere
         ? groups.all[0].feed.found(key)
         : ((await store.readRows([{ keyspace, key }], caller))[0] as Found)
     const listed = await this.#sources.ifAvailable(groups.of(queueRow(name)), () => read(queueRow(name)))
     const published = stateIn(listed?.value)
-    if (listed && published?.movedAt === undefined && !supportsLeases())
-      return { key: queueKey(name), found: listed, published }
     const found = await read(slotsRow(name))
     const { admitted = 0 } = stateIn(found.value) ?? {}
     if (published && published.admitted < admitted && !timersOf(found).includes('cleanup'))
       await transact(tx => tx.get(queueActor, queueKey(name)).copyAdmitted(admitted), caller)
     const limits = published && publishedLimits(published)
-    if (!limits || valuesEqual(limits, stateIn(found.value)?.limits))
-      return { key: slotsKey(name), found, published }
+    if (!limits || valuesEqual(limits, stateIn(found.value)?.limits)) return found
     await transact(async tx => {
       const slots = await this.slots(tx, name)
       // A deposed leader may have read outdated limits.
       await slots.copyLimits((await tx.get(queueActor, queueKey(name)).moveOut())?.limits ?? limits)
     }, caller)
-    return { key: slotsKey(name), found: await read(slotsRow(name)) }
+    return read(slotsRow(name))
   }
 
   async #grant(

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { stepNamed } from '../model/sagas/journal.ts'
 import { transition } from '../model/sagas/transitions.ts'
 import { QueueModel } from './model-search.fixture.ts'
 import { queueBugs, smallScenarios } from './scenarios-search.fixture.ts'
@@ -27,8 +28,12 @@ test.each(['one mutex', 'a last call in doubt'] as const)(
 )
 
 test('[QU8] a compensation that bypasses its queue is found', async () => {
-  const model = new UndoModel(undoScenarios['one mutex'], (journal, event, out) =>
-    transition(journal, event, { ...out, supportsExtendedJournals: () => false }),
-  )
+  const model = new UndoModel(undoScenarios['one mutex'], (journal, event, out) => {
+    const done = journal.steps.filter(({ state }) => state === 'done').map(step => ({ ...step }))
+    for (const { name } of done) Object.assign(stepNamed(journal, name), { queue: undefined })
+    const isAccepted = transition(journal, event, out)
+    for (const { name, queue } of done) Object.assign(stepNamed(journal, name), { queue })
+    return isAccepted
+  })
   expect((await explore(model)).broken?.rule).toBe('QU8 attempts keep the limits')
 })

@@ -158,7 +158,6 @@ export class UndoModel implements Model<World> {
         run.hasTimer &&= name !== 'wake'
       },
       order: () => ticketGap + Math.max(...stepsOf(world).map(({ queuedAt = 0 }) => queuedAt)),
-      supportsExtendedJournals: () => true,
     }
     if (event.type === 'failed') run.thrown.push(...event.steps)
     this.#transition(run.journal, event, out)

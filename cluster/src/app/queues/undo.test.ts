@@ -49,31 +49,26 @@ describe.each([
   ['sagas', editingSaga],
   ['workflows', editingWorkflow],
 ])('%s', (_, define) => {
-  test.each([
-    [5, 8],
-    [4, 4],
-  ])('[QU8] at cluster version %i, %i of 8 calls take the mutex', (level, admitted) =>
-    withCluster(
-      async cluster => {
-        const [edits, reports]: [string[], string[]] = [[], []]
-        let [running, maxRunning] = [0, 0]
-        const edit: Edit = async name => {
-          edits.push(name)
-          maxRunning = Math.max(maxRunning, ++running)
-          await cluster.sleep(100)
-          running -= 1
-        }
-        cluster.deploy(define(edit, ({ state }) => reports.push(state)))
-        for (const run of 'ab') await cluster.start(run, { run })
-        await cluster.until(() => reports.length === 2)
-        expect(reports).toEqual(['compensated', 'compensated'])
-        expect(maxRunning).toBe(level === 5 ? 1 : 2)
-        expect(edits.filter(name => name.includes('a'))).toEqual(['a1', 'a2', '-a2', '-a1'])
-        expect(await cluster.app.sagas.queues()).toMatchObject([{ admitted, depth: 0, ready: 0, running: 0 }])
-      },
-      { level: () => level },
-    ),
-  )
+  test('[QU8] calls and their compensations take the mutex', () =>
+    withCluster(async cluster => {
+      const [edits, reports]: [string[], string[]] = [[], []]
+      let [running, maxRunning] = [0, 0]
+      const edit: Edit = async name => {
+        edits.push(name)
+        maxRunning = Math.max(maxRunning, ++running)
+        await cluster.sleep(100)
+        running -= 1
+      }
+      cluster.deploy(define(edit, ({ state }) => reports.push(state)))
+      for (const run of 'ab') await cluster.start(run, { run })
+      await cluster.until(() => reports.length === 2)
+      expect(reports).toEqual(['compensated', 'compensated'])
+      expect(maxRunning).toBe(1)
+      expect(edits.filter(name => name.includes('a'))).toEqual(['a1', 'a2', '-a2', '-a1'])
+      expect(await cluster.app.sagas.queues()).toMatchObject([
+        { admitted: 8, depth: 0, ready: 0, running: 0 },
+      ])
+    }))
 
   test.each([
     ['compensation', '-a2', decline, 0],
@@ -92,7 +87,7 @@ describe.each([
   )
 })
 
-test('[QU8] the slot that a worker of 0.4.0 leaves in a compensated step is free', () => {
+test('[QU8] a stored slot of a compensated step is free', () => {
   const journal = startSaga({ args: {}, definition: editingSaga(decline).specs }, noEffects)
   Object.assign(stepNamed(journal, 'first'), { state: 'compensated', slot: 'admitted', isUndoQueued: true })
   expect(ticketsOf(journal)).toEqual([])

@@ -28,11 +28,9 @@ import {
   sagaLimits,
   type Task,
 } from '../model/sagas/journal.ts'
-import { isJsonResult } from '../model/sagas/results.ts'
 import { withoutInstance } from '../model/workflows/operation-ids.ts'
 import type { Operation } from '../model/workflows/state.ts'
 import { AccessDenied } from '../store/access-errors.ts'
-import type { VersionWait } from '../store/version-gate.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
@@ -50,12 +48,8 @@ export interface AttemptPorts {
   readonly pacer: Pick<CallPacer, 'pause'>
   /** The option `exclusiveAttempts` of the definition. */
   readonly isExclusive: boolean
-  supportsIsolatedRuns(): boolean
   /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
   shutdownMs(): number
-  /** Whether the cluster version allows dates and bigints in results. */
-  supportsTags(): boolean
-  readonly awaitVersion: VersionWait
   throttle(queue: string, delayMs: number): Promise<void>
   /** Records a call in the node's traces. */
   traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
@@ -170,8 +164,6 @@ export class Attempts {
       this.ports.stats?.onJobAttempt(call, environment.nowMs() - startMs, earlierAttempts(step, true) > 0)
     if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
     span?.end()
-    const result = task.type === 'execute' && call.end && 'value' in call.end ? call.end.value : undefined
-    if (!this.ports.supportsTags() && !isJsonResult(result)) await this.#awaitVersion(fence)
     if (call.error instanceof RetryAfter && call.error.pauseQueue && step.queue !== undefined)
       await this.#pauseQueue(step.queue.name, call.error.delayMs, fence)
     return call
@@ -219,7 +211,6 @@ export class Attempts {
     const message = `${cause}, but has not returned; the next attempt waits until it does, or until its process ends`
     this.warn(`step ${step.name}: ${message}`)
     this.#onOverdue()
-    if (!this.ports.supportsIsolatedRuns()) return
     const { starts } = step as Operation
     this.#client
       .commit([{ type: 'overdue', ...fence, step: step.name, starts, message }])
@@ -231,14 +222,6 @@ export class Attempts {
     const pause = new Invocation(this.#client, () => this.ports.throttle(queue, delayMs))
     while (pause.end === undefined) await this.#client.waitRenewing(fence, never)
     if (!pause.hasSucceeded) this.warn(`queue ${queue} could not be paused: ${messageOf(pause.error)}`)
-  }
-
-  /** A new member learns the cluster version within seconds. It must not discard a result meanwhile (VL4). */
-  async #awaitVersion(fence: Fence): Promise<void> {
-    const { awaitVersion, supportsTags, environment, shutdownMs } = this.ports
-    const isOver = (): boolean => supportsTags() || environment.nowMs() >= shutdownMs() - shutdownGraceMs
-    const wait = new Invocation(this.#client, () => awaitVersion(isOver))
-    while (wait.end === undefined) await this.#client.waitRenewing(fence, never)
   }
 
   /** For a call that was abandoned, or threw an error that does not reject its step. */

@@ -55,7 +55,7 @@ export async function restartChild(
     throw new Error(
       `${subject} has expired: cancel the run, or rename the child in the code to run all of it again`,
     )
-  const events = [{ type: 'restart', args, isRecorded: store.supportsExtendedJournals() }] as const
+  const events = [{ type: 'restart', args }] as const
   if ((await store.apply(name, { id: child.id, events }, tx)).isAccepted) return
   throw new Unavailable(`${subject} cannot restart until its failure has been reported`)
 }

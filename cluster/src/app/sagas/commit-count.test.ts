@@ -41,23 +41,14 @@ async function deployed(service: Service, steps: Steps): Promise<void> {
   await service.until(() => service.leader >= 0)
 }
 
-test.each([
-  ['a', 2],
-  ['a', 4],
-  ['acme/a', 4],
-])(
-  '[SG35, SG36] change, call, change takes a follower two requests (key %s, cluster version %i)',
-  (key, level) =>
-    withService(
-      async service => {
-        await deployed(service, { debit, charge, credit })
-        expect(await requestsOf(service, follower(service), key)).toEqual(['transact', 'transact'])
-        expect(await service.ledger(key)).toEqual(['debited', 'credited'])
-        const counted = service.apps.map(app => app.wiring.engine.counters.get('orders')?.completed)
-        expect(counted[follower(service)]).toBe(2)
-      },
-      { level: () => level },
-    ),
+test.each(['a', 'acme/a'])('[SG35, SG36] change, call, change takes a follower two requests (key %s)', key =>
+  withService(async service => {
+    await deployed(service, { debit, charge, credit })
+    expect(await requestsOf(service, follower(service), key)).toEqual(['transact', 'transact'])
+    expect(await service.ledger(key)).toEqual(['debited', 'credited'])
+    const counted = service.apps.map(app => app.wiring.engine.counters.get('orders')?.completed)
+    expect(counted[follower(service)]).toBe(2)
+  }),
 )
 
 test.each(['a', 'acme/a'])(

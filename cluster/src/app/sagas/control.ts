@@ -130,10 +130,6 @@ export type RunCall = <Result>(
 
 export interface ControlPorts extends RunListPorts, DeletionPorts {
   readonly queues: Pick<QueueStore, 'statuses' | 'missingWorkers'>
-  readonly sagaRequests: {
-    requireWorkflows(type: string): Promise<void>
-    requireExtendedJournals(feature: string): Promise<void>
-  }
   readonly histories: DeletionPorts['histories'] & {
     history(name: SagaName, options?: HistoryOptions): Promise<HistoryPage>
     indexesOf(
@@ -148,7 +144,7 @@ export interface ControlPorts extends RunListPorts, DeletionPorts {
 const bulkLimits = { restarts: 64, replays: 4, problems: 100 } as const
 
 export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
-  const { journals: store, sagaRequests, histories } = ports
+  const { journals: store, histories } = ports
   /** A run that changes meanwhile moves to the front of the list, so it is not visited twice. */
   const forEach = async (
     options: RunListOptions,
@@ -171,17 +167,12 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
     options: RestartOptions = {},
   ): Promise<SagaStatus> => {
     requireKnownOptions('restart', options, ['from'])
-    await sagaRequests.requireWorkflows(type)
     return run(`${type} restart`, key, async () => {
       const from =
         options.from === undefined
           ? undefined
           : await resolveFrom(ports, { type, key }, [options.from].flat())
-      return execute(
-        store,
-        { type, key },
-        { type: 'restart', from, isRecorded: store.supportsExtendedJournals() },
-      )
+      return execute(store, { type, key }, { type: 'restart', from })
     })
   }
   const send = ({ type }: SagaType, key: string, command: SagaCommand): Promise<SagaStatus> =>
@@ -254,7 +245,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
 
 /** Undefined if the run does not exist, which the command then reports. */
 async function resolveFrom(
-  { journals, histories, sagaRequests }: ControlPorts,
+  { journals, histories }: ControlPorts,
   name: SagaName,
   from: readonly string[],
 ): Promise<Restart['from']> {
@@ -267,7 +258,6 @@ async function resolveFrom(
   if (journal === undefined) return undefined
   const { restarts = 0, steps } = journal
   if (isWorkflow(journal)) {
-    await sagaRequests.requireExtendedJournals('the option from of restart')
     return { restarts, indexes: await histories.indexesOf(name, journal, from) }
   }
   const indexes = from.map(given => steps.findIndex(step => step.name === given))

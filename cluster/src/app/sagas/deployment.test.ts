@@ -1,7 +1,5 @@
-/** Sagas that are running when the application's code, or Synod itself, is replaced. */
-import { expect, test, vi } from 'vitest'
-import { actor } from '../model/actors/definition.ts'
-import { emptyLegacyJournal, type LegacyJournal } from '../model/compat/legacy-journal.ts'
+/** Sagas that are running when the application's code is replaced. */
+import { expect, test } from 'vitest'
 import type { Step } from '../model/sagas/definition.ts'
 import { append, type Service, withService } from './sagas.fixture.ts'
 
@@ -63,70 +61,3 @@ test.each([
     expect(await service.ledger()).toEqual(['debit', 'credit'])
   }),
 )
-
-/** Changes the row as 0.2.0 does: only its own fields. */
-const Legacy = actor({
-  type: 'orders',
-  state: () => ({ ...emptyLegacyJournal }),
-  timers: { silence() {} },
-  on: {
-    write(journal, fields: Partial<LegacyJournal>, { timer }) {
-      timer('silence', 100)
-      return Object.assign(journal, fields)
-    },
-  },
-})
-
-const writeLegacy = (service: Service, fields: Partial<LegacyJournal>) =>
-  service.app().transaction(tx => tx.get(Legacy, 'a').write(fields))
-
-test('[SG17] a journal of 0.2.0 runs each remaining step once, even if the steps were reordered', () =>
-  withService(async service => {
-    service.deploy({ credit, gate, debit })
-    await writeLegacy(service, { args: {}, done: [{ step: 'debit' }], next: 'gate' })
-    await service.run()
-    expect(await service.ledger()).toEqual(['credit'])
-  }))
-
-test.each([2, 3])('[SG28] at level %i, a journal of 0.2.0 honours conditions, and gets no waits', level =>
-  withService(
-    async service => {
-      service.deploy({ debit, paid: { wait: 'paid' }, gate, fee: { ...fee, when: () => false }, credit })
-      await writeLegacy(service, { args: {}, done: [{ step: 'debit' }], next: 'gate' })
-      expect(await service.run()).toEqual({})
-      expect(await service.ledger()).toEqual(['credit'])
-    },
-    { level: () => level },
-  ),
-)
-
-test('[SG17] below level 3, a step that 0.2.0 completed meanwhile is not repeated', () =>
-  withService(
-    async service => {
-      await runUntilGate(service, { gate: blocked, debit, credit })
-      expect(await writeLegacy(service, {})).toMatchObject({ done: [], next: 'gate', isIdle: true, undo: [] })
-      await writeLegacy(service, {
-        done: [{ step: 'gate' }, { step: 'debit' }],
-        next: 'credit',
-        trouble: null,
-      })
-      await service.run()
-      expect(await service.ledger()).toEqual(['credit'])
-    },
-    { level: () => 2 },
-  ))
-
-test('[SG17] below level 3, 0.2.0 is kept from a saga whose compensating change it would skip', () =>
-  withService(
-    async service => {
-      const change = vi.fn<() => unknown>(() => Promise.reject(new Error('no credit')))
-      await runUntilGate(service, { debit: { ...debit, undo: { change } }, gate: blocked })
-      await service.command('cancel')
-      await service.run()
-      expect((await writeLegacy(service, { isIdle: false })).undo).toContain('(needs Synod 0.3.0)')
-      change.mockReset().mockReturnValue(undefined)
-      await service.reaches('compensated')
-      expect(change).toHaveBeenCalled()
-    },
-    { level: () => 2 },
-  ))

@@ -1,7 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ReadyWork } from '../groups/ready-work.ts'
-import { WorkOffers } from '../groups/work-offers.ts'
-import { queue } from '../model/queues/definition.ts'
 import { type Saga, type StepContext, saga } from '../model/sagas/definition.ts'
 import { RetryAfter, Undone } from '../model/sagas/errors.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
@@ -137,39 +135,6 @@ test('[SG41] a client that waits for a slot of one step runs the next step after
       expect(assign.mock.calls.filter(([{ journal }]) => journal.steps[0]?.state === 'done')).toHaveLength(1)
     },
     { worker: false, replicas: 3 },
-  ))
-
-test('[SG42, SG46] a worker that polls no lanes, like 0.3.0, gets plain sagas but no workflows or queued steps', () =>
-  withCluster(
-    async cluster => {
-      const { poll } = WorkOffers.prototype
-      const legacy = vi.spyOn(WorkOffers.prototype, 'poll').mockImplementation(function (
-        this: WorkOffers,
-        { lanes: _lanes, worker: _worker, ...query },
-      ) {
-        return poll.call(this, query)
-      })
-      onTestFinished(() => legacy.mockRestore())
-      const call = vi.fn(async () => 1)
-      const Flow = flow(call)
-      const Queued = saga({
-        type: 'queued',
-        steps: { work: { call: () => call(), queue: queue({ name: 'jobs' }) } },
-      })
-      cluster.deploy(
-        limited(() => 'done'),
-        Flow,
-        Queued,
-      )
-      cluster.connect()
-      const others = Promise.all([cluster.app.run(Flow, 'a'), cluster.app.run(Queued, 'a')])
-      expect(await cluster.run()).toEqual({ work: 'done' })
-      await cluster.sleep(2_500)
-      expect(call).not.toHaveBeenCalled()
-      legacy.mockRestore()
-      expect(await others).toEqual([1, { work: 1 }])
-    },
-    { worker: false },
   ))
 
 test('[SG43] a saga that reaches a step just as its slot becomes free does not overtake the backlog', () =>

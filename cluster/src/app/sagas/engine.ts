@@ -24,7 +24,6 @@ import { preview } from '../model/sagas/transitions.ts'
 import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
-import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import { CallerContexts } from './caller-contexts.ts'
 import { notifyParent } from './children.ts'
 import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
@@ -108,7 +107,6 @@ export class SagaEngine {
   readonly callers = new CallerContexts()
   /** By saga type. */
   readonly counters = new Map<string, SagaCounters>()
-  readonly #awaitVersion: VersionWait
   readonly #ports: SagaEnginePorts
   readonly #registry: Registry
   readonly limiter: ConcurrencyLimiter
@@ -128,7 +126,6 @@ export class SagaEngine {
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
     this.#ports = ports
-    this.#awaitVersion = versionWait(ports.environment)
     this.#settings = workerSettings(ports)
     this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
     this.#quarantine = new Quarantine(ports.environment)
@@ -172,9 +169,9 @@ export class SagaEngine {
 
   /** [QU6] For a worker that polls, so that a deployment changes the limits of a backlog. */
   publishQueues(): void {
-    const { store, queues, log, environment } = this.#ports
+    const { queues, log, environment } = this.#ports
     // Polls follow each other quickly, also while the cluster is unavailable.
-    if (!store.supportsWorkflows() || environment.nowMs() < this.#publishAtMs) return
+    if (environment.nowMs() < this.#publishAtMs) return
     this.#publishAtMs = environment.nowMs() + publishCheckMs
     for (const queue of new Set([...this.#registry.sagas.values()].flatMap(queuesOf))) {
       queues.publish(queue)?.catch((error: unknown) => {
@@ -209,17 +206,10 @@ export class SagaEngine {
     }
   }
 
-  /**
-   * [SG42] Whether the due wake timer of a journal only moves it to its lane or queue, which needs no worker. The expired lease of
-   * a run with recorded transactions is also stored first, because that hides the run from workers of 0.5.0 (SG53).
-   */
+  /** [SG42] Whether the due wake timer of a journal only moves it to its lane or queue, which needs no worker. */
   wakesWithoutWorker(type: string, stored: StoredJournal | undefined): boolean {
     const journal = stored && preview(stored, { type: 'wake' })
-    if (journal === undefined) return false
-    if (stored?.transactions !== undefined && stored.lease !== null && !stored.isDue) return true
-    return (
-      !journal.isDue || (this.#ports.store.supportsWorkflows() && readinessOf(type, journal) !== undefined)
-    )
+    return journal !== undefined && (!journal.isDue || readinessOf(type, journal) !== undefined)
   }
 
   canRunFirstStep(saga: Saga): boolean {
@@ -334,18 +324,14 @@ export class SagaEngine {
       pacer: this.#ports.pacer,
       isExclusive: saga.exclusiveAttempts === true,
       overdueLeases: this.#overdueLeases,
-      supportsIsolatedRuns: () => store.supportsIsolatedRuns(),
       planner:
         saga.workflow === undefined
           ? stepListPlanner(saga, key)
           : this.#ports.workflowPlanner(saga, key, client),
       claim: isOverdue => this.claimFor(saga, owner, isOverdue),
-      supportsTags: () => store.supportsExtendedJournals(),
-      awaitVersion: this.#awaitVersion,
       throttle: this.#ports.throttle,
       hasRate: queue => this.#ports.queues.hasRate(queue),
       storage: this.#ports.budget.storage,
-      usesLanes: () => store.supportsWorkflows(),
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,
       traced: (step, span, run) => inSpan(span, () => traced(step, key, run, span, label)),

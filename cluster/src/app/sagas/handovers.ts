@@ -14,7 +14,7 @@ export interface HandoverPorts {
   check(key: string): Promise<void>
 }
 
-/** The replica sees every change of a run, also one by a process of 0.5.0, which knows nothing about successors. */
+/** The replica sees every change of a run, whichever process has made it. */
 export function followActiveRuns({ feed }: Group, { leads, check }: HandoverPorts): void {
   /** The IDs that are being checked, and whether each needs another check. */
   const checking = new Map<string, boolean>()

@@ -373,7 +373,7 @@ export class JournalClient {
   }
 
   #onJournal(journal: StoredJournal): void {
-    // The same revision can differ: a worker may start from a preview, and 0.2.0 does not count revisions.
+    // The same revision can differ, because a worker may start from a preview.
     if (journal.revision >= this.#journal.revision) this.#accept(journal)
     this.#ports.onCommitted(journal)
   }

@@ -57,10 +57,6 @@ export class JournalStore {
     this.#ports = ports
   }
 
-  get writesLegacyFormat(): boolean {
-    return this.#ports.settings.writesLegacyFormat()
-  }
-
   get retentionMs(): number {
     return this.#ports.settings.retentionMs
   }
@@ -68,18 +64,6 @@ export class JournalStore {
   /** Whether some changes reach this process only through `follow`. */
   get needsFollowing(): boolean {
     return this.#ports.watch !== undefined
-  }
-
-  supportsWorkflows(): boolean {
-    return this.#ports.settings.supportsWorkflows()
-  }
-
-  supportsExtendedJournals(): boolean {
-    return this.#ports.settings.supportsExtendedJournals()
-  }
-
-  supportsIsolatedRuns(): boolean {
-    return this.#ports.settings.supportsIsolatedRuns()
   }
 
   /** `isWorkflow`: the caller needs the collections of a journal whose code this process may lack. */

@@ -13,9 +13,10 @@ import {
   type QueueLease,
 } from '../model/queues/leases.ts'
 import { messageOf } from '../model/sagas/errors.ts'
-import { newestJournalVersion, type StoredJournal } from '../model/sagas/journal-format.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
+import { lastJournalForm } from '../upgrade/journals.ts'
 import type { SagaEngine } from './engine.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { queuesOf } from './start-request.ts'
@@ -52,14 +53,9 @@ export class LeasedJobs {
 
   /** The fields of a poll. */
   request(): Pick<WorkQuery, 'worker' | 'leasing' | 'journalVersion'> {
-    const { engine, journals, environment } = this.#ports
-    if (!journals.supportsExtendedJournals()) return { worker: this.workerId }
+    const { engine, environment } = this.#ports
     const leasing = { nowMs: environment.nowMs(), durationMs: engine.leaseMs, received: [...this.#received] }
-    return {
-      worker: this.workerId,
-      leasing,
-      ...(journals.supportsIsolatedRuns() && { journalVersion: newestJournalVersion }),
-    }
+    return { worker: this.workerId, leasing, journalVersion: lastJournalForm }
   }
 
   /** Starts the jobs of the new leases. It resolves when they occupy their slots, so that the next poll is accurate. */
@@ -83,10 +79,10 @@ export class LeasedJobs {
 
   /** Returns the leases that this process has not received, so that their jobs lose neither time nor an attempt. */
   async leave(): Promise<void> {
-    const { registry, journals, queues, environment } = this.#ports
+    const { registry, queues, environment } = this.#ports
     const worker = this.#worker
     this.#hasLeft = true
-    if (worker === undefined || !journals.supportsExtendedJournals()) return
+    if (worker === undefined) return
     const used = [...registry.sagas.values()].filter(({ workflow }) => !workflow).flatMap(queuesOf)
     const caller = { dueAt: environment.nowMs() + maxWaitMs }
     // The last member of a cluster has no quorum for this, which is no reason for a warning.

@@ -21,13 +21,7 @@ import {
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { Start } from '../model/sagas/events.ts'
 import type { Parent, Task } from '../model/sagas/journal.ts'
-import {
-  extendedFeatureOf,
-  needsLibraryRecords,
-  needsWorkflows,
-  newJournal,
-  requireWorkflows,
-} from '../model/sagas/journal-actor.ts'
+import { newJournal } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { readinessOf } from '../model/sagas/lanes.ts'
 import { spanContextOf, storedTraceOf } from '../model/sagas/step-spans.ts'
@@ -35,7 +29,6 @@ import { noEffects } from '../model/sagas/transitions.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
-import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
 import { dedupeKey, follow, latestRunOf, maxDedupeIdLength, release } from './dedupe.ts'
@@ -62,13 +55,11 @@ export class SagaRequests implements SagaCommands {
   readonly #registry: Registry
   readonly #engine: SagaEngine
   readonly #ports: SagaRequestPorts
-  readonly #awaitVersion: VersionWait
 
   constructor(registry: Registry, engine: SagaEngine, ports: SagaRequestPorts) {
     this.#registry = registry
     this.#engine = engine
     this.#ports = ports
-    this.#awaitVersion = versionWait(ports.environment)
   }
 
   /** Starts a saga, or finds the one with this key, and resolves to the results of its steps. */
@@ -83,7 +74,7 @@ export class SagaRequests implements SagaCommands {
     const saga = this.#registry.require(requested)
     const start = checkedStart(saga, key, args, options)
     checkKey(saga.type, key)
-    if (needsWorkflows(start) || extendedFeatureOf(saga.type, start)) await this.#prepare(saga, start)
+    if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
     const name = { type: saga.type, key }
     const { row } = store.locate(name)
     const awaiting = this.#engine.callers.register()
@@ -115,9 +106,8 @@ export class SagaRequests implements SagaCommands {
         environment.nowMs() <= deferUntilMs &&
         this.#engine.canRunFirstStep(saga) &&
         !this.#engine.hasWorker(store.locate(name).row)
-      const mayDefer = isDeferrable(start) && !(needsLibraryRecords(start) && store.writesLegacyFormat)
       // Other sagas may take the last slot during the read.
-      if (mayDefer && isReady() && (await store.isUnused(name, caller)) && isReady())
+      if (isDeferrable(start) && isReady() && (await store.isUnused(name, caller)) && isReady())
         return await this.#startWithFirstChange(caller, awaiting, saga, key, start)
       const started = await transact(async tx => {
         const assignment = await this.#startIn(tx, saga, key, start, caller.spans?.[0])
@@ -174,7 +164,7 @@ export class SagaRequests implements SagaCommands {
   ): Promise<void> {
     const saga = this.#require('run', target.saga)
     const start = checkedStart(saga, target.key, args, options)
-    if (needsWorkflows(start) || extendedFeatureOf(saga.type, start)) await this.#prepare(saga, start)
+    if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
     const started = await this.#startIn(
       target.tx,
       saga,
@@ -227,7 +217,7 @@ export class SagaRequests implements SagaCommands {
     if (id === undefined) {
       return inCallOrder(tx, {
         name: `${type} ${key}`,
-        prepared: this.#prepare(saga, start),
+        prepared: this.#publishQueues(saga),
         prefetch: () => read(key),
         write: () => startAs(key, start, 'claim'),
       })
@@ -238,7 +228,7 @@ export class SagaRequests implements SagaCommands {
     const name = dedupeKey(type, id)
     return inCallOrder(tx, {
       name,
-      prepared: this.#prepareMerge(option, maxWaitMs !== undefined).then(() => this.#prepare(saga, start)),
+      prepared: this.#publishQueues(saga),
       prefetch: async () => read((await latestRunOf(tx, store, name)).joinableKey ?? key),
       async write() {
         const latest = await latestRunOf(tx, store, name)
@@ -246,34 +236,21 @@ export class SagaRequests implements SagaCommands {
         // A saga or workflow can wait for days, so with `dedupe` its successor does not wait.
         const isOrdered = debounce !== undefined || saga.specs[0]?.isJob
         if (joinableKey === undefined) {
-          const waiting =
-            isOrdered && store.supportsIsolatedRuns()
-              ? await follow(tx, store, latest, key, debounce === undefined ? 'dedupe' : 'debounce')
-              : undefined
+          const waiting = isOrdered
+            ? await follow(tx, store, latest, key, debounce === undefined ? 'dedupe' : 'debounce')
+            : undefined
           await startAs(key, { ...start, maxWaitMs, predecessor: waiting?.after }, 'wait')
           await tx.get(dedupeActor, name).set({ run: { type, key }, waiting })
         } else if (debounce !== undefined) {
           const replacement = checkedStart(saga, joinableKey, start.args as object, timing, priority)
           await startAs(joinableKey, { ...replacement, maxWaitMs }, 'replace')
         }
-        // Code with the option, or of 0.6.0, has left a successor waiting.
+        // Code with the option has left a successor waiting.
         if (!isOrdered && debounce !== undefined && latest.state.waiting !== undefined)
           await release(tx, store, name, { type, key: joinableKey ?? key }, latest.state.waiting)
         return joinableKey ?? key
       },
     })
-  }
-
-  async #prepareMerge(option: string, hasMaxWait: boolean): Promise<void> {
-    const { store } = this.#ports
-    await this.requireExtendedJournals(option)
-    if (!hasMaxWait) return
-    await this.#awaitVersion(() => store.supportsIsolatedRuns())
-    if (store.supportsIsolatedRuns()) return
-    throw new Unavailable(
-      'the option maxWaitMs of start needs cluster version 6; no changes were applied. ' +
-        'Upgrade all members and workers to 0.6.0, and run: synod upgrade --confirm',
-    )
   }
 
   /** Waits for the outcome of a run that any process has started. */
@@ -294,14 +271,13 @@ export class SagaRequests implements SagaCommands {
     mode: StartMode = 'claim',
   ): Promise<Assignment> {
     const { environment, store } = this.#ports
-    if (needsLibraryRecords(start)) await this.#awaitVersion(() => !store.writesLegacyFormat)
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
     const claim =
       mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(saga)
         ? this.#engine.claimFor(saga, owner)
         : undefined
     // A later request must not be merged into a run that has read its arguments, so its journal must show the claim.
-    const allowsLease = mode === 'claim' && store.supportsExtendedJournals() && isSmallAndQueued(start)
+    const allowsLease = mode === 'claim' && isSmallAndQueued(start)
     const request = { ...start, id: owner, claim, allowsLease, trace: span && storedTraceOf(span) }
     await requireSagaNotErased(tx, store.actor(saga.type), key)
     const journal = linked(
@@ -321,7 +297,6 @@ export class SagaRequests implements SagaCommands {
     const { store, environment, once } = this.#ports
     const { tx, key } = target
     const saga = this.#require('signal', target.saga)
-    await this.#awaitVersion(() => !store.writesLegacyFormat)
     const own = { tx, store, saga, key }
     const { outcome, journal } = await (saga.workflow && options
       ? sendSignalOnce(own, once, name, value, options)
@@ -337,29 +312,8 @@ export class SagaRequests implements SagaCommands {
     await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
   }
 
-  /** [SG46] */
-  async requireWorkflows(type: string): Promise<void> {
-    const { store } = this.#ports
-    if (!store.supportsWorkflows()) await this.#awaitVersion(() => store.supportsWorkflows())
-    requireWorkflows(type, store)
-  }
-
-  /** The error is retryable, because a member that has just joined learns the cluster version a few seconds later. */
-  async requireExtendedJournals(feature: string): Promise<void> {
-    const { store } = this.#ports
-    if (!store.supportsExtendedJournals()) await this.#awaitVersion(() => store.supportsExtendedJournals())
-    if (store.supportsExtendedJournals()) return
-    throw new Unavailable(
-      `${feature} needs cluster version 5; no changes were applied. ` +
-        'Upgrade all members and workers to 0.5.0, and run: synod upgrade --confirm',
-    )
-  }
-
-  /** Checks the cluster version, and publishes the limits of the saga's queues (QU6). */
-  async #prepare(saga: Saga, start: Start): Promise<void> {
-    if (needsWorkflows(start)) await this.requireWorkflows(saga.type)
-    const feature = extendedFeatureOf(saga.type, start)
-    if (feature !== undefined) await this.requireExtendedJournals(feature)
+  /** [QU6] */
+  async #publishQueues(saga: Saga): Promise<void> {
     try {
       for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)
     } catch (error) {

@@ -1,5 +1,4 @@
 import { expect, test, vi } from 'vitest'
-import { queue } from '../model/queues/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { Workflow } from '../model/workflows/definition.ts'
@@ -116,24 +115,6 @@ test('[SG46] a bulk restart omits cancelled runs and children', () =>
     expect(await sagas.restartAll(flows)).toEqual({ restarted: 2, skipped: 2 })
     for (const key of keys) await cluster.settles(key === 'cancelled' ? 'compensated' : 'completed', key)
   }))
-
-test('[SG46] workflows, queues and restarts are rejected below cluster version 4', () =>
-  withCluster(
-    async cluster => {
-      const Flow = flow(async () => 1)
-      const Queued = saga({
-        type: 'queued',
-        steps: { work: { call: () => 1, queue: queue({ name: 'jobs' }) } },
-      })
-      cluster.deploy(Checked, Flow, Queued)
-      const { app } = cluster
-      await cluster.run('a', { fails: true })
-      await expect(app.run(Flow, 'a')).rejects.toThrow('cluster version 4')
-      await expect(app.run(Queued, 'a')).rejects.toThrow('cluster version 4')
-      await expect(app.sagas.restart(Checked, 'a')).rejects.toThrow('cluster version 4')
-    },
-    { level: () => 3 },
-  ))
 
 test.each([
   ['effect', append('noted')],

@@ -86,6 +86,7 @@ test('[SG50] an attempt that was cancelled or abandoned commits nothing', () =>
     const outcomes: string[] = []
     const Job = job({
       type: 'credits',
+      exclusiveAttempts: false,
       timeoutMs: 1_000,
       backoff: { initialMs: 60_000 },
       async run({ delayMs }: { delayMs: number }, context) {
@@ -154,25 +155,24 @@ test('[SG51, SG56] a new run under an expired key has its own effect and its own
     expect(keys[0]).toMatch(/^[\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-8[\da-f]{3}-[\da-f]{12}$/)
   }))
 
-test('[SG51] a record from before the upgrade is honoured, and then outlasts its own retention', () => {
-  let version = 5
+test('[SG51] an ordinary record of its key is honoured, and then outlasts its own retention', () => {
   return withCluster(
     async cluster => {
       const Job = job({
         type: 'credits',
         backoff: { initialMs: 1_000, factor: 6 },
         async run(_args, { key, attempt, transaction }) {
-          if (attempt === 1) await cluster.app.once(key, credit('c')).then(() => (version = 6))
           await cluster.app.once(key, credit('c'))
           await transaction('other', () => undefined)
           if (attempt < 3) throw new Error('down')
         },
       })
       cluster.deploy(Job)
+      await cluster.app.once('credits/a/run', credit('c'))
       expect(await cluster.run()).toBeUndefined()
       expect(await cluster.ledger()).toEqual(['c'])
     },
-    { level: () => version, idempotency: { retentionMs: 3_000 } },
+    { idempotency: { retentionMs: 3_000 } },
   )
 })
 
@@ -227,6 +227,7 @@ test('[SG52] an abandoned attempt cannot repeat the transaction after its run ha
     let late: unknown
     const Job = job({
       type: 'credits',
+      exclusiveAttempts: false,
       timeoutMs: 100,
       async run(_args, { key, attempt }) {
         if (attempt > 1) return cluster.app.once(key, credit('c'))
@@ -239,26 +240,6 @@ test('[SG52] an abandoned attempt cannot repeat the transaction after its run ha
     await cluster.until(() => late !== undefined)
     expect(late).toContain('has already ended')
     expect(await cluster.ledger()).toEqual(['c'])
-  }))
-
-test('[SG53] a run with records has version 4 whenever a worker could claim it', () =>
-  withCluster(async cluster => {
-    const version = () => rows(cluster).find(({ row }) => row === 'a/credits')?.kept?.form
-    const Job = job({
-      type: 'credits',
-      async run(_args, context) {
-        await context.transaction('credit', credit('c'))
-        failFirst(context.attempt, undefined)
-        await cluster.sleep(60_000)
-      },
-    })
-    cluster.deploy(Job)
-    await cluster.start()
-    await cluster.until(() => version() === 4)
-    await cluster.until(() => version() === undefined)
-    expect((await cluster.status())?.waitingFor).toBe('run: the mail service is down')
-    cluster.restart({ worker: false })
-    await cluster.until(() => version() === 4)
   }))
 
 test.each(['progress', 'transaction'])(

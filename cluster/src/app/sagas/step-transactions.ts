@@ -3,7 +3,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
-import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { DefiniteError } from '../../client/errors.ts'
 import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import type { CallDetails } from '../calls/call-runner.ts'
@@ -29,7 +29,6 @@ import { copyValue } from '../model/values/value.ts'
 import type { OperationOptions } from '../model/workflows/definition.ts'
 import { checkedId, labelFor } from '../model/workflows/operation-ids.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
-import type { VersionWait } from '../store/version-gate.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
@@ -40,7 +39,6 @@ export interface StepTransactionPorts {
   readonly records: OnceActor
   /** The same object for all applications of a cluster in this process. */
   readonly cluster: object
-  readonly awaitVersion: VersionWait
   readonly pacer: Pick<CallPacer, 'pace'>
   /** Runs a transaction as a call of the application. */
   run<Result>(
@@ -169,16 +167,9 @@ export class StepTransactions {
     id: string,
     body: Body<Result>,
   ): Promise<Result> {
-    const { journals, awaitVersion } = this.#ports
     const where = `${attempt.label}, transaction ${id}`
     const earlier = findTransaction(attempt.client.journal, id)
     if (earlier !== undefined) return copyValue(earlier.result) as Result
-    if (!(await awaitVersion(() => journals.supportsIsolatedRuns()))) {
-      throw new Unavailable(
-        'context.transaction needs cluster version 6; no changes were applied. ' +
-          'Upgrade all members and workers to 0.6.0, and run: synod upgrade --confirm',
-      )
-    }
     const { result } = await this.#commit(
       attempt,
       `${attempt.run.type}.${name}`,
@@ -234,21 +225,16 @@ export class StepTransactions {
     key: string,
     body: (tx: Transaction) => Promise<Result>,
   ): Promise<Result> {
-    const { journals, records, awaitVersion, run } = this.#ports
+    const { records, run } = this.#ports
     const { client, step } = attempt
     const id = uniqueKeyOf(client.journal.id, key)
     const withoutResult = { step: step.name, id, hasExternalResult: true } as const
     const externalKey = stepResultKey(attempt.run.key, id)
     let record = findTransaction(client.journal, id)
     if (record === undefined) {
-      // A job implies cluster version 5, so this process has yet to learn the version.
-      if (step.isJob) await awaitVersion(() => journals.supportsExtendedJournals())
-      if (
-        !journals.supportsIsolatedRuns() ||
-        !fits(client.journal, withoutResult, transactionRecordLimits.bytes)
-      )
+      if (!fits(client.journal, withoutResult, transactionRecordLimits.bytes))
         return this.#onceAlone(key, body, attempt.origin)
-      // An attempt before the upgrade may have used an ordinary record.
+      // The key may have an ordinary record, for example from an attempt that had lost its async context.
       const adopt = async (tx: Transaction): Promise<unknown> => {
         const ordinary = await tx.get(records, key).read()
         if (ordinary?.isExpired) throw resultExpired(key)

@@ -51,8 +51,6 @@ export interface WorkerPorts extends AttemptPorts {
   readonly planner: Planner
   claim(isLastResort: boolean): Claim
   hasRate(queue: string): Promise<boolean>
-  /** [SG42] Whether a ready saga waits in its lane, and not in this process. */
-  usesLanes(): boolean
   /** [SG14] */
   report(journal: StoredJournal, span: CallSpan | undefined): Promise<void>
   /** [WF9] Resolves to false if the parent cannot take the outcome yet. */
@@ -141,8 +139,7 @@ export class Worker {
     if (claimed === undefined) return false
     const pools = this.#poolsFor(claimed)
     this.#releaseExcept(pools)
-    const waitsInLane =
-      !isPulled && this.#ports.usesLanes() && readinessOf(this.#saga.type, this.client.journal) !== undefined
+    const waitsInLane = !isPulled && readinessOf(this.#saga.type, this.client.journal) !== undefined
     if (waitsInLane && (this.#wouldOvertake(pools) || !this.#acquire(pools))) return false
     // No `await`, which would retain `claimed`.
     if (this.#acquire(pools))
@@ -413,13 +410,7 @@ export class Worker {
     const [name = ''] = task.steps
     if (end !== undefined && 'value' in end) {
       if (task.type !== 'execute') return { type: 'compensated', steps: task.steps }
-      const succeeded = callSucceeded(
-        this.#saga,
-        this.client.journal,
-        name,
-        end.value,
-        this.#ports.supportsTags(),
-      )
+      const succeeded = callSucceeded(this.#saga, this.client.journal, name, end.value)
       if (succeeded.resultError === undefined) return succeeded
       this.#unstored.set(name, end.value)
       this.#attempts.warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)

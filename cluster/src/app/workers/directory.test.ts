@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { mergeWorkers } from '../../admin-client/workers.ts'
 import { workerRetentionMs } from '../../node/admin/worker-messages.ts'
 import type { WorkQuery } from '../groups/remote/client-protocol.ts'
-import { queueType } from '../model/queues/queue-actor.ts'
 import { directoryLimits, WorkerDirectory } from './directory.ts'
 
 const announcing = (id: string, types: string[], leaseMs = 1_000): WorkQuery => ({
@@ -11,7 +10,6 @@ const announcing = (id: string, types: string[], leaseMs = 1_000): WorkQuery => 
   limit: 0,
   announcement: { id, host: 'box', pid: 7, leaseMs, types: types.map(type => ({ type, kind: 'job' })) },
 })
-const polling = (worker: string, types: string[]): WorkQuery => ({ type: 'work', types, limit: 1, worker })
 
 test.for([
   [1_000, 10_000],
@@ -48,7 +46,7 @@ test('[WK3] the list is bounded, and an evicted worker still serves its types', 
 test('[WK3] the latest sighting among the members counts', () => {
   const [cutOff, restarted] = [new WorkerDirectory(), new WorkerDirectory()]
   cutOff.record(announcing('a', ['mail']), 0)
-  restarted.record(polling('a', ['mail']), 59_000)
+  restarted.record(announcing('a', ['mail']), 59_000)
   expect(mergeWorkers([cutOff, restarted].map(one => ({ workers: one.list(60_000) })))).toMatchObject({
     workers: [{ id: 'a', host: 'box', silentMs: 1_000, isGone: false }],
   })
@@ -69,16 +67,4 @@ test('[WK2] the previous process of a member has gone once its successor is seen
     { workers: [worker('restarted', 500, 'n1')] },
   ])
   expect(workers.filter(({ isGone }) => isGone).map(({ id }) => id)).toEqual(['killed'])
-})
-
-test('[WK4] a worker of an earlier release counts for the types that it polls or announces', () => {
-  const directory = new WorkerDirectory()
-  directory.record(polling('old', ['mail', queueType]), 0)
-  directory.record(polling('old', ['bells']), 0)
-  directory.record({ type: 'work', types: ['reports'], limit: 0 }, 0)
-  expect(directory.list(5)).toEqual([
-    { id: 'old', types: [{ type: 'mail' }, { type: 'bells' }], silentMs: 5, isGone: false },
-  ])
-  for (const type of ['mail', 'bells', 'reports'])
-    expect([directory.hasWorker(type, 9_999), directory.hasWorker(type, 10_000)]).toEqual([true, false])
 })

@@ -1,8 +1,7 @@
-/** What a member knows about the processes that run work, from their announcements and polls. Pure: the time is a parameter. */
+/** What a member knows about the processes that run work, from their announcements. Pure: the time is a parameter. */
 import { type WorkerStatus, workerRetentionMs } from '../../node/admin/worker-messages.ts'
 import { presenceMs } from '../groups/ready-work.ts'
 import type { WorkQuery } from '../groups/remote/client-protocol.ts'
-import { internalTypes } from '../model/internal-types.ts'
 
 export const directoryLimits = { bytes: 4 << 20, types: 10_000 } as const
 /** Estimates of the heap size, without the text. */
@@ -23,24 +22,13 @@ export class WorkerDirectory {
   readonly #servedUntil = new Map<string, number>()
   #bytes = 0
 
-  record({ announcement, worker: id, types }: WorkQuery, nowMs: number): void {
-    if (announcement !== undefined) {
-      const { leaseMs, ...worker } = announcement
-      // A worker may block its event loop for as long as its leases last.
-      const timeoutMs = Math.max(presenceMs, leaseMs)
-      for (const { type } of worker.types) this.#serve(type, nowMs + timeoutMs)
-      this.#put(worker, timeoutMs, nowMs)
-      return
-    }
-    // A process that announces itself needs no work for each of its polls.
-    const known = id === undefined ? undefined : this.#entries.get(id)?.worker
-    if (known?.host !== undefined) return
-    const own = types.filter(type => !internalTypes.includes(type))
-    for (const type of own) this.#serve(type, nowMs + presenceMs)
-    if (id === undefined || own.length === 0) return
-    // A member polls only for the types that have due work.
-    const all = new Set([...(known?.types.map(({ type }) => type) ?? []), ...own])
-    this.#put({ id, types: Array.from(all, type => ({ type })) }, presenceMs, nowMs)
+  record({ announcement }: WorkQuery, nowMs: number): void {
+    if (announcement === undefined) return
+    const { leaseMs, ...worker } = announcement
+    // A worker may block its event loop for as long as its leases last.
+    const timeoutMs = Math.max(presenceMs, leaseMs)
+    for (const { type } of worker.types) this.#serve(type, nowMs + timeoutMs)
+    this.#put(worker, timeoutMs, nowMs)
   }
 
   hasWorker(type: string, nowMs: number): boolean {

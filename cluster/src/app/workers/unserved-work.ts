@@ -33,8 +33,6 @@ interface DueWork {
 export interface UnservedWorkPorts {
   readonly store: Store
   readonly directory: WorkerDirectory
-  /** Asks the members that run the type to poll. That is the only sign of a member of 0.6.0. */
-  invite(group: Group, type: string): void
 }
 
 export class UnservedWork {
@@ -48,7 +46,7 @@ export class UnservedWork {
 
   /** [WK6] Call it at least once a second. Only the leader looks for work, because another replica may lag. */
   async surveyIfDue(group: Group, leads: boolean): Promise<void> {
-    const { store, directory, invite } = this.#ports
+    const { store, directory } = this.#ports
     const atMs = store.environment.nowMs()
     const previous = this.#surveys.get(group)
     if (previous !== undefined && atMs < previous.atMs + surveyIntervalMs) return
@@ -63,7 +61,6 @@ export class UnservedWork {
       if (queue === undefined || !isHeld[queues.indexOf(queue)])
         counts.set(type, (counts.get(type) ?? 0) + count)
     survey.counts = counts
-    for (const type of counts.keys()) invite(group, type)
   }
 
   get metric(): Metric {
@@ -81,7 +78,7 @@ export class UnservedWork {
   async #isHeld(group: Group, queue: string): Promise<boolean> {
     const { store } = this.#ports
     const caller = { dueAt: store.environment.nowMs() + readTimeoutMs }
-    // Below cluster version 5, the state is in the second row.
+    // Until its first admission, the state is in the second row.
     for (const key of [slotsRow(queue), queueRow(queue)]) {
       const rows = await unlessTimedOut(store.readRows([{ keyspace, key }], caller))
       if (rows === undefined) return true

@@ -34,8 +34,8 @@ async function expectMoved({ app: { wiring } }: Cluster, isMoved: boolean, key =
   const [found] = await wiring.calls.unrecorded(caller =>
     wiring.store.readRows([{ keyspace, key: rowKey(flows.type, key) }], caller),
   )
-  const { form, collections = {} } = (found?.value ?? {}) as Partial<Row>
-  expect([form, 'input' in collections]).toEqual([isMoved ? 3 : undefined, isMoved])
+  const { collections = {} } = (found?.value ?? {}) as Partial<Row>
+  expect('input' in collections).toBe(isMoved)
 }
 
 test.each([
@@ -54,20 +54,13 @@ test.each([
   }),
 )
 
-test.each([
-  ['small arguments', { text: 'x' }, 5],
-  ['arguments at cluster version 4', large, 4],
-])('[SG48] %s stay in the row', (_, args, level) =>
-  withCluster(
-    async cluster => {
-      cluster.deploy(waiting)
-      await cluster.start('a', args)
-      await cluster.settles('waiting')
-      await expectMoved(cluster, false)
-    },
-    { level: () => level },
-  ),
-)
+test('[SG48] small arguments stay in the row', () =>
+  withCluster(async cluster => {
+    cluster.deploy(waiting)
+    await cluster.start('a', { text: 'x' })
+    await cluster.settles('waiting')
+    await expectMoved(cluster, false)
+  }))
 
 test('[SG48, SG49] other processes read moved arguments, which return to the row at the end', () =>
   withCluster(async cluster => {

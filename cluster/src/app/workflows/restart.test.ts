@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Impossible, saga, type WorkflowContext, workflow } from '../index.ts'
-import { journalVersion } from '../model/sagas/journal-format.ts'
 import { newWorkflow } from '../model/workflows/state.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { EarlierRuns } from './earlier-runs.ts'
@@ -438,7 +437,6 @@ test('[WF14, WF22] from runs a step again with a new key, and 0.4.0 rejects that
         `operations named ${from}`,
       )
     await cluster.app.sagas.restart(flows, 'a', { from: 'stock' })
-    expect(journalVersion({ $saga: await cluster.app.wiring.journals.read({ ...flows, key: 'a' }) })).toBe(3)
     await cluster.signal('go')
     expect([await cluster.run(), await cluster.ledger()]).toEqual(['flows/a/stock#1~1', ['A', 'B']])
   }))

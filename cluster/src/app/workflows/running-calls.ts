@@ -5,7 +5,7 @@ import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import { MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
-import { jsonForm, requireSupported } from '../model/sagas/results.ts'
+import { jsonForm } from '../model/sagas/results.ts'
 import { toBuffer } from '../model/values/tags.ts'
 import { type Operation, workflowLimits } from '../model/workflows/state.ts'
 import { isCancelling } from '../model/workflows/transitions.ts'
@@ -188,17 +188,14 @@ export class RunningCalls {
     if (rejectsStep(error, step)) return { state: 'rejected', thrown: storedError(error) }
     if (end === undefined || !('value' in end)) return undefined
     const what = `the result of step ${step.name}`
-    const supportsTags = this.#scope.attempts.ports.supportsTags()
     try {
       const result = requirePayload(end.value, what, workflowLimits.stepResultBytes)
-      return { state: 'done', result: requireSupported(result, what, supportsTags) }
+      return { state: 'done', result }
     } catch (invalid) {
       // [SG13] It has happened, so its compensation gets what JSON can express.
       const json = jsonForm(this.#run, end.value)
       const fits = json !== undefined && storedBytes(json) <= workflowLimits.stepResultBytes
-      // Until the upgrade is finalized, 0.4.0 may replay the entry, and cannot park on it (VL6).
-      const problem = supportsTags ? { resultError: messageOf(invalid) } : { thrown: storedError(invalid) }
-      return { state: 'done', result: fits ? json : undefined, ...problem }
+      return { state: 'done', result: fits ? json : undefined, resultError: messageOf(invalid) }
     }
   }
 
@@ -206,7 +203,6 @@ export class RunningCalls {
   #emit({ name, starts = 1, earlierStarts = 0 }: Operation, given: unknown): Promise<void> | undefined {
     const what = `a value that step ${name} emits`
     const value = requirePayload(given, what, workflowLimits.emittedBytes)
-    requireSupported(value, what, this.#scope.attempts.ports.supportsTags())
     if (value === undefined) throw usageError(`step ${name} emits undefined: use null`)
     const entry = { step: name, attempt: earlierStarts + starts, value }
     const bytes = storedBytes(entry as Json)

@@ -89,7 +89,7 @@ export interface WorkQuery {
   readonly lanes?: readonly LaneCapacity[]
   /** A poll replaces the previous one of the same worker. */
   readonly worker?: string
-  /** The highest version of a journal's row that the worker can write (SG53). It is sent from cluster version 6. Default: 3. */
+  /** Only leaders of 0.7.0 read it (SG53). */
   readonly journalVersion?: number
   /** Present if the worker accepts leases (QU15). */
   readonly leasing?: {

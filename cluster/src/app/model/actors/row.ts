@@ -1,10 +1,10 @@
 /** The row of an actor: its state, the version of the state's form, and its timers. */
 import { type Json, SynodError, usageError } from '@synod/runtime/protocol'
 import { clusterLine } from '../../../config/command.ts'
+import { internalFormOf } from '../../upgrade/journals.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
 import type { ClusterTime } from '../environment.ts'
-import { journalVersion } from '../sagas/journal-format.ts'
 import type { Scheduled } from '../schedules/timers.ts'
 import { asJson } from '../values/tags.ts'
 import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
@@ -68,8 +68,8 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   if (row === undefined) return storableState(actor, firstState(actor).state) as object
   if (!isRow(row)) throw foreignValue(key, row)
   const { type } = actor
-  const version = versionOf(actor, row.state)
-  const { form = 1 } = row
+  const version = versionOf(actor)
+  const form = actor.isInternal ? internalFormOf(row) : (row.form ?? 1)
   if (form > version) {
     throw new NewerState(
       `${type}: the state has version ${form}, but this process supports only version ${version}: update its code`,
@@ -192,7 +192,7 @@ export function captureState({ type }: Actor, state: object): Captured<Json> {
 
 /** `state`: as `storableState` returns it. */
 export function rowOf(actor: Actor, state: Json, scheduled: Scheduled): Row {
-  const version = versionOf(actor, state)
+  const version = versionOf(actor)
   return {
     state,
     ...(version > 1 && { form: version }),
@@ -200,13 +200,13 @@ export function rowOf(actor: Actor, state: Json, scheduled: Scheduled): Row {
   }
 }
 
-function versionOf({ isInternal, definition }: Actor, state: Json): number {
-  return (isInternal && journalVersion(state as object)) ?? definition.version ?? 1
+function versionOf({ definition }: Actor): number {
+  return definition.version ?? 1
 }
 
 /** Whether the row has the form that this version of the code writes. */
 export function isPresent(actor: Actor, row: Row): boolean {
-  if (!isRow(row) || (row.form ?? 1) !== versionOf(actor, row.state)) return false
+  if (!isRow(row) || (row.form ?? 1) !== versionOf(actor)) return false
   const state = row.state as object
   if (collectionsOf(actor).some(name => Object.hasOwn(state, name))) return false
   return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined

@@ -1,8 +1,8 @@
-/** [IK1] Transactions with an idempotency key. Below cluster version 3, a record is a saga journal of 0.2.0 with one step. */
+/** [IK1] Transactions with an idempotency key. */
 import type { Json } from '@synod/runtime/protocol'
+import { decodeFlatOnce, isFlatJournal } from '../../upgrade/flat-journal.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { checkKey } from '../actors/keys.ts'
-import { emptyLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
 import { requireNotErased } from '../erasure/tombstones.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import { requireStorable } from '../sagas/results.ts'
@@ -31,7 +31,7 @@ export type OnceActor = Actor<{
 }>
 
 export function decodeOnce(state: object): OnceRecord | undefined {
-  if (isLegacyJournal(state)) return state.done[0] && { isExpired: false, result: state.done[0].result }
+  if (isFlatJournal(state)) return decodeFlatOnce(state)
   return 'isExpired' in state ? (state as OnceRecord) : undefined
 }
 
@@ -49,10 +49,7 @@ export function onceActor(settings: RecordSettings): OnceActor {
       },
       read: (state): OnceRecord | undefined => decodeOnce(state),
       record(state, result: Json | undefined, { timer }: Context): void {
-        const fields = settings.writesLegacyFormat()
-          ? { ...emptyLegacyJournal, done: [{ step: '', result }] }
-          : { isExpired: false, result }
-        replaceState(state, fields)
+        replaceState(state, { isExpired: false, result })
         timer(timerNames.expire, settings.retentionMs)
       },
       markRecordedWithRun(state, resultAt: OnceRecord['resultAt'], { timer }: Context): void {

@@ -41,8 +41,6 @@ export function idempotencyLimits(options: IdempotencyOptions = {}): Idempotency
 /** What the actors that store records need from their application. */
 export interface RecordSettings {
   readonly retentionMs: number
-  /** Whether a process of 0.2.0 may still read the record. */
-  writesLegacyFormat(): boolean
   /** [IK4] Throws `CapacityExceeded`. */
   requireCapacity(type: string, key: string): void
   /** By the clock of the record's group. */
@@ -51,9 +49,6 @@ export interface RecordSettings {
   wallMs(type: string, key: string): number | undefined
   /** [QU4] The same in microseconds, but higher than in the previous call. */
   order(wallMs: number): number
-  /** [SG46] */
-  supportsWorkflows(): boolean
-  supportsExtendedJournals(): boolean
 }
 
 /** The work for this key succeeded earlier, and was not repeated. Its result is no longer stored. */

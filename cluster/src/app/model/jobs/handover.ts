@@ -35,7 +35,7 @@ export function failingStepOf(journal: Journal, wallMs: number): FailingStep | u
   const step = [...outstanding(journal), ...operations].find(isFailing)
   if (step === undefined) return undefined
   const isForward = failure === null && workflow?.cancellation === undefined
-  // For an error that an earlier release has stored, the oldest recorded attempt counts.
+  // If the journal has no date for the error, the oldest recorded attempt counts.
   const { failingSinceMs = step.times?.[1] } = step
   return {
     id: `${step.name} ${workflow?.epoch ?? 0} ${isForward ? 'forward' : 'backward'}${step.failingSinceMs ?? ''}`,

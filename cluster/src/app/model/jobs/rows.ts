@@ -103,7 +103,7 @@ export interface ScheduleState {
   blockage?: Blockage
 }
 
-/** A process of 0.5.0 starts the next run without removing the record. */
+/** A stored record may belong to a run before the last one. */
 export function blockageOf({ blockage, lastKey }: ScheduleState): Blockage | undefined {
   return blockage?.runKey === lastKey ? blockage : undefined
 }

@@ -44,7 +44,7 @@ export function mayBeLeased(journal: Journal): boolean {
   return isLeasable === true && attempt === 0 && failure === null && isQueued(journal, steps[0] as StepRecord)
 }
 
-/** Whether the lease is still the only record of the claim. A cancellation by a client of 0.4.0 does not change that. */
+/** Whether the lease is still the only record of the claim. That can include a cancelled job. */
 export function isUnrecorded([, id]: LeasedJob, journal: StoredJournal | undefined): boolean {
   return journal?.id === id && journal.isLeasable === true
 }

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest'
 import { storedSizeOf } from '../values/tags.ts'
 import { afterPublication, type Published, type PublisherRole, publishedLimits } from './publications.ts'
 
-/** A concurrency limit, the role of its publisher, and the time in seconds. `0.5.0` writes the row as that release does. */
-type Publication = readonly [concurrency: number, role: PublisherRole | '0.5.0', atSeconds?: number]
+/** A concurrency limit, the role of its publisher, and the time in seconds. `stored` stands for a row that has limits, but no publications. */
+type Publication = readonly [concurrency: number, role: PublisherRole | 'stored', atSeconds?: number]
 
 function rowAfter(publications: readonly Publication[]): Published {
   let row: Published = { limits: null }
   for (const [concurrency, role, atSeconds = 0] of publications) {
-    if (role === '0.5.0') row.limits = { concurrency }
+    if (role === 'stored') row.limits = { concurrency }
     else row = afterPublication(row, { concurrency }, role, atSeconds * 1_000)
   }
   return row
@@ -43,14 +43,14 @@ test.each<[string, Publication[], number]>([
   ],
   [
     'a worker, whatever producers publish later',
-    [[2, 'worker'], ...repeated(9, 'producer', 0, 20, 40, 60, 80), [9, '0.5.0']],
+    [[2, 'worker'], ...repeated(9, 'producer', 0, 20, 40, 60, 80)],
     2,
   ],
   ['the newer worker during a rolling deployment', [...deployed, [9, 'worker']], 2],
   [
-    'the newer worker, although its predecessor ran on 0.5.0',
+    'the newer worker, although the row has no publication of its predecessor',
     [
-      [9, '0.5.0'],
+      [9, 'stored'],
       [2, 'worker'],
       [9, 'worker'],
     ],
@@ -78,7 +78,6 @@ test.each<[string, Publication[], number]>([
   ],
   ['does not apply after an outage of the cluster', [...deployed, ...repeated(9, 'worker', 0, 86_400)], 2],
   ['ends when the newer code returns', [...rolledBack, [2, 'worker', 61]], 2],
-  ['to 0.5.0 applies too', [[2, 'worker'], [9, '0.5.0'], ...repeated(9, 'unknown', 0, 15, 30, 45, 60)], 9],
 ])('[QU22] a rollback %s', (_name, publications, concurrency) =>
   expect(publishedLimits(rowAfter(publications))).toEqual({ concurrency }),
 )

@@ -3,8 +3,7 @@ import { valuesEqual } from '../values/value.ts'
 import { withinBytes } from './bounded-list.ts'
 import type { QueueLimits } from './definition.ts'
 
-/** `unknown`: a leader acts for a process of 0.5.0 or earlier, which writes `limits` without a role. */
-export type PublisherRole = 'worker' | 'producer' | 'unknown'
+export type PublisherRole = 'worker' | 'producer'
 
 export interface Publications {
   /** The distinct limits that were published, the newest first. Only the first publication of each counts. */
@@ -16,7 +15,7 @@ export interface Publications {
 }
 
 export interface Published {
-  /** Null until a process has published them. A process of 0.5.0 or earlier replaces them unconditionally. */
+  /** Null until a process has published them. */
   limits: QueueLimits | null
   publications?: Publications | undefined
 }
@@ -43,7 +42,7 @@ export function afterPublication(
 ): Required<Published> {
   const { ofWorkers, challenge, history: earlier = [] } = publications ?? {}
   const known = ofWorkers === undefined && stored !== null ? including(earlier, stored) : earlier
-  const history = role === 'unknown' ? known : including(known, limits)
+  const history = including(known, limits)
   const adopted = { limits, publications: { history, ...(role === 'worker' && { ofWorkers: limits }) } }
   if (ofWorkers === undefined) return adopted
   if (role === 'producer') return { limits: stored, publications: { ...publications, history } }

@@ -21,7 +21,7 @@ export function queueRow(name: string): string {
   return rowKey(queueType, queueKey(name))
 }
 
-/** From cluster version 5, the state of a queue has its own partition, so that queues depend on different groups (QU19). */
+/** The state of a queue has its own partition, so that queues depend on different groups (QU19). */
 export function slotsKey(name: string): string {
   return `${queueType}.${name}`
 }
@@ -57,7 +57,7 @@ export type RateLog = readonly (readonly [atMs: number, count: number])[]
 
 /** In `slotsRow`, `limits` is a copy of `publishedLimits` of the other row, and `publications` has no meaning. */
 export interface QueueState extends Published {
-  /** An operator's limits. They are separate, because any process, also of 0.4.0, can replace `limits`. */
+  /** An operator's limits. They are separate, because any process can replace `limits`. */
   overrides?: QueueLimits | undefined
   isPaused?: true | undefined
   /** The end of the pause that a step has requested, in Unix milliseconds. */
@@ -119,7 +119,7 @@ export const queueActor: Actor<{
   /** Returns the state for `moveIn`, or undefined if no process has published the queue. */
   moveOut(state: QueueState): QueueState | undefined
   moveIn(state: QueueState, moved: QueueState): void
-  /** Clients of 0.4.0 read the count from the row that has the published limits. */
+  /** The status reads this copy while the group that has the state is unavailable. */
   copyAdmitted(state: QueueState, admitted: number): void
   /** The worker will start no lease above the sequence number `received`. */
   depart(state: QueueState, departure: { readonly worker: string; readonly received: number }): void

@@ -1,14 +1,12 @@
 /** The part of the saga state machine that reconciles a journal with the deployed definition. Pure. */
+import { completeStepList } from '../../upgrade/step-list.ts'
 import { isPlain, type Journal, type StepRecord, type StepSpec } from './journal.ts'
 
 /** [SG5, SG17] Takes from the worker's code what may change while the saga runs. */
 export function adopt(journal: Journal, definition: readonly StepSpec[]): void {
   if (journal.workflow !== undefined || definition[0]?.kind === 'workflow') return
   if (!journal.hasStepList) {
-    const specs = new Map(definition.map(({ queue: _, ...spec }) => [spec.name, spec]))
-    // [SG28]
-    for (const { name, kind } of definition) if (kind === 'wait') specs.delete(name)
-    if (journal.steps.every(({ name }) => specs.has(name))) completeStepList(journal, specs)
+    completeStepList(journal, definition)
     return
   }
   if (journal.attempt === 0 && definition.length > journal.steps.length && journal.steps.every(isPlain)) {
@@ -37,24 +35,6 @@ export function adopt(journal: Journal, definition: readonly StepSpec[]): void {
   }
 }
 
-function completeStepList(journal: Journal, specs: ReadonlyMap<string, StepSpec>): void {
-  const done = journal.steps.filter(({ state }) => state === 'done').map(({ name }) => name)
-  const names = [...specs.values()]
-    .filter(({ name, retired }) => !retired || journal.steps.some(step => step.name === name))
-    .map(({ name }) => name)
-  journal.steps = Array.from(new Set([...done, ...names]), name => {
-    const spec = specs.get(name) as StepSpec
-    const known = journal.steps.find(step => step.name === name)
-    if (known === undefined || (known.state === 'inDoubt' && spec.kind === 'change')) return pendingStep(spec)
-    return { ...known, ...spec, undo: spec.undo }
-  })
-  journal.hasStepList = true
-}
-
 export function activeSteps(definition: readonly StepSpec[]): StepRecord[] {
-  return definition.filter(({ retired }) => !retired).map(pendingStep)
-}
-
-function pendingStep(spec: StepSpec): StepRecord {
-  return { ...spec, state: 'pending' }
+  return definition.filter(({ retired }) => !retired).map(spec => ({ ...spec, state: 'pending' }))
 }

@@ -131,8 +131,6 @@ export interface Restart {
   readonly type: 'restart'
   /** [WF14] Only from the parent of a child. */
   readonly args?: Json
-  /** Whether the cluster version allows a `RestartRecord`. */
-  readonly isRecorded?: boolean | undefined
   /** The indexes of the steps, or of the history entries, whose results are discarded. They are valid for these `restarts`. */
   readonly from?: { readonly indexes: readonly number[]; readonly restarts: number } | undefined
 }
@@ -183,8 +181,6 @@ export interface SagaEffects {
   readonly wallMs?: number | undefined
   /** The same in microseconds. Each call in a process returns a higher number. */
   order?(): number
-  /** Whether the cluster has version 5. Previews do not know, so they may predict a claim that then waits for its queue. */
-  supportsExtendedJournals?(): boolean
   /** The collections of a workflow. */
   readonly history?: { append(entry: HistoryEntry): unknown; clear(): void } | undefined
   readonly stream?: { append(entry: StreamEntry): unknown; clear(): void } | undefined

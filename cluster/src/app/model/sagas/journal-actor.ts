@@ -1,5 +1,4 @@
 import { assert, type Json, usageError, withCode } from '@synod/runtime/protocol'
-import { Unavailable } from '../../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type Collection, collection } from '../collections/collection.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
@@ -28,7 +27,6 @@ import {
 import {
   bufferedSignals,
   decodeJournal,
-  encodeJournal,
   type StoredJournal,
   type StoredTrace,
   timerNames,
@@ -109,13 +107,13 @@ export function journalActor(
     const isReady = readinessOf(type, journal) !== undefined
     if (isReady !== (journal.readyAt !== undefined)) journal.readyAt = isReady ? out.order?.() : undefined
     // [SG42]
-    if (isReady && settings.supportsWorkflows()) out.cancelTimer('wake')
+    if (isReady) out.cancelTimer('wake')
     if (journal.trace !== undefined && isFinished(journal)) {
       if (journal.workflow ?? journal.failure) journal.traceId = journal.trace.traceparent.split('-')[1]
       delete journal.trace
     }
     if (journal.workflow?.movedArgs === undefined) (state as Collections).input?.clear()
-    store(state, encodeJournal(journal, settings.writesLegacyFormat()))
+    store(state, { $saga: journal })
   }
   const effectsOn = (
     state: object,
@@ -130,7 +128,6 @@ export function journalActor(
       retain: (durationMs = settings.retentionMs) => timer(timerNames.expire, durationMs),
       wallMs,
       order: () => settings.order(wallMs ?? 0),
-      supportsExtendedJournals: () => settings.supportsExtendedJournals(),
       history: history && journal && bufferedHistory(journal, history),
       stream,
     }
@@ -163,8 +160,7 @@ export function journalActor(
       journal.progressMs = settings.nowMs(type, context.key)
     }
     const { input } = state as Collections
-    if (input !== undefined && isAccepted && settings.supportsExtendedJournals())
-      moveArgs(journal, events, input)
+    if (input !== undefined && isAccepted) moveArgs(journal, events, input)
     if (input !== undefined && args !== undefined) restoreArgs(journal, args)
     save(state, journal, out)
     return isAccepted
@@ -175,8 +171,6 @@ export function journalActor(
     context: Context,
     replaced?: Journal,
   ): StoredJournal => {
-    if (needsLibraryRecords(request)) requireVersion(type, settings)
-    if (needsWorkflows(request)) requireWorkflows(type, settings)
     const signals = replaced?.signals ?? bufferedSignals(state)
     if (signals === undefined && replaced === undefined) settings.requireCapacity(type, context.key)
     else context.cancelTimer(timerNames.expire)
@@ -252,7 +246,6 @@ export function journalActor(
           return { journal, outcome: isAccepted ? 'accepted' : 'late' }
         }
         if (journal === undefined && hasHistory) {
-          requireWorkflows(type, settings)
           const $signals = [...(bufferedSignals(state) ?? []), signal]
           if ($signals.length === 1) settings.requireCapacity(type, context.key)
           if (storedSizeOf($signals) > workflowLimits.inboxBytes) throw fullInbox(type, context.key)
@@ -331,7 +324,6 @@ function buffer(
   const signals = bufferedSignals(state) ?? []
   const earlier = signals.find(({ name, step }) => name === signal.name || step === signal.step)
   if (earlier !== undefined) return repetitionOf(earlier, signal)
-  requireVersion(type, settings)
   if (signals.length === 0) settings.requireCapacity(type, context.key)
   if (signals.length >= sagaLimits.maxSignals) {
     throw usageError(
@@ -341,45 +333,6 @@ function buffer(
   replaceState(state, { $signals: [...signals, signal] })
   context.timer(timerNames.expire, settings.retentionMs)
   return 'buffered'
-}
-
-export function needsLibraryRecords({ atMs, definition }: Start): boolean {
-  return atMs !== undefined || !definition.every(spec => spec.retired || isPlain(spec))
-}
-
-/** [SG29] The error is retryable, because a member that has just joined learns the version a few seconds later. */
-function requireVersion(type: string, settings: RecordSettings): void {
-  if (!settings.writesLegacyFormat()) return
-  throw new Unavailable(
-    `saga ${type}: signals, dates and conditions need cluster version 3; no changes were applied. ` +
-      'Upgrade all members to 0.3.0, and run: synod upgrade --confirm',
-  )
-}
-
-export function needsWorkflows({ definition }: Start): boolean {
-  return definition.some(
-    ({ kind, queue, retired }) => kind === 'workflow' || (queue !== undefined && !retired),
-  )
-}
-
-/** The feature for which a start needs cluster version 5, if any. */
-export function extendedFeatureOf(
-  type: string,
-  { definition: [first], retention, priority }: Start,
-): string | undefined {
-  if (first?.isJob) return `job ${type}`
-  if (first?.unwindOnCancel) return `unwindOnCancel of workflow ${type}`
-  if (retention !== undefined) return `the retention of ${type}`
-  return priority === undefined ? undefined : 'the option priority of start'
-}
-
-/** [SG46] Retryable, like `requireVersion`. */
-export function requireWorkflows(type: string, settings: Pick<RecordSettings, 'supportsWorkflows'>): void {
-  if (settings.supportsWorkflows()) return
-  throw new Unavailable(
-    `${type}: workflows, queues and restarts need cluster version 4; no changes were applied. ` +
-      'Upgrade all members and workers to 0.4.0, and run: synod upgrade --confirm',
-  )
 }
 
 /** [WF16] */

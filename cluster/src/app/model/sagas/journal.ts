@@ -106,7 +106,7 @@ export interface StepRecord extends StepSpec {
   crashes?: number | undefined
   /** The last error. */
   error?: string | undefined
-  /** The time of the first of its consecutive failures, or null if `error` is not a failure (JB21). 0.6.0 does not set it. */
+  /** The time of the first of its consecutive failures, or null if `error` is not a failure (JB21). Missing if that is unknown. */
   failingSinceMs?: number | null | undefined
   /** Set while the step waits for its retry. */
   backoffMs?: number | undefined
@@ -457,7 +457,7 @@ export function usesQueue(journal: Journal, step: StepRecord): boolean {
   return actionFor(journal, step) === 'execute' ? !needsEvaluation(step) : hasUndoTicket(journal, step)
 }
 
-/** A client of 0.4.0 does not clear `isUndoQueued` when it ends a compensation or restarts the run. */
+/** A stored step can still have `isUndoQueued` after its compensation has ended, or its run has restarted. */
 export function hasUndoTicket({ failure }: Journal, step: StepRecord): boolean {
   return step.isUndoQueued === true && failure !== null && mayHaveHappened(step) && isRunnable(step)
 }
@@ -483,9 +483,4 @@ export function isQueued(journal: Journal, step: StepRecord): boolean {
 /** With the open operations of a workflow. */
 export function allSteps({ steps, workflow }: Journal): readonly StepRecord[] {
   return workflow === undefined ? steps : [...steps, ...workflow.open]
-}
-
-/** [SG46] Whether release 0.3.0 would misread the journal. */
-export function needsWorkflowSupport({ workflow, parent, restarts, steps }: Journal): boolean {
-  return (workflow ?? parent ?? restarts) !== undefined || steps.some(({ queue }) => queue !== undefined)
 }

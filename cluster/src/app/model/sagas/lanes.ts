@@ -76,7 +76,7 @@ export function isReadyForRetry(journal: Journal): boolean {
   )
 }
 
-/** Without decoding, so undefined for the format of 0.2.0. The row may hold any JSON value (AP37). */
+/** Without decoding, so undefined for a flat journal (SG17). The row may hold any JSON value (AP37). */
 export function currentJournalIn(row: Row | undefined): StoredJournal | undefined {
   const state = row?.state as
     | { readonly $saga?: StoredJournal; readonly isAsked?: boolean }
@@ -115,7 +115,7 @@ export function ticketsOf(journal: Journal): QueuedStep[] {
   const tickets: QueuedStep[] = []
   for (const step of allSteps(journal)) {
     if (step.queue === undefined || step.queuedAt === undefined) continue
-    // A worker of 0.4.0 does not free the slot of a compensation.
+    // A stored step can have a slot although its compensation has ended.
     if (isCompensated(step)) continue
     const status = step.slot ?? statusWithoutSlot(journal, step)
     if (status !== undefined) tickets.push({ step, ticket: step.queue, status })

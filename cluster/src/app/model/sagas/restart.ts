@@ -12,11 +12,7 @@ import { park } from './step-transitions.ts'
 import { stepFor } from './waits.ts'
 
 /** A child is restarted through its parent. */
-export function resetForRestart(
-  journal: Journal,
-  { args, from, isRecorded }: Restart,
-  out: SagaEffects,
-): boolean {
+export function resetForRestart(journal: Journal, { args, from }: Restart, out: SagaEffects): boolean {
   if (
     journal.failure === null ||
     !isFinished(journal) ||
@@ -25,7 +21,7 @@ export function resetForRestart(
     return false
   // The arguments of a newer request must be applied last (JB18).
   if (journal.followedBy === 'debounce') return false
-  // 0.3.0 expired the arguments of failed sagas too.
+  // Its arguments have expired.
   if ((journal as StoredJournal).argsDigest !== undefined) return false
   const { workflow, restarts = 0 } = journal
   if (from !== undefined && from.restarts !== restarts) return false
@@ -53,13 +49,11 @@ export function resetForRestart(
       !workflow.epoch &&
       digestOf(args) !== (workflow.movedArgs?.digest ?? digestOf(journal.args))
     Object.assign(workflow, {
-      restart: isRecorded
-        ? {
-            restarts: restarts + 1,
-            retried: retried.length > 0 ? retried : undefined,
-            discarded: discarded.length > 0 ? discarded.slice(-workflowLimits.retriedRanges) : undefined,
-          }
-        : undefined,
+      restart: {
+        restarts: restarts + 1,
+        retried: retried.length > 0 ? retried : undefined,
+        discarded: discarded.length > 0 ? discarded.slice(-workflowLimits.retriedRanges) : undefined,
+      },
       argsChangedAt: hasOtherArgs ? workflow.length : workflow.argsChangedAt,
       unhandled: undefined,
       cancellation: undefined,

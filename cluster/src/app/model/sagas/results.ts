@@ -1,6 +1,6 @@
 /** The values that pass between steps: which results a journal can store, and what later steps and callers receive. */
 import { transactionLimits } from '@synod/actors'
-import { flawOf, flawText, type Json, usageError } from '@synod/runtime/protocol'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../../client/errors.ts'
 import { needsTags, storedSizeOf } from '../values/tags.ts'
 import { copyValue, maxDepth, storableCopy } from '../values/value.ts'
@@ -16,13 +16,6 @@ const enclosingLevels = 5
 /** Returns a copy. Throws a `TypeError` if a record cannot store the value. `what` names it. */
 export function requireStorable(value: unknown, what: string): Json | undefined {
   return storableCopy(value, what, maxDepth - enclosingLevels) as Json | undefined
-}
-
-/** Throws a `TypeError` if storing the value would prevent a rollback (VL4). */
-export function requireSupported<Value>(value: Value, what: string, supportsTags: boolean): Value {
-  const flaw = supportsTags || value === undefined ? undefined : flawOf(value, 'json')
-  if (flaw === undefined) return value
-  throw usageError(`${flawText(what, flaw)}, or finalize the upgrade to 0.5.0`)
 }
 
 /** The limit for arguments and results together. The rest of the row is reserved, so that errors can always be recorded. */
@@ -92,31 +85,11 @@ export function requireResult(
 }
 
 /** [SG13] The event for a call that has returned. Never throws, because the call has happened. */
-export function callSucceeded(
-  saga: Saga,
-  journal: Journal,
-  step: string,
-  value: unknown,
-  supportsTags: boolean,
-): Succeeded {
+export function callSucceeded(saga: Saga, journal: Journal, step: string, value: unknown): Succeeded {
   try {
-    const result = requireResult(saga, journal, step, value)
-    return {
-      type: 'succeeded',
-      result: requireSupported(result, `the result of step ${step} of ${saga.type}`, supportsTags),
-    }
+    return { type: 'succeeded', result: requireResult(saga, journal, step, value) }
   } catch (error) {
     return { type: 'succeeded', resultError: messageOf(error), result: jsonForm(journal, value) }
-  }
-}
-
-/** Whether the result of a call is stored in the same way at every cluster version. */
-export function isJsonResult(value: unknown): boolean {
-  try {
-    return !needsTags(requireStorable(value, 'the result'))
-  } catch {
-    // The caller reports the cause when it stores the result.
-    return false
   }
 }
 

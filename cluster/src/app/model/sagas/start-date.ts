@@ -4,7 +4,7 @@ import type { Journal } from './journal.ts'
 
 /** A cancellation or a predecessor removes the timer of the start, so the journal needs the date itself. */
 export function recordStartDate(journal: Journal, { atMs, delayMs }: Start, out: SagaEffects): void {
-  if (out.wallMs === undefined || !out.supportsExtendedJournals?.()) return
+  if (out.wallMs === undefined) return
   if (atMs !== undefined) journal.notBefore = { atMs }
   else if (delayMs) journal.notBefore = { atMs: out.wallMs + delayMs, isDelay: true }
 }
@@ -20,7 +20,7 @@ export function awaitStartDate(journal: Journal, out: SagaEffects): void {
   if (journal.predecessor === undefined) out.setTimer('wait', { at: atMs })
 }
 
-/** A process of 0.5.0 may have moved the date without updating `notBefore`, which must not delay a later restart. */
+/** A date that has passed must not delay a later restart. */
 export function passStartDate(journal: Journal): void {
   journal.startAtMs = null
   if (journal.notBefore !== undefined && !journal.notBefore.isDelay) journal.notBefore = undefined

@@ -80,7 +80,7 @@ export interface SagaStatus {
   readonly steps: readonly StepStatus[]
   /** The stack and the causes of the error that failed the saga, or else of its latest failed attempt. */
   readonly stack?: string
-  /** In Unix milliseconds. Missing if an earlier release started the saga. */
+  /** In Unix milliseconds. Missing if the journal does not record it. */
   readonly startedAt?: number
   /** When it reached its final state. */
   readonly endedAt?: number

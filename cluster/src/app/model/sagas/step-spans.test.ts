@@ -7,41 +7,35 @@ import { Impossible } from './errors.ts'
 
 const traced = { spanAttributes: {} }
 
-test.each([2, 3])(
-  '[OT5] steps stay in their trace after a retry and a crash, at cluster level %i',
-  async level => {
-    const sdk = registerSdk()
-    let attempts = 0
-    const call = async () => {
-      if (++attempts === 1) throw new RangeError('declined')
-      return attempts === 2 ? hang() : mark('bank')
-    }
-    const steps = { hold: append('held'), charge: { call } }
-    await withService(
-      async service => {
-        service.deploy(steps)
-        void service.run()
-        await service.until(() => attempts === 2)
-        service.deploy(steps)
-        await service.run()
-      },
-      { ...traced, level: () => level },
-    )
-    expect(sdk.paths()).toContain('orders run > orders.charge > bank')
-    const { traceId, spanId } = sdk.named('orders.hold')[0]?.parentSpanContext ?? {}
-    const start = { traceId, spanId }
-    expect(sdk.named('orders.charge')).toMatchObject([
-      {
-        parentSpanContext: start,
-        links: [],
-        attributes: { 'synod.saga.attempt': 1, 'error.type': 'RangeError' },
-      },
-      { parentSpanContext: start, links: [{ context: start }], attributes: { 'synod.saga.attempt': 3 } },
-    ])
-    expect(sdk.named('orders.charge').map(retriesOf)).toEqual([[], ['worker_lost']])
-    expect(sdk.named('orders run').flatMap(({ links }) => links)).toMatchObject([{ context: start }])
-  },
-)
+test('[OT5] steps stay in their trace after a retry and a crash', async () => {
+  const sdk = registerSdk()
+  let attempts = 0
+  const call = async () => {
+    if (++attempts === 1) throw new RangeError('declined')
+    return attempts === 2 ? hang() : mark('bank')
+  }
+  const steps = { hold: append('held'), charge: { call } }
+  await withService(async service => {
+    service.deploy(steps)
+    void service.run()
+    await service.until(() => attempts === 2)
+    service.deploy(steps)
+    await service.run()
+  }, traced)
+  expect(sdk.paths()).toContain('orders run > orders.charge > bank')
+  const { traceId, spanId } = sdk.named('orders.hold')[0]?.parentSpanContext ?? {}
+  const start = { traceId, spanId }
+  expect(sdk.named('orders.charge')).toMatchObject([
+    {
+      parentSpanContext: start,
+      links: [],
+      attributes: { 'synod.saga.attempt': 1, 'error.type': 'RangeError' },
+    },
+    { parentSpanContext: start, links: [{ context: start }], attributes: { 'synod.saga.attempt': 3 } },
+  ])
+  expect(sdk.named('orders.charge').map(retriesOf)).toEqual([[], ['worker_lost']])
+  expect(sdk.named('orders run').flatMap(({ links }) => links)).toMatchObject([{ context: start }])
+})
 
 test.each([0, 1])('[OT5] a delayed saga keeps the trace flags %i and the trace state', async traceFlags => {
   const sdk = registerSdk()

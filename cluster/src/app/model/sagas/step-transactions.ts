@@ -71,12 +71,6 @@ export function dropRecordsOfClosedSteps(journal: Journal, { actions }: Advance)
   journal.transactions = kept.length > 0 ? kept : undefined
 }
 
-/** Whether a worker could claim a run that has records. One of 0.5.0 would ignore them, and repeat the transactions. */
-export function needsRecordAwareWorker(journal: Journal): boolean {
-  if (journal.transactions === undefined) return false
-  return journal.lease === null ? !mayBeLeased(journal) : journal.isDue
-}
-
 /** A UUID (RFC 9562, version 8), because some services accept no other idempotency keys. */
 export function uniqueKeyOf(journalId: string, stepKey: string): string {
   const hex = hash('sha256', `${journalId} ${stepKey}`)

@@ -140,7 +140,7 @@ export function countFailure(
   attempt: number,
   wallMs: number | undefined,
 ): void {
-  // The date outlasts a lost worker, and an earlier release that clears the error.
+  // The date outlasts a lost worker.
   const sinceMs = isFailing(step) ? step.failingSinceMs : undefined
   step.failingSinceMs = isFailure && !isShutdown ? (sinceMs ?? wallMs) : null
   const isFree =

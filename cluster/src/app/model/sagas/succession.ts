@@ -11,7 +11,6 @@ export function hasEnded(journal: Journal): boolean {
   return isTerminal(journal) && task !== 'execute' && task !== 'compensate'
 }
 
-/** Without timers, the run looks delayed to a process of 0.5.0, which therefore leaves it alone. */
 export function holdBehind(journal: Journal, predecessor: string, out: SagaEffects): void {
   journal.predecessor = predecessor
   out.cancelTimer('wait')

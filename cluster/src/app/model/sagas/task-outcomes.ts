@@ -40,7 +40,7 @@ export function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, 
       // Unlike a call, a change can still be prevented.
       if (step.kind === 'change' && journal.failure !== null) return false
       recordStack(journal, undefined)
-      onSucceeded(journal, step, outcome, out)
+      onSucceeded(journal, step, outcome)
       break
     case 'rejected':
       recordStack(journal, outcome.stack)
@@ -94,18 +94,12 @@ function onEvaluated(journal: Journal, step: StepRecord, { isOmitted, atMs, erro
   step.atMs ??= atMs
 }
 
-function onSucceeded(
-  journal: Journal,
-  step: StepRecord,
-  { result, resultError }: Succeeded,
-  out: SagaEffects,
-): void {
+function onSucceeded(journal: Journal, step: StepRecord, { result, resultError }: Succeeded): void {
   conclude(step, 'done')
   Object.assign(step, { result, resultError })
   if (resultError === undefined || step.undo === undefined || journal.failure !== null) return
-  // A later compensation would lack its input, so the saga stops here. 0.4.0 cannot keep such a step parked (SG13).
-  if (out.supportsExtendedJournals?.()) step.isUnconfirmed = true
-  else fail(journal, step, 'invalidResult', resultError)
+  // A later compensation would lack its input, so the saga stops here (SG13).
+  step.isUnconfirmed = true
 }
 
 function onFailed(

@@ -1,9 +1,4 @@
-/**
- * Places the compensating calls of a failed run in the queues of their steps (QU8, QU9). Pure.
- *
- * A compensation needs a slot only while it has a ticket. A client of 0.4.0 issues no tickets, so the journals that it writes
- * still reach a worker.
- */
+/** Places the compensating calls of a failed run in the queues of their steps (QU8, QU9). They need a slot only while they have a ticket. Pure. */
 import type { SagaEffects } from './events.ts'
 import {
   actionFor,
@@ -20,7 +15,7 @@ import { enqueue, nextTicketTime } from './step-transitions.ts'
 
 /** Only a step whose turn has come gets a ticket. Otherwise it could hold the slot that its predecessor needs. */
 export function issueUndoTickets(journal: Journal, out: SagaEffects): void {
-  if (journal.failure === null || journal.lease !== null || !out.supportsExtendedJournals?.()) return
+  if (journal.failure === null || journal.lease !== null) return
   for (const step of outstanding(journal).filter(isRunnable)) {
     if (step.queue !== undefined && step.undo === 'call' && !hasUndoTicket(journal, step)) {
       // A call in doubt is repeated first, and keeps its place for that.

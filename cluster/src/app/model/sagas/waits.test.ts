@@ -204,29 +204,6 @@ test('[SG28] an added wait applies to new sagas, and code without the condition 
     expect([await service.ledger('old'), await service.ledger()]).toEqual([['ship'], []])
   }))
 
-test('[SG29] below level 3, nothing is written, but a new member waits to learn the level', () => {
-  let level = 2
-  return withService(
-    async service => {
-      for (const [step, options] of [
-        [ship, { at: never }],
-        [{ ...ship, when: () => true }, {}],
-        [paid, {}],
-      ] as const) {
-        service.deploy({ step })
-        await expect(start(service, options)).rejects.toThrow('upgrade --confirm')
-      }
-      await expect(signal(service)).rejects.toThrow('upgrade --confirm')
-      service.deploy({ paid })
-      const sent = signal(service)
-      await service.sleep(500)
-      level = 3
-      expect(await sent).toBe('buffered')
-    },
-    { level: () => level },
-  )
-})
-
 test.each([
   [{ wait: '' }, 'use a signal name'],
   [{ wait: 'first' }, 'an earlier step waits for signal first'],

@@ -74,9 +74,6 @@ function consumeSignal(journal: Journal, step: StepRecord): boolean {
 
 /** [SG25] For a saga that has just failed. */
 export function closeWaits(journal: Journal): void {
-  // An earlier release may have set the date, without recording it for a restart.
-  if (typeof journal.startAtMs === 'number')
-    journal.notBefore = { ...journal.notBefore, atMs: journal.startAtMs }
   if (journal.startAtMs !== undefined) journal.startAtMs = null
   for (const step of journal.steps.filter(isOpen)) {
     if (!consumeSignal(journal, step)) step.state = 'pending'

@@ -91,9 +91,8 @@ export class Agenda {
     const { earliestMs, wallMs } = this.#now()
     this.cancel(name)
     if (typeof timer === 'number') {
-      // A member of an earlier release reports no wall clock.
-      this.#logicalMs = Math.round((Number.isFinite(wallMs) ? wallMs : Date.now()) - (earliestMs - timer))
-      // An actor without dates may be in a cluster whose version does not allow them (WT7).
+      this.#logicalMs = Math.round(wallMs - (earliestMs - timer))
+      // Only an actor with dates can have a backlog that a new timer must precede (WT16).
       if (this.#scheduled.dates !== undefined && !this.#isInternal) this.#firing = { atMs: this.#logicalMs }
       return this.#logicalMs
     }
@@ -176,13 +175,6 @@ export class Agenda {
     }
     const schedule = scheduleOf(name, due)
     if (typeof current === 'object' && valuesEqual(current.schedule ?? null, schedule)) return current
-    const { wallMs } = this.#now()
-    if (!Number.isFinite(wallMs)) {
-      throw new Unavailable(
-        'cron schedules need cluster version 3; no changes were applied. ' +
-          'Upgrade all members to 0.3.0, and run: synod upgrade --confirm',
-      )
-    }
     const atMs = nextOccurrence(schedule, this.#logicalNow())
     if (Number.isFinite(atMs)) return { atMs, schedule }
     throw usageError(`timer ${name}: cron is ${inspect(due.cron)}, which matches no future date`)

@@ -8,7 +8,7 @@ export interface DateTimer {
   /** In Unix milliseconds. For a schedule, its next occurrence. */
   readonly atMs: number
   readonly schedule?: Schedule
-  /** [WT16] When a date was set; in a handler, the time at which that was due. 0.3.0 does not write it. */
+  /** [WT16] When a date was set; in a handler, the time at which that was due. A stored date may lack it. */
   readonly setMs?: number
   /** [WT16] How many consecutive handlers have set a timer that was due at once. */
   readonly chain?: number
@@ -30,7 +30,7 @@ export interface SagaRequest {
   readonly trace?: StoredTrace
 }
 
-/** Empty fields are omitted. `dates` and `outbox` need cluster version 3. */
+/** Empty fields are omitted. */
 export interface Scheduled {
   /** Timer → when it is due, by the clock of the group. */
   readonly timers?: Readonly<Record<string, number>>

@@ -1,21 +1,21 @@
 /**
- * [SG17] The saga journal of 0.2.0, which that release can continue, with `$saga` as an additional field. If 0.2.0 has changed
- * its own fields since they were written, `$saga` is out of date, and the journal is derived from those fields alone.
+ * [SG17] Reads the flat journals and `once` records of 0.2.0. Below cluster version 3, later releases wrote the same fields, and
+ * added `$saga`. If 0.2.0 has changed its own fields since then, `$saga` is out of date, and the journal is derived from them alone.
  */
 import { type Json, sameJson } from '@synod/runtime/protocol'
+import type { OnceRecord } from '../model/idempotency/once.ts'
 import {
   isCompensated,
   isPassed,
   isPlain,
-  isTerminal,
   outstanding,
   type SagaFailure,
   type StepRecord,
-} from '../sagas/journal.ts'
-import type { StoredJournal } from '../sagas/journal-format.ts'
+} from '../model/sagas/journal.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
 
 /** The journal of 0.2.0. */
-export interface LegacyJournal {
+export interface FlatJournal {
   args: Json
   done: { readonly step: string; readonly result?: Json | undefined }[]
   /** Empty before the start and after the end. */
@@ -38,17 +38,7 @@ export interface LegacyJournal {
   } | null
 }
 
-export const emptyLegacyJournal: Readonly<LegacyJournal> = {
-  args: null,
-  done: [],
-  next: '',
-  isLate: false,
-  isIdle: false,
-  isAsked: false,
-  reason: null,
-  undo: [],
-  trouble: null,
-}
+const flatFields = ['isAsked', 'args', 'done', 'next', 'isLate', 'isIdle', 'reason', 'undo', 'trouble']
 
 /** 0.2.0 leaves a saga alone if it names an unknown step. */
 const guardStep = '(needs Synod 0.3.0)'
@@ -57,38 +47,37 @@ interface Extended {
   readonly $saga?: StoredJournal
 }
 
-export function isLegacyJournal(state: object): state is LegacyJournal {
-  return 'isAsked' in state && Object.keys(emptyLegacyJournal).every(field => field in state)
+export function isFlatJournal(state: object): state is FlatJournal {
+  return flatFields.every(field => field in state)
 }
 
-export function encodeLegacyJournal(journal: StoredJournal): object {
-  const legacy = toLegacy(journal)
-  const $saga = { ...journal, args: null, steps: journal.steps.map(step => ({ ...step, result: undefined })) }
-  // 0.2.0 deletes an expired journal by resetting its own fields, so an additional one would keep the row forever.
-  if (!isTerminal(journal)) return { ...legacy, $saga }
-  return { ...legacy, trouble: { step: '', message: '', sinceMs: 1, times: 0, $saga } }
+/** A `once` record is a journal with one step. */
+export function decodeFlatOnce({ done: [step] }: FlatJournal): OnceRecord | undefined {
+  return step && { isExpired: false, result: step.result }
 }
 
-export function decodeLegacyJournal(state: LegacyJournal & Extended): StoredJournal | undefined {
+export function decodeFlatJournal(state: FlatJournal & Extended): StoredJournal | undefined {
   if (state.done.length === 0 && state.next === '' && state.reason === null && !state.isLate) return undefined
+  // A finished journal has `$saga` within `trouble`, which 0.2.0 resets when it deletes the row.
   const final = (state.trouble as Extended | null)?.$saga
   const extension = final ?? state.$saga
-  if (extension === undefined) return fromLegacy(state)
+  if (extension === undefined) return fromFlat(state)
   const results = new Map(state.done.map(({ step, result }) => [step, result]))
   const steps = extension.steps.map(step => ({ ...step, result: results.get(step.name) }))
   const journal = { ...extension, args: state.args, steps }
   const isCurrent =
     final !== undefined ||
     state.undo.includes(guardStep) ||
-    sameJson(controlFields(toLegacy(journal)), controlFields(state))
-  return isCurrent ? journal : fromLegacy(state, extension)
+    sameJson(controlFields(toFlat(journal)), controlFields(state))
+  return isCurrent ? journal : fromFlat(state, extension)
 }
 
-function controlFields({ done, next, isLate, isIdle, isAsked, reason, undo, trouble }: LegacyJournal): Json {
+function controlFields({ done, next, isLate, isIdle, isAsked, reason, undo, trouble }: FlatJournal): Json {
   return [done.length, next, isLate, isIdle, isAsked, reason, undo, trouble]
 }
 
-function toLegacy(journal: StoredJournal): LegacyJournal {
+/** The fields that were stored beside this `$saga`. */
+function toFlat(journal: StoredJournal): FlatJournal {
   const { args, steps, failure, lease, isDue, hasStepList, progressMs = 0 } = journal
   const open = outstanding(journal)
   const failing = open.find(({ error }) => error !== undefined)
@@ -122,8 +111,8 @@ function toLegacy(journal: StoredJournal): LegacyJournal {
 }
 
 /** `outdated`: the journal before 0.2.0 changed the row. */
-function fromLegacy(legacy: LegacyJournal, outdated?: StoredJournal): StoredJournal {
-  const { args, done, next, isLate, isIdle, reason, undo, trouble } = legacy
+function fromFlat(flat: FlatJournal, outdated?: StoredJournal): StoredJournal {
+  const { args, done, next, isLate, isIdle, reason, undo, trouble } = flat
   const isCompleted = reason === null && next === '' && !isLate
   const isOver = isCompleted || (reason !== null && undo.length === 0)
   const inDoubt = (reason === null ? [next] : undo).filter(
@@ -140,7 +129,7 @@ function fromLegacy(legacy: LegacyJournal, outdated?: StoredJournal): StoredJour
     ),
     ...inDoubt.map(name => record(name, 'inDoubt')),
   ]
-  const failure = legacyFailure(legacy)
+  const failure = flatFailure(flat)
   return {
     id: outdated?.id ?? '',
     ...(outdated?.trace && { trace: outdated.trace }),
@@ -157,7 +146,7 @@ function fromLegacy(legacy: LegacyJournal, outdated?: StoredJournal): StoredJour
   }
 }
 
-function legacyFailure({ reason, isLate, next }: LegacyJournal): SagaFailure | null {
+function flatFailure({ reason, isLate, next }: FlatJournal): SagaFailure | null {
   if (reason !== null) return { ...reason, cause: isLate ? 'deadline' : 'rejected' }
   return isLate ? { step: next, message: 'it did not end in time', cause: 'deadline' } : null
 }
