@@ -26,7 +26,7 @@ const smallName = `${count(smallActors)} actors`
 const hotActors = 10_000
 const callers = 64
 const goals = { rssMb: 600, delayMs: 20, timesSmall: 2 } as const
-/** An earlier release keeps all actors in its heap. */
+/** For the release that is compared, which may keep all actors in its heap. */
 const released = { maxActors: 1_000_000, heapMb: 4_096 } as const
 /** With 10 million actors, this is a day of keys at 100 per second. */
 const keysPerActor = 0.864

@@ -2,7 +2,7 @@
  * `pnpm build:packages`: builds the `synod` package into `dist/`, where an install from git finds it, packs it into
  * `dist/packages/`, and prints the tarball's path. `node build.ts <folder>` writes only the tarball, into that folder.
  */
-import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pack } from '../src/cli/pack.ts'
@@ -34,8 +34,6 @@ try {
       rmSync(join(root, file), { recursive: true, force: true })
       cpSync(join(draft, file), join(root, file), { recursive: true })
     }
-    // Install scripts written for 0.1.0 and 0.2.0 look for the command under this file name.
-    copyFileSync(tarball, join(target, `synod-cli-${manifest.version}.tgz`))
   }
   console.log(tarball)
 } finally {

@@ -52,7 +52,16 @@ test("installing the package cannot change an application's OpenTelemetry versio
   expect(names.filter(name => name.startsWith('@opentelemetry/'))).toEqual([])
 })
 
-test('the dependencies of 0.4.0 stay installed, because its examples import some without declaring them', () => {
-  const released = ['@hono/node-server', 'fastest-levenshtein', 'hono', 'nanoid', 'pino', 'ws', 'yaml', 'zod']
-  expect(Object.keys(require('./package.json').dependencies)).toEqual(expect.arrayContaining(released))
+test('the libraries that users can update stay installed', () => {
+  const updatable = [
+    '@hono/node-server',
+    'fastest-levenshtein',
+    'hono',
+    'nanoid',
+    'pino',
+    'ws',
+    'yaml',
+    'zod',
+  ]
+  expect(Object.keys(require('./package.json').dependencies)).toEqual(expect.arrayContaining(updatable))
 })

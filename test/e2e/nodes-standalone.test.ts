@@ -1,5 +1,5 @@
 /** The node pages of `synod dashboard`, without a launcher. */
-import { readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@playwright/test'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
@@ -8,7 +8,6 @@ import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
 import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
-import { checkOut } from '../releases/released.ts'
 import { checkAppearance } from './appearance.ts'
 import { withDashboard } from './standalone.ts'
 
@@ -31,12 +30,10 @@ test('[NP3] a viewer sees the node of an application, and no secret in its log',
   }).finally(orders.stop)
 })
 
-test('[NP4] a node of the previous release, a dead node, and a dead dashboard', async ({ page }) => {
-  const source = await checkOut('d7cd9f5c')
-  let program = join(source, 'cluster/src/cli/main.ts')
+test('[NP4] a dead node, and a dead dashboard', async ({ page }) => {
   const nodes = new Nodes({
     members: localMembers(await freeBasePort()),
-    command: () => [process.execPath, program, 'node', '--config'],
+    command: () => [process.execPath, clusterProgram, 'node', '--config'],
   })
   const secretFile = join(nodes.folder, 'secret')
   const summary = page.getByRole('region', { name: 'Process' })
@@ -44,17 +41,12 @@ test('[NP4] a node of the previous release, a dead node, and a dead dashboard', 
   const notice = page.getByRole('status', { name: 'Data sources' })
   try {
     await nodes.startAll()
-    await nodes.stop('n1')
-    program = clusterProgram
-    nodes.start('n1')
-    await nodes.ready('n1')
     await withDashboard({ url: nodes.url('n1'), secretFile }, async (dashboard, stop) => {
       await page.goto(loginLink(dashboard, adminToken(readFileSync(secretFile, 'utf8').trim()), 'operator'))
       await page.waitForURL(`${dashboard}/`)
       await page.goto(`${dashboard}/nodes/n3`)
-      await expect(summary).toContainText(/Version0\.2\.0Uptime\d.*CPU–.*Memory\d/)
-      await expect(page.getByRole('figure', { name: 'Event loop utilization' })).toContainText('% at')
-      await expect(log).toContainText('Read it on the host of n3')
+      await expect(summary).toContainText(/Version\d.*Uptime\d.*Memory\d/)
+      await expect(log).toContainText('listening')
 
       // No page has asked for its log yet.
       await nodes.stop('n1', 'SIGKILL')
@@ -72,6 +64,5 @@ test('[NP4] a node of the previous release, a dead node, and a dead dashboard', 
     })
   } finally {
     await nodes.destroy()
-    rmSync(source, { recursive: true })
   }
 })

@@ -73,8 +73,7 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   expect(orders.service.refunds).toEqual(['orders/us/8/charge'])
   await expect(page.getByRole('link', { name: 'Show sagas' })).toBeHidden()
 
-  // [DB29] A link to the former list of unfinished sagas.
-  await page.goto(`${orders.dashboard}/actors?of=sagas&saga=invoices/march`)
+  await page.goto(`${orders.dashboard}/workflows?state=unfinished&run=invoices/march`)
   const invoice = page.getByRole('region', { name: 'Run report' })
   await expect(invoice).toContainText('waiting at payment: signal paid, until 2100-01-01')
   await expect(invoice).toContainText('omitted')

@@ -9,16 +9,15 @@ test.beforeAll(({ cluster }) => cluster.run('order', 'demo'))
 
 const rowWith = (page: Page, text: RegExp) => page.getByRole('row').filter({ hasText: text }).first()
 
-test('[DB29] the paths of the Transactions page lead to Traces, with their parameters', async ({ page }) => {
-  await page.goto('/transactions?win=60000&group=stock.0')
-  await expect(page).toHaveURL(/\/traces\?(?=.*win=60000)(?=.*group=stock.0)(?=.*sort=newest)/)
+test('a request in the list leads to its trace, whose address can be opened again', async ({ page }) => {
+  await page.goto('/traces?win=60000&group=stock.0&sort=newest')
   await expect(page.getByRole('heading', { name: 'No transactions in doubt' })).toBeVisible()
   await rowWith(page, /checkout /)
     .getByRole('button')
     .click()
   await page.waitForURL(/\/traces\/[0-9a-f]{32}.*at=\d+/)
   const url = new URL(page.url())
-  await page.goto(url.href.replace('/traces/', '/transactions/'))
+  await page.goto(url.href)
   await expect(page.getByRole('heading', { level: 1, name: /^Checkout/ })).toBeVisible()
   expect(new URL(page.url()).pathname).toBe(url.pathname)
   expect(new URL(page.url()).searchParams.get('at')).toBe(url.searchParams.get('at'))
@@ -26,14 +25,11 @@ test('[DB29] the paths of the Transactions page lead to Traces, with their param
   await expect(page.getByRole('table', { name: 'Requests' })).toBeVisible()
 })
 
-test('[DB29] the paths of the Actors page lead to the nodes, with their parameters', async ({ page }) => {
+test('the address of a node page selects its runtime actors', async ({ page }) => {
   const table = page.getByRole('table', { name: 'Runtime actors' })
-  await page.goto('/actors?win=60000&find=acceptor+orders')
-  await expect(page).toHaveURL(/\/nodes\?(?=.*win=60000)(?=.*tab=actors)/)
+  await page.goto('/nodes?tab=actors&win=60000&find=acceptor+orders')
   await expect(table.getByRole('button', { name: 'acceptor/orders.0' })).toHaveCount(3)
-  await page.goto('/actors/n2/fullness/main')
-  await page.waitForURL(/\/nodes\/n2\?/)
-  await page.reload()
+  await page.goto('/nodes/n2?tab=actors&actor=n2/fullness/main')
   await expect(table.getByRole('button', { name: 'acceptor/orders.0' })).toHaveCount(1)
   await expect(rowWith(page, /^fullness\/main \(gossip\)n2/)).toHaveAttribute('aria-current', 'true')
   const inspector = page.getByRole('region', { name: 'fullness/main on n2' })

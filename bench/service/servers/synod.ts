@@ -92,8 +92,7 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
     type: 'calls',
     steps: { a: { call: charge }, b: { call: charge }, c: { call: charge } },
   })
-  // Releases before 0.4.0 have no workflows.
-  const PayWorkflow = (workflow as typeof workflow | undefined)?.({
+  const PayWorkflow = workflow({
     type: 'payflows',
     async run(ctx, { from, to }: Payment) {
       await ctx.transaction('debit', tx => tx.get(Account, from).add({ amount: -1 }), {
@@ -105,7 +104,7 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
   })
   const model = {
     actors: hasIndexes ? [Account, Items, Products, Bookings] : [Account],
-    sagas: PayWorkflow ? [Pay, Calls, PayWorkflow] : [Pay, Calls],
+    sagas: [Pay, Calls, PayWorkflow],
   }
   const joinAs = async ({ peerPort, ...member }: Member): Promise<Synod.Application> => {
     const app = await join({ ...member, ...model, server: createServer().listen(peerPort, '127.0.0.1') })
@@ -125,7 +124,7 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
       }),
     saga: (from, to, id) => app.run(Pay, id, { from, to }),
     calls: id => app.run(Calls, id),
-    workflow: PayWorkflow && ((from, to, id) => app.run(PayWorkflow, id, { from, to })),
+    workflow: (from, to, id) => app.run(PayWorkflow, id, { from, to }),
     book: (id, { room, start }) =>
       (app as Synod.Application).transaction(async tx => {
         const overlapping = range({

@@ -109,7 +109,7 @@ async function fromAnyNode<Body>(found: FoundCluster, path: string, call: Reques
   throw mostRelevant(failed)
 }
 
-/** [DA14] During a deployment, only some members may have the type or the route. */
+/** [DA14] During a deployment, only some members may have the type. */
 async function fromDefiningMember<Body>(found: FoundCluster, path: string): Promise<Body> {
   const failed: FailedRequest[] = []
   for await (const reply of repliesOf<Body>(found, path, {})) {
@@ -118,11 +118,7 @@ async function fromDefiningMember<Body>(found: FoundCluster, path: string): Prom
     failed.push(reply)
   }
   const relevant = failed.find(one => one.isExplained) ?? failed.find(({ kind }) => kind === 'notFound')
-  if (relevant !== undefined) throw relevant.failure
-  if (!failed.some(({ kind }) => kind === 'unsupported')) throw mostRelevant(failed)
-  throw new Failure(
-    'a search by index needs an application with a member of a release after 0.5.0: upgrade a member, and connect to it',
-  )
+  throw relevant?.failure ?? mostRelevant(failed)
 }
 
 /** Asks one node after another, as long as the caller continues. */
@@ -158,8 +154,7 @@ async function send<Body>(
     const failure = error instanceof Failure ? error : new Failure(`${url}: ${(error as Error).message}`)
     if (problem === 'not-found') return { kind: 'notFound', failure: new ActorNotFound(failure.message) }
     if (problem === 'no-such-route') {
-      const message =
-        'this cluster serves no actors: for a standalone cluster, use synod kv; for an application, upgrade its members to 0.4.0 or later'
+      const message = 'this cluster serves no actors: for a standalone cluster, use synod kv'
       return { kind: 'unsupported', failure: new Failure(message) }
     }
     // Any other 404 is from the application's own server, before it has joined. The 503 of a proxy is not definite.

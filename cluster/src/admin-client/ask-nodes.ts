@@ -8,9 +8,6 @@ import { factsOf, RequestFailure } from './request-failure.ts'
 export type NodeAnswer<Answer> = NodeAt &
   ({ readonly answer: Answer } | { readonly problem: string; readonly isUnauthorized?: boolean })
 
-/** @deprecated */
-export type Told<Answer> = NodeAnswer<Answer>
-
 /**
  * A healthy node answers at once, a busy one within a second or two. A request to all nodes waits no longer for any
  * of them.

@@ -23,9 +23,7 @@ export class NotSent extends Error {
 /** The entry point responds, but its node ignores `Synod-Node`. */
 export class CannotRelay extends Error {
   constructor(entry: string) {
-    super(
-      `the node at ${entry} cannot relay requests: it needs a release after 0.3.0, and a proxy must pass the Synod-Node header`,
-    )
+    super(`the node at ${entry} cannot relay requests: a proxy must pass the Synod-Node header`)
   }
 }
 

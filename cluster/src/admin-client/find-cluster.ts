@@ -11,7 +11,6 @@ import { relayHeaders } from '../node/http/relay-headers.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { serverAt } from '../process/port-token.ts'
 import { isAlive } from '../process/process-id.ts'
-import { problemReasonIn } from './compat/responses.ts'
 import { reasonOf } from './entry-point.ts'
 import { addRoutes, type NodeAt, routedFetch, setEntryPoints } from './node-routes.ts'
 import { dataHelp, usualData } from './paths.ts'
@@ -250,7 +249,7 @@ export async function answerOf(response: Response, url: string, earlierEffect?: 
   const facts = {
     isOutcomeUnknown: earlierEffect !== undefined || type === 'urn:synod:problem:outcome-unknown',
     isUnauthorized: type === 'urn:synod:problem:unauthorized',
-    isStateCorrupt: (reason ?? problemReasonIn(detail)) === 'stateCorrupt',
+    isStateCorrupt: reason === 'stateCorrupt',
   }
   throw new RequestFailure(`${detail}${remedy}${more}`, facts, code)
 }

@@ -1,12 +1,10 @@
 /** One more node, which joins a cluster while the others serve: the launcher starts it, or somebody on another machine. */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ShardMap } from '@synod/actors'
-import { oldestClusterVersion } from '@synod/runtime/host'
-import { type NodeId, supports } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import { clusterLine } from '../config/command.ts'
 import type { NodeStatus } from '../launcher/node-process.ts'
 import type { NodeOrder } from '../node/members/nodes.ts'
-import type { NodeStatusReport } from '../node/status/node-status.ts'
 import { hasMajority, takesPart } from '../overview/majority.ts'
 import type { Overview } from '../overview/overview.ts'
 import { Failure } from '../process/failure.ts'
@@ -32,7 +30,6 @@ export async function joinNode(
   isReadReplica = false,
 ): Promise<NodeAt> {
   const { nodes } = await whenOpen(found)
-  if (isReadReplica) await requireReadReplicas(found)
   const map = await askAny<ShardMap>(found, '/map')
   const hasRole = (id: string): boolean => (map.nodes?.[id as NodeId]?.readReplica === true) === isReadReplica
   const back = Object.entries(nodes).find(
@@ -47,22 +44,6 @@ export async function joinNode(
   const url = `${found.launcher}/api/nodes${isReadReplica ? '?readReplica=true' : ''}`
   const answer = await request(url, { method: 'POST', token: found.token, timeoutMs: readyWithinMs })
   return (await answerOf(answer, url)) as NodeStatus
-}
-
-/** [ME16] Fails before a process is started. The launcher of an earlier release would start a voter. */
-export async function requireReadReplicas(found: FoundCluster): Promise<void> {
-  // A new cluster reaches its level a few seconds after it has started.
-  const deadlineMs = performance.now() + electionMs
-  for (;;) {
-    const { level } = await askAny<NodeStatusReport>(found, '/now')
-    if (level !== undefined && supports(level.level, 'readReplicas')) return
-    if (level?.level !== oldestClusterVersion || level.next !== undefined || performance.now() > deadlineMs) {
-      throw new Failure(
-        'read replicas require release 0.3.0 on all nodes, so no node was added; finalize the upgrade first (this disables rollback): synod upgrade --confirm',
-      )
-    }
-    await pause(lookMs)
-  }
 }
 
 /** Resolves when a read replica has copied all groups. */

@@ -1,8 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import type { LinkStatus } from '@synod/runtime/host'
 import { expect, onTestFinished, test } from 'vitest'
-import { closeCauseOf } from './compat/responses.ts'
 import { answerOf, request, wasNotSent } from './find-cluster.ts'
 import { factsOf } from './request-failure.ts'
 
@@ -26,16 +24,8 @@ test.each([
   [{ detail: 'may have taken effect' }, { isOutcomeUnknown: false }],
   [{ type: 'urn:synod:problem:unauthorized' }, { isUnauthorized: true }],
   [{ reason: 'stateCorrupt' }, { isStateCorrupt: true }],
-  [{ detail: 'kv.db: the state file is corrupt' }, { isStateCorrupt: true }],
+  [{ detail: 'kv.db: the state file is corrupt' }, { isStateCorrupt: false }],
 ])('the problem %j means %j', async (problem, facts) => {
   const response = Response.json({ detail: 'reworded', ...problem }, { status: 500 })
   expect(await answerOf(response, 'n1').catch(factsOf)).toMatchObject(facts)
-})
-
-test.each([
-  [{ lastClose: 'TLS handshake with n2 failed' }, 'tls'],
-  [{ lastClose: 'the peer closed: disagree: other members' }, 'disagree'],
-  [{ lastClose: 'TLS in a reason', lastCloseCause: 'broken' }, 'broken'],
-])('the text of %j counts only if its release reports no cause', (link, cause) => {
-  expect(closeCauseOf(link as LinkStatus)).toBe(cause)
 })

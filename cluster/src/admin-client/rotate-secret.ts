@@ -56,7 +56,5 @@ async function membersIn(data: string): Promise<FoundCluster> {
 async function askLauncher({ launcher, token }: FoundCluster, body?: object): Promise<RotationProgress> {
   const url = `${launcher}/api/secret`
   const response = await request(url, { token, body, method: body === undefined ? 'GET' : 'POST' })
-  if (response.status === 404)
-    throw new Failure('the launcher runs an earlier release: stop the cluster and start it again first')
   return (await answerOf(response, url)) as RotationProgress
 }

@@ -41,7 +41,6 @@ interface NodeProblem {
 
 export const operationTimeoutMs = 30_000
 const concurrentRestarts = 16
-const noSuchRoute = '"urn:synod:problem:no-such-route"'
 
 /** Takes each group from its most recent replica. Throws `Failure` if no node can list sagas. */
 export async function listSagas(found: FoundCluster, query: SagaQuery): Promise<SagaList> {
@@ -91,9 +90,7 @@ export async function readSaga(
 
 /** One page of the runs of all groups, including finished ones. Throws `Failure` if no node can read it. */
 export async function listRuns(found: FoundCluster, query: RunQuery): Promise<RunList> {
-  // An earlier release would reject the prefix as invalid. A node that has the route for counts can also search.
-  const nodes = query.prefix === undefined ? found.nodes : [(await readFromAny(found, '/counts')).node]
-  return (await readFromAny<RunList>({ ...found, nodes }, `/runs?${queryString(query)}`)).body
+  return (await readFromAny<RunList>(found, `/runs?${queryString(query)}`)).body
 }
 
 /** Throws `Failure` if no node can count the runs. */
@@ -199,20 +196,9 @@ export async function post<Result>(
       timeoutMs: operationTimeoutMs,
     })
     status = response.status
-    if (status === 404 && (await response.clone().text()).includes(noSuchRoute))
-      throw new Failure(
-        `${node.id}: its release has no ${subject} ${command}; upgrade it. No changes were applied`,
-      )
     return (await answerOf(response, url)) as Result
   } catch (error) {
     if (status === 404 || status === 409) throw new NotApplicable((error as Error).message)
-    // Earlier releases reject unknown fields, with the same problem type as for an invalid value.
-    const option = ['from', 'force'].find(name => Reflect.get(body, name) !== undefined)
-    if (status === 400 && option !== undefined && error instanceof Failure)
-      throw new Failure(
-        `${error.message}. No changes were applied. If ${node.id} runs a release before 0.5.0, upgrade it to use "${option}"`,
-        error.exitCode,
-      )
     if (status !== undefined && (isClientError(status) || status === 503)) throw error
     const message = `${(error as Error).message}; the command may have taken effect: check the status of the ${subject === 'saga' ? 'run' : subject}`
     throw new Failure(message, outcomeUnknownExitCode)
@@ -246,13 +232,6 @@ async function read<Body>(
   try {
     const response = await request(url, { token, timeoutMs })
     const text = response.status === 404 ? await response.clone().text() : ''
-    if (text.includes(noSuchRoute)) {
-      if (path === '/counts')
-        return { problem: `${node.id}: its release cannot count or search runs; upgrade it` }
-      if (/^\/(runs|history|queues)/.test(path))
-        return { problem: `${node.id}: its release has no run lists, workflows or queues; upgrade it` }
-      return { problem: `${node.id}: its release has no saga administration; upgrade it to 0.3.0 or later` }
-    }
     // Any other 404 is from the application's own server, before it has joined.
     isRejected =
       response.status === 404

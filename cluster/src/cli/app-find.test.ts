@@ -64,7 +64,7 @@ test('[DA14] a search skips the members that cannot serve it, and reports the be
     onTestFinished(() => void node.close())
     return node.url
   }
-  const old = await failing(404, 'no-such-route', 'no such route')
+  const standalone = await failing(404, 'no-such-route', 'no such route')
   const codeless = await failing(404, 'not-found', 'no code')
   const building = await failing(503, 'unavailable', 'being built')
   const search = (...urls: string[]) =>
@@ -72,10 +72,10 @@ test('[DA14] a search skips the members that cannot serve it, and reports the be
       { nodes: urls.map(url => ({ id: url, url })), launcher: undefined, token: site.token },
       { type: 'users', index: 'code', value: '42' },
     )
-  expect((await search(old, codeless, building, site.url)).actors).toHaveLength(2)
-  await expect(search(old, codeless, building)).rejects.toThrow('being built')
-  await expect(search(old, codeless)).rejects.toThrow('no code')
-  await expect(search(old)).rejects.toThrow('a release after 0.5.0')
+  expect((await search(standalone, codeless, building, site.url)).actors).toHaveLength(2)
+  await expect(search(standalone, codeless, building)).rejects.toThrow('being built')
+  await expect(search(standalone, codeless)).rejects.toThrow('no code')
+  await expect(search(standalone)).rejects.toThrow('this cluster serves no actors')
 })
 
 test('[DA13] an unreadable actor makes the result incomplete, even without a match', async () => {

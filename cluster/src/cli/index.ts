@@ -9,7 +9,7 @@ export {
   listIndexes,
   readActor,
 } from '../admin-client/actors.ts'
-export { answered, askAll, askAny, askOne, type NodeAnswer, type Told } from '../admin-client/ask-nodes.ts'
+export { answered, askAll, askAny, askOne, type NodeAnswer } from '../admin-client/ask-nodes.ts'
 export { callAny } from '../admin-client/call-node.ts'
 export type { FoundCluster } from '../admin-client/find-cluster.ts'
 export { dataOption } from '../admin-client/paths.ts'

@@ -54,11 +54,3 @@ test('[RT13] a long purge is polled, and reports the runs that it has skipped', 
     posts: 1,
   })
 })
-
-test('a member of an earlier release is reported', async () => {
-  const missing = { type: 'urn:synod:problem:no-such-route', status: 404, detail: 'no route' }
-  expect(await run('pause mail', { 'POST /admin/sagas/queues/pause': missing })).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('has no queue pause; upgrade it'),
-  })
-})

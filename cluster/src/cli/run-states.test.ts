@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect, Impossible, job, queue, saga, workflow } from '../app/index.ts'
 import { startOrders } from '../app/join/admin.fixture.ts'
 import { entryText } from '../node/logging/entry-text.ts'
-import { displayedState } from '../text/run-state.ts'
 import { cluster } from './program.fixture.ts'
 
 describe('with a real application', () => {
@@ -103,14 +102,6 @@ describe('with a real application', () => {
     )
     expect(() => job({ type: 'others', run: fail, onFailure: 1 as never })).toThrow('job others: onFailure')
   })
-})
-
-test.each([
-  [{ state: 'running' }, 'running'],
-  [{ state: 'compensated', failure: { cause: 'rejected' } }, 'failed'],
-  [{ state: 'compensated', failure: { cause: 'cancelled' } }, 'cancelled'],
-])('[SG70] a run that an earlier release reports as %j is %s', (run, state) => {
-  expect(displayedState(run)).toBe(state)
 })
 
 test('[SG70] a log entry in a terminal does not call a job a saga, or a failed run compensated', () => {

@@ -29,7 +29,7 @@ test.each([
     const problem = { type: 'urn:synod:problem:bad-request', status: 400, detail: 'body: unknown key' }
     expect(await send(command, flags, problem)).toMatchObject({
       code: 2,
-      err: expect.stringContaining('before 0.5.0'),
+      err: expect.stringContaining('body: unknown key'),
       bodies: [{ ...id, ...options }],
     })
   },

@@ -111,7 +111,7 @@ describe('with a real application', () => {
 
 describe('with scripted nodes', () => {
   const noRoute = { type: 'urn:synod:problem:no-such-route', status: 404, detail: 'no such route' }
-  const oldNode = { 'GET /admin/sagas': noRoute, 'GET /admin/sagas/status': noRoute }
+  const withoutRoutes = { 'GET /admin/sagas': noRoute, 'GET /admin/sagas/status': noRoute }
   const replica = (group: string, position: number, isLeader: boolean, key: string) => {
     const sagas = [
       { type: 'orders', key, state: 'parked', waitingFor: '', stalledMs: position, isStuck: true },
@@ -133,7 +133,7 @@ describe('with scripted nodes', () => {
     const found = await start(
       listing(replica('app.0', 1, false, 'stale'), replica('app.1', 5, true, 'b')),
       listing(replica('app.0', 2, true, 'a')),
-      oldNode,
+      withoutRoutes,
     )
     expect(await listSagas(found, { limit: 10 })).toMatchObject({
       sagas: [{ key: 'b' }, { key: 'a' }],
@@ -148,7 +148,7 @@ describe('with scripted nodes', () => {
       listing(replica('app.0', 1, false, 'a')),
       /incomplete.*app.0 may be out of date.*app.1 are missing/,
     ],
-    ['an older release', oldNode, /n1: its release has no saga administration/],
+    ['a node without the route', withoutRoutes, /n1: no such route/],
   ])('the list reports %s', async (_, script, message) => {
     const { nodes } = await start(script)
     expect(await cluster('saga', 'list', '--url', String(nodes[0]?.url))).toMatchObject({
@@ -157,9 +157,14 @@ describe('with scripted nodes', () => {
     })
   })
 
-  test('a command passes over old and dead nodes, and is never sent twice', async () => {
+  test('a command passes over nodes that cannot serve it, and is never sent twice', async () => {
     const losesResponse = { 'GET /admin/sagas/status': {}, 'POST /admin/sagas/skip': 'hang up' }
-    const found = await start(oldNode, { 'GET /admin/sagas/status': 'hang up' }, losesResponse, losesResponse)
+    const found = await start(
+      withoutRoutes,
+      { 'GET /admin/sagas/status': 'hang up' },
+      losesResponse,
+      losesResponse,
+    )
     await expect(commandSaga(found, 'skip', { type: 'orders', key: 'a' })).rejects.toMatchObject({
       exitCode: 3,
     })

@@ -1,7 +1,6 @@
 /** Converts a node's response to results, or to an error that says whether the call took effect. */
 import type { OperationResult, ReadAnswer, ScanAnswer, TransactAnswer } from '@synod/actors'
 import type { SocketFailure } from '../node/socket/socket-frame.ts'
-import { lacksFollowerReads } from './compat/rejections.ts'
 import type { NoAnswer } from './connection.ts'
 import { DefiniteError, IndefiniteError, Refused, TokenRejected, Unavailable } from './errors.ts'
 import { type Traced, withTrace } from './trace-hint.ts'
@@ -61,11 +60,6 @@ export function readError(response: CallResponse): Error {
   }
   if (response.type === 'transacted' || response.status === 'ok')
     return new Error(`unexpected response to a read: ${response.type}`)
-  if (response.status === 'invalid' && lacksFollowerReads(response.detail))
-    return new DefiniteError(
-      'follower reads need release 0.3.0: upgrade this node, or omit maxAgeMs',
-      response.trace,
-    )
   return response.status === 'invalid' || response.status === 'refused'
     ? new DefiniteError(response.detail, response.trace)
     : new Unavailable(withTrace(response.detail, response), response.trace)

@@ -12,7 +12,7 @@ import type { OnKey } from './optimistic-retry.ts'
 import type { ClientTls } from './options.ts'
 import { releaseOf, requestOf, toBeFilledIn } from './request.ts'
 
-/** How often the routes are polled. Changes of leader do not wait for this, except on nodes of release 0.3.0. */
+/** How often the routes are polled. Changes of leader do not wait for this. */
 const pollIntervalMs = 1_000
 const askMs = 2_000
 
@@ -104,11 +104,6 @@ export class Router {
   shouldRetry(tried: ReadonlySet<Connection>, group: string | undefined): boolean {
     if (group !== undefined && this.#leaders.isRecovering(group)) return true
     return this.except(tried, group) !== undefined || this.#connections.some(one => one.isStarting)
-  }
-
-  /** @deprecated Use `shouldRetry`. */
-  hasOther(tried: ReadonlySet<Connection>): boolean {
-    return this.shouldRetry(tried, undefined)
   }
 
   /** Searches from the home connection on. */

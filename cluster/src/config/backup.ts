@@ -16,7 +16,7 @@ export function isBucket(location: string): boolean {
 export function locationProblem(base: string, location: string): string | undefined {
   if (!isBucket(location)) {
     const isUrl = /^[\s"']*(s3(:|\/\/)|[a-z][a-z\d+]+:\/\/)/i.test(location)
-    // Earlier releases created a local folder for a URL.
+    // An existing folder with such a name may hold backups, which must stay in use.
     return isUrl && !existsSync(pathFrom(base, location))
       ? 'must be a path or s3://bucket/prefix; for another S3-compatible service, also set AWS_ENDPOINT_URL'
       : undefined

@@ -67,7 +67,7 @@ describe('`~` in a path', () => {
     expect(loadNodeConfig(file, folder)).toMatchObject(read)
   })
 
-  test('is a folder of that name if an earlier version has made one', () => {
+  test('is a folder of that name if one exists', () => {
     mkdirSync(join(at, '~', 'shop'), { recursive: true })
     const file = write('files/home.yaml', 'data: ~/shop')
     expect(loadClusterConfig(file, {}, folder).data).toBe(join(at, '~', 'shop'))
@@ -172,18 +172,6 @@ describe('a cluster configuration', () => {
       'bad.yaml:2: keyspaces.orders.replication: unknown replication "paxso"; did you mean "paxos"?',
     ],
     [
-      'keyspaces:\n  kv: { concurrency: mvcc }',
-      'bad.yaml:2: keyspaces.kv.concurrency: only 2pl is supported, and it is the default: remove this setting',
-    ],
-    [
-      'transactions:\n  commit: 3pc',
-      'bad.yaml:2: transactions.commit: only 2pc-escrow is supported, and it is the default: remove this setting',
-    ],
-    [
-      'transactions:\n  isolation: snapshot',
-      'bad.yaml:2: transactions.isolation: only serializable is supported, and it is the default: remove this setting',
-    ],
-    [
       'nodes: 1\nkeyspaces:\n  kv: { replicas: 3 }',
       'bad.yaml:3: keyspaces.kv.replicas: 3 replicas need 3 nodes, and the cluster has 1',
     ],
@@ -243,16 +231,15 @@ describe('a cluster configuration', () => {
     expect(problems(() => loadClusterConfig(file, {}, folder))).toEqual([named + why])
   })
 
-  test('from an earlier version still starts, with one line about settings to delete', () => {
+  test('names each setting that is not configurable, with its line', () => {
     const file = write(
       'old.yaml',
-      'nodes: 3\nkeyspaces:\n  kv: { replication: paxos, partition: hash, concurrency: 2pl }\n' +
-        '  books: { partition: hash }\ntransactions: { commit: 2pc-escrow, isolation: serializable }\n',
+      'keyspaces:\n  kv: { partition: hash }\ntransactions: { commit: 2pc-escrow }\n',
     )
-    const { advice, ...config } = loadClusterConfig(file, {}, folder)
-    expect(advice).toBe('old.yaml:3: delete partition, concurrency, transactions: no longer configurable')
-    const today = write('today.yaml', 'keyspaces: { kv: { replication: paxos }, books: {} }')
-    expect({ advice: undefined, ...config }).toEqual(loadClusterConfig(today, {}, folder))
+    expect(problems(() => loadClusterConfig(file, {}, folder))).toEqual([
+      expect.stringContaining('old.yaml:2: unknown key "partition" in keyspaces.kv'),
+      expect.stringContaining('old.yaml:3: unknown key "transactions"'),
+    ])
   })
 
   test('reports all problems at once', () => {

@@ -166,7 +166,7 @@ export function loadClusterConfig(
   const lastStart = (): string => 'settings of the last start (--config replaces them)'
   const parsed: Parsed<ClusterInput> =
     file === undefined
-      ? { value: validate(clusterSchema, saved, lastStart), place: lastStart, deprecated: [] }
+      ? { value: validate(clusterSchema, saved, lastStart), place: lastStart }
       : readYaml(clusterSchema, resolve(base, file), file)
   const folder = file === undefined ? base : dirname(resolve(base, file))
   const { tokenFile: typedToken, ...others } = flags
@@ -201,7 +201,7 @@ export function loadClusterConfig(
     jaeger: value.jaeger,
     shop: value.shop,
     unsaid: unsaidOf(value),
-    advice: kept.length > 0 ? notice : adviceOn(parsed),
+    advice: kept.length > 0 ? notice : undefined,
     ...settle(value, value.nodes, parsed.place, folder),
   }
 }
@@ -235,8 +235,7 @@ function checkFlags(flags: SettingFlags): Partial<Pick<ClusterInput, keyof Setti
 export function loadNodeConfig(file: string, base: string): NodeConfig {
   const path = resolve(base, file)
   const folder = dirname(path)
-  const parsed = readYaml(nodeSchema, path, file)
-  const { value, place } = parsed
+  const { value, place } = readYaml(nodeSchema, path, file)
   const members = Object.entries(value.members).map(([id, at]) => ({ id, ...splitEndpoint(at) }))
   const later = Object.entries(value.later).map(([id, at]) => ({ id, ...splitEndpoint(at) }))
   const self = [...members, ...later].find(({ id }) => id === value.node)
@@ -275,7 +274,7 @@ export function loadNodeConfig(file: string, base: string): NodeConfig {
     ...(value.tls && { tls: resolveTls(value.tls, folder) }),
     logFile: value.logFile === undefined ? undefined : pathFrom(folder, value.logFile),
     statusPage: value.statusPage,
-    advice: adviceOn(parsed) ?? secretAdvice,
+    advice: secretAdvice,
     ...settle(value, members.length, place, folder),
   }
 }
@@ -305,14 +304,6 @@ function settle(
     ...(idempotency && { idempotency }),
     ...(recordValues === false && { recordValues }),
   }
-}
-
-/** One line about everything in the file that should be deleted. */
-function adviceOn({ deprecated, place }: Pick<Parsed<unknown>, 'deprecated' | 'place'>): string | undefined {
-  const [first] = deprecated
-  if (first === undefined) return undefined
-  const names = new Set(deprecated.map(path => path.at(-1)))
-  return `${place(first)}: delete ${[...names].join(', ')}: no longer configurable`
 }
 
 function readYaml<Schema extends z.ZodType>(

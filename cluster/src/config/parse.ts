@@ -1,6 +1,6 @@
 /** Reads YAML against a schema. Errors name the file, the line and the nearest valid name. */
 import { isMap, isScalar, LineCounter, parseDocument } from 'yaml'
-import { z } from 'zod'
+import type { z } from 'zod'
 import { ConfigError } from './config-error.ts'
 import { suggestion } from './suggestions.ts'
 
@@ -9,8 +9,6 @@ export type Path = readonly PropertyKey[]
 export interface Parsed<Value> {
   readonly value: Value
   readonly place: (path: Path) => string
-  /** Settings that are still accepted, but should be deleted. */
-  readonly deprecated: readonly Path[]
 }
 type Issue = z.core.$ZodIssue
 
@@ -35,7 +33,7 @@ export function parseYaml<Schema extends z.ZodType>(
     const line = lineOf(path)
     return line === undefined ? origin : `${origin}:${line}`
   }
-  return { value: validate(schema, value, place), place, deprecated: deprecatedIn(schema, value) }
+  return { value: validate(schema, value, place), place }
 }
 
 /** Throws `ConfigError`. `place` names the source of the value at a path. */
@@ -72,23 +70,7 @@ function knownKeys(schema: z.ZodType, path: Path): string[] {
     const shape = shapeOf(at)
     at = unwrap(shape === undefined ? recordValue(at) : shape[String(step)])
   }
-  const shape = shapeOf(at) ?? {}
-  return Object.keys(shape).filter(key => !isDeprecated(shape[key]))
-}
-
-function deprecatedIn(schema: unknown, value: unknown, path: Path = []): Path[] {
-  if (typeof value !== 'object' || value === null) return []
-  const at = unwrap(schema)
-  const shape = shapeOf(at)
-  return Object.entries(value).flatMap(([key, inner]) => {
-    const known = shape === undefined ? recordValue(at) : shape[key]
-    const here = [...path, key]
-    return isDeprecated(known) ? [here] : deprecatedIn(known, inner, here)
-  })
-}
-
-function isDeprecated(schema: unknown): boolean {
-  return schema instanceof z.ZodType && schema.meta()?.deprecated === true
+  return Object.keys(shapeOf(at) ?? {})
 }
 
 interface Wrapped {

@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path'
 /** An absolute path. Relative ones are relative to `base`. */
 export function pathFrom(base: string, path: string): string {
   const literal = resolve(base, path)
-  // Earlier versions made a folder named `~`. What lies in it stays in use.
+  // An existing folder named `~` may hold data, which must stay in use.
   if (!/^~(\/|$)/.test(path) || existsSync(literal)) return literal
   return join(homedir(), path.slice(1))
 }

@@ -22,13 +22,6 @@ const replication = z
     context.addIssue({ code: 'custom', message })
   })
 
-/** A setting of earlier versions that had only one possible value. A file may still contain it. */
-const outdated = (value: string) =>
-  z
-    .literal(value, { error: `only ${value} is supported, and it is the default: remove this setting` })
-    .optional()
-    .meta({ deprecated: true })
-
 const whole = (least: number, most: number) => {
   const error = `must be a whole number from ${least} to ${most}`
   return z.int({ error }).min(least, { error }).max(most, { error })
@@ -57,8 +50,6 @@ const keyspace = settings({
   weights: z.record(name, whole(0, 7), { error: 'must be a map of node ids to votes' }).optional(),
   /** Reads may miss writes. */
   eventual: flag().optional(),
-  partition: outdated('hash'),
-  concurrency: outdated('2pl'),
 })
 
 export const keyspaceDefaults = keyspace.parse({})
@@ -71,8 +62,6 @@ export const keyspaceName = z.string().regex(/^[a-z][a-z0-9-]{0,30}$/, {
 const hostName = z.string().regex(/^[\w.-]{1,253}$/, {
   error: 'must be a name without scheme and port, for example shop.example.org',
 })
-
-const transactions = settings({ commit: outdated('2pc-escrow'), isolation: outdated('serializable') })
 
 const limits = settings({
   /** How many requests may wait for an answer in one node. Beyond it, they are refused as overloaded. */
@@ -105,13 +94,12 @@ const shared = {
   /** Whether the nodes run the shop: its keyspaces, services and routes. */
   shop: flag().optional(),
   keyspaces: z.record(keyspaceName, keyspace, { error: 'must be a map of names to settings' }).prefault({}),
-  transactions: transactions.optional().meta({ deprecated: true }),
   faults: flag().default(false),
   deadlineMs: whole(100, 600_000).default(10_000),
   limits: limits.prefault({}),
-  /** How long an `Idempotency-Key` is retained. No default here: earlier releases reject node files with this setting. */
+  /** How long an `Idempotency-Key` is retained. */
   idempotency: settings({ retentionMs: whole(1_000, 365 * 86_400_000).optional() }).optional(),
-  /** Whether the flight recorder stores values. No default here, for the same reason. */
+  /** Whether the flight recorder stores values. */
   recordValues: flag().optional(),
   /** Backups that the cluster makes by itself. */
   backup: settings({

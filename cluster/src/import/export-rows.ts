@@ -30,7 +30,7 @@ import {
   untagInput,
 } from './record.ts'
 import type { Staging } from './staging.ts'
-import { type Cluster, requireKeyspace, requireSupportedRow } from './target.ts'
+import { type Cluster, requireKeyspace } from './target.ts'
 
 export interface ExportSelection {
   readonly keyspaces?: readonly string[] | undefined
@@ -219,7 +219,6 @@ export class ExportRows {
       throw new InvalidRow('each of "value.collections" must have a generation and a length')
     this.#noteType(type, stateVersionOf(value))
     const row = this.#withDefaults(type, value)
-    requireSupportedRow(this.#cluster, row)
     if (row !== value) checkValue(row, socketLimits.rowLevels)
     if (isTaggedRow(value)) untagInput([value.state, value.outbox])
     this.#pendingSagas += value.outbox?.length ?? 0
@@ -284,7 +283,7 @@ export class ExportRows {
       )
     if (this.#withoutClock === 0) return
     this.#reporter.warning(
-      `this export of release 0.3.0 lacks the remaining time of the timers of ${counted(this.#withoutClock, 'actor')}, so they ` +
+      `this old export lacks the remaining time of the timers of ${counted(this.#withoutClock, 'actor')}, so they ` +
         'fire late by the total uptime of the source cluster. Export again with this release, or add --source-uptime',
     )
   }

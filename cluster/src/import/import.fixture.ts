@@ -50,7 +50,7 @@ export function ndjson(rows: readonly object[]): string {
   return rows.map(row => `${JSON.stringify(row)}\n`).join('')
 }
 
-/** As release 0.3.0 writes it, unless a row has `clockMs`. */
+/** An old export, unless a row has `clockMs`. */
 export function exportOf(rows: readonly object[], keyspace = 'app'): string {
   return ndjson([
     { type: 'header', format: 1, cluster: keyspace, keyspaces: [keyspace], warnings: [] },
@@ -64,7 +64,6 @@ export function clusterWith(keyspace: string): Cluster {
   return {
     map,
     isApplication: keyspace === 'app',
-    supportsTags: true,
     initialState: async () => undefined,
     defaults: async () => [],
   }

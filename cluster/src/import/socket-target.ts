@@ -1,7 +1,6 @@
 /** A cluster or an application, reached through the client socket. That needs only keyspace permissions. */
 
 import { type Operation, type RoutesAnswer, type ShardMap, transactionLimits } from '@synod/actors'
-import { supports } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
 import { recordedVersions, recordRows } from '../app/calls/version-record.ts'
 import type { MemberResponse } from '../app/groups/remote/client-protocol.ts'
@@ -10,7 +9,6 @@ import { type InitialStateRecord, initialStateKey } from '../app/model/actors/in
 import { keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
 import type { ClusterTime } from '../app/model/environment.ts'
 import { decodeRecord } from '../app/model/values/tags.ts'
-import { isReadTooLarge } from '../client/compat/rejections.ts'
 import type { Connection } from '../client/connection.ts'
 import type { Found, OnKey } from '../client/optimistic-retry.ts'
 import { type Request, requestOf, toBeFilledIn } from '../client/request.ts'
@@ -29,7 +27,6 @@ const concurrentQuorumWrites = 64
 export class SocketTarget implements Target {
   map: ShardMap = { epoch: 0, keyspaces: {}, groups: {} }
   isApplication = false
-  supportsTags = false
   readonly #router: Router
   readonly #retry: RetryOptions
   readonly #session = new Session(`i.${nanoid(16)}`)
@@ -54,13 +51,7 @@ export class SocketTarget implements Target {
       // A standalone cluster can have a keyspace of that name.
       if (hello.type === 'failed' && hello.status === 'invalid') return
       if (hello.type !== 'member') throw errorOf(hello)
-      if (!supports(hello.level, 'clients'))
-        throw new Retryable(
-          'unavailable',
-          'an import needs cluster version 3: start all members, or finalize the upgrade',
-        )
       this.isApplication = true
-      this.supportsTags = supports(hello.level, 'taggedValues')
     })
   }
 
@@ -80,7 +71,7 @@ export class SocketTarget implements Target {
     while (values.length < names.length) {
       const keys = names.slice(values.length, values.length + maxReadKeys).map(key => ({ keyspace, key }))
       const response = await this.#send({ type: 'read', keys }, keys[0])
-      if (response.type === 'read' && response.status === 'refused' && isReadTooLarge(response))
+      if (response.type === 'read' && response.status === 'refused' && response.reason === 'tooLarge')
         throw new Retryable('tooLarge', response.detail)
       if (response.type !== 'read' || response.status !== 'ok') throw errorOf(response)
       values.push(...response.values)

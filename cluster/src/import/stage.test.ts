@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { type Actor, actor } from '../app/model/actors/definition.ts'
+import type { Actor } from '../app/model/actors/definition.ts'
 import { clusterWith, exportOf, ndjson, staged, Wallet } from './import.fixture.ts'
 import type { StageOptions } from './stage.ts'
 
@@ -55,17 +55,6 @@ test('[IM6] a newer module and fields that are reset cause one warning each', as
     expect.stringContaining('the application defines version 1'),
     expect.stringContaining('line 2 has no field "zip"'),
   ])
-})
-
-test('[VL4] an import stores no tags until the upgrade is finalized', async () => {
-  const Bill = actor({ type: 'bills', state: () => ({ cents: 0n }), on: {} })
-  const table = ['id,cents\na,1', { type: 'bills', actor: Bill }] as const
-  const { values } = await staged(...table, clusterWith('app'))
-  const rows = Object.entries(values).map(([key, value]) => ({ key, value }))
-  const cluster = { ...clusterWith('app'), supportsTags: false }
-  const rejected = { result: undefined, messages: [expect.stringContaining('need cluster version 5')] }
-  expect(await staged(...table, cluster)).toMatchObject(rejected)
-  expect(await staged(exportOf(rows), {}, cluster)).toMatchObject(rejected)
 })
 
 const lateZip = `id,zip\n${Array.from({ length: 10_000 }, (_, id) => `${id},80331\n`).join('')}x,01067\n`

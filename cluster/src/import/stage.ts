@@ -13,7 +13,7 @@ import { Spool } from './spool.ts'
 import type { Staging } from './staging.ts'
 import { readTable, type TableSummary } from './table/read.ts'
 import { type TableOptions, tableFormats } from './table/types.ts'
-import { type Cluster, requireKeyspace, requireSupportedRow } from './target.ts'
+import { type Cluster, requireKeyspace } from './target.ts'
 import { isTextType, type TypeOptions } from './typed-fields.ts'
 
 export const inputFormats = ['export', 'ndjson', 'json', ...tableFormats] as const
@@ -83,7 +83,7 @@ export async function stage(
         ? await stageExport(readNdjson(prepend(start, text)), options, context)
         : await stagePlain({ format, start, text }, options, context)
     const tableFormat = result.table?.format ?? 'csv'
-    // The defaults leave the ID unchanged, so that an import that 0.4.0 started can be resumed.
+    // The defaults leave the ID unchanged, because the stored checkpoints of unfinished imports contain it.
     if (tableFormat !== 'csv' || header !== undefined || nullText !== undefined)
       digest.update(JSON.stringify([tableFormat, header, nullText]))
     if (options.dates ?? options.bigints) digest.update(JSON.stringify([options.dates, options.bigints]))
@@ -244,7 +244,6 @@ async function stagePlain(
       omitted.excluded += 1
       return
     }
-    requireSupportedRow(context.cluster, record.value)
     const earlier = staging.add(record)
     if (earlier === undefined) return
     if (onDuplicate === 'fail')

@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation, ShardMap } from '@synod/actors'
 import type { VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
 import type { InitialStateRecord } from '../app/model/actors/initial-state.ts'
-import { isTaggedRow } from '../app/model/actors/row-encoding.ts'
 import type { Found } from '../client/optimistic-retry.ts'
 import { clusterLine } from '../config/command.ts'
 import { exitCode, Failure } from '../process/failure.ts'
@@ -14,8 +13,6 @@ import { excerpt, type Reporter } from './record.ts'
 export interface Cluster {
   readonly map: ShardMap
   readonly isApplication: boolean
-  /** Whether the cluster version allows actors with dates and bigints. */
-  readonly supportsTags: boolean
   /** [AP82] Undefined if no process has recorded the type. */
   initialState(type: string): Promise<InitialStateRecord | undefined>
   /** [SC1] What each version of the type has shown for the fields that a state lacks. */
@@ -54,14 +51,6 @@ export function requireKeyspace(cluster: Cluster, keyspace: string): void {
     ? 'it is an application, and stores only actors'
     : `choose others with --keyspace, or create it (${clusterLine('keyspace', 'add', keyspace)})`
   throw new Failure(`the cluster has no keyspace ${excerpt(keyspace)}: ${remedy}`, exitCode.usage)
-}
-
-/** After a rollback, 0.4.0 could not read an actor with tags (VL4). */
-export function requireSupportedRow({ isApplication, supportsTags }: Cluster, row: unknown): void {
-  if (supportsTags || !isApplication || !isTaggedRow(row)) return
-  throw new Failure(
-    'Date and bigint values need cluster version 5: upgrade all members to 0.5.0, and finalize the upgrade',
-  )
 }
 
 export interface RetryOptions {

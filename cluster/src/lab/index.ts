@@ -1,11 +1,11 @@
 /** `@synod/cluster/lab`: the lessons, as the pages show them. It also runs in a browser. */
 export type { Flight, Move, World } from '@synod/runtime/search'
-export { capitalized as capital } from '../text/format.ts'
+export { capitalized } from '../text/format.ts'
 export { type Knowledge, knowledgeOf } from './knowledge.ts'
 export { hasFaults, isBrief, type Lesson, type Phase, type Protocol, stepOn, type Trouble } from './lesson.ts'
 export { lessons } from './lessons.ts'
 export { type Away, awayMs, overTime, type Purchase, type Trial } from './over-time.ts'
 export { type Choice, Play, type Position } from './play.ts'
 export { isSame, type Rescue, rescues } from './rescue.ts'
-export { machineText, machineText as spokenOf, nameOf, sentenceOf, stepsText } from './step-text.ts'
+export { machineText, nameOf, sentenceOf, stepsText } from './step-text.ts'
 export { type Costs, costs, judge, type Verdict } from './verdict.ts'

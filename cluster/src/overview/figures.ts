@@ -22,7 +22,7 @@ export function waitOf(node: Figured): number {
   return sectionOf<number>(node, 'node').waitMs ?? 0
 }
 
-/** Older nodes, and those whose disk is fast, report no disk delay. Their median commit stands in for it. */
+/** A node whose disk is fast reports no disk delay. Its median commit stands in for it. */
 export function delaysOf(node: Figured): DelayFigures {
   const figures: DelayFigures = sectionOf<number>(node, 'node')
   const { commits } = sectionOf<{ readonly medianMs: number }>(node, 'node')

@@ -40,20 +40,6 @@ test('[OV10] one node is enough to find all, and then each look asks each node o
   expect(asked).toEqual(['http://n1/admin/now', 'http://n2/admin/now', 'http://n3/admin/now'])
 })
 
-test('[OV37] the fault rules of a node of 0.6.0 count until they expire', async () => {
-  const drop = { id: 'a', action: 'drop', probability: 1, delayMs: 0, jitterMs: 0, seed: 1, endsAt: 5_000 }
-  const answers: Record<string, unknown> = {
-    ...allAnswer(),
-    'http://n3/admin/now': { ...nodeNow('n3'), faults: undefined },
-    'http://n3/admin/faults': [drop, { id: 'b', action: 'crash' }],
-    'http://n3/admin/status': { uptimeMs: 4_000 },
-  }
-  const { look } = observing(answers)
-  expect((await look()).verdict.headline).toBe('n3 is isolated.')
-  answers['http://n3/admin/status'] = { uptimeMs: 6_000 }
-  expect((await look()).faults).toEqual({})
-})
-
 test('[OV10] many watchers cost no more than one, and nobody costs nothing', async () => {
   const { asked, look, observer } = observing(allAnswer())
   await look()

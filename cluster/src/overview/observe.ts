@@ -7,7 +7,6 @@ import { advertisedNodes } from '../config/tls-client.ts'
 import type { ClusterView } from '../launcher/http.ts'
 import type { NodeStatusReport } from '../node/status/node-status.ts'
 import { type NodeTold, overviewOf } from './assemble.ts'
-import { withFaultRules } from './compat/fault-rules.ts'
 import { type DebouncedStatus, debounceStatus } from './health/debounce.ts'
 import { Latest, type Read } from './latest.ts'
 import type { ChecksView, Overview } from './overview.ts'
@@ -119,8 +118,7 @@ export class ClusterObserver {
   #ask({ url }: NodeAt, withinMs: number): Promise<Read<NodeStatusReport>> {
     const answers = this.#answers.get(url) ?? new Latest<NodeStatusReport>()
     this.#answers.set(url, answers)
-    const get = (path: string): Promise<unknown> => this.#sources.get(url + path, answerWithinMs)
-    const ask = async () => withFaultRules((await get('/admin/now')) as NodeStatusReport, get)
+    const ask = async () => (await this.#sources.get(`${url}/admin/now`, answerWithinMs)) as NodeStatusReport
     return answers.read(ask, withinMs)
   }
 }

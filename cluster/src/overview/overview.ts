@@ -54,7 +54,7 @@ export interface NodeView {
   /** 0, 1, …, in the order of the configuration. */
   readonly place: number
   readonly url: string
-  /** Absent if it does not answer, or is one of the first releases. */
+  /** Absent if it does not respond. */
   readonly release?: string
   readonly state: NodeState
   /** Why the node is `silent`, if that is known. */

@@ -9,9 +9,9 @@ export interface ProcessId {
   readonly pid: number
   /** Clock ticks since boot. Empty without `/proc`. */
   readonly began: string
-  /** Tells equal ticks of different boots apart. Absent without `/proc`, and in records of earlier releases. */
+  /** Tells equal ticks of different boots apart. Absent without `/proc`, and in old records. */
   readonly bootId?: string | undefined
-  /** Without `/proc`: the start time according to `ps`. Absent in records of earlier releases. */
+  /** Without `/proc`: the start time according to `ps`. Absent in old records. */
   readonly startedAtMs?: number | undefined
 }
 
@@ -23,7 +23,7 @@ export function processId(pid: number): ProcessId {
 const synodCommand = /\b(src\/(cli|launcher|node)|dashboard\/server)\/main\.[jt]s |\bsynod(\.js)? start\b/
 
 /**
- * Completes a record without a start time, as earlier releases wrote it without `/proc`. The process is the recorded one
+ * Completes an old record that has no start time. The process is the recorded one
  * if it runs Synod and is older than the record. Any other program has reused the pid.
  */
 export function withStartTime(id: ProcessId, recordedAtMs: number): ProcessId {

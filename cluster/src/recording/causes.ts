@@ -1,8 +1,8 @@
 /** The recorded events that explain a slow or failed request: node exits, closed links, elections, and loss of quorum. */
 import type { Noted } from '@synod/runtime/host'
 import { listed } from '../text/format.ts'
+import { wasClosedByPeer } from '../upgrade/recording/link-notes.ts'
 import { roundingMs } from './clock-alignment.ts'
-import { wasClosedByPeer } from './event-log/compat/link-notes.ts'
 import { eventText } from './event-log/event-text.ts'
 import type { Message } from './messages.ts'
 import { groupOf, isRequester, nodeOf } from './names.ts'

@@ -67,7 +67,7 @@ function choiceOf(recording: Recording, story: Slot, path: CriticalPath): Choice
   const again = accepts.find(({ process, cause }) => process === applied.process && cause > 0)
   // A value is chosen when a majority has stored it under the same ballot.
   const storedMs = ballots.flatMap(ballot => disksOf(recording, ballot, path)[majority - 1]?.toMs ?? [])
-  // In earlier releases, a leader counts its own vote before its commit, which then blocks the node.
+  // Unless its commit runs in the background, a leader counts its own vote first, and the commit then blocks the node.
   const ownDisk = disks.find(({ node }) => node === applied.node)
   const isBackground = accepts.some(
     step => step.node === applied.node && recording.commitOf(step)?.isBackground,

@@ -36,7 +36,7 @@ export interface FoundRequest {
   readonly atMs: number
   readonly tookMs: number
   readonly transaction?: string
-  /** Absent for the requests of other clients than an application's, and of 0.6.0. */
+  /** Absent for the requests of other clients than an application's, and in old recordings. */
   readonly origin?: Origin
   /** Its whole story was kept. */
   readonly kept: boolean

@@ -1,5 +1,5 @@
 /** [FS9] Two transactions lock an order and its stock in opposite order. Message delays make them deadlock. */
-import { locate, type ShardMap, shopKeyspaces, type TransactionsStatus } from '@synod/actors'
+import { locate, type ShardMap, type TransactionsStatus } from '@synod/actors'
 import type { Overview } from '../overview/overview.ts'
 import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
 import { isPaid, must, orderOf, stocked } from './shop-requests.ts'
@@ -45,9 +45,6 @@ async function startConflict(context: ScenarioContext): Promise<string> {
     // Messages within a node cannot be delayed.
     return leaderOf('orders', made.order) === leaderOf('stock', made.goods) ? undefined : made
   })
-  const { keyspaces } = await context.ask<ShardMap>(node, '/map')
-  // Nodes before 0.5.0 reject every deletion in a keyspace of the shop.
-  const keyspace = Object.keys(keyspaces).find(name => !shopKeyspaces.includes(name)) ?? 'orders'
   // Replication is delayed too, so that the wait lasts long enough to observe.
   for (const messageType of ['prepare', 'accept'])
     await context.fault({ kind: 'delay', messageType, delayMs: slowMs })
@@ -55,7 +52,7 @@ async function startConflict(context: ScenarioContext): Promise<string> {
     { op: 'get', keyspace: 'stock', key: goods },
     { op: 'get', keyspace: 'orders', key: order },
     // A read-only transaction would not use two-phase commit (TX50). This write changes nothing.
-    { op: 'delete', keyspace, key: `report-${order}`, version: 0 },
+    { op: 'delete', keyspace: 'orders', key: `report-${order}`, version: 0 },
   ]
   const report = must<Report>(context.call(node, 'POST', '/tx', { operations }))
   const ended = Promise.all([isPaid(context, node, order), report])

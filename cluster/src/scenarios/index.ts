@@ -2,9 +2,6 @@
 
 export {
   describeScenario,
-  describeScenario as told,
-  type ScenarioDescription as ToldStory,
   scenarios,
-  scenarios as stories,
 } from './catalog.ts'
-export type { Result, ScenarioLine, ScenarioLine as StoryLine, StepState } from './line.ts'
+export type { Result, ScenarioLine, StepState } from './line.ts'

@@ -2,16 +2,12 @@
 
 export interface ReportedRun {
   readonly state: string
-  /** Missing in the responses of 0.5.0 and earlier. */
   readonly phase?: string | undefined
-  readonly failure?: { readonly cause: string } | undefined
 }
 
 /** The field `state` is too coarse to show: a job that keeps failing, or has no worker, is `running` there. */
-export function displayedState({ state, phase, failure }: ReportedRun): string {
-  if (phase !== undefined) return phase
-  if (state !== 'compensated') return state
-  return failure?.cause === 'cancelled' ? 'cancelled' : 'failed'
+export function displayedState({ state, phase }: ReportedRun): string {
+  return phase ?? state
 }
 
 /** Filters and counts use the field `state`, because only that is indexed. */

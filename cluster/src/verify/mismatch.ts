@@ -47,6 +47,5 @@ async function update({ url, mismatchId }: CheckedNode, finding: Finding, send: 
 
 async function requireSuccess(response: Response): Promise<void> {
   const text = await response.text()
-  if (response.status === 404) throw new Error('it runs an earlier release')
   if (!response.ok) throw new Error(`HTTP ${response.status}: ${text}`)
 }

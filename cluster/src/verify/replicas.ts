@@ -54,8 +54,6 @@ async function auditAtCommonSlot(
     )
     if (attempt === maxAttempts || doubtsOf(view).length === 0 || findDifference(view) !== undefined)
       return view
-    // A release before 0.3.0 ignores the slot and returns a full audit, which blocks a busy node.
-    if (view.audits.some(({ audit }) => audit !== null)) return view
     const advanced = newest(view) - base
     margin = advanced > margin ? 3 * advanced : 0
   }

@@ -84,7 +84,7 @@ export const begun = ({ groups, phases }: ShardMap) =>
 
 /** [VF12] A node returns a cursor after this time, and continues with the next request. */
 const auditWaitMs = 2_000
-/** Releases before 0.3.0 count all rows in one request. */
+/** A busy node can take much longer than `auditWaitMs` to respond. */
 const auditTimeoutMs = 60_000
 
 /** Audits one group after the other, so that no node has to count everything at once. */

@@ -8,7 +8,7 @@ import { checkConservation } from './conservation.ts'
 import { worst } from './finding.ts'
 import { verifyHistory, verifyLines } from './history-file.ts'
 import { checkLocks, orphanedAfterMs } from './locks.ts'
-import { checkLogs, checkReplicas, compareStates } from './replicas.ts'
+import { checkLogs, checkReplicas } from './replicas.ts'
 import { checkReadings, checkRows, emptyReading, type Row, readRow } from './shop-data.ts'
 import { type Cluster, lookAtLogs, movedBetween } from './snapshot.ts'
 import { type Verification, verifyCluster } from './verify.ts'
@@ -63,22 +63,6 @@ test('[VF14] every group with a mismatch is named', () => {
   const audits = [member('n1'), member('n2', { stateHash: 'other' })]
   const views = ['a.0', 'b.0'].map(group => view(audits, { group }))
   expect(checkReplicas(views).detail).toMatch(/^group a.0 .*; group b.0 /)
-})
-
-test('[VF11] a node of an earlier release, which blocks while it hashes, is asked only once', async () => {
-  const nodes = ['n1', 'n2'].map(id => ({ id, url: id }))
-  let audits = 0
-  const get = async (url: string) => {
-    if (url.endsWith('/now')) return { groups: [] }
-    if (url.startsWith('n1')) return member('n1', { audit: null })
-    audits++
-    return member('n2', { applied: 9 })
-  }
-  const map = { groups: { 'kv.0': { group: 'kv.0', members: ['n1', 'n2'] } } }
-  expect(await compareStates({ nodes, get }, map as unknown as ShardMap)).toMatchObject({
-    verdict: 'unknown',
-  })
-  expect(audits).toBe(1)
 })
 
 test('[VF7] a silent or lagging replica makes the answer unknown', () => {

@@ -15,7 +15,7 @@ test('an actor shows its dates, schedules and pending saga requests', () => {
   ])
 })
 
-test('a delay has the time of its group and is not among the dates, as in 0.3.0', () => {
+test('a delay has the time of its group and is not among the dates', () => {
   const timers = [{ name: 'remind', dueAt: Date.UTC(2030, 2), dueClockMs: 9_000 }]
   const actor = { type: 'plans', key: 'a', version: 1, timers, collections: [], pendingSagas: [] }
   expect(instanceOf(actor)).toMatchObject({ timers: { remind: 9_000 }, scheduled: [] })

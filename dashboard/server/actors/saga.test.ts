@@ -13,7 +13,7 @@ const legacy = {
   trouble: null,
 }
 
-test('a journal of 0.2.0 shows its steps and its last error', () => {
+test('a journal in the old format shows its steps and its last error', () => {
   const trouble = { step: 'card', message: 'timeout', sinceMs: 0, times: 3 }
   expect(sagaIn('orders', '7', { ...legacy, trouble })).toMatchObject({
     summary: 'retrying at card: timeout',

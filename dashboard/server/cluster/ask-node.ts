@@ -8,11 +8,7 @@ const answerWithinMs = 1_000
 /** Polls get no traces (CT6), and are not listed as requests. */
 export const pollHeaders = { 'user-agent': dashboardClient }
 
-export type AnswerOrProblem<Answer> =
-  | { readonly answer: Answer }
-  | { readonly problem: string; readonly isNotFound?: true }
-
-class NotFound extends Error {}
+export type AnswerOrProblem<Answer> = { readonly answer: Answer } | { readonly problem: string }
 
 export async function askNode<Answer>(
   url: string,
@@ -22,7 +18,7 @@ export async function askNode<Answer>(
   try {
     return { answer: (await getJson(`${url}/admin${path}`, adminToken, answerWithinMs)) as Answer }
   } catch (error) {
-    return { problem: (error as Error).message, ...(error instanceof NotFound && { isNotFound: true }) }
+    return { problem: (error as Error).message }
   }
 }
 
@@ -41,6 +37,5 @@ export async function getJson(url: string, adminToken: string, timeoutMs: number
     throw new Error('returned HTTP 400; if it requires TLS, use an https:// URL')
   if (response.status === 401)
     throw new PollRejected('uses a different cluster secret than this dashboard', 'token')
-  if (response.status === 404) throw new NotFound('returned HTTP 404')
   throw new Error(`returned HTTP ${response.status}`)
 }

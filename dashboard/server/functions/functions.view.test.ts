@@ -23,14 +23,13 @@ test('[FC7] a client that has moved to a restarted member is not counted twice',
   expect(missing).toEqual({ n2: 'started during this period' })
 })
 
-test('[FC7] the view names dead members and those of earlier releases', () => {
+test('[FC7] the view names dead members', () => {
   const { functions, missing } = functionsView([
     ['n1', report(60_000, 60)],
     ['n2', { problem: 'is not responding' }],
-    ['n3', { problem: 'returned HTTP 404', isNotFound: true }],
   ])
   expect(functions['query top']?.perSecond).toBe(1)
-  expect(missing).toEqual({ n2: 'is not responding', n3: 'runs a release before 0.7.0' })
+  expect(missing).toEqual({ n2: 'is not responding' })
   expect(functionsView([['n1', { problem: 'is not responding' }]])).toMatchObject({
     coveredMs: 0,
     functions: {},

@@ -52,8 +52,7 @@ export function functionsView(
   // One period for all members: the sum of their own rates would count twice a client that has moved to a restarted one.
   const coveredMs = Math.max(0, ...reports.map(report => report.coveredMs))
   const missing = responses.flatMap(([id, response]): [string, string][] => {
-    if ('problem' in response)
-      return [[id, response.isNotFound ? 'runs a release before 0.7.0' : response.problem]]
+    if ('problem' in response) return [[id, response.problem]]
     const isRecent =
       response.answer.coveredMs < Math.min(minShareCovered * coveredMs, coveredMs - minMissingMs)
     return isRecent ? [[id, 'started during this period']] : []

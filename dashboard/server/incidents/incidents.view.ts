@@ -1,5 +1,5 @@
 /** The incident history, with the details of one incident. */
-import { duration } from '@synod/cluster/recording'
+import { preciseDuration } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { view } from '../views/view.ts'
 import { retention } from './history.ts'
@@ -69,6 +69,6 @@ function titleOf(incident: Incident): string {
 }
 
 function lengthText(ms: number): string {
-  if (ms < 120_000) return duration(ms)
+  if (ms < 120_000) return preciseDuration(ms)
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`
 }

@@ -49,8 +49,8 @@ test('[NP2] the history continues after the clock is set back', () => {
 })
 
 test('[NP4] after a rollback, the usage of the newer release is not reported as current', () => {
-  const history = historyOf(note(1, { process: { release: '0.3.0' } }), note(2))
-  expect(history.usage('n1')).toEqual({ release: '0.3.0' })
+  const history = historyOf(note(1, { process: { release: '0.7.0' } }), note(2))
+  expect(history.usage('n1')).toEqual({ release: '0.7.0' })
   history.add([note(3, {}, 'b')])
   expect(history.usage('n1')).toBeUndefined()
 })

@@ -2,7 +2,7 @@
 import type { ResourceUsage } from '@synod/cluster/edge'
 import type { EventLogNote } from '@synod/cluster/recording'
 
-export type Metric = Exclude<keyof ResourceUsage, 'release'> | 'loopPercent' | 'requests' | 'commitMs'
+export type Metric = Exclude<keyof ResourceUsage, 'release'> | 'requests' | 'commitMs'
 type Values = Partial<Record<Metric, number>>
 
 /** The worst values of an interval: the lowest free space, and the highest of the others. */
@@ -42,7 +42,7 @@ export class ResourceHistory {
     for (const note of notes) if (note.name === 'second' || note.name === 'more') this.#add(note)
   }
 
-  /** The last sample of the node's latest process. Releases before 0.3.0 record none. */
+  /** The last sample of the node's latest process. */
   usage(node: string): ResourceUsage | undefined {
     return this.#series.get(node)?.usage
   }
@@ -103,7 +103,6 @@ function valuesOf({ process, node = {}, requests = {} }: Sections): Values {
   const counts = Object.values(requests).flatMap(route => outcomes.map(outcome => route[outcome] ?? 0))
   return {
     ...usage,
-    ...(node.busy !== undefined && { loopPercent: Math.round(node.busy * 1_000) / 10 }),
     requests: (counts.reduce((sum, count) => sum + count, 0) * 1_000) / (node.ms ?? 1_000),
     commitMs: Math.max(node.commits?.p99Ms ?? 0, node.commitAgeMs ?? 0),
   }

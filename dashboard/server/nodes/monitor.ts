@@ -52,12 +52,6 @@ export class NodeMonitor {
         (error: Error) => ({ lines: [], warning: `Cannot read the log of ${id}: ${error.message}` }),
       )
     }
-    if (response.isNotFound) {
-      return {
-        lines: [],
-        warning: `Releases before 0.3.0 do not serve their log. Read it on the host of ${id}.`,
-      }
-    }
     const warning = `${id} ${response.problem}. Its latest log lines are available only on its host.`
     return { lines: this.#lines.get(id) ?? [], warning }
   }

@@ -31,12 +31,12 @@ export interface NodeHistory {
   readonly samples: Readonly<Record<string, Sample>>
 }
 
-/** From `GET /admin/status`. The first releases lack the optional fields. */
+/** From `GET /admin/status`. */
 interface Status {
   readonly pid: number
   readonly uptimeMs: number
   readonly memoryBytes: number
-  readonly release?: string
+  readonly release: string
   readonly fullness?: {
     readonly heap: NonNullable<NodeProcess['heap']>
     readonly disk: { readonly freeBytes: number }

@@ -12,7 +12,7 @@ test('[DB11] a page finds its assets below any path that a proxy puts before it'
   const pages = new Pages()
   expect(pages.start('/')).toBeUndefined()
   pages.open(folder)
-  for (const path of ['/', '/score', '/actors/n1/session/main', '/groups/kv.0/']) {
+  for (const path of ['/', '/score', '/nodes/n1', '/groups/kv.0/']) {
     const [, source = ''] = /src="(.*?)"/.exec((await pages.start(path)?.text()) ?? '') ?? []
     expect(new URL(source, `https://example.org/ops/synod${path}`).pathname).toBe('/ops/synod/assets/a.js')
   }

@@ -3,7 +3,7 @@
  * second.
  */
 import { type FoundRequest, isRead } from '@synod/cluster/cli'
-import { duration, type EventLogNote } from '@synod/cluster/recording'
+import { type EventLogNote, preciseDuration } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import type { Sources } from '../views/view.ts'
 import { nameOfKey, transactionName } from './names.ts'
@@ -102,7 +102,7 @@ function rowOf(
 ): TransactionRow {
   const laterMs = Math.max(0, request.atMs + request.tookMs - atMs)
   const isInDoubt = doubt !== undefined && atMs - request.atMs >= doubtMs
-  const end = `${whyEnded(request)} ${duration(laterMs)} later`
+  const end = `${whyEnded(request)} ${preciseDuration(laterMs)} later`
   return {
     state: isInDoubt ? 'inDoubt' : 'underWay',
     title: nameOfRequest(request),

@@ -48,20 +48,12 @@ const tree = root.addChildren([
     lazyRouteComponent(() => import('../pages/groups/groups.tsx'), 'Groups'),
   ),
   route(
-    '/actors/{-$node}/{-$type}/{-$name}',
-    lazyRouteComponent(() => import('./redirects.tsx'), 'FromActors'),
-  ),
-  route(
     '/faults/{-$story}',
     lazyRouteComponent(() => import('../pages/faults/faults.tsx'), 'Faults'),
   ),
   route(
     '/traces/{-$trace}',
     lazyRouteComponent(() => import('../pages/traces/traces.tsx'), 'Traces'),
-  ),
-  route(
-    '/transactions/{-$trace}',
-    lazyRouteComponent(() => import('./redirects.tsx'), 'FromTransactions'),
   ),
   route(
     '/lab',

@@ -1,4 +1,4 @@
-/** Two browsers use a board on three processes, through a deployment from 0.5.0, a kill and the expiry of their tokens. */
+/** Two browsers use a board on three processes, through a deployment from 0.7.0, a kill and the expiry of their tokens. */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { expect, type Page, test } from '@playwright/test'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
 import { root } from '../../processes/cluster.fixture.ts'
-import { installationOf } from '../../releases/released.ts'
+import { installationOf, previousCommit } from '../../releases/released.ts'
 import { longTestTimeoutMs } from '../../timeouts.ts'
 import { stop } from '../auction/project.ts'
 
@@ -50,7 +50,7 @@ test.beforeEach(async () => {
     resolve: { modules: ['node_modules', join(root, 'cluster/node_modules')] },
     output: { file: join(folder, 'page.js') },
   })
-  const released = join(await installationOf('6908c58a'), 'cluster/src/app/index.ts')
+  const released = join(await installationOf(previousCommit), 'cluster/src/app/strict.ts')
   await Promise.all(indexes.map(index => start(index, released)))
 })
 test.afterEach(async ({ browser }) => {
@@ -110,9 +110,7 @@ test('[LQ19, LQ23, LQ24, LQ26, LQ28] no render shows half a move, and the last t
     await expect.poll(() => writer.evaluate('tokens')).toBeGreaterThan(tokens + 2)
   }
 
-  // A server of 0.5.0 sends each query separately, so the cards are checked once it has been replaced.
-  await workDuring(replaceAll)
-  for (const change of [replaceAll, outliveToken]) {
+  for (const change of [replaceAll, replaceAll, outliveToken]) {
     const renders = await workDuring(change)
     // On an overloaded machine, a column can lag. Its mark then shows that it differs.
     expect(

@@ -161,7 +161,7 @@ export const importData: CommandDefinition = {
       )
       .option(
         '--source-uptime <duration>',
-        'for timers in an export of release 0.3.0: how long its cluster had run, such as 90d',
+        'for timers in an old export without their remaining time: how long its cluster had run, such as 90d',
         past,
       )
       .option(

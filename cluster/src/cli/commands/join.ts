@@ -1,7 +1,7 @@
 /** `cluster join`: one more node, which takes its part of the groups while they serve. */
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { followPlan, tellingSteps } from '../../admin-client/follow-plan.ts'
-import { howToStart, joinNode, requireReadReplicas, whenCaughtUp } from '../../admin-client/join-node.ts'
+import { howToStart, joinNode, whenCaughtUp } from '../../admin-client/join-node.ts'
 import { Failure } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print, printJson } from '../output.ts'
@@ -26,7 +26,6 @@ async function act(options: Options): Promise<void> {
   const { launcher } = found
   const isReadReplica = options.readReplica === true
   if (launcher === undefined) {
-    if (isReadReplica) await requireReadReplicas(found)
     throw new Failure(
       `in a multi-machine cluster, a node joins when you start it.\n${howToStart(found, 'NAME', isReadReplica)}`,
     )

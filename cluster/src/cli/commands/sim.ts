@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { Option } from 'commander'
 import { suggestion } from '../../config/suggestions.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { within } from '../arguments.ts'
@@ -43,8 +42,6 @@ const atLeast0 = within(0, Number.MAX_SAFE_INTEGER)
 
 interface Options {
   readonly suite?: string
-  /** The name of `suite` in the first release. */
-  readonly protocol?: string
   readonly seeds?: number
   readonly from?: number
   readonly jobs?: number
@@ -92,10 +89,7 @@ export const sim: CommandDefinition = {
       .option('--search <model>', `run the model checker on one of: ${searched.join(', ')}`)
       .option('--depth <n>', 'with --search: maximum number of steps', atLeast0)
       .option('--states <n>', 'with --search: maximum number of states', atLeast0)
-      .addOption(new Option('--protocol <suite>').hideHelp())
-      .action(({ protocol, ...options }: Options) =>
-        act(protocol === undefined ? options : { suite: protocol, ...options }),
-      )
+      .action((options: Options) => act(options))
   },
 }
 

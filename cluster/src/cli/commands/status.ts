@@ -2,7 +2,6 @@
 import type { GuardedConstraint } from '@synod/actors'
 import type { LinkStatus } from '@synod/runtime/host'
 import { answered, askAll, type NodeAnswer } from '../../admin-client/ask-nodes.ts'
-import { closeCauseOf } from '../../admin-client/compat/responses.ts'
 import { type FoundCluster, getJson, sameCluster } from '../../admin-client/find-cluster.ts'
 import { overviewOf } from '../../admin-client/observer.ts'
 import { clusterLine } from '../../config/command.ts'
@@ -242,7 +241,6 @@ interface StatusAnswer {
   readonly tls?: TlsStatus
   readonly fullness?: CapacityStatus
   readonly stuck?: readonly StuckSaga[]
-  /** Missing in the responses of 0.2.0, which has no saga administration. */
   readonly stuckCount?: number
   readonly pendingConstraints?: readonly GuardedConstraint[]
 }
@@ -281,7 +279,6 @@ function stuckSagas(answers: readonly StatusAnswer[], where: readonly string[]):
   const all = [...Map.groupBy(reported, ({ saga }) => saga).values()].flatMap(copies => copies.slice(0, 1))
   if (all.length === 0) return []
   const lines = all.slice(0, maxSagas).map(({ saga, why, forMs, isParked, phase }) => {
-    // Members of 0.6.0 and earlier report no state here, except `parked`.
     const state = displayedState({ state: isParked === true ? 'parked' : 'unfinished', phase })
     return printable(
       `${saga} is ${state}${isParked === true ? '' : ` (no progress for ${duration(forMs)})`} at ${why}`,
@@ -289,9 +286,6 @@ function stuckSagas(answers: readonly StatusAnswer[], where: readonly string[]):
   })
   const total = Math.max(all.length, ...answers.map(({ stuckCount = 0 }) => stuckCount))
   if (total > maxSagas) lines.push(`and at least ${total - maxSagas} more`)
-  if (answers.every(({ stuckCount }) => stuckCount === undefined)) {
-    return [...lines, 'each is retried every minute: repair what the step calls, or deploy a corrected step']
-  }
   return [
     ...lines,
     `list them: ${clusterLine('saga', 'list', '--state', 'stuck', ...where)}`,
@@ -319,8 +313,7 @@ async function fromLauncher(found: FoundCluster, url: string): Promise<Omit<Seen
 }
 
 function troubleOf({ dashboard }: ClusterView): string | null {
-  // Launchers of earlier versions have no dashboard.
-  if (dashboard === null || dashboard === undefined) return null
+  if (dashboard === null) return null
   if (dashboard.state === 'ready' || dashboard.state === 'starting') return dashboard.detail || null
   return dashboard.detail === '' ? dashboard.state : `${dashboard.state} (${dashboard.detail})`
 }
@@ -330,7 +323,7 @@ function disagreementsIn(told: readonly NodeAnswer<readonly LinkStatus[]>[]): st
   const found = new Map<string, string>()
   for (const { id, answer: links } of answered(told)) {
     for (const link of links) {
-      if (link.state === 'connected' || closeCauseOf(link) !== 'disagree') continue
+      if (link.state === 'connected' || link.lastCloseCause !== 'disagree') continue
       found.set([id, link.peer].sort().join(' – '), String(link.lastClose).replace(/^.*?disagree: /, ''))
     }
   }

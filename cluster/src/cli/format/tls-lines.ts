@@ -1,6 +1,5 @@
 /** The lines of `synod status` about TLS: each node's mode and certificate, and links that TLS prevents. */
 import type { LinkStatus } from '@synod/runtime/host'
-import { closeCauseOf } from '../../admin-client/compat/responses.ts'
 import type { TlsStatus } from '../../node/metrics/tls-metrics.ts'
 import { printable } from '../output.ts'
 
@@ -27,7 +26,7 @@ export function tlsLines(
   const states = isUsed ? nodes.map(({ id, answer }) => `${id}: ${describe(answer.tls)}`) : []
   const failures = links.flatMap(({ id, answer }) =>
     answer
-      .filter(link => link.state !== 'connected' && closeCauseOf(link) === 'tls')
+      .filter(link => link.state !== 'connected' && link.lastCloseCause === 'tls')
       .map(({ peer, lastClose }) => `${id} cannot connect to ${peer}: ${lastClose}`),
   )
   return [...states, ...failures].map(line => printable(line))

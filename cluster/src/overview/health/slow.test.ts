@@ -8,8 +8,7 @@ import { down, node, overviewWith } from '../overview.fixture.ts'
 import type { HealthStatus } from '../overview.ts'
 import { healthStatusOf } from './status.ts'
 
-const older = { waitMs: 0.1, commits: { medianMs: 2 } }
-const normal = { ...older, diskMs: 0, loopMs: 0 }
+const normal = { waitMs: 0.1, commits: { medianMs: 2 }, diskMs: 0, loopMs: 0 }
 const stalled = { ...normal, diskMs: 7_300, commitAgeMs: 7_300 }
 
 /** The figures of n1, which leads, and of the following nodes. */
@@ -44,13 +43,9 @@ test('[OV33] a node is slow from the delay at which it would hand over', () => {
   }
 })
 
-test('[OV33] older nodes are compared by their commits, and their event loop is never blamed', () => {
-  const slowOlder = { waitMs: 100, commits: { medianMs: 200 } }
+test('[OV33] a node without a disk delay is compared by its commits', () => {
   const slow = { ...normal, diskMs: 200 }
-  expect(verdictWith(slow, older, older).headline).toBe('n1 has a slow disk.')
-  expect(verdictWith(slowOlder, normal, normal).headline).toBe('n1 has a slow disk.')
-  expect(verdictWith({ ...older, waitMs: 100 }, normal, normal).headline).toBe('n1 is slow.')
-  const equallySlow = { ...slowOlder, waitMs: 1 }
+  const equallySlow = { ...normal, commits: { medianMs: 200 } }
   expect(verdictWith(slow, equallySlow, equallySlow).headline).toBe('Healthy.')
 })
 

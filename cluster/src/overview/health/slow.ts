@@ -45,11 +45,9 @@ export function slownessOf(
     const { cause, subject } = measurements[delay]
     const comparison =
       isStalled || fastestMs === 0 ? '' : `, compared with ${compactDuration(fastestMs)} on the fastest node`
-    // The queueing delay of older nodes includes their commits.
-    const isCauseKnown = cause === 'disk' || own.loopMs !== undefined
     return {
       slowSinceMs: atMs - now.slowForMs,
-      ...(isCauseKnown && { slowCause: cause }),
+      slowCause: cause,
       slowReason: `${subject} ${compactDuration(ms)}${comparison}.`,
     }
   }

@@ -1,6 +1,6 @@
 /** [EV1, EV2] The events of a cluster, without duplicates and without the effects of other events. */
 import type { Json } from '@synod/runtime/protocol'
-import { repeatsHandshake } from './compat/link-notes.ts'
+import { repeatsHandshake } from '../../upgrade/recording/link-notes.ts'
 import { eventText } from './event-text.ts'
 import { withImplied } from './implied.ts'
 import { type EventLogNote, subjectNode } from './notes.ts'

@@ -194,12 +194,3 @@ test('a clock that differs from most is corrected', () => {
     ['n3', 3],
   ])
 })
-
-test('the released field `cuts` lists the nodes that a partition isolates', () => {
-  const sides = [['n1', 'n2'], ['n3']]
-  const { cuts } = readPast([
-    ...['n1', 'n2', 'n3'].map(node => tape(node, `of ${node}`, [[500, 'takes part', { memory: 'first' }]])),
-    tape('', 'launcher', [[1_000, 'fault', { id: 'partition-1', text: 'partition', sides }, 'fault']]),
-  ])
-  expect(cuts).toStrictEqual([{ node: 'n3', fromMs: 1_000 }])
-})

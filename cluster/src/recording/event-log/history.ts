@@ -1,5 +1,4 @@
 /** Builds the history of a cluster from the event logs of its nodes and its launcher. */
-import { type Isolation, isolationsOf } from './compat/isolations.ts'
 import { type Downtime, downtimesOf } from './downtime.ts'
 import { type ClusterEvent, clusterEvents } from './events.ts'
 import { type Fault, faultsOf } from './faults.ts'
@@ -12,7 +11,6 @@ export interface ClusterHistory {
   readonly leads: readonly Leadership[]
   readonly downs: readonly Downtime[]
   /** Only those that injected partitions cause. */
-  readonly cuts: readonly Isolation[]
   readonly faults: readonly Fault[]
   readonly events: readonly ClusterEvent[]
   readonly members: readonly Reconfiguration[]
@@ -28,12 +26,10 @@ export interface Reconfiguration {
 /** `logged` must be sorted by time, as `eventLogNotes` and `EventLogCache` return it. Faults expire up to `nowMs`. */
 export function clusterHistoryOf(logged: readonly EventLogNote[], nowMs?: number): ClusterHistory {
   const notes = withImplied(logged, nowMs)
-  const nodes = [...new Set(logged.map(({ node }) => node))].filter(node => node !== '')
   const faults = faultsOf(notes)
   return {
     leads: leadershipsOf(notes),
     downs: downtimesOf(notes),
-    cuts: isolationsOf(faults, nodes),
     faults,
     events: clusterEvents(logged, nowMs),
     members: logged.filter(({ name }) => name === 'other members').map(reconfigurationOf),

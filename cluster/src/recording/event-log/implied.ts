@@ -1,6 +1,6 @@
 /** Infers the events that no process could log: sudden exits, stalls, and the expiry of faults. */
 
-import { wasClosedByPeer } from './compat/link-notes.ts'
+import { wasClosedByPeer } from '../../upgrade/recording/link-notes.ts'
 import type { EventLogNote } from './notes.ts'
 
 const exitNotes: ReadonlySet<string> = new Set(['stops', 'fails'])

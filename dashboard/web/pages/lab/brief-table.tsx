@@ -1,5 +1,5 @@
 /** The table of a lesson with many troubles: each cell is a mark, and the way in. */
-import { capital, type Lesson, stepsText } from '@synod/cluster/lab'
+import { capitalized, type Lesson, stepsText } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
 import { hashOf } from './address.ts'
 import type { Findings } from './findings.ts'
@@ -22,7 +22,7 @@ export function BriefTable({ lesson, findings, chosen }: Props): ReactNode {
         <span className="self-end text-ink3">Isolation level</span>
         {troubles.map(([key, { title, term }]) => (
           <span key={key} className="font-semibold">
-            {capital(title)} <span className="block font-normal text-ink2 text-label">{term}</span>
+            {capitalized(title)} <span className="block font-normal text-ink2 text-label">{term}</span>
           </span>
         ))}
       </div>
@@ -38,7 +38,7 @@ export function BriefTable({ lesson, findings, chosen }: Props): ReactNode {
           </h2>
           {troubles.map(([key, trouble]) => (
             <p key={key} className="relative max-[1000px]:flex max-[1000px]:py-1.5">
-              <span className="text-ink2 min-[1000px]:hidden">{capital(trouble.title)}</span>
+              <span className="text-ink2 min-[1000px]:hidden">{capitalized(trouble.title)}</span>
               <Mark {...{ lesson, findings, name }} trouble={key} />
               {chosen?.protocol === name && chosen.trouble === key && (
                 <Chosen rowsBelow={names.length - 1 - names.indexOf(name)} />

@@ -1,5 +1,5 @@
 /** All that can happen next, each beside the machine that it happens to. */
-import { type Choice, capital, machineText, nameOf as messageName } from '@synod/cluster/lab'
+import { type Choice, capitalized, machineText, nameOf as messageName } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
 import { barHeight, type Geometry, rowY } from './diagram/geometry.ts'
 import { isOpen, type Message, type Scene } from './diagram/scene.ts'
@@ -61,7 +61,7 @@ function senderOf({ from }: Message, { lanes }: Scene): string {
 /** In full, for screen readers. */
 export function nameOf(choice: Choice, scene: Scene, message?: Message): string {
   const machine = machineText(choice.machine)
-  if (choice.kind !== 'arrives') return capital(`${machine} ${actionLabels[choice.kind]}`)
+  if (choice.kind !== 'arrives') return capitalized(`${machine} ${actionLabels[choice.kind]}`)
   if (message === undefined) return `A customer asks ${machine}: “${messageName(choice.flight)}”`
   const ago = scene.columns - message.sent
   const sent = ago === 0 ? 'just sent' : `sent ${ago} ${ago === 1 ? 'step' : 'steps'} ago`

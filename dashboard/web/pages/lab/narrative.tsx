@@ -1,5 +1,5 @@
 /** The narrative of a run's steps. It is also the diagram's text alternative. */
-import { capital, type Move, nameOf, sentenceOf } from '@synod/cluster/lab'
+import { capitalized, type Move, nameOf, sentenceOf } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
 
 interface Props {
@@ -32,7 +32,7 @@ export function Narrative({ way, steps, harm }: Props): ReactNode {
       {harm !== undefined && (
         <li className="flex gap-4 py-[3px] font-semibold text-bad" aria-live="polite">
           <span className="w-5 shrink-0 text-right">✕</span>
-          {capital(harm)}.
+          {capitalized(harm)}.
         </li>
       )}
     </ol>

@@ -1,7 +1,7 @@
 /** A question, and its table: how the machines agree, what may happen, and what comes of it. */
 import {
   type Costs,
-  capital,
+  capitalized,
   costs,
   hasFaults,
   isBrief,
@@ -86,7 +86,7 @@ function Table({ lesson, findings }: QuestionProps): ReactNode {
         <span>Without faults</span>
         {Object.values(troubles).map(({ title, term }) => (
           <span key={title}>
-            {capital(title)} <span className="font-normal text-ink3">{term}</span>
+            {capitalized(title)} <span className="font-normal text-ink3">{term}</span>
           </span>
         ))}
         {overTime && (
@@ -122,7 +122,9 @@ function Card({ lesson }: { readonly lesson: Lesson }): ReactNode {
       <a href={hashOf(lesson)} className="mt-1.5 flex items-baseline gap-2">
         {harm !== undefined && <Cross />}
         <span className="underline">
-          {harm === undefined ? 'What can go wrong?' : `${capital(harm.words)}, in ${stepsText(harm.steps)}`}
+          {harm === undefined
+            ? 'What can go wrong?'
+            : `${capitalized(harm.words)}, in ${stepsText(harm.steps)}`}
         </span>
       </a>
     </section>
@@ -246,7 +248,7 @@ function CellView({ lesson, name, trouble, cell, isFirst }: CellProps): ReactNod
       {heading}
       <p className="flex items-baseline gap-2 font-semibold">
         <ResultSign result={cell.result} />{' '}
-        {cell.result === 'complete' ? capital(told?.fine ?? '') : 'No violation found'}
+        {cell.result === 'complete' ? capitalized(told?.fine ?? '') : 'No violation found'}
       </p>
       <p className="mt-0.5 pl-[22px] text-ink2">{coverageText(cell)}</p>
       <a
@@ -276,7 +278,7 @@ function Door({ lesson, name, trouble, harm, isFirst }: DoorProps): ReactNode {
     <>
       {scene && <Thumbnail scene={scene} width={260} />}
       <p className="mt-2 flex items-baseline gap-2 font-semibold">
-        <Cross /> {capital(harm.words)}
+        <Cross /> {capitalized(harm.words)}
       </p>
       <button
         type="button"

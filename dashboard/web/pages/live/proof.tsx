@@ -22,7 +22,7 @@ function agoFrom(atMs: number): (since: number) => string {
 
 function Saved({ overview: { atMs, backup, nodes, wayBack } }: { readonly overview: Overview }): ReactNode {
   const ready = Object.values(nodes).filter(({ state }) => state === 'ready')
-  const releases = new Set(ready.map(({ release }) => release ?? 'an earlier release'))
+  const releases = new Set(ready.flatMap(({ release }) => release ?? []))
   const lines = [
     ...(backup?.atMs === undefined ? [] : [`Last backup ${agoFrom(atMs)(backup.atMs)}.`]),
     ...(backup?.problem === undefined ? [] : [`Backup failed: ${backup.problem}.`]),

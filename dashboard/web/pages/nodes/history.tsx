@@ -45,30 +45,19 @@ export function History({ node }: { readonly node: string }): ReactNode {
 }
 
 function Charts({ history }: { readonly history: NodeHistory }): ReactNode {
-  const samples = Object.values(history.samples)
-  const isOldRelease =
-    samples.some(({ loopPercent }) => loopPercent !== undefined) &&
-    samples.every(({ cpuPercent }) => cpuPercent === undefined)
   return (
     <>
       <div className="mt-3 grid grid-cols-1 gap-x-10 gap-y-3 min-[700px]:grid-cols-2 min-[1100px]:grid-cols-3">
-        {isOldRelease ? (
-          <Chart title="Event loop utilization" metric="loopPercent" format={percentText} history={history} />
-        ) : (
-          <>
-            <Chart title="CPU" metric="cpuPercent" format={percentText} history={history} />
-            <Chart title="Resident memory" metric="rssBytes" format={bytesText} history={history} />
-            <Chart title="Stored data" metric="dataBytes" format={bytesText} history={history} />
-            <Chart title="Free disk space" metric="freeBytes" format={bytesText} history={history} />
-          </>
-        )}
+        <Chart title="CPU" metric="cpuPercent" format={percentText} history={history} />
+        <Chart title="Resident memory" metric="rssBytes" format={bytesText} history={history} />
+        <Chart title="Stored data" metric="dataBytes" format={bytesText} history={history} />
+        <Chart title="Free disk space" metric="freeBytes" format={bytesText} history={history} />
         <Chart title="Requests" metric="requests" format={rate => `${digits(rate)}/s`} history={history} />
         <Chart title="Disk commit, p99" metric="commitMs" format={durationText} history={history} />
       </div>
       <p className="mt-2 text-ink3">
         Time zone: {timeZone}. Each point is the worst value in {durationText(history.stepMs)}. Nothing was
         recorded in hatched periods.
-        {isOldRelease && ' Releases before 0.3.0 do not record CPU, memory and disk usage.'}
       </p>
     </>
   )
