@@ -31,13 +31,13 @@ export { auditActions, auditFile, onBehalfOf } from './node/admin/audit-log.ts'
 export { describedTypes as messageTypes, type MessageType, subjectOf } from './node/admin/message-type.ts'
 export { findRequests } from './node/admin/recorded-requests.ts'
 export { sendRecording } from './node/admin/recording.ts'
-export { exitAfterFailedStart, exitAfterFailedStart as endFailedStart, fail } from './node/exit.ts'
+export { exitAfterFailedStart, fail } from './node/exit.ts'
 export { type Backend, Backends, type Health } from './node/forwarder/backends.ts'
 export { Forwarder } from './node/forwarder/forwarder.ts'
 export { probeNode } from './node/forwarder/probe.ts'
 export { jsonBody } from './node/gateway/body.ts'
 export { parse } from './node/gateway/parse.ts'
-export { HttpProblem, HttpProblem as BadInput, problem } from './node/gateway/problem.ts'
+export { HttpProblem, problem } from './node/gateway/problem.ts'
 export { Access, type AccessSettings, adminToken, type Caller } from './node/http/auth/access.ts'
 export { RejectionLog } from './node/http/auth/rejection-log.ts'
 export { RemoteTokens } from './node/http/auth/remote-tokens.ts'
@@ -46,9 +46,7 @@ export {
   type Role,
   roleOf,
   sessionLifetimeMs,
-  sessionLifetimeMs as lifeMs,
   signSession,
-  signSession as passFor,
 } from './node/http/auth/signed-sessions.ts'
 export { adminsOnly, denyTraces, type Tokens } from './node/http/compat/deprecated.ts'
 export { type Door, door, type GuardedApplication, guardedServer } from './node/http/guarded-server.ts'
@@ -66,7 +64,7 @@ export { tlsMetrics } from './node/metrics/tls-metrics.ts'
 export { isShopPath, shopDeadlineMs } from './node/routes/shop.ts'
 export type { NodeStatusReport } from './node/status/node-status.ts'
 export type { ResourceUsage } from './node/status/resources.ts'
-export { CheckScheduler, CheckScheduler as Proof } from './overview/check-scheduler.ts'
+export { CheckScheduler } from './overview/check-scheduler.ts'
 export { PollRejected } from './overview/latest.ts'
 export { ClusterObserver } from './overview/observe.ts'
 export { writeDurably } from './process/durable-file.ts'

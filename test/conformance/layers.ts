@@ -175,11 +175,15 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         holds: 'the settings of a cluster and of a node, and what nodes must agree on',
         imports: ['process'],
       },
+      'upgrade/recording': { holds: 'reads the notes of old event logs', imports: [] },
       'recording/event-log': {
         holds: 'the event log: events, faults and per-second statistics',
-        imports: [],
+        imports: ['upgrade/recording'],
       },
-      recording: { holds: 'from records to traces; pure', imports: ['recording/event-log'] },
+      recording: {
+        holds: 'from records to traces; pure',
+        imports: ['upgrade/recording', 'recording/event-log'],
+      },
       'upgrade/backup': {
         holds: 'reads old backups and bucket prefixes',
         imports: [

@@ -10,6 +10,10 @@ export interface ProxySetting {
 /** A proxy would connect to its own machine. */
 const loopback = ['localhost', '127.0.0.0/8', '::1', '0.0.0.0']
 
+export function hasProxy(env: NodeJS.ProcessEnv = process.env): boolean {
+  return Boolean(env.https_proxy || env.HTTPS_PROXY || env.http_proxy || env.HTTP_PROXY)
+}
+
 /** Undefined for a direct connection. As in curl, the lower-case variables take precedence. */
 export function proxyFor(server: URL, env: NodeJS.ProcessEnv = process.env): ProxySetting | undefined {
   const name = `${server.protocol.slice(0, -1)}_proxy`

@@ -1,6 +1,5 @@
 import dns from 'node:dns'
 import { writeFileSync } from 'node:fs'
-import { createServer as createHttpServer } from 'node:http'
 import { createServer } from 'node:https'
 import type { LookupFunction } from 'node:net'
 import { join } from 'node:path'
@@ -8,19 +7,18 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { openssl, temporaryFolder, writeTlsFiles } from '../../config/tls.fixture.ts'
 import { startProxy } from './proxy.fixture.ts'
 import { proxyFor } from './proxy-settings.ts'
-import { listen, openBucket, startS3Server } from './s3-server.fixture.ts'
+import { openBucket, startS3Server } from './s3-server.fixture.ts'
 import { readAll } from './storage.ts'
 
 const file = 's3://test/a'
 let certificate: ReturnType<typeof openssl> | undefined
 
 afterEach(() => {
-  vi.useRealTimers()
   vi.restoreAllMocks()
 })
 
-/** Starts the server `s3.test`. Unless `isReachable`, only the proxy can resolve that name. */
-async function setUp(scheme: string, { isReachable = false, proxyScheme = 'http' } = {}) {
+/** Starts the server `s3.test`, which also accepts direct connections. */
+async function setUp(scheme: string, { proxyScheme = 'http' } = {}) {
   certificate ??= openssl('s3', { names: 'DNS:s3.test,IP:127.0.0.1' })
   const server = await startS3Server(scheme === 'https' ? createServer(certificate) : undefined)
   const proxy = await startProxy(proxyScheme === 'https' ? createServer(certificate) : undefined)
@@ -31,18 +29,11 @@ async function setUp(scheme: string, { isReachable = false, proxyScheme = 'http'
     process.env.AWS_ENDPOINT_URL?.replace('http://127.0.0.1', `${scheme}://s3.test`),
   )
   vi.stubEnv('AWS_CA_BUNDLE', writeTlsFiles({ ca: certificate.cert }).caFile)
-  const lookup: LookupFunction = (name, _options, callback) => {
-    const error = isReachable || name === '127.0.0.1' ? null : new Error('unknown host')
-    setImmediate(callback, error, [{ address: '127.0.0.1', family: 4 }])
+  const lookup: LookupFunction = (_name, _options, callback) => {
+    setImmediate(callback, null, [{ address: '127.0.0.1', family: 4 }])
   }
   vi.spyOn(dns as { lookup: LookupFunction }, 'lookup').mockImplementation(lookup)
-  return {
-    server,
-    proxy,
-    variable,
-    bucket: openBucket(),
-    warn: vi.spyOn(process, 'emitWarning').mockReturnValue(),
-  }
+  return { server, proxy, variable, bucket: openBucket() }
 }
 
 test.for([
@@ -85,34 +76,19 @@ describe.for(['http', 'https'])('an %s server', scheme => {
     await bucket.touch(file)
   })
 
-  test.for([403, 407, 503, 'socks5://127.0.0.1', '::'])(
-    '[BU135] is reached directly after %s',
+  test.for([403, 407, 'socks5://127.0.0.1', '::'])(
+    '[BU135] is not reached directly after %s',
     async fault => {
-      const { proxy, bucket, variable, warn } = await setUp(scheme, { isReachable: true })
+      const { server, proxy, bucket, variable } = await setUp(scheme)
       if (typeof fault === 'number') proxy.rejection = fault
       else vi.stubEnv(variable, fault)
+      await expect(bucket.touch(file)).rejects.toThrow(new RegExp(`${variable}.*NO_PROXY`))
+      expect(server.requests).toEqual([])
+      vi.stubEnv('NO_PROXY', 's3.test')
       await bucket.touch(file)
-      await bucket.touch(file)
-      expect(proxy.requests.length).toBeLessThan(2)
-      expect(warn.mock.calls).toEqual([[expect.stringContaining('NO_PROXY')]])
+      expect(server.requests).toHaveLength(1)
     },
   )
-
-  test('[BU135] is reached directly if the proxy hangs', async () => {
-    const { server, bucket, variable } = await setUp(scheme, { isReachable: true })
-    const wait = () => vi.advanceTimersByTime(60_000)
-    vi.stubEnv(variable, `127.0.0.1:${await listen(createHttpServer(wait).on('connect', wait))}`)
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
-    await bucket.touch(file)
-    expect(server.requests).toHaveLength(1)
-  })
-})
-
-test('[BU135] a proxy that has worked is not bypassed', async () => {
-  const { proxy, bucket } = await setUp('http', { isReachable: true })
-  await bucket.touch(file)
-  proxy.rejection = 403
-  await expect(bucket.touch(file)).rejects.toThrow('HTTP 403')
 })
 
 test('[BU134] the name and the issuer of a certificate are checked in the tunnel', async () => {

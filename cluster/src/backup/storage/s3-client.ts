@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { S3 } from '@aws-sdk/client-s3'
 import { ProxyRouter } from './proxy-router.ts'
+import { hasProxy } from './proxy-settings.ts'
 
 export type { S3 }
 
@@ -29,7 +30,7 @@ export async function createClient(): Promise<S3> {
     expectContinueHeader: false,
     ...(ca && { requestHandler: { httpsAgent: { ca } } }),
   })
-  if (env.https_proxy || env.HTTPS_PROXY || env.http_proxy || env.HTTP_PROXY)
+  if (hasProxy())
     Object.assign(client.config, { requestHandler: new ProxyRouter(client.config.requestHandler, ca) })
   client.middlewareStack.add(
     next => async args => {

@@ -2,6 +2,7 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { codeOf } from '../../process/failure.ts'
+import { hasProxy } from './proxy-settings.ts'
 import type { S3 } from './s3-client.ts'
 import { BucketError } from './storage.ts'
 import { smallRequestBytes, Uplink } from './uplink.ts'
@@ -174,7 +175,11 @@ const statusCodes: Readonly<Record<number, string>> = { 412: 'PreconditionFailed
 function explain(action: string, url: string, error: SdkError): BucketError {
   const code = codeOf(error) || error.name
   const status = error.$metadata?.httpStatusCode
-  const [, remedy = 'check the server, the network and AWS_ENDPOINT_URL'] =
+  // [BU135] A proxy that hangs, or responds in place of the server, looks like a failure of the server.
+  const proxy = hasProxy()
+    ? ', and the proxy in HTTPS_PROXY or HTTP_PROXY (to bypass it, add the server to NO_PROXY)'
+    : ''
+  const [, remedy = `check the server, the network and AWS_ENDPOINT_URL${proxy}`] =
     remedies.find(([pattern]) => pattern.test(code)) ?? []
   const message = error.message.replace(/\.?(\n.*)?$/s, '').slice(0, 300)
   const details = [
