@@ -23,7 +23,7 @@ export interface TokenTable {
   /** Increases with each change. 0 if no token was ever created. */
   readonly version: number
   readonly tokens: readonly TokenRecord[]
-  /** A separate list, so that a release that does not know it rejects these tokens. Cluster version 4. */
+  /** A separate list, so that no reader of `tokens` can accept these. */
   readonly disabled?: readonly DisabledToken[]
 }
 

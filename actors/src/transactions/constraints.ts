@@ -16,7 +16,7 @@ export interface GuardedConstraint {
   readonly type: string
   readonly index: string
   readonly rejectsOtherWriters: boolean
-  /** From cluster version 7 on. */
+  /** [TX80] Missing in old stored records. */
   readonly watch?: ConstraintWatch | undefined
 }
 
