@@ -69,6 +69,7 @@ export class SoldOut extends Error {}
 
 export const Shelf = actor({
   type: 'shelves',
+  alwaysStore: false,
   state: () => ({ left: 3, sold: [] as string[] }),
   timers: {
     refill(shelf) {

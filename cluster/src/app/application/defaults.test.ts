@@ -40,7 +40,7 @@ test('[AP200] a definition can be an instance of a class, and its schema gives i
 test('[AP200] a simulation fails on a background error', async () => {
   const Broken = workflow({ type: 'a', run: async () => (undefined as unknown as string).length })
   const simulation = simulate({ actors: [], runs: [Broken], faults: false }, app =>
-    expect(app.run(Broken, 'a')).rejects.toThrow(),
+    Promise.allSettled([app.run(Broken, 'a')]),
   )
   await expect(simulation).rejects.toMatchObject({ code: 'SYNOD_SIMULATION_FAILED' })
 })

@@ -163,7 +163,11 @@ describe.each<[string, (program: Program) => Promise<void>]>([
 test.each([{}, { free: (): string => 'elsewhere' }])(
   '[VD3] a match is detected if its writer has the indexes %o',
   async index => {
-    const Other = actor({ ...Courier.definition, index } as never) as Actor as typeof Courier
+    const Other = actor({
+      ...Courier.definition,
+      index,
+      indexVersions: 'free' in index ? { free: 2 } : {},
+    } as never) as Actor as typeof Courier
     const program: Program = async ({ apps: [a, b] }) => {
       const taken = await interrupted(a, takeFree, () => b.get(Other, 'ann').start({ zone: 'north' }))
       expect(taken?.key).toBe('ann')

@@ -42,6 +42,7 @@ function watchPages(ignoresSkip = false): { items: readonly unknown[]; skipped?:
 type Value = number | string
 const Item = actor({
   type: 'items',
+  alwaysStore: false,
   state: () => ({ value: null as Value | null }),
   index: { value: item => item.value ?? undefined },
   on: { set: (item, value: Value | null) => void Object.assign(item, { value }) },
@@ -215,7 +216,7 @@ describe.each([
         await connect({ actors: [Newer] })
           .get(Newer, key)
           .add(1)
-      const options = { offset: 2, limit: 2 }
+      const options = { offset: 2, limit: 2, allowIncomplete: true }
       for (const app of [member, connect()]) {
         const pages = [
           await app.list(Account, '', options),
@@ -270,28 +271,17 @@ test.each([{}, { replicas: 3 }])(
     }),
 )
 
-test('[OQ40] the application ignores an invalid until with a warning, and a query rejects it', () =>
+test('[OQ40] an invalid until is rejected', () =>
   deploy({}, async ({ members: [app] }) => {
-    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
-    await open(app, ['a', 'b'])
-    for (const until of [1, null, '', new Date(0), {}])
-      expect(keysOf(await app.list(Account, '', { until } as never))).toEqual(['a', 'b'])
-    expect(keysOf(await app.find(Account, 'balance', range({}), { until: 'a' }))).toEqual(['a', 'b'])
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('ignore an until that is not a cursor')]])
-    await expect(app.list(Account, 'a', { until: 'b' })).rejects.toThrow('must end with a slash')
-    await expect(app.query(db => db.find(Account, 'balance', range({}), { until: 'a' }))).rejects.toThrow(
-      TypeError,
-    )
+    for (const until of [1, null, new Date(0), {}])
+      await expect(app.list(Account, '', { until } as never)).rejects.toThrow(TypeError)
+    const find = (db: Pick<Database, 'find'>) => db.find(Account, 'balance', range({}), { until: 'a' })
+    await expect(find(app)).rejects.toThrow('is not a cursor')
+    await expect(app.query(find)).rejects.toThrow('is not a cursor')
   }))
 
-test('[OQ25] an invalid offset is ignored with a warning', () =>
+test('[OQ25] an invalid offset is rejected', () =>
   deploy({}, async ({ members: [app] }) => {
-    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
-    await open(app, ['a', 'b'])
     for (const offset of ['1', null, -1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 1n, {}])
-      expect(keysOf(await app.list(Account, '', { offset } as never))).toEqual(['a', 'b'])
-    expect(warn.mock.calls.map(([text]) => /an offset that is (.*);/.exec(text)?.[1])).toEqual([
-      'not a number',
-      'negative or not an integer',
-    ])
+      await expect(app.list(Account, '', { offset } as never)).rejects.toThrow('use an integer of 0 or more')
   }))

@@ -217,7 +217,7 @@ test('[OQ34] [OQ7] a stored actor beyond the limits is reported once, until it i
       .create({ tags })
     for (const app of [member, connect({ actors: [Post] })])
       for (const match of ['1', range({})]) {
-        const page = await app.find(Post, 'tag', match)
+        const page = await app.find(Post, 'tag', match, { allowIncomplete: true })
         expect([page.length, keysOf(page.unreadable)]).toEqual([0, ['a']])
         await expect(app.count(Post, 'tag', match)).rejects.toThrow('the count is unknown')
       }

@@ -228,7 +228,7 @@ test('[FI3] a row that lacks a field with a varying default is unknown', () => {
       const [old, current] = apps
       await old.get(Old, 'old').create()
       await current.get(New, 'new').create()
-      const found = await current.find(New, 'at', range({}))
+      const found = await current.find(New, 'at', range({}), { allowIncomplete: true })
       expect(keysOf(found)).toEqual(['new'])
       expect(found.unreadable).toEqual([
         { key: 'old', reason: expect.stringContaining('lacks the field at') },
@@ -295,7 +295,7 @@ test.each([
   },
 )
 
-const users = { type: 'issues', completeResults: true, index: { email: unique('email'), credit: 'credit' } }
+const users = { type: 'issues', index: { email: unique('email'), credit: 'credit' } }
 const V1 = define({ ...users, state: () => ({ email: '', credit: 0 }) })
 const step = {
   from: ['credit'],

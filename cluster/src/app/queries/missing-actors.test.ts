@@ -11,6 +11,7 @@ import { type Deployment, deploy } from './deployments.fixture.ts'
 const Mail = saga({ type: 'mails', steps: { send: { call: async () => null } } })
 const Seat = actor({
   type: 'seats',
+  alwaysStore: false,
   state: () => ({ buyer: '', note: '', views: counter(), log: collection<string>() }),
   index: {
     isFree: seat => seat.buyer === '',
@@ -192,6 +193,7 @@ test('[OQ50] the start of a run does not store a deleted actor whose initial sta
   let serial = 0
   const Ticket = actor({
     type: 'tickets',
+    alwaysStore: false,
     state: () => ({ serial: serial++ }),
     on: {
       close(_ticket, _, { deleteActor, run }) {
@@ -247,6 +249,7 @@ test.each([20_000, 1])(
 test('[OQ50] an actor with only a timer is stored, until its handler deletes it and requests a run', () => {
   const Trial = actor({
     type: 'trials',
+    alwaysStore: false,
     state: () => ({ plan: '' }),
     index: { plan: trial => trial.plan },
     on: { start: (_trial, _, { timer }) => timer('expire', 1_000) },

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
-import * as synod from '../index.ts'
-import * as strict from '../index.ts'
+import { actor } from '../index.ts'
 import { deploy } from './deployments.fixture.ts'
 import { Omissions } from './omissions.ts'
 
@@ -10,8 +9,8 @@ const definition = {
   state: () => ({ email: '' }),
   index: { email: (user: { email: string }) => user.email },
 }
-const User = strict.actor(definition)
-const Newer = strict.actor({ ...definition, version: 2 })
+const User = actor(definition)
+const Newer = actor({ ...definition, version: 2 })
 
 type Read = (
   app: Application,
@@ -29,27 +28,22 @@ const reads: Record<string, Read> = {
   },
 }
 
-test.each([
-  ['synod', User],
-  ['synod', synod.actor(definition)],
-])('[SC6] an incomplete result with an actor of %s', (_, type) =>
-  deploy({ actors: [type] }, async ({ members: [app], connect }) => {
+test('[SC6] an incomplete result throws, unless the caller allows it', () =>
+  deploy({ actors: [User] }, async ({ members: [app], connect }) => {
     await connect({ actors: [Newer] })
       .get(Newer, 'ann')
       .create({ email: 'ann' })
     const omitted = { unreadable: [{ key: 'ann', reason: expect.stringContaining('version 2') }] }
     const error = { ...omitted, code: 'SYNOD_INCOMPLETE_RESULT', type: 'users' }
     for (const read of Object.values(reads)) {
-      if (type === User) await expect(read(app, type)).rejects.toMatchObject(error)
-      else expect((await read(app, type)).unreadable).toEqual(omitted.unreadable)
-      expect((await read(app, type, { allowIncomplete: true })).unreadable).toEqual(omitted.unreadable)
+      await expect(read(app, User)).rejects.toMatchObject(error)
+      expect((await read(app, User, { allowIncomplete: true })).unreadable).toEqual(omitted.unreadable)
     }
     expect(app.wiring.listPorts.omissions.metric.samples).toEqual([{ labels: { type: 'users' }, value: 8 }])
-    await expect(app.transaction(tx => tx.list(type, '', { allowIncomplete: true }))).rejects.toMatchObject(
+    await expect(app.transaction(tx => tx.list(User, '', { allowIncomplete: true }))).rejects.toMatchObject(
       error,
     )
-  }),
-)
+  }))
 
 test('[SC6] incomplete results are logged once a minute for each type', () => {
   const lines: unknown[] = []

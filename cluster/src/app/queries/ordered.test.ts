@@ -13,6 +13,7 @@ import { Store } from '../store/store.ts'
 
 const Item = actor({
   type: 'items',
+  alwaysStore: false,
   state: () => ({ value: null as IndexKey | null }),
   index: {
     value: item => item.value ?? undefined,
@@ -207,9 +208,14 @@ describe.each([
   test('[OQ7] unreadable actors are reported, and do not shorten a page', () =>
     run(async ({ apps: [app, other] }) => {
       await fill(other, { a: 1, b: [null], c: 1, d: [{}], e: 1 }, Unindexed)
-      const found = await app.find(Item, 'value', range({ gt: 0 }), { limit: 1 })
+      const found = await app.find(Item, 'value', range({ gt: 0 }), { limit: 1, allowIncomplete: true })
       expect([keysOf(found), keysOf(found.unreadable).sort()]).toEqual([['a'], ['b', 'd']])
-      const exact = await app.find(Item, 'value', 1, { limit: 2, reverse: true, after: 'd' })
+      const exact = await app.find(Item, 'value', 1, {
+        limit: 2,
+        reverse: true,
+        after: 'd',
+        allowIncomplete: true,
+      })
       expect([keysOf(exact), keysOf(exact.unreadable)]).toEqual([['c', 'a'], ['b']])
       await expect(app.count(Item, 'value', 1)).rejects.toThrow('the count is unknown')
       expect(await app.count(Item)).toBe(5)
@@ -247,17 +253,17 @@ test('[OQ6] the order is that of the caller if the same ID gives members other v
 test('[OQ2] [OQ3] invalid values and ranges are rejected', () =>
   oneGroup(async ({ apps: [app] }) => {
     const find = (match: unknown) => app.find(Item, 'value', match as never)
-    await expect(find({ below: 1 })).rejects.toThrow('no condition below')
-    await expect(find({ prefix: undefined })).rejects.toThrow('prefix must be an array')
-    await expect(find({ prefix: [undefined] })).rejects.toThrow('element 0 is undefined')
-    await expect(find({ lt: Number.NaN })).rejects.toThrow('is NaN')
+    await expect(find(range({ below: 1 } as never))).rejects.toThrow('no condition below')
+    await expect(find(range({ prefix: undefined } as never))).rejects.toThrow('prefix must be an array')
+    await expect(find(range({ prefix: [undefined] } as never))).rejects.toThrow('element 0 is undefined')
+    await expect(find(range({ lt: Number.NaN } as never))).rejects.toThrow('is NaN')
     for (const match of [new Date(Number.NaN), range({ lt: new Date(Number.NaN) })])
       await expect(find(match)).rejects.toThrow('an invalid Date')
     await expect(fill(app, { a: [[1]] })).rejects.toThrow('element 0 is a value of type object')
     await expect(fill(app, { a: Array(17).fill(0) })).rejects.toThrow('17 elements')
     await expect(fill(app, { a: ['x'.repeat(900), 'x'] })).rejects.toThrow('901 characters')
     // @ts-expect-error: the first element is a string.
-    expect(await app.find(Item, 'tenant', { prefix: [1] })).toEqual([])
+    expect(await app.find(Item, 'tenant', range({ prefix: [1] }))).toEqual([])
   }))
 
 test('[OQ8] the key does not replace a default parameter', () => {

@@ -76,7 +76,7 @@ test('[OQ19] a page that skips unreadable actors is full, and one snapshot', () 
     for (const key of numbered('a/m', 5)) await newer.get(Newer, key).add(1)
     await writer.get(Account, 'a/a').add(100)
     interleave(() => transfer(writer, 'a/a', 'a/z'))
-    const page = await connect().list(Account, 'a/', { limit: 2 })
+    const page = await connect().list(Account, 'a/', { limit: 2, allowIncomplete: true })
     expect([page.length, page.unreadable.length, total(page)]).toEqual([2, 5, 100])
   }))
 

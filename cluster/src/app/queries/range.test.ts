@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest'
-import * as strict from '../index.ts'
+import { actor } from '../index.ts'
 import { range } from '../model/indexes/range.ts'
 import { deploy } from './deployments.fixture.ts'
 
-const Reset = strict.actor({
+const Reset = actor({
   type: 'resets',
   state: () => ({ token: '', at: 0 }),
   index: { token: reset => reset.token, byTime: reset => [reset.token, reset.at] },
@@ -39,7 +39,7 @@ test('[OQ31] range needs a plain object', () => {
     expect(() => range(conditions)).toThrow('range needs a plain object')
 })
 
-test('[OQ32] a strict actor rejects objects from JSON, and conditions that are undefined', () =>
+test('[OQ32] a query rejects objects from JSON, and conditions that are undefined', () =>
   deploy({ actors }, async ({ members: [app] }) => {
     await app.get(Reset, 'admin').create({ token: 'secret' })
     const rejected: [unknown, string][] = [

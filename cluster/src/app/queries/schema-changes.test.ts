@@ -14,7 +14,7 @@ afterEach(() => vi.restoreAllMocks())
 const fields = { name: '', price: 0, phone: '', address: { city: '' } }
 const index = { name: 'name', price: 'price' }
 const release = (state: object, options: object = {}) =>
-  define({ state: () => structuredClone(state), index, completeResults: true, ...options })
+  define({ state: () => structuredClone(state), index, ...options })
 const withIndex = (changed: object) => release(fields, { index: changed })
 const Base = release(fields)
 const { price: _price, ...withoutPrice } = fields

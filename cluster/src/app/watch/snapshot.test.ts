@@ -25,7 +25,11 @@ function apply(view: View, { actors, isSnapshot }: Update<{ balance: number }>):
 }
 
 async function stored(app: Application): Promise<View> {
-  return new Map((await app.list(Account, '')).map(({ key, state }) => [key, state.balance]))
+  return new Map(
+    (await app.list(Account, '')).flatMap(({ key, state }) =>
+      state.balance === 0 ? [] : [[key, state.balance]],
+    ),
+  )
 }
 
 const tenants = [0, 2, 4].map(group => `${keyIn(group)}/`)

@@ -223,17 +223,21 @@ test('[AP39] an actor that cannot be read is named, and hides no other', () => {
   })
   const program = async ({ apps: [old, newer] }: Cluster) => {
     for (const key of ['a/1', 'a/2', 'a/3']) await old.get(Old, key).rename({ to: key })
-    const updates = old.watch(Old, 'a/')
+    const updates = old.watch(Old, 'a/', { allowIncomplete: true })
     await next(updates)
     await newer.get(New, 'a/2').add({ name: 'May' })
     const unreadable = [{ key: 'a/2', reason: expect.stringContaining('update it') }]
     expect(await next(updates)).toMatchObject({ actors: [], unreadable, isSnapshot: false })
     const others = [{ key: 'a/1' }, { key: 'a/3' }]
     for (const keys of ['a/', '']) {
-      expect(await next(old.watch(Old, keys))).toMatchObject({ actors: others, unreadable, isSnapshot: true })
-      const listed = await old.list(Old, keys)
+      expect(await next(old.watch(Old, keys, { allowIncomplete: true }))).toMatchObject({
+        actors: others,
+        unreadable,
+        isSnapshot: true,
+      })
+      const listed = await old.list(Old, keys, { allowIncomplete: true })
       expect([[...listed], listed.unreadable]).toMatchObject([others, unreadable])
-      const page = await old.list(Old, keys, { after: 'a/1', limit: 1 })
+      const page = await old.list(Old, keys, { after: 'a/1', limit: 1, allowIncomplete: true })
       expect([[...page], page.unreadable]).toMatchObject([[{ key: 'a/3' }], unreadable])
     }
     await expect(old.watch(Old, 'a/2').next()).rejects.toThrow(NewerState)

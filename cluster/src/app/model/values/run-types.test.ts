@@ -2,7 +2,6 @@
 import { expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
 import type * as synod from '../../index.ts'
-import * as strict from '../../index.ts'
 import { type Application, actor, job, mutation, query, type RunHandle, saga, workflow } from '../../index.ts'
 
 interface Tree {
@@ -23,7 +22,7 @@ test('[VL7] arguments and results that can never be stored or sent do not compil
   // @ts-expect-error
   job({ type: 'a', run: (_: { ids: Set<string> }) => {} })
   // @ts-expect-error
-  strict.job({ type: 'a', args: z.object({ ids: z.set(z.string()) }), run: () => {} })
+  job({ type: 'a', args: z.object({ ids: z.set(z.string()) }), run: () => {} })
   // @ts-expect-error
   workflow({ type: 'a', run: async (_ctx, _: { to: { url: URL } }) => {} })
   // @ts-expect-error
@@ -35,11 +34,11 @@ test('[VL7] arguments and results that can never be stored or sent do not compil
   // @ts-expect-error
   query({ run: async _db => new Map<string, number>() })
   // @ts-expect-error
-  strict.query({ run: () => [{ byId: new Map() }] })
+  query({ run: () => [{ byId: new Map() }] })
   // @ts-expect-error
   mutation({ args: z.set(z.string()), run: () => {} })
   // @ts-expect-error
-  strict.mutation({ run: async _tx => ({ close() {} }) })
+  mutation({ run: async _tx => ({ close() {} }) })
 })
 
 test('[VL7] a job may return anything, unless a caller reads the result', () => {
@@ -120,7 +119,7 @@ test('[VL7] generic wrappers of definitions and runs compile', () => {
     workflow({ type: 'a', run: (ctx, input: Args) => ctx.step('run', () => run(input)) })
     query(given.query)
     mutation(given.mutation)
-    strict.query({ args, run: async () => ({ value: given.load() }) })
+    query({ args, run: async () => ({ value: given.load() }) })
     saga<Of>(given.steps)
     void app.start(given.saga, ...given.input).then(handle => handle.result())
     void app.run(given.started, 'a', { id: 'a' })
