@@ -67,12 +67,6 @@ test('each link in a page leads somewhere', () => {
   expect(dead).toEqual([])
 })
 
-test('each link that a release has shipped still leads somewhere', () => {
-  const links = read('test/conformance/released-links.txt').match(/^docs\/.*/gm) ?? []
-  expect(links).toContain('docs/how-to/deploy.md#systemd')
-  expect(links.filter(link => !leads('README.md', link))).toEqual([])
-})
-
 test('each page that the code names is there', () => {
   const sources = files('*.{ts,tsx,css,yml,yaml,md}')
   expect(sources).toContain('test/conformance/links.test.ts')

@@ -34,12 +34,9 @@ test('the first screen of the README names the roles and the four uses', () => {
   expect([...roles, ...uses].filter(term => !firstScreen.includes(term))).toEqual([])
 })
 
-/** Such a page only keeps a link of an earlier release working. */
-const hasMoved = (page: string) => read(`docs/${page}`).startsWith('This page has moved')
-
 test('the index links to every page of the manual', () => {
   const pages = globSync('{tutorial,how-to,reference,explanation}/*.md', { cwd: join(root, 'docs') })
   expect(pages).toContain('explanation/guarantees.md')
   const index = read('docs/README.md')
-  expect(pages.filter(page => !hasMoved(page) && !index.includes(`(${page})`))).toEqual([])
+  expect(pages.filter(page => !index.includes(`(${page})`))).toEqual([])
 })

@@ -7,7 +7,7 @@ groups:
   - name: synod
     rules:
       # One series per target, through which the alerts that compare nodes get `cluster_id`. While a node reports no ID,
-      # as during an upgrade from 0.3.0, the IDs of its possible peers are ignored, so that its cluster is not split.
+      # as while it starts, the IDs of its possible peers are ignored, so that its cluster is not split.
       - record: synod:target:info
         expr: |
           topk by (cluster, namespace, job, instance) (1, group by (cluster, namespace, job, instance, cluster_id) (synod_cluster_info))
