@@ -35,7 +35,7 @@ export async function render(values: object = {}, ...files: readonly string[]): 
   return execFileSync(await ensureTool('helm'), args, { ...options, encoding: 'utf8', stdio: 'pipe' })
 }
 
-/** The manifest of 0.3.0, the last one that was not generated. */
+/** The last released manifest that was not generated. */
 export async function releasedManifest(): Promise<string> {
   const commit = '686c67cb'
   await ensureCommit(commit)
@@ -45,7 +45,7 @@ export async function releasedManifest(): Promise<string> {
   })
 }
 
-/** Extracts the chart of 0.4.0 into a folder, and returns its path. */
+/** Extracts the last released chart without admission policies into a folder, and returns its path. */
 export async function releasedChart(folder: string): Promise<string> {
   const commit = '6d6827d0'
   await ensureCommit(commit)

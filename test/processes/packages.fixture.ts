@@ -41,7 +41,6 @@ export function brokenReferences(folder: string): string[] {
   for (const page of reached)
     for (const target of linksOf(page))
       for (const other of pages) if (other === target || dirname(other) === target) reached.add(other)
-  // A page of one line only redirects a link of an earlier release.
-  const unlisted = pages.filter(page => !reached.has(page) && read(page).trim().includes('\n'))
+  const unlisted = pages.filter(page => !reached.has(page))
   return [...missing, ...unlisted.map(page => `not in the index: ${page}`)]
 }

@@ -78,7 +78,7 @@ test.for(['cluster', 'application'])('[DP3] Helm installs and upgrades restricte
   await untilPodsAdmitted(mode, 7)
 })
 
-test('[DP2, DP3] the manifest applies over that of 0.3.0, whose pods were not restricted', async () => {
+test('[DP2, DP3] the manifest applies over an old one, whose pods were not restricted', async () => {
   await createRestrictedNamespace('upgrade')
   const apply = ['apply', '-n', 'upgrade', '-f']
   const stored = async (): Promise<Resource> =>

@@ -5,7 +5,7 @@ import { addBucket, untilBackedUp } from '../../kubernetes/bucket.fixture.ts'
 import { manifestFile, releasedManifest, render } from '../../kubernetes/chart.ts'
 import { applicationValues, LocalRelease, templateProject } from '../../kubernetes/local-release.fixture.ts'
 
-test('[DP2] the pods of the manifest replace those of 0.3.0, and a pod from kubectl scale joins', async () => {
+test('[DP2] the pods of the manifest replace those of an old one, and a pod from kubectl scale joins', async () => {
   const release = await LocalRelease.create()
   await release.apply(await releasedManifest())
   await release.synod('kv put answer 42')

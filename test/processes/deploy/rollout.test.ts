@@ -161,7 +161,7 @@ test.for([true, false])(
   },
 )
 
-test('[DP11, DP12] the first upgrade from the chart of 0.4.0 is protected', async () => {
+test('[DP11, DP12] the first upgrade from a chart without policies is protected', async () => {
   const pods = await install('helm install synod', await releasedChart(folder))
   await pods.report(0, false)
   await expect(pods.run('helm upgrade synod', ...production)).rejects.toThrow(rejection)
@@ -176,7 +176,7 @@ test('[DP11, DP12] the first upgrade from the chart of 0.4.0 is protected', asyn
   await pods.replace(2, 1, 0)
 })
 
-test('[DP12] an administrator of the namespace upgrades a release of 0.4.0 with its values', async () => {
+test('[DP12] an administrator of the namespace upgrades a release of an old chart with its values', async () => {
   const pods = await install('helm install synod', await releasedChart(folder))
   await pods.run('kubectl create rolebinding deployer --clusterrole=cluster-admin --user=deployer')
   await pods.run('helm upgrade synod --reuse-values --kube-as-user=deployer', chart)
