@@ -1,6 +1,6 @@
 /** A durable request counter. Run `node counter.ts`, open http://127.0.0.1:3000, and reload the page. */
 import { createServer } from 'node:http'
-import { actor, join } from 'synod/strict'
+import { actor, join } from 'synod'
 
 const Counter = actor({
   type: 'counters',

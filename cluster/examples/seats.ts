@@ -1,5 +1,5 @@
 /** Sells a seat in a transaction: `node seats.ts a1 ann`. The README shows this program. */
-import { actor, join } from 'synod/strict'
+import { actor, join } from 'synod'
 
 const Seat = actor({
   type: 'seats',

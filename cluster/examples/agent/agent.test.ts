@@ -1,6 +1,6 @@
 /** Simulates the agent with the mock model, in virtual time. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, IndefiniteError, simulate, Unavailable } from 'synod/strict'
+import { type Application, IndefiniteError, simulate, Unavailable } from 'synod'
 import { expect, test } from 'vitest'
 import { type AgentEvent, type AgentWorkflow, agentWith, Budget, initialCredits } from './agent.ts'
 import { mockModel, mockTools } from './mocks.ts'

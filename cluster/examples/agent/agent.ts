@@ -1,5 +1,5 @@
 /** An agent: it calls a model in a loop, runs the tools that the model requests, and pays for each turn. */
-import { actor, Impossible, queue, type Workflow, type WorkflowContext, workflow } from 'synod/strict'
+import { actor, Impossible, queue, type Workflow, type WorkflowContext, workflow } from 'synod'
 import { z } from 'zod'
 
 export interface Message {

@@ -1,7 +1,7 @@
 /** The HTTP API. It has no authentication; see README.md. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
-import { type Application, ResultExpired, type StreamOptions, SynodError } from 'synod/strict'
+import { type Application, ResultExpired, type StreamOptions, SynodError } from 'synod'
 import { z } from 'zod'
 import { type AgentWorkflow, Budget, Decision } from './agent.ts'
 

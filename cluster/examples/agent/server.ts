@@ -1,6 +1,6 @@
 /** Runs the agent with a mock model. `MOCK_TOKEN_MS` sets the pause after each of its tokens. */
 import { createServer } from 'node:http'
-import { join, optionsFromEnvironment } from 'synod/strict'
+import { join, optionsFromEnvironment } from 'synod'
 import { agentWith, Budget } from './agent.ts'
 import { mockModel, mockTools } from './mocks.ts'
 import { serve } from './routes.ts'

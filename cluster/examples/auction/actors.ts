@@ -1,5 +1,5 @@
 /** A lot takes bids until its timer closes it. A workflow then charges the winner. */
-import { actor, PublicError, type Workflow, workflow } from 'synod/strict'
+import { actor, PublicError, type Workflow, workflow } from 'synod'
 import { mockCharge } from './mock-payments.ts'
 
 type Status = 'open' | 'unsold' | 'charging' | 'paid' | 'unpaid'

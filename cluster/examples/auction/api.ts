@@ -1,5 +1,5 @@
 /** Everything that a browser can read or change. The page imports only the types of this file. */
-import { mutation, query, range } from 'synod/strict'
+import { mutation, query, range } from 'synod'
 import { z } from 'zod'
 import { Lot } from './actors.ts'
 import type { Caller } from './auth.ts'

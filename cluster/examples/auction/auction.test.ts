@@ -1,8 +1,8 @@
 /** Tests the API through the same client as the page uses, in virtual time. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type Application, type LiveRequest, serve, simulate } from 'synod'
 import { authActors } from 'synod/better-auth'
 import { type LiveClient, LiveError } from 'synod/browser'
-import { type Application, type LiveRequest, serve, simulate } from 'synod/strict'
 import { expect, test } from 'vitest'
 import { Lot, Payment } from './actors.ts'
 import { api } from './api.ts'

@@ -1,8 +1,8 @@
 /** Better Auth keeps its users and sessions in actors, and a session cookie identifies each connection. */
 import { type BetterAuthOptions, betterAuth } from 'better-auth'
 import { fromNodeHeaders } from 'better-auth/node'
+import type { Application, LiveCaller, LiveRequest } from 'synod'
 import { synodAdapter } from 'synod/better-auth'
-import type { Application, LiveCaller, LiveRequest } from 'synod/strict'
 
 export const authOptions = { emailAndPassword: { enabled: true } } satisfies BetterAuthOptions
 

@@ -2,7 +2,7 @@
  * The actors and sagas of a prepaid subscription service. A tenant's keys start with its account ID, so that `erase`
  * finds them. Keys that must outlive a tenant contain a colon, which no account ID does.
  */
-import { actor, collection, saga, type Transaction } from 'synod/strict'
+import { actor, collection, saga, type Transaction } from 'synod'
 import { type Payment, provider } from './provider.ts'
 
 export const monthlyCents = 900

@@ -1,6 +1,6 @@
 /** Checks that every cent is accounted for while members, workers, links and the payment provider fail. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, ErasureBlocked, IndefiniteError, range, simulate, Unavailable } from 'synod/strict'
+import { type Application, ErasureBlocked, IndefiniteError, range, simulate, Unavailable } from 'synod'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Account, actors, dayMs, Invoice, monthlyCents, Order, payInvoice, Rejected, runs } from './actors.ts'
 import { deleteAccount, openAccount, placeOrder, receivePayment } from './billing.ts'

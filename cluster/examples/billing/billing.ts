@@ -1,6 +1,6 @@
 /** The operations that span several actors. All are idempotent, so a caller can retry after any failure. */
 import { hash } from 'node:crypto'
-import type { Application, Transaction } from 'synod/strict'
+import type { Application, Transaction } from 'synod'
 import { Account, accountOf, Checkout, Order, Refund, Rejected, refund, UniqueId } from './actors.ts'
 import type { Payment } from './provider.ts'
 

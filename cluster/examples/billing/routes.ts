@@ -1,6 +1,6 @@
 /** The HTTP API. It has no authentication; see README.md. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { type Application, range, SynodError } from 'synod/strict'
+import { type Application, range, SynodError } from 'synod'
 import { z } from 'zod'
 import { Account, Invoice, Order, payInvoice, Rejected } from './actors.ts'
 import { deleteAccount, openAccount, placeOrder, receivePayment } from './billing.ts'

@@ -1,6 +1,6 @@
 /** Runs the whole service. With `WORKER=false`, it runs no sagas, and needs `worker.ts`. */
 import { createServer } from 'node:http'
-import { join, optionsFromEnvironment } from 'synod/strict'
+import { join, optionsFromEnvironment } from 'synod'
 import { actors, runs } from './actors.ts'
 import { serve } from './routes.ts'
 

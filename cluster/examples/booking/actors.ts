@@ -1,5 +1,5 @@
 /** The actors of a ticket shop: seats with a ten-minute hold, customer balances, and the revenue of each show. */
-import { type Application, actor, counter } from 'synod/strict'
+import { type Application, actor, counter } from 'synod'
 
 export const price = 40
 export const holdMs = 10 * 60_000

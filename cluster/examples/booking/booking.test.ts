@@ -1,6 +1,6 @@
 /** Simulates half an hour of random bookings under injected faults. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, simulate } from 'synod/strict'
+import { type Application, simulate } from 'synod'
 import { expect, test } from 'vitest'
 import { actors, holdMs, price } from './actors.ts'
 import { routes } from './routes.ts'

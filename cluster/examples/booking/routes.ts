@@ -1,7 +1,7 @@
 /** The HTTP API. All requests are idempotent, so clients can retry them. */
 
 import { Hono } from 'hono'
-import { type Application, IndefiniteError, Unavailable } from 'synod/strict'
+import { type Application, IndefiniteError, Unavailable } from 'synod'
 import { buy, Customer, Seat, Show, Sorry } from './actors.ts'
 
 export function routes(app: Application): Hono {

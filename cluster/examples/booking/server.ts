@@ -4,7 +4,7 @@
  */
 import { createServer } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
-import { join } from 'synod/strict'
+import { join } from 'synod'
 import { actors } from './actors.ts'
 import { routes } from './routes.ts'
 

@@ -1,5 +1,5 @@
 /** Chat rooms with recent messages, and visitors whose presence expires after their page closes. */
-import { actor } from 'synod/strict'
+import { actor } from 'synod'
 import { z } from 'zod'
 
 const mostMessages = 50

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { Hono } from 'hono'
 import { streamSSE } from 'hono/streaming'
-import { type Application, Invalid, type Update } from 'synod/strict'
+import { type Application, Invalid, type Update } from 'synod'
 import { Room, Visitor } from './actors.ts'
 
 const page = readFileSync(new URL('page.html', import.meta.url), 'utf8')

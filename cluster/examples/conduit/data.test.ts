@@ -1,7 +1,7 @@
 /** Runs the data layer with concurrent callers, while members and links fail. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Application, Transaction } from 'synod/strict'
-import { IndefiniteError, simulate, Unavailable, UniqueViolation } from 'synod/strict'
+import type { Application, Transaction } from 'synod'
+import { IndefiniteError, simulate, Unavailable, UniqueViolation } from 'synod'
 import { describe, expect, test } from 'vitest'
 import * as data from './data.ts'
 import { ApiError } from './errors.ts'

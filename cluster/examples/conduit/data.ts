@@ -1,6 +1,6 @@
 /** The data layer. `user` is the key of the user who is signed in, or `''` for a visitor. */
-import type { Database, Job, StateOf, Transaction } from 'synod/strict'
-import { actor, each, job, range, unique } from 'synod/strict'
+import type { Database, Job, StateOf, Transaction } from 'synod'
+import { actor, each, job, range, unique } from 'synod'
 import { Forbidden, found } from './errors.ts'
 import type { Changes, Draft, Filter, Page } from './schemas.ts'
 

@@ -1,7 +1,7 @@
 /** Calls the HTTP API of one real process. Password hashes and tokens need real time, which `simulate` lacks. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { type Joined, join } from 'synod/strict'
+import { type Joined, join } from 'synod'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { tokenFor } from './auth.ts'
 import { model } from './data.ts'

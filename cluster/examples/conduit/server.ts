@@ -2,7 +2,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { createServer } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
-import { join, optionsFromEnvironment } from 'synod/strict'
+import { join, optionsFromEnvironment } from 'synod'
 import { model } from './data.ts'
 import { routes } from './routes.ts'
 

@@ -1,5 +1,5 @@
 /** The actors of a food delivery service, and the saga that places an order. */
-import { actor, Impossible, saga } from 'synod/strict'
+import { actor, Impossible, saga } from 'synod'
 
 export const price = 12
 /** An order that misses this deadline is compensated. */

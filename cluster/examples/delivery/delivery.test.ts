@@ -1,6 +1,6 @@
 /** Simulates concurrent orders while machines, links, callers and the payment service fail. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, simulate, Undone } from 'synod/strict'
+import { type Application, simulate, Undone } from 'synod'
 import { expect, test } from 'vitest'
 import { actors, Courier, Order, Packet, type Payments, placingWith, price, Wallet } from './actors.ts'
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { type Actor, type Application, IndefiniteError, Unavailable, Undone } from 'synod/strict'
+import { type Actor, type Application, IndefiniteError, Unavailable, Undone } from 'synod'
 import { actors, Courier, Order, Packet, type placingWith, Wallet, withinMs } from './actors.ts'
 
 const page = readFileSync(new URL('page.html', import.meta.url))

@@ -1,6 +1,6 @@
 /** A food delivery service. Run `node server.ts`, and open http://127.0.0.1:3000. */
 import { createServer } from 'node:http'
-import { join, optionsFromEnvironment } from 'synod/strict'
+import { join, optionsFromEnvironment } from 'synod'
 import { actors, Courier, Packet, placingWith } from './actors.ts'
 import { paymentsAt, startPayments } from './payments.ts'
 import { serve } from './routes.ts'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { actor, join, optionsFromEnvironment } from 'synod/strict'
+import { actor, join, optionsFromEnvironment } from 'synod'
 
 const Counter = actor({
   type: 'counters',

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { simulate } from 'synod/strict'
+import { simulate } from 'synod'
 import { expect, test, vi } from 'vitest'
 import { Account, checkRateLimit, Mail, mailDaily, Refund, remind, welcome } from './jobs.ts'
 import { api } from './mock-api.ts'

@@ -1,5 +1,5 @@
 /** The examples of docs/how-to/jobs.md. A test checks that the guide shows exactly this code. */
-import { type Application, actor, job, queue, RetryAfter } from 'synod/strict'
+import { type Application, actor, job, queue, RetryAfter } from 'synod'
 import { z } from 'zod'
 import { api } from './mock-api.ts'
 

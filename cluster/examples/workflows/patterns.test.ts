@@ -1,7 +1,7 @@
 /** Runs the examples of the workflow guide in virtual time. */
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, Impossible, simulate } from 'synod/strict'
+import { type Application, Impossible, simulate } from 'synod'
 import { afterEach, expect, test, vi } from 'vitest'
 import { api } from './mock-api.ts'
 import { AddLine, Booking, Build, Crawl, Delivery, Poll, publish, Report, Survey } from './patterns.ts'

@@ -1,5 +1,5 @@
 /** The examples of docs/how-to/workflows.md. A test checks that the guide shows exactly this code. */
-import { Impossible, job, queue, type Transaction, workflow } from 'synod/strict'
+import { Impossible, job, queue, type Transaction, workflow } from 'synod'
 import { api } from './mock-api.ts'
 
 export const Crawl = workflow({

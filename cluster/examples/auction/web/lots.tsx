@@ -1,6 +1,6 @@
 import { type ReactNode, useEffect, useState } from 'react'
+import type { StateOf } from 'synod'
 import { useQuery } from 'synod/react'
-import type { StateOf } from 'synod/strict'
 import type { Lot } from '../actors.ts'
 import type { Category } from '../api.ts'
 import { client } from './client.ts'
