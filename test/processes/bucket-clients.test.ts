@@ -141,7 +141,7 @@ test('[CN35] the running steps of clients outlast a handover that takes longer t
     deadlineMs: leaseMs,
   }
   const client = await connect({ ...settings, worker: false, deadlineMs: 120_000 })
-  for (const app of [client, await connect(settings), await connect(settings)])
+  for (const app of [client, await connect(settings), await connect({ ...settings, shared: false })])
     onTestFinished(() => app.close())
   const runs = Promise.allSettled(
     (['during', 'after'] as const).flatMap(end => [

@@ -88,7 +88,7 @@ test('[CN2] a call and a subscription continue when the leader freezes', () =>
 
 test.each([
   ['do not define it', { actors: [] }],
-  ['are not workers', { sagas: [chargedBy('member')], worker: false }],
+  ['are not workers', { runs: [chargedBy('member')], worker: false }],
   ['have several groups', { replicas: 3 }],
 ])('[CN6] [CN7] a worker runs a saga at once if the members %s', (_, options) =>
   play(options, async ({ sim, environment, connect }) => {
@@ -148,7 +148,7 @@ test.each([
         },
       },
     })
-    const code = { ...plans, sagas: [...plans.runs, Checkout] }
+    const code = { ...plans, runs: [...plans.runs, Checkout] }
     connect(code)
     const web = connect({ ...code, worker: false })
     await web.get(Plan, 'a').set(['renew', { at: 0 }])

@@ -76,7 +76,6 @@ const membersOf = (numbers: number[]) =>
 
 const Account = actor({
   type: 'accounts',
-  alwaysStore: true,
   state: () => ({ cents: 0, ledger: collection<number>() }),
   index: { byCents: ({ cents }, key) => [cents, key] },
   on: {

@@ -146,9 +146,8 @@ test('[CN37] a client is not shared across credentials or settings, or with shar
 
 test('[CN37] a client that the cluster rejects is not shared', async () => {
   const token = await tokens('PUT', 'shared', { write: ['app'] })
-  const app = await open({ token })
+  await open({ token })
   await tokens('DELETE', 'shared')
-  await expect.poll(() => app.read(Wallet, 'a').catch(error => error)).toBeInstanceOf(AccessDenied)
   await expect.poll(() => open({ token }).catch(error => error)).toBeInstanceOf(AccessDenied)
 })
 

@@ -184,7 +184,8 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     return {
       app: Object.assign(app, { close, metrics: () => clientMetrics(app.wiring, pool, calls) }),
       closed: closed.promise,
-      isUsable: () => closing === undefined && !pool.access.aborted,
+      isUsable: async () =>
+        closing === undefined && (await pool.confirm(deadlineMs)) && closing === undefined,
       add(next) {
         if (app.wiring.define(next.actors, next.runs)) recorded = record()
         logger = next.logger ?? logger

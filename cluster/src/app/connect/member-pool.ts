@@ -86,6 +86,8 @@ export class MemberPool {
   readonly #ready = Promise.withResolvers<void>()
   readonly #leaders = new LeaderReports<Member>()
   readonly #clocks = new Map<string, ClockReading>()
+  /** The callers of `confirm`. */
+  readonly #confirming = new Set<() => void>()
   #first: MemberInfo | undefined
   #latest: { readonly info: MemberInfo; readonly atMs: number } | undefined
   #logged: 'connected' | 'disconnected' | 'denied' = 'connected'
@@ -106,7 +108,24 @@ export class MemberPool {
     await this.#ready.promise.finally(this.#ports.environment.schedule(timeoutMs, this.#ready.resolve))
     if (this.#first !== undefined) return this.#first
     if (this.#endpoints.some(({ problem }) => problem?.isDenied)) throw new AccessDenied(this.problems)
-    throw new Unavailable(`cannot connect to a member within ${timeoutMs} ms (${this.problems})`)
+    throw this.#unreachable(timeoutMs)
+  }
+
+  /** [CN37] Whether the members accept this client in a handshake that starts after this call. Throws `Unavailable`. */
+  async confirm(timeoutMs: number): Promise<boolean> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const cancel = this.#ports.environment.schedule(timeoutMs, () => reject(this.#unreachable(timeoutMs)))
+    this.#confirming.add(resolve)
+    for (const { wake } of this.#endpoints) wake?.()
+    await promise.finally(() => {
+      cancel()
+      this.#confirming.delete(resolve)
+    })
+    return !this.access.aborted
+  }
+
+  #unreachable(timeoutMs: number): Unavailable {
+    return new Unavailable(`cannot connect to a member within ${timeoutMs} ms (${this.problems})`)
   }
 
   /** [CN5] Aborted with `AccessDenied` while no member accepts the token. */
@@ -203,6 +222,7 @@ export class MemberPool {
   close(): void {
     this.#isClosed = true
     for (const { link } of this.#endpoints) link?.close()
+    for (const resolve of this.#confirming) resolve()
   }
 
   /** Also replaces broken connections. */
@@ -234,10 +254,14 @@ export class MemberPool {
         endpoint.link = dial(endpoint.url, () => this.#onReport(endpoint))
       const { link } = endpoint
       const askedAt = environment.nowMs()
+      const confirming = new Set(this.#confirming)
       const response = await link.request({ type: 'app.hello' }, handshakeTimeoutMs)
       this.#onHandshake(endpoint, link, response)
       const isUsable = endpoint.member !== undefined
-      if (isUsable && response.type === 'member') this.#recordClocks(response, askedAt)
+      const isAccepted = isUsable && response.type === 'member'
+      if (isAccepted) this.#recordClocks(response, askedAt)
+      if (isAccepted || this.access.aborted) for (const resolve of confirming) resolve()
+      if ([...this.#confirming].some(one => !confirming.has(one))) continue
       await new Promise<void>(resolve => {
         endpoint.wake = resolve
         void environment.sleep(isUsable ? refreshMs : retryMs * (0.5 + environment.random())).then(resolve)

@@ -227,6 +227,23 @@ test('[CN4] a client waits for cluster version 7, and names the remedy at its de
   expect(await ready).toMatchObject({ level: 7 })
 })
 
+test('[CN37] a confirmation needs a new handshake, and does not hasten the retries', async () => {
+  let [response, handshakes]: [object, number] = [info, 0]
+  const pool = poolOf(['a'], () => {
+    handshakes++
+    return response
+  })
+  await pool.ready(1_000)
+  expect([await pool.confirm(1_000), handshakes]).toEqual([true, 2])
+  response = lost
+  const during = pool.confirm(5_000).catch(String)
+  await vi.advanceTimersByTimeAsync(5_000)
+  expect(await during).toMatch(/Unavailable: cannot connect/)
+  expect(handshakes).toBeLessThan(20)
+  response = { ...info, clusterId: 'two' }
+  expect(await pool.confirm(1_000)).toBe(false)
+})
+
 test('[CN4] a commit is never repeated on another cluster', async () => {
   const end = await commit(['a', 'b'], ({ type }, connection) => {
     if (type === 'app.hello') return connection === 0 ? info : { ...info, clusterId: 'two' }

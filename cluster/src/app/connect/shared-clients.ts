@@ -22,8 +22,8 @@ export interface OpenClient {
   readonly app: Connected
   /** Resolves when `close` is called. */
   readonly closed: Promise<void>
-  /** False while the cluster rejects it, as after a restore, which only a new client can follow (CN4). */
-  isUsable(): boolean
+  /** False if it is closing, or if the cluster rejects it, as after a restore (CN4). Throws `Unavailable`. */
+  isUsable(): Promise<boolean>
   add(code: ClientCode): void
 }
 
@@ -33,7 +33,7 @@ interface Owner {
   readonly opening: Promise<OpenClient>
 }
 
-/** Calls that wait for the same attempt also share its error, so none waits for more than one deadline. */
+/** Calls that wait for the same attempt also share its error, so their deadlines do not add up. */
 export async function shareClient(
   settings: ClientSettings,
   code: ClientCode,
@@ -47,7 +47,7 @@ export async function shareClient(
   for (let owner = next(); owner !== undefined; owner = next()) {
     seen.add(owner)
     const client = await owner.opening
-    if (!client.isUsable()) continue
+    if (!(await client.isUsable())) continue
     client.add(code)
     return client.app
   }

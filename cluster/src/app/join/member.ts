@@ -313,28 +313,21 @@ export class Member {
     const warn = this.#warn
     const number = ++this.#checks
     const isObsolete = (): boolean => this.#ending !== undefined || this.#checks !== number
-    const check = async (): Promise<void> => {
-      await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
-    }
-    const checked = app.ready.then(() => runStartupCheck(check, warn, isObsolete, this.#timers.environment))
-    // It follows that check, which takes any row for the data of an earlier release.
-    void checked.then(() =>
-      runStartupCheck(
-        () => app.wiring.reportConstraints().then(() => app.wiring.declareConstraints()),
-        warn,
-        isObsolete,
-        this.#timers.environment,
-        'record the unique constraints',
-      ),
+    const run = (check: () => Promise<void>, purpose?: string): Promise<void> =>
+      runStartupCheck(check, warn, isObsolete, this.#timers.environment, purpose)
+    const { wiring } = app
+    const checked = app.ready.then(() =>
+      run(() => wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))),
     )
+    // The record of the constraints follows that check, which takes any row for existing data.
     void checked.then(() =>
-      runStartupCheck(
-        () => app.wiring.checkIndexes(),
-        warn,
-        () => this.#ending !== undefined,
-        this.#timers.environment,
-        'check the stored indexes',
-      ),
+      Promise.all([
+        run(
+          () => wiring.reportConstraints().then(() => wiring.declareConstraints()),
+          'record the unique constraints',
+        ),
+        run(() => wiring.checkIndexes(), 'check the stored indexes'),
+      ]),
     )
     // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
     if (this.#hasPeers || this.#server?.listening === true) return

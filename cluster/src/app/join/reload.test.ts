@@ -33,8 +33,10 @@ async function start(actors: JoinOptions['actors'], more: Partial<JoinOptions> =
 const counts = (step: number, n = 0) =>
   actor({
     type: 'counts',
+    alwaysStore: false,
     state: () => ({ n }),
     index: { step: () => step },
+    indexVersions: { step: step + 1 },
     timers: {
       tick(count) {
         if (step === 0) throw new Error('no step')
@@ -56,7 +58,8 @@ test('[AP90, AP111] another join adds its definitions, and timers, indexes and r
   expect(await app.find(Old, 'step', 10)).toHaveLength(1)
   await app.get(Old, 'a').arm()
   await expect.poll(() => app.list(New, '')).toEqual([{ key: 'a', state: { n: 11 } }])
-  expect([await app.get(Old, 'a').add(), await app.get(New, 'a').add()]).toEqual([12, 22])
+  // Its index differs, so the earlier definition runs the latest method.
+  expect(await app.get(Old, 'a').add()).toBe(21)
   expect(await app.run(OldMails, 'a')).toEqual({ send: 'new' })
   expect(warnings).toEqual([])
 })
@@ -65,10 +68,10 @@ test('[AP91] joins for one folder share a member, and wait for one that leaves',
   const Old = counts(1)
   const [app, same] = await Promise.all([start([Old]), start([counts(10)])])
   expect(same).toBe(app)
-  expect(await app.get(Old, 'a').add()).toBe(1)
+  expect(await app.get(Old, 'a').add()).toBe(10)
   await expect(start([Old], { deadlineMs: 5 })).rejects.toThrow('these options differ: deadlineMs')
   const [, next] = await Promise.all([app.leave(), start([Old])])
-  expect(await next.get(Old, 'a').add()).toBe(2)
+  expect(await next.get(Old, 'a').add()).toBe(11)
 })
 
 test('[AP92] a failed join releases the folder and the server', async () => {

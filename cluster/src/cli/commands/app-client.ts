@@ -12,5 +12,5 @@ export async function connectCommand(
   code: Pick<ConnectionOptions, 'actors' | 'runs' | 'deadlineMs'>,
 ): Promise<CommandClient> {
   const urls = [...new Set((await clientNodes(nodes, token)).map(({ url }) => url))]
-  return (await connect({ urls, token, ...code, worker: false })) as unknown as CommandClient
+  return (await connect({ urls, token, ...code, worker: false, shared: false })) as unknown as CommandClient
 }
