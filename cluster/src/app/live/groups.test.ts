@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { keyIn } from '../app.fixture.ts'
-import * as strict from '../index.ts'
-import { PublicError, query } from '../index.ts'
+import { PublicError, query, range } from '../index.ts'
 import { numbered } from '../queries/deployments.fixture.ts'
 import { previousRowLimits } from '../replica/previous-rows.ts'
 import { overrideLimits } from '../workflows/workflows.fixture.ts'
@@ -40,29 +39,28 @@ test('[SN2] a revoked reader never receives what was written after the revocatio
   )
 })
 
-test('[LQ1] while two groups keep changing, only a query without alwaysConsistent keeps updating', () => {
+test('[LQ1] while two groups keep changing, a query keeps its last consistent result', () => {
   const keys = [role('a'), document('a')]
-  const definition = {
-    async run(db: strict.Database) {
+  const prices = query({
+    async run(db) {
       const lots = await Promise.all(keys.map(key => db.read(Lot, key)))
       // Both groups change during this pause, so no pass is consistent.
       await sleep(30)
       return lots.map(({ state }) => state.price)
     },
-  }
+  })
   return playLive(
-    { released: query(definition as never), consistent: strict.query(definition) },
+    { prices },
     async ({ apps, connect }) => {
       const [client] = connect(2)
-      const [released, consistent] = [observe(client.released), observe(client.consistent)]
+      const page = observe(client.prices)
       await sleep(500)
-      const prices = [0, 0]
+      const raised = [0, 0]
       for (const untilMs = Date.now() + 1_500; Date.now() < untilMs; await sleep(5))
-        for (const [at, key] of keys.entries()) prices[at] = await apps[2].get(Lot, key).raise('ann')
-      expect(released.data()).not.toEqual([0, 0])
-      expect(consistent.data()).toEqual([0, 0])
+        for (const [at, key] of keys.entries()) raised[at] = await apps[2].get(Lot, key).raise('ann')
+      expect(page.data()).toEqual([0, 0])
       await sleep(6_000)
-      expect([released.data(), consistent.data()]).toEqual([prices, prices])
+      expect(page.data()).toEqual(raised)
     },
     { replicas: 3 },
   )
@@ -70,9 +68,8 @@ test('[LQ1] while two groups keep changing, only a query without alwaysConsisten
 
 test('[SN7, LQ3] two large counts keep updating under steady writes to their type, and never go back', () => {
   overrideLimits(previousRowLimits, { maxBytes: 0 })
-  const counts = strict.query({
-    run: db =>
-      Promise.all(['new', 'sold'].map(name => db.count(Lot, 'byPrice', strict.range({ prefix: [name] })))),
+  const counts = query({
+    run: db => Promise.all(['new', 'sold'].map(name => db.count(Lot, 'byPrice', range({ prefix: [name] })))),
   })
   return playLive({ counts }, async ({ apps, connect }) => {
     const [writer] = apps

@@ -40,7 +40,11 @@ test('[LQ13] above maxBytes, only the largest connection is closed', () =>
 
 test('[LQ13] running mutations have a limit in bytes, which leaves memory for other connections', () => {
   let running = 0
-  const slow = mutation({ args: z.string(), run: () => sleep(++running && 1_000).then(() => 'done') })
+  const slow = mutation({
+    args: z.string(),
+    ordered: false,
+    run: () => sleep(++running && 1_000).then(() => 'done'),
+  })
   return playLive(
     { ...auction, slow },
     async ({ connect, endpoint }) => {

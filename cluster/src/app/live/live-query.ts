@@ -32,8 +32,6 @@ export class LiveQuery implements MeasuredCall {
   result: Result = noResult
   /** Each run replaces it, even if the result is the same. */
   validity: Validity = neverValid
-  /** Whether the result omits an unreadable actor. */
-  isIncomplete = false
   /** [SN7] When the leaders last validated its result. A later result must not be older. */
   validatedAt: Ticket = 0
   reads = noReads

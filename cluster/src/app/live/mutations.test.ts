@@ -117,7 +117,8 @@ test('[LQ6] the key of a mutation expires after an hour, unlike that of once', (
     await Promise.all([client.raise('a'), app.once('key', async () => 1)])
     const counts = []
     for (const minutes of [59, 2]) counts.push(await sleep(minutes * 60_000).then(() => group.keyCount))
-    expect([counts, await client.raise('a')]).toEqual([[2, 1], 2])
+    // The sequence number of the client expires with the key.
+    expect([counts, await client.raise('a')]).toEqual([[3, 1], 2])
   }))
 
 test('[LQ8] the response waits for a group in which the mutation is still prepared', () => {

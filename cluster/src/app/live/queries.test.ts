@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { GroupReader } from '../groups/pages.ts'
-import { actor, PublicError, query, range, serve, simulate, query as strictQuery } from '../index.ts'
+import { actor, PublicError, query, range, serve, simulate } from '../index.ts'
 import { checked } from '../model/actors/schema.ts'
 import { auction, Lot, observe, playLive, sleep } from './live.fixture.ts'
 
@@ -164,7 +164,7 @@ test('[LQ2] a query must not read through the application', () => {
   })
 })
 
-test('[LQ9] a list that omits an actor of newer code is stale, unless the function has asked', () => {
+test('[LQ9] a list that omits an actor of newer code fails, unless the function allows that', () => {
   const define = (version: number) =>
     actor({
       type: 'notes',
@@ -176,7 +176,9 @@ test('[LQ9] a list that omits an actor of newer code is stale, unless the functi
   const Old = define(2)
   const api = {
     all: query({ run: db => db.list(Old, '') }),
-    omitted: query({ run: async db => (await db.list(Old, '')).unreadable.length }),
+    omitted: query({
+      run: async db => (await db.list(Old, '', { allowIncomplete: true })).unreadable.length,
+    }),
   }
   return playLive(api, async ({ apps, connect }) => {
     const [client] = connect()
@@ -184,7 +186,7 @@ test('[LQ9] a list that omits an actor of newer code is stale, unless the functi
     await apps[1].transaction(tx => tx.get(define(3), 'a').add())
     await sleep(500)
     expect(seen.map(({ last }) => last())).toMatchObject([
-      { data: [], isStale: true },
+      { data: undefined, error: { code: 'INTERNAL' } },
       { data: 1, isStale: false },
     ])
   })
@@ -328,7 +330,7 @@ test('[LQ13] a read that the function has not awaited neither fails nor delays t
 
 test('[SN4] a count and a page agree if a row leaves their range between the two reads', () => {
   const art = range({ prefix: ['art'] })
-  const summary = strictQuery({
+  const summary = query({
     async run(db) {
       const total = await db.count(Lot, 'byPrice', art)
       await sleep(200)

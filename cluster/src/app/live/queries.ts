@@ -301,12 +301,6 @@ export class LiveQueries {
       ...(snapshotAt !== 'now' && { until: run.startPosition, outdatedAt: snapshotAt }),
     })
     query.isSuspect = false
-    query.isIncomplete = pass.incomplete.size > 0
-    for (const { unreadable } of pass.incomplete)
-      this.#listener.log.warn(
-        `query ${query.name} is stale, because it omits an unreadable actor`,
-        `${unreadable[0]?.key}: ${unreadable[0]?.reason}`,
-      )
     this.#expireAt(query, pass.expiresAtMs)
     if (snapshotAt !== 'now') this.#schedule(query)
     // The cause of an unexpected error may lie outside the rows that the query has read.

@@ -80,10 +80,10 @@ class Subscription implements Subscriber {
 
   latest(): Update {
     const { freshness } = this.#owner.host.app.wiring
-    const { currentAt, isIncomplete, result, validity } = this.query
+    const { currentAt, result, validity } = this.query
     const isLagging = currentAt < this.laggedAt
     if (currentAt >= this.since) {
-      const isStale = isLagging || isIncomplete || freshness.isStale(currentAt)
+      const isStale = isLagging || freshness.isStale(currentAt)
       return { subscription: this, result, validity, isStale }
     }
     const isStale = isLagging || this.isStale || freshness.isStale(this.since)
