@@ -74,6 +74,7 @@ const upgradesOfModel = [
   'app/upgrade/flat-journal.ts',
   'app/upgrade/journals.ts',
   'app/upgrade/step-list.ts',
+  'app/upgrade/workflow-state.ts',
 ]
 
 function libraryLayers(): Record<string, Layer> {

@@ -11,14 +11,7 @@ import type { Registry } from '../model/actors/registry.ts'
 import { stateOf } from '../model/actors/row.ts'
 import { counterValues, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { addRowsRead, type CallUsage } from '../model/environment.ts'
-import type {
-  EntriesOptions,
-  FilterOptions,
-  Listed,
-  Listing,
-  LiveListOptions,
-  QueryDatabase,
-} from '../model/reads.ts'
+import type { EntriesOptions, FilterOptions, Listed, LiveListOptions, QueryDatabase } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
 import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
@@ -40,8 +33,6 @@ export interface Reader {
     mayBeShort?: boolean,
   ): Promise<PositionedPage>
   count(query: Query, usage?: CallUsage): Promise<number>
-  /** The pages with unreadable actors that the function has not asked about. */
-  readonly incomplete: Set<Listing<object>>
   /** The number of further rows that it can return, if it has such a limit. */
   readonly remainingRows?: number
   /** [QF5] Shared by the passes of a query. */
@@ -131,13 +122,8 @@ export function databaseOf(
     // The function may change its states, and a later pass reads the same page.
     const copy = (filter === undefined ? copyValue(page) : [...page]) as Listed<object>[]
     if (options.counters === true) await addCounters(store, query.actor, copy, undefined, caller)
-    if (page.unreadable.length > 0 && options.allowIncomplete !== true) reader.incomplete.add(page)
     if (page.next !== undefined) Object.defineProperty(copy, 'next', { value: page.next })
-    const get = (): Listing<object>['unreadable'] => {
-      reader.incomplete.delete(page)
-      return page.unreadable
-    }
-    return Object.defineProperty(copy, 'unreadable', { get }) as never
+    return Object.defineProperty(copy, 'unreadable', { value: page.unreadable }) as never
   }
 
   async function read(actor: Actor, key: string): Promise<never> {

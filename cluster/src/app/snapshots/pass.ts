@@ -11,7 +11,6 @@ import type { Group } from '../groups/groups.ts'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller, CallUsage } from '../model/environment.ts'
-import type { Listing } from '../model/reads.ts'
 import { count, countLimits } from '../queries/count.ts'
 import type { PositionedPage } from '../queries/filter.ts'
 import { pageOf } from '../queries/list.ts'
@@ -63,7 +62,6 @@ const readTimeoutMs = 5_000
 const untrustedVersionRetryMs = 2_000
 
 export class Pass implements Reader {
-  readonly incomplete = new Set<Listing<object>>()
   /** The requests in progress. They can outlive the function. */
   readonly loads = new Set<Promise<unknown>>()
   expiresAtMs = Number.POSITIVE_INFINITY

@@ -6,7 +6,6 @@ import type { Found, OnKey } from '../../client/optimistic-retry.ts'
 import { maxSnapshotBytes } from '../groups/range.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
-import type { Listing } from '../model/reads.ts'
 import type { PositionedPage } from '../queries/filter.ts'
 import type { Query } from '../queries/query.ts'
 import { listed } from '../queries/readable.ts'
@@ -27,7 +26,6 @@ export interface TransactionReaderPorts {
 export const maxQueriedRows = transactionLimits.operations - 100
 
 export class TransactionReader implements Reader {
-  readonly incomplete = new Set<Listing<object>>()
   readonly startedAtMs = Date.now()
   expiresAtMs = Number.POSITIVE_INFINITY
   /** A read has timed out. The attempt must not commit, even if its body has caught the error. */

@@ -27,13 +27,7 @@ import {
   type StreamEntry,
   workflowLimits,
 } from '../model/workflows/state.ts'
-import {
-  applyAction,
-  isCancelling,
-  isStopping,
-  operationNamed,
-  restartRecordOf,
-} from '../model/workflows/transitions.ts'
+import { applyAction, isCancelling, isStopping, operationNamed } from '../model/workflows/transitions.ts'
 import { storedBytes } from './context.ts'
 import { exceedsLimits, type LostSignal, lostSignalError, lostSignalsCode } from './lost-signals.ts'
 import type { Pending, Replay, Run } from './replay.ts'
@@ -378,9 +372,7 @@ export class Batch {
           code: decision.code,
           message: messageOf(decision.message),
         }
-      // Without a restart record, 0.4.0 may replay the run, and expects the earlier order.
-      else if (decision.type === 'reuse' || restartRecordOf(this.view) === undefined)
-        await this.close(decision.entry, decision.entry)
+      else if (decision.type === 'reuse') await this.close(decision.entry, decision.entry)
       else if (replay.unorderedFrom === undefined) {
         this.add({ type: 'stopOrdering' })
         await replay.stopOrdering()

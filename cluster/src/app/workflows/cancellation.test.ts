@@ -174,10 +174,18 @@ test.each(['cancel', 'error'])('[WF23] a shielded cleanup runs once, whenever th
   ),
 )
 
-test('[WF23] cancellable: false is rejected where it would have no effect', () =>
+test('[WF12, WF20] an open run without unwindOnCancel is compensated without its cleanup', () =>
   withCluster(async cluster => {
-    cluster.deploy(workflow({ ...flows, run: ctx => ctx.step('delete', decline, { cancellable: false }) }))
-    expect(String(await cluster.run())).toContain('needs the workflow option unwindOnCancel')
+    const Flow = unwinding(ctx =>
+      book(ctx, 'x').then(() => ctx.receive('go').finally(() => book(ctx, 'clean'))),
+    )
+    cluster.deploy({ ...Flow, specs: Flow.specs.map(({ unwindOnCancel: _, ...spec }) => spec) })
+    await cluster.start()
+    await cluster.settles('waiting')
+    cluster.deploy(Flow)
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('compensated')
+    expect(await cluster.ledger()).toEqual(['x', '-x'])
   }))
 
 test('[WF13] a loop that ignores its cancellation parks at twice the history limit', () => {

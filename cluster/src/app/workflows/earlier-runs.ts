@@ -36,11 +36,10 @@ export class EarlierRuns {
   readonly #restart: RestartRecord | undefined
   readonly #argsChangedAt: number | undefined
 
-  constructor({ failedStep, argsChangedAt, epoch }: WorkflowState, restart: RestartRecord | undefined) {
+  constructor({ failedStep, argsChangedAt, restart }: WorkflowState) {
     this.#failedStep = failedStep
     this.#restart = restart
-    // A worker of 0.4.0 would not reset the field when `continueAs` clears the history.
-    this.#argsChangedAt = epoch === 0 ? argsChangedAt : undefined
+    this.#argsChangedAt = argsChangedAt
   }
 
   /** The basis before the first outcome. A function with other arguments can request other operations. */

@@ -48,7 +48,7 @@ test.each(['member', 'client'])(
 test.each<[string, string, (ctx: WorkflowContext) => Promise<unknown>]>([
   ['Impossible', 'rejected', decline],
   ['StepFailed', 'rejected', ctx => ctx.step('ship', decline)],
-  ['a deadline', 'deadline', ctx => ctx.step('ship', aborted).finally(() => book(ctx, 'too late'))],
+  ['a deadline', 'deadline', ctx => ctx.step('ship', aborted).then(() => book(ctx, 'too late'))],
 ])('[WF12] %s compensates the latest operation first, with its result and key', (_, cause, end) =>
   withCluster(async cluster => {
     const refunds: string[] = []
@@ -118,7 +118,7 @@ test('[WF12] a compensation that the code has lost parks the run until it is res
     await cluster.start()
     await cluster.settles('waiting')
     cluster.deploy(flow(ctx => ctx.receive('go')))
-    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.app.sagas.cancel(flows, 'a', 'obsolete', { force: true })
     expect((await cluster.settles('parked')).waitingFor).toContain('no undo for book#1')
     cluster.deploy(Original)
     await cluster.app.sagas.retry(flows, 'a')
@@ -281,9 +281,13 @@ test.each([true, false])(
       const gate = Promise.withResolvers<void>()
       const undo = vi.fn()
       cluster.deploy(
-        flow(async ctx => {
-          await ctx.step('charge', ({ attempt }) => attempt > 1 || gate.promise, { undo, timeoutMs: 100 })
-          await ctx.receive('go')
+        workflow({
+          ...flows,
+          exclusiveAttempts: false,
+          async run(ctx) {
+            await ctx.step('charge', ({ attempt }) => attempt > 1 || gate.promise, { undo, timeoutMs: 100 })
+            await ctx.receive('go')
+          },
         }),
       )
       await cluster.start()

@@ -70,29 +70,35 @@ test('[WF26] a loser of Promise.any starts no step because of a signal, until sk
     await cluster.until(() => pay.mock.calls.length > 0)
   }))
 
-test('[WF26] a losing function with steps does not take the signal of a later receive', () =>
-  withCluster(async cluster => {
-    const record = vi.fn()
-    const ask = async (ctx: Context) => {
-      await ctx.step('ask', () => 1)
-      const answer = await helper(ctx)
-      await ctx.step('record', record)
-      return answer
-    }
-    const version = (race: Race) =>
-      flow(async ctx => {
-        await race(ctx, ask, 500)
-        return await helper(ctx)
-      })
-    cluster.deploy(version(plain))
-    await cluster.start()
-    await cluster.sleep(2_000)
-    await cluster.signal('event', 'yes')
-    await expectParked(cluster)
-    cluster.deploy(version(declared))
-    await cluster.settles('completed')
-    expect([await cluster.run(), record.mock.calls]).toEqual(['yes', []])
-  }))
+test.each<[string, Race]>([
+  ['a sleep', plain],
+  ['another function', (ctx, ask, ms) => Promise.race([ask(ctx), (async () => await ctx.sleep(ms))()])],
+])(
+  '[WF26] a function with steps that has lost to %s does not take the signal of a later receive',
+  (_, race) =>
+    withCluster(async cluster => {
+      const record = vi.fn()
+      const ask = async (ctx: Context) => {
+        await ctx.step('ask', () => 1)
+        const answer = await helper(ctx)
+        await ctx.step('record', record)
+        return answer
+      }
+      const version = (kind: Race) =>
+        flow(async ctx => {
+          await kind(ctx, ask, 500)
+          return await helper(ctx)
+        })
+      cluster.deploy(version(race))
+      await cluster.start()
+      await cluster.sleep(2_000)
+      await cluster.signal('event', 'yes')
+      await expectParked(cluster)
+      cluster.deploy(version(declared))
+      await cluster.settles('completed')
+      expect([await cluster.run(), record.mock.calls]).toEqual(['yes', []])
+    }),
+)
 
 test('[WF26] consumers of one signal continue beside functions that have lost a race', () =>
   withCluster(async cluster => {

@@ -61,6 +61,8 @@ interface PromiseNode {
   claims?: (() => void)[] | undefined
   /** The latest pending promise without a parent, such as that of an async function, that the code had not yet subscribed to. */
   scope?: PromiseNode | undefined
+  /** Its position among the promises without a parent. */
+  order?: number
   error?: unknown
   /** The operations whose errors have rejected it. */
   failedSteps?: readonly string[]
@@ -93,6 +95,7 @@ export class PromiseGraph {
   #entered: Branch | undefined
   /** The number of promises in this activation. */
   #created = 0
+  #roots = 0
   #activation = 0
   #position = 0
 
@@ -260,12 +263,18 @@ export class PromiseGraph {
 
   /** A call of an async function has returned at the latest when its promise gets a subscriber. */
   #enterScope(node: PromiseNode, input: PromiseNode | undefined): void {
-    if (input !== undefined && input.sources === undefined && input.createdIn === this.#activation)
-      latestScope = { scope: input.scope }
     let scope = (latestScope ?? (running && this.#nodes.get(running)))?.scope
+    const isReturned =
+      input?.order !== undefined && input.sources === undefined && input.createdIn === this.#activation
+    if (isReturned && (scope?.order ?? 0) >= (input.order as number)) {
+      scope = input.scope
+      latestScope = { scope }
+    }
     while (scope !== undefined && (scope.resolvedIn ?? scope.sources) !== undefined) scope = scope.scope
     if (scope !== undefined) node.scope = scope
-    if (input === undefined) latestScope = { scope: node }
+    if (input !== undefined) return
+    node.order = ++this.#roots
+    latestScope = { scope: node }
   }
 
   /** Saves stack traces. A combinator creates its result after its inputs, except for those that wrap a constant. */

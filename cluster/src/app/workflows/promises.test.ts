@@ -260,10 +260,10 @@ test('[WF4, WF9] a parent signals its child, and a transaction reads the time', 
   }))
 
 test.each([
-  [undefined, undefined],
+  [2, undefined],
   [0, 'TypeError'],
 ])(
-  '[WF19] a background bug parks no run that 0.4.0 has taken past it (checked from: %s)',
+  '[WF19, WF22] a background bug parks no run that has passed it unchecked (checked from: %s)',
   async (checkedFrom, name) => {
     const Flow = flow(async ctx => {
       void ctx.sleep(1).then(() => Promise.reject(new TypeError('a bug')))

@@ -186,13 +186,13 @@ test.each<[string, (ctx: WorkflowContext, cluster: Cluster) => unknown, RegExp]>
     /cannot start.*unknown/,
   ],
   ['a call of app', (_, cluster) => cluster.ledger('b'), /threw .*workflow/],
-])('[WF3, WF4] %s parks the run, and only cancel compensates it', (_, fault, message) =>
+])('[WF3, WF4] %s parks the run, and a forced cancellation compensates it', (_, fault, message) =>
   withCluster(async cluster => {
     cluster.deploy(flow(ctx => book(ctx, 'held').then(() => fault(ctx, cluster))))
     await cluster.start()
     expect((await cluster.settles('parked')).waitingFor).toMatch(message)
     expect(await cluster.ledger()).toEqual(['held'])
-    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.app.sagas.cancel(flows, 'a', 'broken', { force: true })
     await cluster.settles('compensated')
     expect(await cluster.ledger()).toEqual(['held', '-held'])
   }),
@@ -240,7 +240,7 @@ test('[WF4] ctx in a compensation parks it', () =>
 
 test('[WF4] simulate detects a function that is not deterministic', () => {
   const Random = flow(async () => Math.random())
-  return simulate({ actors: [], runs: [Random], faults: false }, app =>
+  return simulate({ actors: [], runs: [Random], faults: false, failOnBackgroundErrors: false }, app =>
     expect(app.run(Random, 'a')).rejects.toThrow('not deterministic'),
   )
 })

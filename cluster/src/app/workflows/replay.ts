@@ -19,7 +19,6 @@ import { cancellationId, labelFor, nameOf } from '../model/workflows/operation-i
 import {
   type Action,
   bodyName,
-  checkedFromOf,
   confirmableError,
   type HistoryEntry,
   type Operation,
@@ -27,7 +26,7 @@ import {
   type StoredError,
   workflowLimits,
 } from '../model/workflows/state.ts'
-import { bodyOf, restartRecordOf, type WorkflowJournal } from '../model/workflows/transitions.ts'
+import { bodyOf, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import { Cleanup } from './cleanup.ts'
 import { Compensations } from './compensations.ts'
 import { contextFor, type Request, requirePayload } from './context.ts'
@@ -143,16 +142,16 @@ export class Replay {
   #isOrdered = true
 
   private constructor(saga: Saga, run: Run, beganMs: number) {
-    const { start, confirmed } = run.workflow
+    const { start, confirmed, restart, checkedFrom = 0 } = run.workflow
     this.saga = saga
     this.identity = identityOf(run)
     this.beganMs = beganMs
-    this.earlier = new EarlierRuns(run.workflow, restartRecordOf(run))
-    this.unorderedFrom = restartRecordOf(run)?.unorderedFrom
+    this.earlier = new EarlierRuns(run.workflow)
+    this.unorderedFrom = restart?.unorderedFrom
     this.#nowMs = beganMs
     this.#start = start
     this.#unwindsOnCancel = bodyOf(run).unwindOnCancel === true
-    this.#checkedFrom = checkedFromOf(run.workflow)
+    this.#checkedFrom = run.workflow.beganMs === undefined ? 0 : checkedFrom
     this.#confirmed = confirmed
   }
 
@@ -165,13 +164,13 @@ export class Replay {
 
   /** Whether a cached replay can continue this journal, which other workers may have advanced. */
   continues(run: Run): boolean {
-    const { beganMs, length, confirmed } = run.workflow
+    const { beganMs, length, confirmed, restart } = run.workflow
     return (
       this.identity === identityOf(run) &&
       this.beganMs === beganMs &&
       this.position <= length &&
       this.#confirmed?.length === confirmed?.length &&
-      this.unorderedFrom === restartRecordOf(run)?.unorderedFrom
+      this.unorderedFrom === restart?.unorderedFrom
     )
   }
 
@@ -210,7 +209,7 @@ export class Replay {
     }
   }
 
-  /** False for the part of the history that 0.4.0 has executed, which must replay without the checks that it lacked. */
+  /** [WF22] False for a part of the history that was executed without the checks, and so must replay without them. */
   get #isChecked(): boolean {
     return Math.max(this.position, this.#start) >= this.#checkedFrom
   }

@@ -418,7 +418,7 @@ test('[WF17] the sleep of an error handler does not become the timeout of a late
     { verifiesReplay: true },
   ))
 
-test('[WF14, WF22] from runs a step again with a new key, and 0.4.0 rejects that journal', () =>
+test('[WF14] from runs a step again with a new key', () =>
   withCluster(async cluster => {
     const stock = vi.fn(({ key }) => key).mockReturnValueOnce(false)
     cluster.deploy(
@@ -611,11 +611,10 @@ test('[WF17] one skip confirms that the time selects no items', () =>
   }))
 
 test.each([
-  [undefined, undefined],
   [6, undefined],
   [0, 'park'],
 ])(
-  '[WF17] the clock parks no restarted run whose results 0.4.0 has reused (checked from: %s)',
+  '[WF17, WF22] the clock parks no restarted run that has reused its results unchecked (checked from: %s)',
   async (checkedFrom, decision) => {
     const Flow = flow(async ctx => {
       const startMs = ctx.now()

@@ -1,6 +1,7 @@
 /** A journal is stored as `{ $saga: journal }`. */
 import { decodeFlatJournal, isFlatJournal } from '../../upgrade/flat-journal.ts'
 import { upgradeJournal } from '../../upgrade/journals.ts'
+import { upgradeWorkflow } from '../../upgrade/workflow-state.ts'
 import type { HistoryEntry } from '../workflows/state.ts'
 import type { Journal, Signal } from './journal.ts'
 
@@ -49,5 +50,5 @@ export function bufferedSignals(state: object): readonly Signal[] | undefined {
 /** Undefined if no saga has started. The result shares parts with `state`. */
 export function decodeJournal(state: object): StoredJournal | undefined {
   const journal = isFlatJournal(state) ? decodeFlatJournal(state) : (state as { $saga?: StoredJournal }).$saga
-  return journal && upgradeJournal(journal)
+  return journal && upgradeWorkflow(upgradeJournal(journal))
 }

@@ -22,7 +22,7 @@ export function setArgs(journal: Journal, args: Json): void {
   else workflow.mayMoveArgs &&= undefined
 }
 
-/** Call it after `events` have applied. Only the worker of a run moves its arguments, because a worker of 0.4.0 needs them. */
+/** Call it after `events` have applied. Only the worker of a run moves its arguments, because it already has a copy. */
 export function moveArgs(
   journal: StoredJournal,
   events: readonly SagaEvent[],
@@ -43,7 +43,7 @@ export function moveArgs(
   journal.args = null
 }
 
-/** Returns the arguments to the row of a run that has ended, so that 0.4.0 can read it again. */
+/** Returns the arguments to the row of a run that has ended, because no further commit rewrites it (SG49). */
 export function restoreArgs(journal: Journal, args: Json): void {
   const moved = journal.workflow?.movedArgs
   if (moved !== undefined && isTerminal(journal) && moved.digest === digestOf(args)) setArgs(journal, args)

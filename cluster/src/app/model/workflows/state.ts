@@ -76,9 +76,9 @@ export interface Origin {
 /** Indexes of the history, both inclusive. */
 export type IndexRange = readonly [first: number, last: number]
 
-/** What a restart has decided. It exists from cluster version 5. */
+/** What a restart has decided. */
 export interface RestartRecord {
-  /** The value of `restarts` to which it belongs. A client of 0.4.0 restarts a run without replacing the record. */
+  /** The value of `restarts` to which it belongs. */
   readonly restarts: number
   /** The failures in these ranges run again. */
   readonly retried?: readonly IndexRange[] | undefined
@@ -126,7 +126,7 @@ export interface WorkflowState {
   /** The operation whose error failed the run before that restart. */
   failedStep?: string | undefined
   restart?: RestartRecord | undefined
-  /** The length of the history when its parent last restarted it with other arguments. It applies only to the first epoch. */
+  /** The length of the history when its parent last restarted it with other arguments. */
   argsChangedAt?: number | undefined
   /** In a failed run: the failures that the function has not recovered from. */
   unhandled?: readonly IndexRange[] | undefined
@@ -134,16 +134,16 @@ export interface WorkflowState {
   cancellation?: (SagaFailure & { readonly isDelivered?: true }) | undefined
   /** The function has returned, and only its aborted calls are left. */
   hasReturned?: true | undefined
-  /** An entry has `resultError`. 0.4.0 would pass its substitute to the function without a confirmation. */
+  /** An entry has `resultError`. */
   hasUnstoredResult?: true | undefined
-  /** From this length of the history, a background bug or a changed `ctx.now()` parks the run. 0.4.0 ran past them. */
+  /** [WF22] From this length of the history, a background bug or a changed `ctx.now()` parks the run. It applies with `beganMs`. */
   checkedFrom?: number | undefined
   /** [WF17] The conflict that has parked the run, and those that an operator has confirmed. */
   conflict?: string | undefined
   confirmed?: readonly string[] | undefined
   /** [WF26] The IDs of the entries whose signals only losers of races had seen when they were recorded. */
   lostSignals?: readonly string[] | undefined
-  /** The arguments are large, and do not come from a client of 0.4.0, which could not follow the run after a move (SG49). */
+  /** The arguments are large, so its worker moves them (SG49). */
   mayMoveArgs?: true | undefined
   /** Set while the collection `input` has the arguments. The stored `args` is then null. */
   movedArgs?: { readonly digest: string; readonly heapBytes: number } | undefined
@@ -228,10 +228,6 @@ export interface ChildEnded {
 
 export function newWorkflow(): WorkflowState {
   return { open: [], sequence: 0, writer: 0, length: 0, bytes: 0, start: 0, epoch: 0 }
-}
-
-export function checkedFromOf({ checkedFrom, beganMs, length }: WorkflowState): number {
-  return beganMs === undefined ? 0 : (checkedFrom ?? length + 1)
 }
 
 /** A signal, a date or a child has decided its outcome. */

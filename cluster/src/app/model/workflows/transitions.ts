@@ -23,7 +23,6 @@ import {
   type Advance,
   bodyName,
   type ChildEnded,
-  checkedFromOf,
   confirmableError,
   isCompleted,
   isDroppable,
@@ -32,7 +31,6 @@ import {
   nextDateMs,
   type Operation,
   type Release,
-  type RestartRecord,
   resultBytes,
   type WorkflowState,
   workflowLimits,
@@ -46,10 +44,6 @@ export function isWorkflow<Of extends Journal>(journal: Of): journal is Of & Wor
 
 export function bodyOf({ steps }: Journal): StepRecord {
   return steps[0] as StepRecord
-}
-
-export function restartRecordOf({ workflow, restarts }: Journal): RestartRecord | undefined {
-  return workflow?.restart?.restarts === restarts ? workflow?.restart : undefined
 }
 
 /** Whether a cancellation is waiting for the open operations to end, before it reaches the function. */
@@ -82,7 +76,7 @@ export function onAdvance(journal: Journal, event: Advance, out: SagaEffects): b
   if (event.sequence !== workflow.sequence || event.hasFailed !== (journal.failure !== null)) return false
   if ((event.isCancelling ?? false) !== isCancelling(journal)) return false
   if (event.signals && countSignals(journal, event.signals.names) !== event.signals.count) return false
-  workflow.checkedFrom = checkedFromOf(workflow)
+  if (workflow.beganMs === undefined) workflow.checkedFrom = 0
   workflow.sequence += 1
   workflow.writer = journal.attempt
   workflow.beganMs ??= event.beganMs
@@ -230,6 +224,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       beganMs: undefined,
       abandoned: undefined,
       restart: undefined,
+      argsChangedAt: undefined,
       hasReturned: undefined,
       lostSignals: undefined,
     })
