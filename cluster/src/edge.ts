@@ -48,8 +48,7 @@ export {
   sessionLifetimeMs,
   signSession,
 } from './node/http/auth/signed-sessions.ts'
-export { adminsOnly, denyTraces, type Tokens } from './node/http/compat/deprecated.ts'
-export { type Door, door, type GuardedApplication, guardedServer } from './node/http/guarded-server.ts'
+export { door, type GuardedApplication, guardedServer } from './node/http/guarded-server.ts'
 export { listen } from './node/http/listen.ts'
 export { addressedNode, Relay } from './node/http/relay.ts'
 export { callerOf } from './node/http/server.ts'

@@ -2,13 +2,9 @@
 
 export {
   type ClusterVersionInfo,
-  type ClusterVersionInfo as Level,
   clusterVersions,
-  clusterVersions as levels,
   newestClusterVersion,
-  newestClusterVersion as newestLevel,
   oldestClusterVersion,
-  oldestClusterVersion as oldestLevel,
 } from './cluster-version.ts'
 export type { CrashRule, CrashStep } from './faults/crash-steps.ts'
 export { type NodeFaultRule, NodeFaults } from './faults/node-faults.ts'
@@ -17,7 +13,6 @@ export {
   FaultPlane,
   type FaultRule,
   type MessageFate,
-  type Verdict,
 } from './faults/plane.ts'
 export { type SlowDiskRule, slowestDiskMs } from './faults/slow-disk.ts'
 export { type DeadLetter, noDeadLetters } from './kernel/dead-letters.ts'
@@ -26,14 +21,9 @@ export { Kernel, type KernelStats } from './kernel/kernel.ts'
 export type * from './kernel/ports.ts'
 export type { ActorSummary, ActorView } from './kernel/view.ts'
 export * from './membership/data-loss-detection.ts'
-export {
-  type DataLossInput as StandingInput,
-  type DataLossResult as Standing,
-  detectDataLoss as settle,
-} from './membership/data-loss-detection.ts'
 export type { WitnessLists } from './membership/witnesses.ts'
 export { type CloseName, closeCodes } from './mesh/close-codes.ts'
-export { type ConfigCheck, type ConfigCheck as Agreement, termsFit } from './mesh/config-check.ts'
+export { type ConfigCheck, termsFit } from './mesh/config-check.ts'
 export type { ExchangeMessage } from './mesh/exchange.ts'
 export type { LinkStatus, Log, LogLevel, MeshLimits } from './mesh/options.ts'
 export type { ClockOffset } from './mesh/peer-clock.ts'
@@ -43,7 +33,7 @@ export { TurnLoop } from './node/loop.ts'
 export type { MemberAddress, NodeObserver, NodeOptions, RunningNode } from './node/options.ts'
 export { startNode } from './node/start-node.ts'
 export { type EdgeRequest, hexOf, writeHex } from './recorder/edge-request.ts'
-export { EventLog, EventLog as Tape, eventLogFile as tapeFile } from './recorder/event-log.ts'
+export { EventLog } from './recorder/event-log.ts'
 export { type Position, trimBlocks } from './recorder/excerpt.ts'
 export { BlockReader, RecordingError, readBlocks } from './recorder/format/reader.ts'
 export type * from './recorder/format/records.ts'

@@ -51,9 +51,6 @@ type Fields = Readonly<Record<string, unknown>>
  */
 export type DataKind = 'json' | 'data'
 
-/** @deprecated */
-export type Kind = DataKind
-
 export interface Flaw {
   /** The path from the value to the flawed part. */
   readonly path: (string | number)[]

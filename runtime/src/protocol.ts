@@ -5,23 +5,18 @@ export * from './address.ts'
 export type * from './budget/activities.ts'
 export { activitiesOf, Budget, type BudgetPorts } from './budget/budget.ts'
 export { type HeapShares, heapShares } from './budget/heap-shares.ts'
-export {
-  ChurnMap,
-  /** @deprecated The earlier name of `ChurnMap`. */
-  ChurnMap as SlabMap,
-} from './churn-map.ts'
+export { ChurnMap } from './churn-map.ts'
 export {
   type Feature,
   featureVersions,
   newestClusterVersion,
-  newestClusterVersion as newestLevel,
   supports,
 } from './cluster-version.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'
 export * from './delays.ts'
 export { disposable, disposableCopy, freeBuffer } from './disposable.ts'
 export { milliseconds } from './duration.ts'
-export { exceedsEncodedSize, exceedsEncodedSize as isLongerThan } from './encoded-size.ts'
+export { exceedsEncodedSize } from './encoded-size.ts'
 export { errorMessage, isErrorOfClass, rangeError, SynodError, usageError, withCode } from './errors.ts'
 export { forwardingOutbox } from './forwarding-outbox.ts'
 export { deepFreeze } from './kernel/freeze.ts'

@@ -422,9 +422,6 @@ const isolatedFolders: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-/** These export the deprecated actor APIs of the `compat/` beside them, which no other product code may import. */
-const compatEntryPoints = ['runtime/src/index.ts']
-
 const table = 'The table is in test/conformance/layers.ts.'
 
 /** All paths that the table names. */
@@ -432,7 +429,6 @@ export function named(): readonly string[] {
   return [
     ...Object.values(packages).flatMap(({ code, except = code }) => [code, except]),
     ...outside,
-    ...compatEntryPoints,
     ...Object.entries(isolatedFolders).flatMap(([folder, imports]) => [folder, ...imports.filter(isPath)]),
     ...Object.entries(trees).flatMap(([tree, { layers }]) =>
       Object.entries(layers).flatMap(([folder, { imports }]) =>
@@ -456,7 +452,6 @@ export function linterRules(): string {
       const closed = [...forbiddenFor(name), '!**/*.fixture.ts']
       return rule(files, closed, `Of the other packages, ${name} may import ${names}. ${table}`)
     }),
-    compatRule('runtime', '**', ['!./compat/rejection.ts']),
     ...Object.entries(trees).flatMap(([tree, { closed: own, shared = [], layers }]) => {
       const closed = [...forbiddenFor(tree.split('/')[0] ?? ''), ...own]
       const folders = foldersOf(tree)
@@ -485,17 +480,6 @@ export function linterRules(): string {
     ),
   ]
   return `{ "overrides": [\n${overrides.map(one => JSON.stringify(one)).join(',\n')}\n] }\n`
-}
-
-/** Closes a package's `compat/` to these files. It replaces their earlier rule, and so repeats its patterns. */
-function compatRule(name: string, files: string, allowed: readonly string[] = []) {
-  const tree = `${name}/src`
-  const exempt = [...compatEntryPoints.filter(file => dirname(file) === tree), `${tree}/compat/**`]
-  return rule(
-    [`${tree}/${files}`, ...exempt.map(path => `!${path}`), ...tests],
-    [...forbiddenFor(name), ...(trees[tree]?.closed ?? []), '**/compat/**', ...allowed],
-    `${tree} may import only the packages below it, and only its entry point may import compat/. ${table}`,
-  )
 }
 
 /** The packages that this one may not import, and the files of those that it may import by name only. */

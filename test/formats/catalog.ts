@@ -80,8 +80,6 @@ import type { ProgressFile } from '../../dashboard/server/collector/progress-fil
 import type { IncidentStore } from '../../dashboard/server/incidents/store.ts'
 import type { runDashboard } from '../../dashboard/server/process.ts'
 import type { openTraceStore } from '../../dashboard/server/traces/store.ts'
-import type { defineActor } from '../../runtime/src/compat/define-actor.ts'
-import type { openSystem } from '../../runtime/src/compat/system.ts'
 import type { Answer } from '../../runtime/src/kernel/ports.ts'
 import type { Handshake } from '../../runtime/src/mesh/handshake.ts'
 import type { Meta } from '../../runtime/src/storage/sqlite/meta.ts'
@@ -93,7 +91,6 @@ export interface Programs {
   library: [typeof join, typeof connect]
   tools: [typeof saveRecording, typeof loggedValues, typeof salvaged]
   dashboard: [typeof openTraceStore, typeof collect]
-  deprecated: [typeof defineActor, typeof openSystem]
 }
 
 /** Types that several formats contain. They are listed once, as `<name>`. */

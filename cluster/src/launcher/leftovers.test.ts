@@ -47,7 +47,7 @@ const node = 'cluster/src/node/main.ts'
 test.each([
   ['a recorded node', 'SIGKILL', node, {}],
   ['a process that has reused the pid', null, node, { startedAtMs: 1000 }],
-  ['a node of an earlier release', 'SIGKILL', node, { startedAtMs: undefined }],
+  ['a node whose record has no start time', 'SIGKILL', node, { startedAtMs: undefined }],
   ['another program with the pid of such a node', null, 'editor', { startedAtMs: undefined }],
 ])('%s gets the signal %s', async (_, expected, name, change) => {
   const { id, endedBy } = await program(name)

@@ -12,7 +12,6 @@ import { type FaultRequest, withFirstFaults } from '../node/admin/faults.ts'
 import { nodeEnvironment } from '../process/node-flags.ts'
 import type { ToLauncher } from '../process/parent.ts'
 import { type ProcessId, processId } from '../process/process-id.ts'
-import { takenPortIn } from './compat/taken-port.ts'
 import { exitReason, memoryKills } from './exit-reason.ts'
 import { openOutput } from './output-file.ts'
 import { takenNow, tryPort } from './port.ts'
@@ -226,7 +225,7 @@ export class NodeProcess {
         this.#note('refused', { why: message.message })
         // It stays down, so there is nothing to try again.
         if (this.#state === 'killed' || this.#state === 'stopped') return
-        this.#takenPort = message.takenPort ?? takenPortIn(message.message)
+        this.#takenPort = message.takenPort
         this.#set('refused', message.message)
         return
       case 'troubled':

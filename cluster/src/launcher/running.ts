@@ -22,16 +22,16 @@ export interface RunningCluster {
   readonly shop?: string | undefined
   /** The URL that forwards to the members of an application. Absent unless the launcher runs one. */
   readonly service?: string | undefined
-  /** The URL of the launcher's API, only for this machine. Absent in earlier versions, which had it on the base port. */
-  readonly launcherUrl?: string
+  /** The URL of the launcher's API, only for this machine. */
+  readonly launcherUrl: string
   readonly data: string
   readonly launcher: ProcessId
   /** The reason why the cluster cannot serve, if it came up like that. */
   readonly trouble?: string | undefined
   readonly nodes: readonly RunningNodeEntry[]
   readonly faults: boolean
-  /** Whether a node that ends is started again. Absent in earlier versions. */
-  readonly restart?: boolean
+  /** Whether a node that ends is started again. */
+  readonly restart: boolean
   readonly adminToken: string
   /** The CA certificate of a TLS cluster. */
   readonly caFile?: string | undefined

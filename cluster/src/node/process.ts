@@ -64,7 +64,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
     },
     { ownsProcess: true, tls },
   )
-  if (credentials !== undefined) serveTls(door.server, credentials, { requestCert: true })
+  if (credentials !== undefined) serveTls(door.server, credentials)
   let hosted: HostedNode | undefined
   const stop = stopOnce(log, door, () => hosted)
   process.on('SIGTERM', () => stop('SIGTERM', exitCode.fine))

@@ -39,9 +39,6 @@ export interface MessageFate {
   readonly delaysMs: readonly number[]
 }
 
-/** @deprecated */
-export type Verdict = MessageFate
-
 const pass: MessageFate = Object.freeze({ drop: false, delaysMs: Object.freeze([0]) })
 const lost: MessageFate = Object.freeze({ drop: true, delaysMs: Object.freeze([]) })
 

@@ -103,11 +103,10 @@ export interface TurnSteps {
   /** An actor is about to handle a message or request. `group`: of the actor. */
   handling(group: string | undefined, message: unknown): void
   /**
-   * All events of the turn are handled. None of their effects is on disk or has left the node. Unless it returns false, the
+   * All events of the turn are handled. None of their effects is on disk or has left the node. If it returns true, the
    * turn waits for its commit and calls `committed`.
    */
-  // biome-ignore lint/suspicious/noConfusingVoidType: hosts of earlier releases return nothing.
-  handled(): boolean | void
+  handled(): boolean
   /** The rows of the turn are on disk. Messages that waited for this have not left. */
   committed(): void
 }

@@ -165,7 +165,7 @@ function readClock(core: Core): void {
 /** Rows that find a commit running wait for the next one. */
 export function commit(core: Core): TurnReport {
   const { ports, events } = core
-  if (ports.steps !== undefined && ports.steps.handled() !== false) {
+  if (ports.steps?.handled()) {
     commitEverything(core)
     ports.steps.committed()
   } else beginCommit(core)

@@ -3,7 +3,6 @@ import type { IncomingMessage } from 'node:http'
 import type { Agent } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { type ClientOptions, WebSocket } from 'ws'
-import { rejectionReasonIn } from './compat/rejection.ts'
 import { describeTlsError } from './tls-errors.ts'
 
 export interface Target {
@@ -64,7 +63,7 @@ function readRejection(response: IncomingMessage, then: OnFailure): void {
 
 function tlsDetailOf(body: string): string | undefined {
   try {
-    const { detail, reason = rejectionReasonIn(String(detail)) } = JSON.parse(body)
+    const { detail, reason } = JSON.parse(body)
     // The server is not authenticated, so its text is limited to printable ASCII.
     return reason === 'tls' ? detail.replace(/[^ -~]/g, '?').slice(0, 300) : undefined
   } catch {

@@ -19,7 +19,7 @@ export interface ExchangeMessage {
   readonly text: string
 }
 
-/** With a different cluster name, the proof is not valid for a link, and earlier releases reject the hello. */
+/** With a different cluster name, the proof is not valid for a link. */
 function exchangeParty({ cluster, node, secret, acceptedSecret, claim, nonce, process }: Party): Party {
   const testimony: Party['testimony'] = () => ({ settled: false, sightings: new Map() })
   return {

@@ -28,9 +28,9 @@ export interface EnvelopeFrame extends Claim {
 export interface HeartbeatFrame extends Claim {
   readonly kind: 'ping' | 'pong'
   readonly stampMs: number
-  /** The sender's wall clock, in a pong. Earlier releases do not send it. */
+  /** The sender's wall clock, in a pong. */
   readonly wallMs?: number
-  /** In a ping. Earlier releases neither send nor read it. */
+  /** In a ping. */
   readonly purpose?: PingPurpose
 }
 

@@ -46,7 +46,7 @@ interface Hello extends Claim {
   readonly cluster: string
   readonly node: string
   readonly nonce: string
-  /** Not covered by the proofs, because releases before 0.3.0 do not know it. */
+  /** Not covered by the proofs, whose input is fixed by the wire version. */
   readonly process?: string | undefined
 }
 

@@ -143,6 +143,6 @@ export interface LinkStatus {
   readonly links: number
   /** The reason why the last link ended or did not come up. */
   readonly lastClose: string | undefined
-  /** The kind of `lastClose`. Releases before 0.5.0 omit it. */
+  /** The kind of `lastClose`. */
   readonly lastCloseCause?: CloseCause | undefined
 }

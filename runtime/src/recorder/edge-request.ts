@@ -44,7 +44,7 @@ const noParent = [0, 0]
 /** Writes the record of a request: into the detail, and into the list of requests. */
 export function writeRequest(block: BlockWriter, subject: SubjectWriter, request: EdgeRequest): void {
   const { trace, span, parent = noParent, tokenName } = request
-  // The two share one field, so that earlier releases can read the record.
+  // The record has one field for both.
   const client = tokenName === undefined ? request.client : `${request.client}@${tokenName}`
   block.reserve()
   const { words, at } = block
@@ -63,7 +63,7 @@ export function writeRequest(block: BlockWriter, subject: SubjectWriter, request
   subject.flags = request.isSampled ? flags.sampled : 0
   const next = block.bytes(at + 16, request.path, mostPathBytes)
   let end = subject.transaction(next, request.transaction)
-  // These words follow the subject, where earlier releases do not look.
+  // These optional words follow the subject.
   if (request.label !== undefined) {
     subject.flags |= flags.labelled
     words[end++] = request.sharedBy ?? 1

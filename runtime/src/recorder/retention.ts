@@ -61,11 +61,6 @@ export class Retention {
     this.#restsUntil = Math.min(untilMs, atMs + pause.maxMs)
   }
 
-  /** @deprecated Use `scanned`. Pauses the samples for 100 times the given duration. */
-  copied(tookMs: number, atMs: number): void {
-    this.scanned(100 * tookMs * pause.recordsPerMs, atMs)
-  }
-
   /** The kind of a request whose story is kept, or undefined. */
   keeps(request: Retained): RetentionReason | undefined {
     const { endedMs } = request

@@ -23,9 +23,6 @@ export interface ApplicationNode {
   readonly outside: Application
 }
 
-/** @deprecated */
-export type Door = ApplicationNode
-
 export class Application {
   /** Set when a promise that the program may await has been resolved. */
   stirred = false

@@ -1,8 +1,6 @@
 /** The simulator: a cluster of nodes in virtual time, with faults, from one seed. */
 
-// Programs of the first release import the kit for unit tests from here.
-export * from '../testing/index.ts'
-export type { Application, ApplicationNode, Door } from './application.ts'
+export type { Application, ApplicationNode } from './application.ts'
 export { crashPoints } from './crash-points.ts'
 export {
   drawMix,

@@ -10,7 +10,6 @@ const rowsWith = (text: string) => numbered(2_000, text.repeat(300))
 /** A file whose directory has been loaded by reads. `misses` counts the later reads through SQLite's index. */
 async function warmFile(limits: Partial<StateLimits> = {}) {
   const node = start(undefined, limits)
-  node.directory.level = 4
   const file = node.files.create('a')
   await node.write(batchOf(rowsWith('old')))
   const warm = () => {

@@ -1,7 +1,9 @@
 /** State files in temporary folders, which are closed and removed after the test. */
+
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import Sqlite from 'better-sqlite3'
 import { onTestFinished } from 'vitest'
 import type { StorageError } from '../storage/storage.ts'
 import { owner } from './sqlite/crash.fixture.ts'
@@ -54,4 +56,9 @@ export const textOf = (value: Uint8Array | undefined) => value && Buffer.from(va
 export function rowsOf(reader: StateReader, reverse = false): Row[] {
   const { keys, values } = reader.page({ from: '', reverse, maxRows: Infinity, maxBytes: Infinity })
   return keys.map((key, at) => [key, textOf(values[at])])
+}
+
+/** Makes a closed file like one that was written before checksum tables. */
+export function dropChecksumTable(path: string): void {
+  new Sqlite(path).exec('PRAGMA secure_delete = ON; DROP TABLE checksums; PRAGMA incremental_vacuum').close()
 }

@@ -10,7 +10,6 @@ export type WriterRequest =
       readonly mayBuffer: boolean
       /** [DF60] Whether the batch may wait for disk space. */
       readonly mayWait: boolean
-      readonly level: number
     }
   /** Writes the batches that wait for disk space. */
   | { readonly type: 'retry' }

@@ -14,7 +14,7 @@ const startBytes = 8 * mb
 const minFreeBytes = 64 * mb
 /** Bounds the pause of the event loop. */
 const maxGrowthBytes = 16 * mb
-/** Diagnostic files, least valuable first. Earlier releases leave no ballast. */
+/** Diagnostic files, least valuable first. */
 const expendable = ['detail.rec', 'values.rec', 'requests.rec', 'node.log.1', 'kept.rec']
 
 function sizeOf(path: string): number {

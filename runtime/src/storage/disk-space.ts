@@ -1,6 +1,5 @@
 /** The free space of a file system, and the error of a write that exceeds it. */
 import { statfsSync } from 'node:fs'
-import type { Database } from 'better-sqlite3'
 import { StorageError } from './storage.ts'
 
 /** Below this free space, the stores keep their journals and write-ahead logs small, and return all free pages. */
@@ -22,9 +21,4 @@ export function isOutOfSpace(error: unknown): boolean {
   const { code = '', cause } = error as NodeJS.ErrnoException
   if (error instanceof StorageError) return cause !== undefined && isOutOfSpace(cause)
   return /^(SQLITE_FULL|SQLITE_IOERR_SHMSIZE|ENOSPC|EDQUOT)$/.test(code)
-}
-
-/** Whether the file supports SQLite's incremental vacuum. Files that 0.3.0 or an earlier release created do not. */
-export function shrinksInPlace(database: Database): boolean {
-  return database.pragma('auto_vacuum', { simple: true }) !== 0
 }

@@ -104,7 +104,7 @@ export class LiveFiles {
 
   checkFiles(): void {
     const wal = `${this.#file}-wal`
-    // An earlier release is opening the store (ST35). Without its copy, it gives up before it writes.
+    // A process that ignores the folder lock is opening the store (ST35). Without its copy, it gives up before it writes.
     if (existsSync(`${wal}.copy`)) rmSync(`${wal}.copy`, { force: true })
     const hasStore = isAt(this.#store, this.#file)
     if (hasStore && isAt(this.#wal, wal)) return
@@ -136,7 +136,7 @@ export class LiveFiles {
     const { ctimeMs, mtimeMs } = fstatSync(this.#wal)
     if (ctimeMs - mtimeMs < contentionMs) this.#marker.write({ ...this.#record, state: 'contended' })
     saveCopy(this.#wal, savedWalPath(this.#file))
-    // An earlier release takes a log that grows during its open for a damaged one.
+    // A process that ignores the folder lock takes a log that grows during its open for a damaged one.
     if (!this.#hadHole) rmSync(holeOf(this.#file), { force: true })
     this.#closeWithoutCheckpoint()
     try {

@@ -43,7 +43,7 @@ export function unpackState(database: Database, folder: string, turn: number): b
   const stamp = join(state, stampName)
   const existing = existsSync(state) ? stateFilePaths(folder) : []
   const unpackedId = existsSync(stamp) ? readFileSync(stamp, 'utf8') : undefined
-  // An earlier release ignores the tables, and may have rebuilt the files.
+  // A node that has run on this store since has newer files.
   const isObsolete = turn > packed.turn && existing.length > 0
   if (!isObsolete && unpackedId !== packed.id) {
     const staging = `${state}.partial`

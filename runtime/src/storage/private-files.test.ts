@@ -29,7 +29,7 @@ test('a new store is private', () => {
   expect(modesWhileOpen(join(folder, 'new'))).toEqual(store)
 })
 
-test('the files of an earlier release become private', () => {
+test('existing files become private', () => {
   openFile(folder, {}).close()
   leavePublic('node.db', 'node.db-wal', 'node.log.1', 'turns.rec', '.DS_Store')
   expect(modesWhileOpen(folder)).toEqual({

@@ -1,4 +1,4 @@
-/** Keeps data files and folders private to their owner, including those that earlier releases created. */
+/** Keeps data files and folders private to their owner, including existing ones. */
 import { chmodSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 

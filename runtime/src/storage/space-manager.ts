@@ -1,8 +1,9 @@
 /** Adapts the disk use of `node.db` to the free space, and maintains the ballast (ST60 to ST62). */
 import { dirname } from 'node:path'
 import type Database from 'better-sqlite3'
+import { shrinksInPlace } from '../upgrade/vacuum-mode.ts'
 import { releaseBallast, resizeBallast } from './ballast.ts'
-import { freeBytesAt, isOutOfSpace, lowDiskBytes, shrinksInPlace } from './disk-space.ts'
+import { freeBytesAt, isOutOfSpace, lowDiskBytes } from './disk-space.ts'
 import type { Journal } from './journal/journal.ts'
 import { isSparse } from './sqlite/compaction.ts'
 import { checkpointPages, compact, spaceOf } from './sqlite/file.ts'
@@ -26,7 +27,7 @@ const lowDiskCheckpointPages = 256
 const maxGrowthBytes = { idle: 4 << 10, lightLoad: 64 << 10 }
 const minIdleTicks = 3
 const maxTickMs = 50
-/** A file of an earlier release is rewritten at once, which blocks the node. */
+/** A file that cannot shrink in place is rewritten at once, which blocks the node. */
 const maxRewrittenBytes = 64 * mb
 /** A short-lived node on a disk with this much free space writes no ballast. */
 const ampleBytes = 4_096 * mb

@@ -115,7 +115,6 @@ class ThreadedStorage implements DiskStorage {
       throw error
     }
     this.#state = new StateDirectory(folder, state)
-    this.#state.level = this.#facts.level
     this.#state.beforeCommit = () => writeTurnMarker(this.#state.dataFolder, this.#turn)
     this.#cleanups.push(reserveDescriptors(this.#state.dataFolder))
   }
@@ -199,7 +198,6 @@ class ThreadedStorage implements DiskStorage {
     if (level <= this.#facts.level) return
     this.#call('raise', level)
     this.#facts = this.#call('facts')
-    this.#state.level = level
   }
 
   hole(): string | undefined {

@@ -55,6 +55,8 @@ test('[WK3] the latest sighting among the members counts', () => {
 test('[WK2] the previous process of a member has gone once its successor is seen', () => {
   const worker = (id: string, silentMs: number, member?: string) => ({
     id,
+    host: 'host',
+    pid: 1,
     silentMs,
     isGone: false,
     types: [],

@@ -160,8 +160,7 @@ export function readLayout(data: string): FolderLayout | undefined {
   const path = join(data, files.layout)
   if (!existsSync(path)) return undefined
   const layout = JSON.parse(readFileSync(path, 'utf8')) as FolderLayout
-  // Earlier versions also wrote settings that no longer exist. The first ones did not write `groups`, because each
-  // shard had its own group.
+  // A stored layout may have obsolete settings. Without `groups`, each shard has its own group.
   const keyspaces = Object.entries(layout.keyspaces).map(
     ([name, { shards, groups = shards, replicas, replication, read, write, weights, eventual }]) => {
       const votes = { read, write, weights, eventual }

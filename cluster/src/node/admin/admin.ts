@@ -76,10 +76,8 @@ export interface StuckSaga {
   /** The step, and the reason. */
   readonly why: string
   readonly forMs: number
-  /** Missing in the responses of 0.2.0. */
-  readonly isParked?: boolean
-  /** Missing in the responses of 0.6.0 and earlier. */
-  readonly phase?: string | undefined
+  readonly isParked: boolean
+  readonly phase: string
 }
 
 export interface AdminOptions

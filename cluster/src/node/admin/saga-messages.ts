@@ -1,6 +1,5 @@
 /** The requests and responses of `/admin/sagas`, shared by nodes and their clients. */
 import type { Json } from '@synod/runtime/protocol'
-import { asksForConfirmation } from './compat/saga-status.ts'
 
 export const sagaCommands = ['cancel', 'retry', 'skip', 'restart'] as const
 export type SagaCommandName = (typeof sagaCommands)[number]
@@ -10,7 +9,7 @@ export const unfinishedStates = ['parked', 'compensating', 'running', 'waiting']
 export const stateFilters = [...unfinishedStates, 'stuck'] as const
 export const listLimits = { default: 100, max: 1_000 } as const
 export const historyLimits = { default: 100, max: 500 } as const
-/** `failed` is another name for `compensated`. Members of 0.6.0 and earlier reject `unfinished`. */
+/** `failed` is another name for `compensated`. */
 export const runStateFilters = [
   ...unfinishedStates,
   'unfinished',
@@ -56,11 +55,11 @@ export interface SagaQuery {
 export type RunKind = 'job' | 'saga' | 'workflow'
 
 export interface SagaSummary extends SagaId {
-  /** Missing in the responses of earlier releases. */
+  /** The periodic health check omits it. */
   readonly kind?: RunKind
   readonly state: string
-  /** The library's `RunPhase`. Missing in the responses of 0.5.0 and earlier. */
-  readonly phase?: string
+  /** The library's `RunPhase`. */
+  readonly phase: string
   readonly waitingFor: string
   /** The time since its last progress. */
   readonly stalledMs: number
@@ -170,8 +169,7 @@ export interface RunList {
 }
 
 export interface RunCounts {
-  /** Missing while a member of 0.4.0 serves a group. */
-  readonly counts?: readonly (Pick<RunProgress, 'type' | 'state'> & { readonly count: number })[] | undefined
+  readonly counts: readonly (Pick<RunProgress, 'type' | 'state'> & { readonly count: number })[]
 }
 
 export interface HistoryQuery extends SagaId {
@@ -296,7 +294,7 @@ export function applicableCommands({
   steps,
   parent,
   waitingFor,
-  needsConfirmation = asksForConfirmation(waitingFor),
+  needsConfirmation,
 }: SagaDetails): SagaCommandName[] {
   if (state === 'completed') return []
   if (state === 'compensated') return parent === undefined && waitingFor === undefined ? ['restart'] : []

@@ -6,8 +6,8 @@ export const workerRetentionMs = 3_600_000
 
 export interface WorkerType {
   readonly type: string
-  /** `actor`: the worker fires the timers of this type. Missing for a worker of 0.6.0 or earlier. */
-  readonly kind?: RunKind | 'actor'
+  /** `actor`: the worker fires the timers of this type. */
+  readonly kind: RunKind | 'actor'
 }
 
 export interface WorkerProcess {
@@ -17,8 +17,7 @@ export interface WorkerProcess {
   readonly pid: number
 }
 
-/** A worker of 0.6.0 or earlier does not identify its process. */
-export interface WorkerStatus extends Partial<WorkerProcess> {
+export interface WorkerStatus extends WorkerProcess {
   /** It changes when the process restarts. */
   readonly id: string
   readonly types: readonly WorkerType[]
@@ -31,8 +30,7 @@ export interface WorkerList {
   readonly workers: readonly WorkerStatus[]
 }
 
-export function workerName({ member, host, pid, id }: WorkerStatus): string {
-  if (host === undefined) return `${id.slice(0, 8)} (earlier release)`
+export function workerName({ member, host, pid }: WorkerStatus): string {
   return `${member ?? 'client'} (${host}, pid ${pid})`
 }
 
@@ -40,7 +38,7 @@ export function workerName({ member, host, pid, id }: WorkerStatus): string {
 export function workerTypes({ types }: WorkerStatus): string {
   const parts = Array.from(
     Map.groupBy(types, ({ kind }) => kind),
-    ([kind, own]) => `${kind === undefined ? '' : `${kind}s: `}${own.map(({ type }) => type).join(', ')}`,
+    ([kind, own]) => `${kind}s: ${own.map(({ type }) => type).join(', ')}`,
   )
   return parts.join('; ') || 'none'
 }

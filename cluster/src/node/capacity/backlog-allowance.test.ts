@@ -9,7 +9,7 @@ const mb = 2 ** 20
 
 /** The reserve has 100 MB, and new data needs 164 MB. */
 function report({ free = 500, state = 1_000, heap: used = 10 }): CapacityReport {
-  const heap = { usedBytes: used * mb, limitBytes: 100 * mb }
+  const heap = { usedBytes: used * mb, limitBytes: 100 * mb, bufferBytes: 0 }
   const disk = {
     freeBytes: free * mb,
     lowBytes: 164 * mb,
@@ -17,7 +17,7 @@ function report({ free = 500, state = 1_000, heap: used = 10 }): CapacityReport 
     sweepBytes: 0,
     state: { usedBytes: state * mb, spareBytes: 0 },
   }
-  return { heap, disk, ...decideCapacity(heap, disk, rejectsNone) }
+  return { heap, disk, ...decideCapacity(heap, disk, rejectsNone), runsBacklog: true }
 }
 
 test.each([
@@ -50,20 +50,15 @@ test('[FU35] a full heap does not limit the rows on disk', () => {
   expect([1_000, 2_000].map(state => allowance.permits(report({ heap: 65, state }), 0))).toEqual([true, true])
 })
 
-test('[FU3, FU35] the backlog pauses if no majority can run it, and a node of 0.5.0 keeps its reserve', () => {
+test('[FU3, FU35] the backlog pauses if no majority can run it', () => {
   const nodes = ['n1', 'n2', 'n3'].map(nodeId)
   const isPaused = (...reports: CapacityReport[]): boolean =>
     isBacklogPaused([nodes], new Map(nodes.map((node, at) => [node, reports[at] as CapacityReport])))
-  const [oldLow, oldReserve] = [report({ free: 150 }), report({ free: 90 })]
-  const [running, paused] = [true, false].map(runsBacklog => ({ ...oldReserve, runsBacklog })) as [
+  const [running, paused] = [true, false].map(runsBacklog => ({ ...report({ free: 90 }), runsBacklog })) as [
     CapacityReport,
     CapacityReport,
   ]
   expect([isPaused(running, running, paused), isPaused(running, paused, paused)]).toEqual([false, true])
-  expect([isPaused(running, oldLow, oldLow), isPaused(running, oldReserve, oldReserve)]).toEqual([
-    false,
-    true,
-  ])
 })
 
 test('[FU35] above the reserve, a paused backlog can still record its outcomes', () => {

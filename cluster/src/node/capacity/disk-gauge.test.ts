@@ -19,10 +19,8 @@ test('[FU6] the reserve covers a start and a checkpoint of each node on the disk
   expect(use({ state: space(5_000) })).toMatchObject({ lowBytes: 256 * mb, untouchedBytes: 192 * mb })
 })
 
-test('[FU6] rows reuse the free pages of state files, and sweeps those of node.db', () => {
+test('[FU6] rows reuse the free pages of state files', () => {
   expect(use({ state: space(0, 500) }).lowBytes).toBe(64 * mb)
-  expect(use({ store: space(0, 500) }).lowBytes).toBe(128 * mb)
-  expect(use({ state: space(100), store: space(400, 50), segmentBytes: 400 * mb }).sweepBytes).toBe(264 * mb)
 })
 
 test('a folder that disappears changes nothing', () => {

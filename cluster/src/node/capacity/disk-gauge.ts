@@ -10,22 +10,16 @@ import type { DiskUse } from '../gossip/messages.ts'
 const startBytes = 64 << 20
 /** A checkpoint first writes every page that it changes to a write-ahead log: at worst one for each row. */
 const maxCheckpointBytes = 128 << 20
-/** A sweep (replica/compat/sweep.ts) writes this multiple of the data, with concurrent changes, before it erases any. */
-const sweepFactor = 1.5
 /** Space used within this many samples may be needed again, because flushes and moves rewrite the rows. */
 const windowSamples = 10
 
 export interface StoredData {
-  /** `node.db`. */
-  readonly store: StoreSpace
   readonly state: StoreSpace
   readonly dirtyBytes: number
-  /** 0 once an upgrade is finalized. */
-  readonly segmentBytes: number
 }
 
 const noSpace: StoreSpace = { usedBytes: 0, spareBytes: 0 }
-export const noData: StoredData = { store: noSpace, state: noSpace, dirtyBytes: 0, segmentBytes: 0 }
+export const noData: StoredData = { state: noSpace, dirtyBytes: 0 }
 
 export class DiskGauge {
   readonly #folder: string
@@ -61,7 +55,7 @@ export class DiskGauge {
   }
 
   /** The ballast is a part of the reserve, so less of the reserve has to be free. */
-  use({ store, state, dirtyBytes, segmentBytes }: StoredData): DiskUse {
+  use({ state, dirtyBytes }: StoredData): DiskUse {
     const freeBytes = this.#freeBytes
     const taken = Math.max(0, Math.max(...this.#free) - freeBytes - this.#ballastBytes)
     const reserved = startBytes + dirtyBytes + Math.min(state.usedBytes, maxCheckpointBytes)
@@ -73,8 +67,7 @@ export class DiskGauge {
       // A larger reserve would reject no further write, and could exceed the size of the disk.
       lowBytes: this.#normalReserveBytes + Math.min(taken, freeBytes),
       untouchedBytes: withReserve(0),
-      // The segments also contain replaced values, which a sweep does not write again.
-      sweepBytes: withReserve(sweepFactor * Math.min(segmentBytes, state.usedBytes) - store.spareBytes),
+      sweepBytes: 0,
       state,
     }
   }

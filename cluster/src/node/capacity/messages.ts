@@ -1,34 +1,14 @@
 /** The messages of capacity errors: which node lacks which resource, and the remedy. */
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CapacityReport, HeapUse } from '../gossip/messages.ts'
-import { capacityOf, heapOfRows, isLimitedByRollback, maxHeapShare } from './policy.ts'
+import { capacityOf, maxHeapShare } from './policy.ts'
 
 type NodeReport = readonly [node: NodeId, report: CapacityReport]
 
 export function capacityErrorText(reports: ReadonlyMap<NodeId, CapacityReport>): string {
   const lacking = (what: CapacityReport['lacks']) =>
     [...reports].filter(([, { lacks }]) => lacks === what).sort()
-  return [
-    ...rollbackText(lacking('heap').filter(([, { heap }]) => isLimitedByRollback(heap))),
-    ...heapText(lacking('heap').filter(([, { heap }]) => !isLimitedByRollback(heap))),
-    ...diskText(lacking('disk')),
-  ].join('. ')
-}
-
-const finalize =
-  'finalize the upgrade, which disables rollback (synod upgrade --confirm, or the option finalizeUpgrade of join)'
-
-function rollbackText(full: readonly NodeReport[]): string[] {
-  if (full.length === 0) return []
-  const usage = full.map(
-    ([node, { heap }]) =>
-      `${node} would use about ${ofLimit({ ...heap, usedBytes: heap.rollbackBytes ?? 0 })} of its heap`,
-  )
-  const smallest = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
-  return [
-    `after a rollback to the earlier release, ${usage.join(', ')}, and the limit for data is ${Math.round(100 * maxHeapShare)} %`,
-    `Delete data, ${finalize}, or restart the nodes with a larger heap: ${withHeap(2 * smallest)}`,
-  ]
+  return [...heapText(lacking('heap')), ...diskText(lacking('disk'))].join('. ')
 }
 
 function heapText(full: readonly NodeReport[]): string[] {
@@ -53,26 +33,22 @@ function diskText(full: readonly NodeReport[]): string[] {
 
 /** The largest size of a row in a batch. */
 const rowBytes = 400
-/** The largest share of the heap in use after a batch. */
-const maxShareWithBatch = 0.8
 
 /** A batch is one request of up to a million rows, so its size is checked beforehand. */
-export function batchCapacityError(rows: number, { heap, disk }: CapacityReport): string | undefined {
+export function batchCapacityError(rows: number, { disk }: Pick<CapacityReport, 'disk'>): string | undefined {
   const bytes = rows * rowBytes
-  if (rows === 0 || bytes <= capacityOf({ heap, disk }, maxShareWithBatch)) return undefined
-  const problem = `not enough capacity for ${rows} rows, which need up to ${inMb(bytes)} MB`
-  const usedBytes = heapOfRows({ heap, disk })
-  if (usedBytes === undefined || bytes > disk.freeBytes - disk.lowBytes) {
-    return `${problem}: the disk has ${inMb(disk.freeBytes)} MB left, and ${inMb(disk.lowBytes)} MB are reserved. Use fewer rows, or free some space`
-  }
-  return `${problem}: ${ofLimit({ ...heap, usedBytes })} of the heap would be in use after a rollback. Use fewer rows, or ${finalize}`
+  if (rows === 0 || bytes <= capacityOf({ disk })) return undefined
+  return (
+    `not enough capacity for ${rows} rows, which need up to ${inMb(bytes)} MB: ` +
+    `the disk has ${inMb(disk.freeBytes)} MB left, and ${inMb(disk.lowBytes)} MB are reserved. Use fewer rows, or free some space`
+  )
 }
 
 function withHeap(bytes: number): string {
   return `NODE_OPTIONS=--max-old-space-size=${inMb(bytes)}`
 }
 
-export function ofLimit({ usedBytes, limitBytes }: HeapUse): string {
+export function ofLimit({ usedBytes, limitBytes }: Omit<HeapUse, 'bufferBytes'>): string {
   return `${inMb(usedBytes)} of ${inMb(limitBytes)} MB`
 }
 

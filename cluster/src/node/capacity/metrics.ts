@@ -8,7 +8,7 @@ export function capacityMetrics(
   isRejecting: boolean,
   rejected: number,
 ): readonly Metric[] {
-  const { usedBytes = 0, spareBytes = 0 } = disk.state ?? {}
+  const { usedBytes, spareBytes } = disk.state
   return [
     gauge('synod_heap_live_bytes', 'Live data in the heap after the last major collection', heap.usedBytes),
     gauge('synod_heap_limit_bytes', 'Heap size limit', heap.limitBytes),
@@ -20,11 +20,6 @@ export function capacityMetrics(
       usedBytes + spareBytes,
     ),
     gauge('synod_state_file_free_bytes', 'Reusable space within the state files', spareBytes),
-    gauge(
-      'synod_rollback_heap_bytes',
-      'Estimated heap usage after a rollback; 0 once the upgrade is finalized',
-      heap.rollbackBytes ?? 0,
-    ),
     gauge(
       'synod_full',
       '1 while requests that would store more data are rejected, else 0',

@@ -47,7 +47,11 @@ test('[FU1] growth that cannot fill the heap forces no collection', () => {
 
 test('[FU1] a nearly full node forces one collection per 3 % of growth', () => {
   const limitBytes = oldLimitBytes()
-  vi.spyOn(HeapGauge.prototype, 'use').mockReturnValue({ usedBytes: 0.599 * limitBytes, limitBytes })
+  vi.spyOn(HeapGauge.prototype, 'use').mockReturnValue({
+    usedBytes: 0.599 * limitBytes,
+    limitBytes,
+    bufferBytes: 0,
+  })
   const collections = vi.spyOn(HeapGauge.prototype, 'collectNow')
   const grow = startMonitor()
   for (let round = 0; round < 12; round++) grow(0.008)
@@ -56,7 +60,11 @@ test('[FU1] a nearly full node forces one collection per 3 % of growth', () => {
 
 test('[FU1] growth beyond the last limit forces no collection, because a measurement would reject nothing more', () => {
   const limitBytes = oldLimitBytes()
-  vi.spyOn(HeapGauge.prototype, 'use').mockReturnValue({ usedBytes: 0.8 * limitBytes, limitBytes })
+  vi.spyOn(HeapGauge.prototype, 'use').mockReturnValue({
+    usedBytes: 0.8 * limitBytes,
+    limitBytes,
+    bufferBytes: 0,
+  })
   vi.spyOn(HeapGauge.prototype, 'collect').mockReturnValue(false)
   const collections = vi.spyOn(HeapGauge.prototype, 'collectNow')
   expect(startMonitor()(0.1).lacks).toBe('heap')

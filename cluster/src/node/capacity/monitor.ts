@@ -38,7 +38,6 @@ import {
   majorityHasDiskSpace,
   rejectedByAll,
   rejectsNone,
-  residentHeap,
 } from './policy.ts'
 
 const activityLogMs = 1_000
@@ -70,13 +69,12 @@ export interface CapacityPorts {
 /** The `storageGrowth` of a commit, if the application of this node can tell it from the stored rows (FU34). */
 export type CommitGrowth = (operations: readonly Operation[]) => number | undefined
 
-type Running = Pick<RunningNode, 'tell' | 'turn' | 'space' | 'kernel'>
+type Running = Pick<RunningNode, 'tell' | 'turn' | 'kernel'>
 
 export interface CapacityStatus extends CapacityReport {
   /** The capacity error, or null if all requests are accepted. */
   readonly refusal: string | null
-  /** Missing before 0.4.0. */
-  readonly activities?: readonly DescribedActivity[]
+  readonly activities: readonly DescribedActivity[]
 }
 
 export class CapacityMonitor implements GossipSubscriber {
@@ -129,6 +127,7 @@ export class CapacityMonitor implements GossipSubscriber {
       disk: this.#disk.use(noData),
       refuses: rejectsNone,
       lacks: null,
+      runsBacklog: true,
     }
     this.#activityLog = new ActivityLog(ports.log)
     this.#activityTimer = setInterval(() => {
@@ -197,10 +196,8 @@ export class CapacityMonitor implements GossipSubscriber {
     const figures = this.#figures()
     this.#disk.sample()
     const disk = this.#disk.use({
-      store: running.space(),
       state: this.#ports.stateSpace() ?? noData.state,
       dirtyBytes: totalOf(figures, 'dirtyBytes'),
-      segmentBytes: totalOf(figures, 'segmentBytes'),
     })
     this.#updateReport(running, figures, disk)
     this.#lowDiskTicks = disk.freeBytes < disk.lowBytes ? this.#lowDiskTicks + 1 : 0
@@ -209,8 +206,7 @@ export class CapacityMonitor implements GossipSubscriber {
 
   #updateReport(running: Running, figures: readonly Figures[], disk: DiskUse): void {
     const before = this.#own.refuses
-    const decideWith = (addedBytes: number) =>
-      decideCapacity(this.#heapUse(figures, addedBytes), disk, before)
+    const decideWith = (addedBytes: number) => decideCapacity(this.#heapUse(addedBytes), disk, before)
     const measured = decideWith(0)
     // [FU1] The estimate can be several times too high, so it only decides when to measure.
     const grownBytes = totalOf(figures, 'quorumBytes') - this.#heap.measuredQuorumBytes
@@ -218,7 +214,7 @@ export class CapacityMonitor implements GossipSubscriber {
     if (hasGrown && decideWith(grownBytes).refuses < measured.refuses) this.#heap.collectNow()
     // The last measurement may include garbage, such as deleted data and evicted rows.
     else if (measured.lacks === 'heap') this.#collectGarbage(running.turn())
-    const heap = this.#heapUse(figures)
+    const heap = this.#heap.use()
     const report = { heap, disk, ...decideCapacity(heap, disk, before) }
     this.#own = { ...report, runsBacklog: this.#backlog.permits(report, totalOf(figures, 'dirtyBytes')) }
     this.#reports.set(this.#ports.node, this.#own)
@@ -234,16 +230,9 @@ export class CapacityMonitor implements GossipSubscriber {
     this.afterPoll()
   }
 
-  /** [FU9] An earlier release would hold the rows, and all that is resident now. */
-  #heapUse(figures: readonly Figures[], addedBytes = 0): HeapUse {
+  #heapUse(addedBytes = 0): HeapUse {
     const measured = this.#heap.use()
-    const heap = { ...measured, usedBytes: measured.usedBytes + addedBytes }
-    const rowBytes = totalOf(figures, 'rollbackHeapBytes')
-    if (rowBytes === 0) return heap
-    return {
-      ...heap,
-      rollbackBytes: residentHeap(heap).usedBytes + rowBytes + totalOf(figures, 'dirtyBytes'),
-    }
+    return { ...measured, usedBytes: measured.usedBytes + addedBytes }
   }
 
   #figures(): readonly Figures[] {

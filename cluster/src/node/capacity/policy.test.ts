@@ -3,15 +3,16 @@ import { expect, test } from 'vitest'
 import type { CapacityReport } from '../gossip/messages.ts'
 import { storageGrowth } from './growth.ts'
 import { batchCapacityError, capacityErrorText } from './messages.ts'
-import { capacityOf, decideCapacity, rejectedByAll, rejectsNone } from './policy.ts'
+import { decideCapacity, rejectedByAll, rejectsNone } from './policy.ts'
 
 const mb = 1 << 20
-const heap = (percent: number) => ({ usedBytes: percent * mb, limitBytes: 100 * mb })
+const heap = (percent: number) => ({ usedBytes: percent * mb, limitBytes: 100 * mb, bufferBytes: 0 })
 const disk = (freeMb: number) => ({
   freeBytes: freeMb * mb,
   lowBytes: 400 * mb,
   untouchedBytes: 100 * mb,
   sweepBytes: 0,
+  state: { usedBytes: 0, spareBytes: 0 },
 })
 const { rows, answer, change } = storageGrowth
 
@@ -60,8 +61,8 @@ function heard(told: Readonly<Record<string, number>>): Map<NodeId, CapacityRepo
     Object.entries(told).map(([node, refuses]) => [
       nodeId(node),
       refuses === rejectsNone
-        ? { heap: none, disk: disk(900), refuses, lacks: null }
-        : { heap: full, disk: disk(900), refuses, lacks: 'heap' },
+        ? { heap: none, disk: disk(900), refuses, lacks: null, runsBacklog: true }
+        : { heap: full, disk: disk(900), refuses, lacks: 'heap', runsBacklog: true },
     ]),
   )
 }
@@ -92,6 +93,7 @@ test('[FU1, FU6] a refusal names the full node, what it lacks, and the remedy', 
     disk: disk(300),
     refuses: rows,
     lacks: 'disk',
+    runsBacklog: true,
   })
   expect(capacityErrorText(told)).toBe(
     'n1 uses 70 of 100 MB of its heap, and the limit for data is 60 %. ' +
@@ -100,44 +102,18 @@ test('[FU1, FU6] a refusal names the full node, what it lacks, and the remedy', 
   )
 })
 
-test('[FU5] a batch must fit the heap and the disk; other requests are let through', () => {
-  const node = (percent: number, freeMb: number) => ({
-    heap: heap(percent),
-    disk: disk(freeMb),
-    refuses: rows,
-    lacks: null,
-  })
-  expect(batchCapacityError(50_000, node(50, 900))).toBeUndefined()
-  expect(batchCapacityError(100_000, node(50, 900))).toMatch(
-    /^not enough capacity for 100000 rows, which need up to 38 MB: 50 of 100 MB/,
+test('[FU5] a batch must fit the disk; other requests are let through', () => {
+  expect(batchCapacityError(100_000, { disk: disk(900) })).toBeUndefined()
+  expect(batchCapacityError(100_000, { disk: disk(410) })).toMatch(
+    /^not enough capacity for 100000 rows, which need up to 38 MB: the disk has 410 MB left/,
   )
-  expect(batchCapacityError(50_000, node(50, 410))).toMatch(/^not enough capacity/)
-  expect(batchCapacityError(0, node(90, 300))).toBeUndefined()
+  expect(batchCapacityError(0, { disk: disk(300) })).toBeUndefined()
 })
-
-const withState = { ...disk(10_400), state: { usedBytes: 5_000 * mb, spareBytes: 0 } }
 
 test('[FU8] full buffers reject nothing, but resident data cannot take their space', () => {
   const steps = [70, 75, 77, 86].map(percent => ({
     heap: { ...heap(percent), bufferBytes: 40 * mb },
-    disk: withState,
+    disk: disk(10_400),
   }))
   expect(refusedAlong(steps)).toEqual([rejectsNone, rejectsNone, rows, answer])
-})
-
-test('[FU5, FU9] the heap limits replicated rows only while rollback is possible', () => {
-  const finalized: CapacityReport = { heap: heap(20), disk: withState, refuses: rejectsNone, lacks: null }
-  const upgrading = (usedMb: number) => ({ ...finalized, heap: { ...heap(20), rollbackBytes: usedMb * mb } })
-  expect(refusedAlong([upgrading(59), upgrading(61), upgrading(76), finalized])).toEqual([
-    rejectsNone,
-    rows,
-    answer,
-    rejectsNone,
-  ])
-  expect([finalized, upgrading(50)].map(node => capacityOf(node) / mb)).toEqual([10_000, 10])
-  expect(batchCapacityError(1_000_000, finalized)).toBeUndefined()
-  expect(batchCapacityError(1_000_000, upgrading(50))).toContain('synod upgrade --confirm')
-  expect(capacityErrorText(new Map([[n1, { ...upgrading(61), lacks: 'heap' }]]))).toMatch(
-    /^after a rollback .* n1 would use about 61 of 100 MB .*synod upgrade --confirm/,
-  )
 })

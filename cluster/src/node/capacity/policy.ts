@@ -17,44 +17,24 @@ const maxShareWithResults = 0.75
 const hysteresis = { heap: 0.05, disk: 1.25 } as const
 
 /** [FU8] The heap without the buffers, which have their own limits. */
-export function residentHeap({ usedBytes, limitBytes, bufferBytes = 0 }: HeapUse): HeapUse {
+function residentHeap({ usedBytes, limitBytes, bufferBytes }: HeapUse): Omit<HeapUse, 'bufferBytes'> {
   // The size of the buffers is an estimate.
   const excluded = Math.min(bufferBytes, usedBytes, limitBytes / 2)
   return { usedBytes: usedBytes - excluded, limitBytes: limitBytes - excluded }
 }
 
-/** [FU9] Whether the limit of the earlier release is closer than that of this one. */
-export function isLimitedByRollback(heap: HeapUse): boolean {
-  const { usedBytes, limitBytes } = residentHeap(heap)
-  return (heap.rollbackBytes ?? 0) / heap.limitBytes > usedBytes / limitBytes
-}
-
-/** The heap that the node's rows take, now or after a rollback. Undefined if only the disk limits them. */
-export function heapOfRows({ heap, disk }: Pick<CapacityReport, 'heap' | 'disk'>): number | undefined {
-  return disk.state === undefined ? heap.usedBytes : heap.rollbackBytes
-}
-
-/** The bytes of further rows that a node can store, if they may fill this share of a heap that limits them. */
-export function capacityOf(
-  { heap, disk }: Pick<CapacityReport, 'heap' | 'disk'>,
-  share = maxHeapShare,
-): number {
-  const onDisk = disk.freeBytes - disk.lowBytes
-  const inHeap = heapOfRows({ heap, disk })
-  return inHeap === undefined ? onDisk : Math.min(onDisk, share * heap.limitBytes - inHeap)
-}
-
-function limitingHeap(heap: HeapUse): HeapUse {
-  return isLimitedByRollback(heap) ? { ...heap, usedBytes: heap.rollbackBytes ?? 0 } : residentHeap(heap)
+/** The bytes of further rows that a node can store. */
+export function capacityOf({ disk }: Pick<CapacityReport, 'disk'>): number {
+  return disk.freeBytes - disk.lowBytes
 }
 
 export function hasHeapForResults(heap: HeapUse): boolean {
-  const { usedBytes, limitBytes } = limitingHeap(heap)
+  const { usedBytes, limitBytes } = residentHeap(heap)
   return usedBytes < maxShareWithResults * limitBytes
 }
 
 export function decideCapacity(heap: HeapUse, disk: DiskUse, before: number): CapacityDecision {
-  const { usedBytes, limitBytes } = limitingHeap(heap)
+  const { usedBytes, limitBytes } = residentHeap(heap)
   const { freeBytes, lowBytes, untouchedBytes } = disk
   const isFilled = (share: number, growth: number) =>
     usedBytes >= (share - (before <= growth ? hysteresis.heap : 0)) * limitBytes
@@ -78,16 +58,12 @@ export function rejectedByAll(
   return [storageGrowth.change, storageGrowth.answer, storageGrowth.rows].find(isRejected) ?? rejectsNone
 }
 
-/** [FU35] The same for stored runs. A node of 0.5.0 has no allowance, so they continue only while it accepts stored results. */
+/** [FU35] The same for stored runs. */
 export function isBacklogPaused(
   groups: readonly (readonly NodeId[])[],
   reports: ReadonlyMap<NodeId, CapacityReport>,
 ): boolean {
-  return isAtRisk(
-    groups,
-    reports,
-    ({ runsBacklog, refuses }) => runsBacklog ?? refuses > storageGrowth.answer,
-  )
+  return isAtRisk(groups, reports, ({ runsBacklog }) => runsBacklog)
 }
 
 function isAtRisk(

@@ -20,18 +20,16 @@ export interface CapacityReport {
   /** The lowest `storageGrowth` that the node rejects. */
   readonly refuses: number
   readonly lacks: 'heap' | 'disk' | null
-  /** Whether stored runs may continue on this node (FU35). Missing before 0.6.0. */
-  readonly runsBacklog?: boolean
+  /** Whether stored runs may continue on this node (FU35). */
+  readonly runsBacklog: boolean
 }
 
 /** The live data in the heap, and the heap's limit. */
 export interface HeapUse {
   readonly usedBytes: number
   readonly limitBytes: number
-  /** The part of `usedBytes` that is cached and dirty rows. Missing before 0.3.0. */
-  readonly bufferBytes?: number
-  /** The heap that the earlier release would need for the data. Present until an upgrade is finalized. */
-  readonly rollbackBytes?: number
+  /** The part of `usedBytes` that is cached and dirty rows. */
+  readonly bufferBytes: number
 }
 
 export interface DiskUse {
@@ -41,10 +39,10 @@ export interface DiskUse {
   readonly lowBytes: number
   /** With less free space than this, only deletions and a limited amount of work on stored runs are accepted. */
   readonly untouchedBytes: number
-  /** With less free space than this, no sweep rewrites the data, because it needs space before it frees any. */
+  /** Always 0. Release 0.7.0 requires it. */
   readonly sweepBytes: number
-  /** The size of the state files. Missing before 0.3.0, where the state is in the heap. */
-  readonly state?: StoreSpace
+  /** The size of the state files. */
+  readonly state: StoreSpace
 }
 
 export interface VersionReport {

@@ -15,9 +15,6 @@ export interface GuardedApplication {
   readonly closed?: ((why: Denied) => string) | undefined
 }
 
-/** @deprecated */
-export type Door = GuardedApplication
-
 export function door(
   fetch: Fetch,
   audience: Audience,

@@ -97,7 +97,6 @@ export class Relay {
 
   #forward(request: IncomingMessage, response: ServerResponse, target: string, memberUrl: string): void {
     const url = new URL(this.#options.nextHop?.(memberUrl) ?? memberUrl)
-    const isMember = url.href === new URL(memberUrl).href
     const isSecure = url.protocol === 'https:'
     const upstream = (isSecure ? https : http).request(url, {
       method: request.method,
@@ -116,11 +115,7 @@ export class Relay {
     upstream.once('response', reply => {
       // The caller may have left in this turn of the event loop, and `pipeline` throws for a destroyed stream.
       if (response.destroyed) return void reply.destroy()
-      // A member of release 0.3.0 does not name itself.
-      const headers = {
-        ...(isMember && { [relayHeaders.node]: target }),
-        ...without(reply.headers, droppedFromResponse),
-      }
+      const headers = without(reply.headers, droppedFromResponse)
       response.writeHead(reply.statusCode ?? 502, headers)
       // An error destroys both streams, so the caller sees that the response is incomplete.
       pipeline(reply, response, () => undefined)

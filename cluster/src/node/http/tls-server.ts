@@ -16,8 +16,6 @@ const handshakeTimeoutMs = 30_000
 const ownConnections = new WeakSet<Socket>()
 
 interface ServeTlsOptions {
-  /** Whether any client may present a certificate. Nodes of release 0.3.0 do not offer `peerProtocol`. */
-  readonly requestCert?: boolean
   /** The server also has an application's routes, so the mode applies to requests; see `tlsRejection`. */
   readonly isShared?: boolean
 }
@@ -26,7 +24,7 @@ interface ServeTlsOptions {
 export function serveTls(
   server: Server,
   credentials: TlsCredentials,
-  { requestCert = false, isShared = false }: ServeTlsOptions = {},
+  { isShared = false }: ServeTlsOptions = {},
 ): () => void {
   const isHttps = server instanceof TlsServer
   const pending = new PendingConnections(server)
@@ -43,8 +41,7 @@ export function serveTls(
   }
   const handshakes = {
     peer: handshaker(true, acceptPeer),
-    node: handshaker(requestCert, accept),
-    server: handshaker(false, accept),
+    client: handshaker(false, accept),
   }
   const dispatch = (socket: Socket, hello: ClientHello | 'plaintext'): void => {
     const { material } = credentials
@@ -53,8 +50,7 @@ export function serveTls(
     } else if (isHttps) {
       accept(socket)
     } else if (hello !== 'plaintext') {
-      const identity = identityFor(material, hello.serverName, socket.localAddress)
-      handshakes[identity === material.node ? 'node' : 'server'](socket, identity)
+      handshakes.client(socket, identityFor(material, hello.serverName, socket.localAddress))
     } else {
       if (isShared || credentials.admitPlaintext(socket)) accept(socket)
       else rejectPlaintext(socket)

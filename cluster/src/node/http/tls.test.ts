@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer as createPlainServer } from 'node:http'
-import { Agent, createServer } from 'node:https'
+import { Agent, type AgentOptions, createServer } from 'node:https'
 import { type AddressInfo, connect as connectTcp, type Server } from 'node:net'
 import { join } from 'node:path'
 import { duplexPair } from 'node:stream'
@@ -19,8 +19,11 @@ import { parseClientHello } from './client-hello.ts'
 import { createHttpServer } from './http-server.ts'
 import { requestPeer } from './peer-request.ts'
 import { createNodeServer, meshPath, refuseBroken } from './server.ts'
-import { TlsCredentials } from './tls-credentials.ts'
+import { peerProtocol, TlsCredentials } from './tls-credentials.ts'
 import { serveTls } from './tls-server.ts'
+
+const peerAgent = (options: AgentOptions): Agent =>
+  new Agent({ ...options, ALPNProtocols: ['http/1.1', peerProtocol] })
 
 const host = '127.0.0.1'
 const [ca, otherCa] = [await createCa(), await createCa()]
@@ -45,7 +48,7 @@ async function start(settings: TlsSettings = writeTlsFiles(good)) {
   const tls = new TlsCredentials(material, (level, _, fields) => level === 'error' && errors.push(fields))
   const nodeTls = { credentials: tls, agent: tls.agent, status: () => tls.status() }
   const node = createNodeServer('n1', { admin: 'admin' }, { tls: nodeTls })
-  serveTls(node.server, tls, { requestCert: true })
+  serveTls(node.server, tls)
   node.serve(async request => new Response(await request.text()))
   node.upgrades.add(meshPath)
   new WebSocketServer({ server: node.server })
@@ -95,7 +98,7 @@ test('[TL2] the mesh requires a valid client certificate, also in a resumed sess
     [foreign, /rejected: .*trusted CA/],
     [forged, /rejected: .*trusted CA/],
   ] as const) {
-    const agent = new Agent({ ...own, ca: ca.cert })
+    const agent = peerAgent({ ...own, ca: ca.cert })
     await expect(dial(port, agent)).rejects.toThrow(message)
     await expect(dial(port, agent)).rejects.toThrow(message)
   }
@@ -195,7 +198,7 @@ test('[TL5, TL6] a CA is rotated by swapping a symbolic link, as in a Kubernetes
   for (const name of Object.keys(good)) symlinkSync(`..data/${name}`, join(folder, name))
   const { port, tls, reload } = await start(writeTlsFiles({}, folder))
   const bundle = ca.cert + otherCa.cert
-  const oldPeer = new Agent({ ...good, ca: bundle })
+  const oldPeer = peerAgent({ ...good, ca: bundle })
   const link = await dial(port, oldPeer)
   publish({ ...foreign, ca: bundle })
   await reload()
@@ -238,9 +241,9 @@ test('[TL8] a node survives a server and a client whose CA has an uncommon curve
   const { port, tls } = await start(writeTlsFiles({ ...good, ca: ca.cert + files.ca }))
   const other = await listen(createServer(files, (_, response) => response.end()))
   expect((await requestPeer(tls.agent, `http://${host}:${other}`, put())).status).toBe(200)
-  await dial(port, new Agent({ ...files, ca: ca.cert }))
+  await dial(port, peerAgent({ ...files, ca: ca.cert }))
   const client = openssl('client', { curve: 'secp256k1' })
-  await expect(dial(port, new Agent({ ...client, ca: ca.cert }))).rejects.toThrow('TLS client certificate')
+  await expect(dial(port, peerAgent({ ...client, ca: ca.cert }))).rejects.toThrow('TLS client certificate')
 })
 
 test('[TL9] an issuing CA is trusted without its root, its siblings or further usages', async () => {
@@ -254,7 +257,7 @@ test('[TL9] an issuing CA is trusted without its root, its siblings or further u
   await dial(port, tls.agent)
   for (const other of [sibling, serversOnly, mailOnly]) {
     const { cert, key } = openssl('peer', { issuer: other, names: `IP:${host}` })
-    const agent = new Agent({ cert: cert + other.cert + root.cert, key, ca: root.cert })
+    const agent = peerAgent({ cert: cert + other.cert + root.cert, key, ca: root.cert })
     await expect(dial(port, agent)).rejects.toThrow('TLS client certificate rejected')
   }
 })

@@ -8,11 +8,10 @@ import { urlOfMember } from '../../config/endpoint.ts'
 import { adminToken } from '../http/auth/access.ts'
 import { requestPeer } from '../http/peer-request.ts'
 import type { Log } from '../logging/log.ts'
-import { lacksReadReplicas } from './compat/rejections.ts'
 
 const againMs = 500
 const answerWithinMs = 15_000
-/** The others may elect a leader, or hear of a new level, and then take it in. */
+/** The others may elect a leader, or complete their bootstrap, and then take it in. */
 const patienceMs = { refused: 5_000, unanswered: 30_000 }
 
 /** What the node has learned since its start. */
@@ -90,9 +89,5 @@ async function refusalIn(answer: Response, from: string): Promise<Refusal | unde
   if (answer.status === 401)
     return { why: `${from} has a different secret: use the same secret on all nodes`, isRefused: true }
   const { detail } = (await answer.json()) as { readonly detail: string }
-  if (lacksReadReplicas(answer.status, detail)) {
-    const why = `${from} runs a release without read replicas: upgrade all nodes, then run synod upgrade --confirm`
-    return { why, isRefused: true }
-  }
   return { why: detail, isRefused: answer.status === 409 }
 }

@@ -3,7 +3,7 @@ import type { ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { listed } from '../../text/format.ts'
 import { inMb } from '../capacity/messages.ts'
-import { heapOfRows, maxHeapShare } from '../capacity/policy.ts'
+import { capacityOf } from '../capacity/policy.ts'
 import { type CapacityReport, gossipPoll } from '../gossip/messages.ts'
 import { gossipAddress } from '../gossip/responder.ts'
 import type { Asking } from './directory.ts'
@@ -29,35 +29,13 @@ export async function drainCapacityError(
   { node, map, ids }: ClusterView,
 ): Promise<string | undefined> {
   const reports = await reportsOf(node, ids)
-  const heaps = reports.map(({ id, heap, disk }): Usage => {
-    const usedBytes = heapOfRows({ heap, disk }) ?? 0
-    return { id, usedBytes, freeBytes: maxHeapShare * heap.limitBytes - usedBytes }
-  })
-  const disks = reports.map(
-    ({ id, disk }): Usage => ({
-      id,
-      usedBytes: disk.state?.usedBytes ?? 0,
-      freeBytes: disk.freeBytes - disk.lowBytes,
+  const usages = reports.map(
+    (report): Usage => ({
+      id: report.id,
+      usedBytes: report.disk.state.usedBytes,
+      freeBytes: capacityOf(report),
     }),
   )
-  return (
-    shortage(
-      leaving,
-      map,
-      heaps,
-      'heap',
-      'restart them with a larger --max-old-space-size in NODE_OPTIONS',
-    ) ?? shortage(leaving, map, disks, 'disk space', 'free some space')
-  )
-}
-
-function shortage(
-  leaving: NodeId,
-  map: ShardMap,
-  usages: readonly Usage[],
-  resource: string,
-  remedy: string,
-): string | undefined {
   const all = Object.values(map.groups).map(({ members }) => members)
   const moving = all.filter(members => members.includes(leaving))
   const targets = usages.filter(
@@ -72,7 +50,7 @@ function shortage(
   const available = sum(targets.map(({ freeBytes }) => Math.max(0, freeBytes)))
   if (targets.length === 0 || needed <= available) return undefined
   const who = `${listed(targets.map(({ id }) => id))} ${targets.length === 1 ? 'lacks' : 'lack'}`
-  return `the groups of ${leaving} need about ${inMb(needed)} MB, and ${who} ${Math.max(1, inMb(needed - available))} MB of ${resource} for them: add another node first, or ${remedy}`
+  return `the groups of ${leaving} need about ${inMb(needed)} MB, and ${who} ${Math.max(1, inMb(needed - available))} MB of disk space for them: add another node first, or free some space`
 }
 
 /** Omits nodes that do not respond. */

@@ -27,8 +27,8 @@ const viewSchema = z.object({
   /** See `DiscoveryPorts`. */
   later: z.array(z.string()).readonly().optional(),
   origin: originSchema.optional(),
-  /** Whether the sender has links to a majority of its directory. Absent before 0.5.0. */
-  hasQuorum: z.boolean().optional(),
+  /** Whether the sender has links to a majority of its directory. */
+  hasQuorum: z.boolean(),
   epoch: z.int(),
   /** Only for a receiver that has reported a lower epoch. */
   map: z.custom<ShardMap>().optional(),
@@ -226,7 +226,7 @@ export class Discovery {
     return view
   }
 
-  #onForeign(peer: string, { at, terms, hasQuorum = false }: View): void {
+  #onForeign(peer: string, { at, terms, hasQuorum }: View): void {
     const address = joinEndpoint(at.host, at.port)
     this.#ports.secondCluster?.onRival({
       peer,

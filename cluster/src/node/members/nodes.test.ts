@@ -14,10 +14,8 @@ const first = members.map(({ id }) => nodeId(id))
 class Cluster {
   map: ShardMap = initialMap({ nodes: first, keyspaces: { kv: { shards: 1, replicas: 3 } } })
 
-  /** Node → the megabytes in use of a heap of 1,000. Others do not answer. */
-  heaps: Readonly<Record<string, number>> = {}
-  /** Whether `heaps` describes state files on a disk with space for 600 MB instead. */
-  isOnDisk = false
+  /** Node → the megabytes of state files on a disk with space for 600. Others do not answer. */
+  disks: Readonly<Record<string, number>> = {}
 
   order(order: NodeOrder) {
     return orderNode(order, this.ports())
@@ -34,15 +32,15 @@ class Cluster {
       node: {
         ask: async (to, message) => {
           if (message !== gossipPoll) return { outcome: 'answered', result: this.#answer(message as never) }
-          const used = this.heaps[to.slice(0, to.indexOf('/'))]
+          const used = this.disks[to.slice(0, to.indexOf('/'))]
           if (used === undefined) return { outcome: 'refused', reason: 'unreachable' }
           const usedBytes = used * 2 ** 20
           const disk = {
             freeBytes: 600 * 2 ** 20 - usedBytes,
             lowBytes: 0,
-            ...(this.isOnDisk && { state: { usedBytes } }),
+            state: { usedBytes },
           }
-          return { outcome: 'answered', result: { heap: { usedBytes, limitBytes: 1_000 * 2 ** 20 }, disk } }
+          return { outcome: 'answered', result: { disk } }
         },
       },
       map: () => this.map,
@@ -142,23 +140,21 @@ test('[ME9] a node of another cluster is not taken in, although it has the secre
 })
 
 test.each([
-  ['a living', 'heap', { n2: 500 }],
-  ['a dead', 'heap', {}],
-  ['a living', 'disk space', { n2: 500 }],
-])('[ME10] %s node stays if the others lack the %s for its groups', async (_, resource, own) => {
+  ['a living', { n2: 500 }],
+  ['a dead', {}],
+])('[ME10] %s node stays if the others lack the disk space for its groups', async (_, own) => {
   const cluster = new Cluster()
-  cluster.isOnDisk = resource !== 'heap'
   await cluster.joins('n4')
-  cluster.heaps = { n1: 500, n3: 500, n4: 150, ...own }
+  cluster.disks = { n1: 500, n3: 500, n4: 150, ...own }
   await expect(cluster.order({ node: 'n2', leaves: true })).rejects.toMatchObject({
     status: 507,
     message: expect.stringMatching(
-      `^the groups of n2 need about 500 MB, and n4 lacks 50 MB of ${resource} for them: `,
+      '^the groups of n2 need about 500 MB, and n4 lacks 50 MB of disk space for them: ',
     ),
   })
   expect(cluster.map.nodes).not.toHaveProperty('n2')
   await cluster.joins('n5')
-  cluster.heaps = { ...cluster.heaps, n5: 150 }
+  cluster.disks = { ...cluster.disks, n5: 150 }
   expect(await cluster.order({ node: 'n2', leaves: true })).toEqual({ leaves: true })
 })
 

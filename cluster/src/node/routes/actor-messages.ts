@@ -17,7 +17,7 @@ export interface TypeList {
     readonly count: number
     /** [DA8] The type may have further actors that store only counters. */
     readonly isLowerBound?: true
-    /** It is a job, saga or workflow. A member of 0.4.0 does not report this. */
+    /** It is a job, saga or workflow. */
     readonly hasRuns?: true
   }[]
   /** Whether types were omitted because of the limit. */

@@ -41,7 +41,7 @@ export class FakeCluster {
   tooLarge: readonly Mark[] = []
   heat: readonly Mark[] = []
   room = Number.POSITIVE_INFINITY
-  outgoing: Heated['outgoing']
+  outgoing: Heated['outgoing'] | undefined
   counting: Measured['counting']
   readonly leaders = new Map<string, NodeId>()
   readonly notes: string[] = []
@@ -126,7 +126,7 @@ export class FakeCluster {
           group,
           leader: this.leaders.get(group) ?? preferred,
           marks: own(this.heat),
-          outgoing: this.outgoing,
+          outgoing: this.outgoing ?? { epoch: this.map.epoch },
         }
     }
   }

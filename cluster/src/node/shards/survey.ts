@@ -82,9 +82,9 @@ export async function outgoingRows(
   { shard, group }: Move,
 ): Promise<Amounts | undefined> {
   const { outgoing } = await ask<Heated>(node, map.groups[group] as GroupConfig, { type: 'heat' })
-  if (outgoing?.shard === shard) return outgoing.rows && new Amounts(outgoing.rows)
-  // Below level 3, and with an assignment from an earlier release, there is no index to wait for.
-  return outgoing === undefined || outgoing.epoch >= map.epoch ? new Amounts([]) : undefined
+  if (outgoing.shard === shard) return outgoing.rows && new Amounts(outgoing.rows)
+  // A stored assignment may name no outgoing shard, and then has no index to wait for.
+  return outgoing.epoch >= map.epoch ? new Amounts([]) : undefined
 }
 
 /** [MV5] A larger scan would slow the build of the counters, and finish no sooner. */

@@ -1,6 +1,6 @@
 /**
  * [FN5] The third element of a request in a frame: a `traceparent`, or `TRACEPARENT CALLS LABEL` from the client of an
- * application. Members of 0.6.0 would take the longer form for an invalid `traceparent`, so clients do not send it to them.
+ * application.
  */
 import type { OpenRequest } from '../gateway/request-recorder.ts'
 

@@ -28,12 +28,12 @@ export const webSocketCodes = {
 
 /**
  * With this header, a client asks that a commit is answered with only the list of its results. The rest of that answer
- * takes a twentieth of a leader's time to encode. Nodes of earlier releases ignore it.
+ * takes a twentieth of a leader's time to encode.
  */
 export const briefAnswers = 'synod-brief-answers'
 
 /**
- * [GW41] With this header, a client subscribes to the leaders that the node knows. Nodes of earlier releases ignore it.
+ * [GW41] With this header, a client subscribes to the leaders that the node knows.
  * A report takes the place of a response, under a number that no request has.
  */
 export const leaderReports = { header: 'synod-leader-reports', number: -1 } as const

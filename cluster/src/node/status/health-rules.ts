@@ -55,7 +55,7 @@ export const healthRules = {
 
 export type AlertName = keyof typeof healthRules
 
-/** The delays among a node's figures of a second (recording/NOTES.md). Nodes before 0.4.0 report only `waitMs`. */
+/** The delays among a node's figures of a second (recording/NOTES.md). */
 export type Delay = 'commitAgeMs' | 'diskMs' | 'loopMs' | 'waitMs'
 export type DelayFigures = Readonly<Partial<Record<Delay, number>>>
 

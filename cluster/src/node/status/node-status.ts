@@ -13,7 +13,7 @@ export interface NodeStatusReport {
   readonly cluster: string
   readonly node: string
   readonly release?: string
-  /** The cluster version. Absent in the first releases. */
+  /** The cluster version. */
   readonly level?: VersionStatus
   /** The last good backup in its folder. Absent without scheduled backups. */
   readonly backup?: BackupStatus
@@ -24,7 +24,7 @@ export interface NodeStatusReport {
   /** Why it is not ready, with the remedy. */
   readonly waits?: { readonly why: string; readonly hasLostData: boolean; readonly isFenced?: true }
   readonly faultsAllowed: boolean
-  /** Absent unless faults are allowed, and before 0.7.0. */
+  /** Absent unless faults are allowed. */
   readonly faults?: readonly FaultRuleReport[]
   /** Absent without TLS. */
   readonly tls?: TlsStatus | undefined
@@ -40,7 +40,7 @@ export interface NodeStatusReport {
   readonly replicaSets?: readonly ReplicaSetStatus[]
   /** By peer. */
   readonly links: Readonly<Record<string, LinkStatusReport>>
-  /** The health rules whose condition holds on this node. Absent before 0.3.0. */
+  /** The health rules whose condition holds on this node. */
   readonly alerts?: readonly ActiveAlert[]
   readonly mismatch?: Mismatch | undefined
   readonly unlisted?: UnlistedStatus | undefined
@@ -126,7 +126,7 @@ export interface LinkStatusReport {
   readonly rttMs?: number
   /** For how long the peer has not been heard. */
   readonly silentForMs?: number
-  /** For how long round trips have been much longer than usual. Absent before 0.7.0. */
+  /** For how long round trips have been much longer than usual. Absent while they are not. */
   readonly slowForMs?: number
 }
 

@@ -77,8 +77,7 @@ export interface TokenInfo extends Pick<TokenRecord, 'name' | 'role' | 'read' | 
   readonly createdAt: string
   readonly expiresAt: string | null
   readonly isExpired: boolean
-  /** Absent before 0.4.0. */
-  readonly expiresSoon?: boolean
+  readonly expiresSoon: boolean
 }
 export interface Propagation {
   /** The nodes that have not acknowledged the current tokens. */
@@ -86,8 +85,8 @@ export interface Propagation {
 }
 export interface TokenList extends Propagation {
   readonly tokens: readonly TokenInfo[]
-  /** Restored from a backup, and not enabled yet. Absent before 0.4.0. */
-  readonly disabled?: readonly TokenInfo[]
+  /** Restored from a backup, and not enabled yet. */
+  readonly disabled: readonly TokenInfo[]
   /** False if the directory did not respond, and this is the node's own copy. */
   readonly isCurrent: boolean
 }

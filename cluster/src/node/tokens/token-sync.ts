@@ -89,7 +89,7 @@ export class TokenSync {
     if (answer.outcome === 'answered') this.#versions.set(peer, answer.result as number)
   }
 
-  /** Asks all members at once, so that an unresponsive one causes no delay. Earlier releases ignore `withTokens`. */
+  /** Asks all members at once, so that an unresponsive one causes no delay. */
   async #confirm(): Promise<void> {
     const { node, verifier, map, adopt } = this.#ports
     const members = map().groups[directoryGroup]?.members ?? []

@@ -40,9 +40,6 @@ export class SimRecorder extends Recorder {
     this.#describe = describe
   }
 
-  /** @deprecated It has no effect, because the kernel records each commit with its duration. */
-  commitTook(_beganMs: number, _endedMs: number): void {}
-
   asked(to: Address, message: unknown): OpenRequest {
     const event = this.number()
     const beganMs = this.clock()

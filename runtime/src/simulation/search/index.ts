@@ -1,6 +1,6 @@
 /** The bounded search alone, which also runs in a browser. */
 
-export { formatCounterexample, formatCounterexample as story, messageText } from './counterexample.ts'
+export { formatCounterexample, messageText } from './counterexample.ts'
 export type { Bounds, End, Flight, SearchModel, Seen, Step } from './model.ts'
 export { World } from './model.ts'
 export { type ArmedTimer, armedTimers, type Move, Moves } from './moves.ts'

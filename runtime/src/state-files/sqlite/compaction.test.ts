@@ -30,7 +30,6 @@ function writerOf(path: string) {
       batch: packBatch(batchOf(rows, commit)),
       mayBuffer: false,
       mayWait: true,
-      level: 4,
     })
   return { writer, write }
 }
@@ -50,7 +49,7 @@ test('[DF61] a file shrinks after a deletion, without a reservation', async () =
   expect(verifiedRows(folder)).toEqual(numbered(100, value).slice(90))
 })
 
-test('[DF62] a file of an earlier release shrinks once its copy fits', async () => {
+test('[DF62] a file without incremental vacuum shrinks once its copy fits', async () => {
   const { folder, path } = filled({ isOld: true })
   let freeBytes = 0
   const budget = new Budget({ diskBytes: () => freeBytes })

@@ -2,7 +2,16 @@ import { readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync
 import Sqlite from 'better-sqlite3'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../simulation/random.ts'
-import { batchOf, newFolder, numbered, type Row, rowsOf, start, textOf } from '../sqlite.fixture.ts'
+import {
+  batchOf,
+  dropChecksumTable,
+  newFolder,
+  numbered,
+  type Row,
+  rowsOf,
+  start,
+  textOf,
+} from '../sqlite.fixture.ts'
 import { bytesOf } from '../state-files.contract.ts'
 import { StateCorrupt, type StateReader } from '../state-files.ts'
 import { pageBytes } from './schema.ts'
@@ -92,6 +101,8 @@ function withLostWrite() {
     const file = rows === older ? files.create('a') : files.open('a')
     file.writeSync(batchOf(rows))
     directory.close()
+    // Without the table, only the digest reveals the stale block.
+    dropChecksumTable(path)
     return readFileSync(path)
   }) as [Buffer, Buffer]
   const node = start(folder, { scrubStepMs: 1, scrubStepBytes: 8_000 })
@@ -128,14 +139,14 @@ test('[DF32] no read returns a stale row after the loss of any one page write', 
   const changed = older.map(
     ([key], at): Row => [key, at % 30 < 9 ? undefined : 'new'.repeat(at % 7 ? 150 : 900)],
   )
-  // The first commit is of an earlier cluster version, and so has no table entries.
+  // The first commit has no checksum table.
   const versions = [older, newer, changed]
   const images = versions.map(rows => {
     const { files, directory, path } = start(folder)
-    directory.level = rows === older ? 3 : 4
     const file = rows === older ? files.create('a') : files.open('a')
     file.writeSync(batchOf(rows))
     directory.close()
+    if (rows === older) dropChecksumTable(path)
     return readFileSync(path)
   })
   expect(images.map(image => image.includes('checksums'))).toEqual([false, true, true])
@@ -152,13 +163,15 @@ test('[DF32] no read returns a stale row after the loss of any one page write', 
   }
 })
 
-test('[DF32] an open file checks reads as soon as the cluster version has risen', async () => {
-  const { files, directory, path, write } = start(undefined, { walCheckpointBytes: 1 })
-  const file = files.create('a')
-  await write(batchOf(older))
+test('[DF32] an open file checks reads as soon as it has gained the checksum table', async () => {
+  const first = start()
+  first.files.create('a').writeSync(batchOf(older))
+  first.directory.close()
+  dropChecksumTable(first.path)
+  const { files, path, write } = start(first.folder, { walCheckpointBytes: 1 })
+  const file = files.open('a')
   const other = new Sqlite(path)
   const stale = other.prepare('SELECT data, id FROM blocks ORDER BY low DESC').get()
-  directory.level = 4
   await write(batchOf(newer))
   other.prepare('UPDATE blocks SET data = :data WHERE id = :id').run(stale)
   other.close()

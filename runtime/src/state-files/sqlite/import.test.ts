@@ -86,7 +86,7 @@ test.each(['SQLITE_FULL', 'SQLITE_CANTOPEN'])('[DF33, DF60] an import continues 
   directory.close()
   const writer = new FileWriter(Sqlite, { path, maxFileBytes: undefined })
   const write = (batch: StateBatch) =>
-    writer.execute({ type: 'write', batch: packBatch(batch), mayBuffer: false, mayWait: true, level: 4 })
+    writer.execute({ type: 'write', batch: packBatch(batch), mayBuffer: false, mayWait: true })
   writer.execute({ type: 'useJournal' })
   write(part(0, mb))
   write(part(mb, 2 * mb, false))

@@ -39,7 +39,7 @@ const pageCacheBytes = 1 << 20
 /** Each page costs a system call, and scratch files are mostly written in bulk. Larger ones would slow random access. */
 const scratchPageBytes = 16 << 10
 
-/** `hasChecksums`: a new file gets the checksum table, which needs cluster version 4 (DF32). */
+/** `hasChecksums`: a new file gets the checksum table (DF32). */
 export function openStateFile(path: string, mode: StateFileMode, hasChecksums = false): StandaloneStateFile {
   const reader = withStateErrors(path, () =>
     mode === 'read' ? openReader(path) : openStaging(path, mode, hasChecksums),

@@ -2,10 +2,10 @@
 
 import { dirname } from 'node:path'
 import type { Activities } from '../../budget/activities.ts'
-import { supports } from '../../cluster-version.ts'
 import { freeBuffer } from '../../disposable.ts'
-import { DiskFull, freeBytesAt, shrinksInPlace } from '../../storage/disk-space.ts'
+import { DiskFull, freeBytesAt } from '../../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../../storage/storage.ts'
+import { shrinksInPlace } from '../../upgrade/vacuum-mode.ts'
 import { covers, keyBytes, largeEntryBytes, noBytes, type StoredBlock } from '../block.ts'
 import { BlockDirectory } from '../block-directory.ts'
 import { BlockReader, valueIn } from '../block-reader.ts'
@@ -31,8 +31,6 @@ import { fileSpace } from './writer.ts'
 export interface FileSettings {
   readonly limits: StateLimits
   readonly readOnly: boolean
-  /** The cluster version, which can rise. */
-  readonly level: number
 }
 
 const waitingActivity = 'state file write'
@@ -341,7 +339,7 @@ export class SqliteStateFile implements StateFile {
     this.#isInTransaction = !batch.commit
     this.#isImporting = batch.keys.length === 0 && (this.#isImporting || batch.blocks !== undefined)
     const mayBuffer = mayWait && !this.#writer.isLocal
-    return { type: 'write', batch: packBatch(batch), mayBuffer, mayWait, level: this.#settings.level }
+    return { type: 'write', batch: packBatch(batch), mayBuffer, mayWait }
   }
 
   /** [DF33] */
@@ -499,7 +497,7 @@ export class SqliteStateFile implements StateFile {
     if (hasUnzeroedPages) this.#compaction.isUrgent = true
     if (space) {
       this.space = space
-      this.#isReaderOutdated = !this.#reader.hasChecksums && supports(this.#settings.level, 'checksumTables')
+      this.#isReaderOutdated = !this.#reader.hasChecksums
     }
     if (error?.lacksDescriptors) this.failure ??= new DescriptorsExhausted(error.message)
     if (error?.lacksSpace) this.failure ??= new DiskFull(error.message)

@@ -3,7 +3,6 @@ import { resolve } from 'node:path'
 import type { ActorId } from '../../address.ts'
 import type { Activities } from '../../budget/activities.ts'
 import { activitiesOf } from '../../budget/budget.ts'
-import { oldestClusterVersion } from '../../cluster-version.ts'
 import { withBallast } from '../../storage/ballast.ts'
 import { DiskFull } from '../../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../../storage/storage.ts'
@@ -23,8 +22,6 @@ export class StateDirectory implements FileSettings {
   readonly dataFolder: string
   readonly limits: StateLimits
   readonly readOnly: boolean
-  /** The cluster version. */
-  level: number = oldestClusterVersion
   isClosed = false
   /** Called before a background commit is submitted. An error fails that commit. */
   beforeCommit: (() => void) | undefined

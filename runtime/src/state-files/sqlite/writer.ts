@@ -6,7 +6,6 @@
 import { existsSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type Sqlite from 'better-sqlite3'
-import { supports } from '../../cluster-version.ts'
 import { releaseBallast, withBallast } from '../../storage/ballast.ts'
 import { lacksDescriptors } from '../../storage/descriptors.ts'
 import { freeBytesAt, isOutOfSpace, lowDiskBytes } from '../../storage/disk-space.ts'
@@ -71,7 +70,6 @@ export class FileWriter {
   #groups: PackedBatch[][] = []
   #writtenGroups = 0
   #isWaiting = false
-  #level = 0
   /** [DF33] */
   #usesJournal = false
   #rewrite: FileRewrite | undefined
@@ -122,7 +120,6 @@ export class FileWriter {
   #execute(request: WriterRequest): WriterResponse {
     switch (request.type) {
       case 'write':
-        this.#level = request.level
         return this.#write(
           request.batch,
           request.mayBuffer && request.batch.blocks === undefined,
@@ -296,7 +293,7 @@ export class FileWriter {
     let response: WriterResponse = {}
     for (let group = this.#groups[this.#writtenGroups]; group; group = this.#groups[this.#writtenGroups]) {
       if (this.#writtenGroups === 0) this.#markJournal({ isComplete: false })
-      if (supports(this.#level, 'checksumTables')) this.#addChecksumTable()
+      this.#addChecksumTable()
       const { database, writer } = this.#connect()
       if (!database.inTransaction) {
         writer.maxZeroedBytes = Math.max(minZeroedBytes, freeBytesAt(this.#dataFolder) / 4)

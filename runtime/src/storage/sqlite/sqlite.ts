@@ -131,7 +131,6 @@ export class SqliteStorage implements Storage {
       checkStructure(database, file)
       this.#identity = this.#meta.identity()
       this.#level = levelOf(database)
-      this.#state.level = this.#level
       this.#journal = new Journal(file, database, this.#meta.turn(), this.#limits)
       this.#turn = this.#journal.lastTurn ?? this.#meta.turn()
       this.#sightings = new Map([...this.#meta.sightings(), ...this.#journal.sightings()])
@@ -289,7 +288,6 @@ export class SqliteStorage implements Storage {
     if (level <= this.#level) return
     this.#write('upgrading its format', () => setLevel(this.#database, level))
     this.#level = level
-    this.#state.level = level
   }
 
   hole(): string | undefined {

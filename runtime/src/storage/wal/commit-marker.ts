@@ -27,7 +27,7 @@ export interface StoredCommit extends CommitRecord {
 
 export const commitMarkerPath = (folder: string): string => join(folder, 'node.commit')
 
-/** Earlier releases leave the marker in place when they replace the store. */
+/** The marker may outlive a store that was replaced. */
 export function ownerOf(identity: Identity | undefined): number {
   return identity === undefined ? 0 : crc32(`${identity.cluster} ${identity.node} ${identity.incarnation}`)
 }

@@ -3,7 +3,6 @@ import { cpSync, readFileSync, renameSync, rmSync, truncateSync, utimesSync, wri
 import { join } from 'node:path'
 import { afterEach, expect, it, vi } from 'vitest'
 import { actorId, nodeId } from '../../address.ts'
-import { openSystem } from '../../compat/system.ts'
 import { cleanUp, later, newFolder } from '../sqlite/sqlite.fixture.ts'
 import { openSqlite, type SqliteStorage } from '../sqlite/sqlite.ts'
 import { committedPages } from './format.ts'
@@ -85,7 +84,7 @@ it.each<[string, (wal: Buffer) => Buffer | undefined]>([
   ['zeroed', wal => wal.fill(0)],
   ['truncated', wal => wal.subarray(0, -4_120)],
   ['corrupt in its last frame', wal => flipped(wal, 8 * wal.length - 1)],
-])('[ST51] a log that is %s is rejected until the operator accepts the loss', async (_, damage) => {
+])('[ST51] a log that is %s is reported until the operator accepts the loss', (_, damage) => {
   const { folder, store } = running()
   const wal = damage(crash(folder, store))
   if (wal) writeFileSync(walOf(folder), wal)
@@ -93,7 +92,7 @@ it.each<[string, (wal: Buffer) => Buffer | undefined]>([
   const reader = open(folder, true)
   expect([reader.identity(), reader.hole()]).toEqual([identity, markerOf(folder)])
   reader.close()
-  await expect(openSystem({ data: folder })).rejects.toThrow(`remove ${store.file}.hole`)
+  for (const _start of [1, 2]) expect(reopened(folder)[1]).toBe(true)
   rmSync(`${store.file}.hole`)
   expect(reopened(folder)[1]).toBe(false)
 })
@@ -189,7 +188,7 @@ it('[ST53] a close does not overwrite the turns of a process that took the store
   expect(reopened(folder)).toEqual([5, false])
 })
 
-it('[ST53] an earlier release cannot finish its open, and leaves no false alarm', () => {
+it('[ST53] a process that ignores the folder lock cannot finish its open, and leaves no false alarm', () => {
   const { folder, store } = running()
   for (const suffix of ['-wal.copy', '.hole']) writeFileSync(store.file + suffix, '')
   commit(store)
