@@ -2,7 +2,6 @@
 import { actorOf, address, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, SearchNode, World } from '@synod/runtime/simulation'
 import {
-  actionFor,
   isDeletable,
   isFinished,
   isRunnable,
@@ -14,6 +13,7 @@ import {
   sagaLimits,
   sagaState,
   supports,
+  usesQueue,
 } from '../../../cluster/src/app/model/sagas/journal.ts'
 import { ticketsOf } from '../../../cluster/src/app/model/sagas/lanes.ts'
 import {
@@ -123,7 +123,8 @@ export const sagaScenarios = {
     faults,
     maxFaults: 1,
     bounds: { 'store pause': 1, 'store cancel': always },
-    goals: ['refunded'],
+    mayPark: { charge: 'error' },
+    goals: ['refunded', 'parked'],
   },
   'saga-abandoned': {
     about: 'calls that ignore their abort signal',
@@ -411,9 +412,8 @@ const turnRules = {
   }),
   'QU2 only a step that runs, or is about to, holds a slot': storeRule(({ journal, holder }) => {
     for (const step of journal.steps.filter(({ queue }) => queue !== undefined)) {
-      const isRunning = holder?.task.type === 'execute' && holder.task.steps.includes(step.name)
-      const isNext =
-        outstanding(journal).includes(step) && isRunnable(step) && actionFor(journal, step) === 'execute'
+      const isRunning = holder?.task.steps.includes(step.name) === true
+      const isNext = outstanding(journal).includes(step) && isRunnable(step) && usesQueue(journal, step)
       check((step.slot === 'running') === isRunning && (step.slot !== 'admitted' || isNext), step)
     }
   }),

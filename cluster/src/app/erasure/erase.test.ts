@@ -219,7 +219,8 @@ test('[ER4] busy timers neither prevent the erasure nor bring their actors back'
     const accounts = ['a', 'b', 'c'].map(name => first.get(Account, `acme/${name}`))
     for (const account of accounts) await account.tickIn(0)
     await environment.sleep(300)
-    expect(await second.erase('acme/')).toEqual({ rows: 3 })
+    // Each account has a second row for its counter.
+    expect(await second.erase('acme/')).toEqual({ rows: 6 })
     await environment.sleep(1_000)
     for (const account of accounts) expect(await account.read()).toEqual(empty)
   }))

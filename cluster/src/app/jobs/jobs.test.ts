@@ -72,7 +72,9 @@ test('[JB2] an invalid call names its mistake', () =>
     cluster.deploy(Job)
     const { app } = cluster
     for (const entry of [1, null, { n: 1 }])
-      await expect(app.startMany(Job, [entry as never])).rejects.toThrow(/entry 0 of startMany.* args, key/)
+      await expect(app.startMany(Job, [entry as never])).rejects.toThrow(
+        /^entry 0 of startMany(: use . args, key| has no option n:)/,
+      )
     await expect(app.start(Job, { n: 1 }, { dedupe: 'x'.repeat(899) })).rejects.toThrow(
       'dedupe of start must have at most 800',
     )

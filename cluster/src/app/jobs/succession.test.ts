@@ -11,7 +11,6 @@ import { kinds, typeWith } from './succession.fixture.ts'
 
 const Paused = queue({ name: 'paused', concurrency: 1 })
 const debounce = { debounce: 'a' }
-const exclusive = <Type extends object>(type: Type): Type => ({ ...type, exclusiveDebounce: true })
 const reject = (): Promise<never> => Promise.reject(new Error('503'))
 
 test.each([...kinds.map(kind => [kind, 'debounce'] as const), ['job', 'dedupe'] as const])(
@@ -47,26 +46,6 @@ test('[JB15] with dedupe, a workflow does not wait for the previous run', () =>
     await cluster.settles('waiting', (await cluster.app.start(Flow, { n: 0 }, { dedupe: 'a' })).key)
     expect(await (await cluster.app.start(Flow, { n: 1 }, { dedupe: 'a' })).result()).toBe(1)
   }))
-
-test.each(['waiting', 'cancelled'])(
-  '[JB15] a request without exclusiveDebounce releases a %s successor',
-  phase =>
-    withCluster(async cluster => {
-      const Flow = flow(async (ctx, { n }: { n: number }) => n || ctx.receive('go'))
-      const Exclusive = exclusive(Flow)
-      cluster.deploy(Exclusive)
-      await cluster.settles('waiting', (await cluster.app.start(Exclusive, { n: 0 }, debounce)).key)
-      const { key } = await cluster.app.start(Exclusive, { n: 1 }, debounce)
-      cluster.deploy(Flow)
-      await cluster.sleep(6_000)
-      expect((await cluster.status(key))?.phase).toBe('delayed')
-      if (phase === 'cancelled') await cluster.app.sagas.cancel(Flow, key)
-      expect(await (await cluster.app.start(Flow, { n: 2 }, debounce)).result()).toBe(2)
-      await cluster.sleep(500)
-      if (phase === 'cancelled') await cluster.app.sagas.restart(Flow, key)
-      await cluster.settles('completed', key)
-    }),
-)
 
 test.each(
   kinds.flatMap(kind =>
@@ -154,13 +133,11 @@ test.each(['job', 'workflow'])('[JB15] a %s can request its own ID', kind =>
         events.push(`${n}`)
       },
     })
-    const Flow = exclusive(
-      flow(async (ctx, { n }: { n: number }): Promise<void> => {
-        if (n < 2) await ctx.transaction('again', tx => tx.start(Flow, { n: n + 1 }, debounce))
-        await ctx.sleep(300 - 100 * n)
-        await ctx.step('end', () => events.push(`${n}`))
-      }),
-    )
+    const Flow = flow(async (ctx, { n }: { n: number }): Promise<void> => {
+      if (n < 2) await ctx.transaction('again', tx => tx.start(Flow, { n: n + 1 }, debounce))
+      await ctx.sleep(300 - 100 * n)
+      await ctx.step('end', () => events.push(`${n}`))
+    })
     cluster.deploy(Job, Flow)
     await cluster.app.start(kind === 'job' ? Job : Flow, { n: 0 }, debounce)
     await cluster.until(() => events.length === 3)
@@ -261,9 +238,7 @@ test.each([
       n > 0 ? n : how === 'fails' ? reject() : Promise.reject(new ResultUnavailable('parked'))
     const Child = typeWith(kind === 'parent' ? 'job' : kind, work)
     const Type =
-      kind === 'parent'
-        ? exclusive(flow((ctx, args: { n: number }) => ctx.child('child', Child, args)))
-        : Child
+      kind === 'parent' ? flow((ctx, args: { n: number }) => ctx.child('child', Child, args)) : Child
     cluster.deploy(...new Set([Type, Child]))
     const first = await cluster.app.start(Type, { n: 0 }, debounce)
     await cluster.sleep(500)

@@ -106,7 +106,7 @@ export async function checkDedupeId(
 }
 
 /** Lets the successor start, and leaves the ID with only its latest run. */
-export async function release(
+async function release(
   tx: Transaction,
   store: JournalStore,
   rowKey: string,

@@ -31,7 +31,7 @@ import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
-import { dedupeKey, follow, latestRunOf, maxDedupeIdLength, release } from './dedupe.ts'
+import { dedupeKey, follow, latestRunOf, maxDedupeIdLength } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
 import { maxDeferralMs } from './journal-client.ts'
@@ -245,9 +245,6 @@ export class SagaRequests implements SagaCommands {
           const replacement = checkedStart(saga, joinableKey, start.args as object, timing, priority)
           await startAs(joinableKey, { ...replacement, maxWaitMs }, 'replace')
         }
-        // Code with the option has left a successor waiting.
-        if (!isOrdered && debounce !== undefined && latest.state.waiting !== undefined)
-          await release(tx, store, name, { type, key: joinableKey ?? key }, latest.state.waiting)
         return joinableKey ?? key
       },
     })

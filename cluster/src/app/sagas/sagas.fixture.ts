@@ -27,6 +27,8 @@ export class Service {
   readonly logs: string[] = []
   readonly reports: SagaStatus[] = []
   apps: Application[] = []
+  /** The option of the sagas that are deployed from now on. */
+  exclusiveAttempts = true
   readonly #processes: readonly Process[]
   readonly sleep: (ms: number) => Promise<void>
   readonly nowMs: () => number
@@ -48,7 +50,9 @@ export class Service {
   restart(at: number, steps: Steps | undefined, hasOnFailure = true): void {
     if (this.apps[at] !== undefined) this.pause(at, hang())
     const onFailure = hasOnFailure ? (status: SagaStatus) => this.reports.push(status) : undefined
-    const order = steps && (saga({ type: 'orders', steps: steps as never, onFailure }) as Saga)
+    const { exclusiveAttempts } = this
+    const order =
+      steps && (saga({ type: 'orders', steps: steps as never, onFailure, exclusiveAttempts }) as Saga)
     let app: Application | undefined
     const gate = async () => app && this.#pauses.get(app)
     const hears = <T>(promise: Promise<T>) => promise.finally(gate)

@@ -112,6 +112,7 @@ test('[SG7] an attempt that outlives its compensation is compensated again', () 
       timeoutMs: 1_000,
       undo: { call: () => events.push('delete') },
     }
+    service.exclusiveAttempts = false
     service.deploy({ rent, decline })
     await service.run()
     await service.reaches('parked')

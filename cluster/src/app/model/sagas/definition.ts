@@ -364,14 +364,15 @@ function specOf(type: string, name: string, step: Step | WaitStep): StepSpec {
   const where = `saga ${type}, step ${name}`
   // JavaScript reorders keys that look like integers.
   if (!/^[A-Za-z]/.test(name)) throw usageError(`${where}: the name must start with a letter`)
-  if (!isWait(step)) checkStepOptions(step, `step ${name} of saga ${type}`)
+  // `checkWork` explains a step that is a function.
+  if (typeof step === 'object' && !isWait(step)) checkStepOptions(step, `step ${name} of saga ${type}`)
   const action = isWait(step) ? waitSpecOf(where, step) : workSpecOf(where, step)
   const { undo, when, retired, irreversible } = step
   if (when !== undefined && typeof when !== 'function')
     throw usageError(`${where}: \`when\` is not a function`)
   const spec = { name, ...action, retired, irreversible, ...(when && { hasCondition: true }) }
   if (undo === undefined) return spec
-  checkUndoOptions(undo, `the undo of step ${name} of saga ${type}`)
+  if (typeof undo === 'object') checkUndoOptions(undo, `the undo of step ${name} of saga ${type}`)
   const undoKind = checkWork(`${where}, undo`, undo)
   if (undoKind === 'change' && undo.concurrency !== undefined) {
     throw usageError(`${where}, undo: concurrency does not apply, because compensating changes run together`)

@@ -2,7 +2,7 @@ import { context, createTraceState, ROOT_CONTEXT, trace } from '@opentelemetry/a
 import { expect, test } from 'vitest'
 import { mark, registerSdk, request, retriesOf } from '../../../client/tracing.fixture.ts'
 import { append, hang, withService } from '../../sagas/sagas.fixture.ts'
-import { type Saga, type Step, saga } from './definition.ts'
+import type { Step } from './definition.ts'
 import { Impossible } from './errors.ts'
 
 const traced = { spanAttributes: {} }
@@ -67,6 +67,7 @@ test('[OT5] an abandoned attempt, a compensation and the failure callback have s
   let attempts = 0
   const call = () => (++attempts === 1 ? hang() : Promise.reject(new Impossible('declined')))
   await withService(async service => {
+    service.exclusiveAttempts = false
     service.deploy({
       hold: { ...append('held'), undo: append('released') },
       charge: { call, timeoutMs: 100 },
@@ -102,13 +103,12 @@ test.each([undefined, 100])(
   delayMs =>
     withService(async service => {
       const sdk = registerSdk()
-      const renew: Step = {
+      const renew = (at: number): Step => ({
         async change(tx, _, key) {
-          if (Number(key) < 20) await tx.run(Order, `${Number(key) + 1}`, {} as never, { delayMs })
+          if (Number(key) < 20) await tx.run(service.saga(at), `${Number(key) + 1}`, {} as never, { delayMs })
         },
-      }
-      const Order = saga({ type: 'orders', steps: { renew } as never }) as Saga
-      service.deploy({ renew })
+      })
+      service.deploy(at => ({ renew: renew(at) }))
       await service.run('1')
       await service.until(() => sdk.named('orders.renew').length === 20)
       const spans = sdk.named('orders.renew')

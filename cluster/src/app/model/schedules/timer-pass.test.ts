@@ -155,12 +155,11 @@ test('[AP83] removing a timer that fails drops its runs', () => {
   expect(dropped).toEqual(['a cancelled 10', 'b cancelled 1'])
 })
 
-test('[WT7] unknown options of a timer and of a saga request are reported', () => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
+test('[WT7] unknown options of a timer and of a saga request are rejected', () => {
   expect(() => subject({ a: { cron: '@daily', mised: 'all' } as never })).toThrow('did you mean "missed"?')
-  subject({}).commit(0, ({ run }) => Reflect.apply(run, undefined, [Renewal, 'k', {}, { delayMs: 5 }]))
-  expect(warn.mock.calls.flat()).toEqual([expect.stringContaining('"delayMs"')])
+  expect(() =>
+    subject({}).commit(0, ({ run }) => Reflect.apply(run, undefined, [Renewal, 'k', {}, { delayMs: 5 }])),
+  ).toThrow('context.run takes no options')
 })
 
 /** Resolves when a method may run. The call begins at second 100. */
