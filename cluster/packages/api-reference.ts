@@ -34,10 +34,7 @@ export function apiReference(): string {
     ...['SessionOptions', 'Received'].map(name => [name, find(`${browser}/types.ts`, name)] as const),
   ])
   // The exported interface picks its members from this class.
-  // It declares its properties, `transaction` and `once` itself, with their released types.
-  const methods = find(`${app}/application/application.ts`, 'Application')
-    .flatMap(members)
-    .filter(member => !/^- `(\w+:|transaction<|once<)/.test(member))
+  const methods = find(`${app}/application/application.ts`, 'Application').flatMap(members)
   const workerOptions = find(`${app}/sagas/worker-options.ts`, 'WorkerOptions').flatMap(members)
   const inherited: Record<string, string[]> = {
     Application: methods,

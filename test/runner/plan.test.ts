@@ -42,7 +42,7 @@ test.each([
   ['cluster/src/launcher/ports.fixture.ts', undefined],
   ['cluster/src/backup/restore.ts', 'unit processes operators releases'],
   ['dashboard/web/main.tsx', 'unit browser'],
-  ['docs/how-to/sagas.md', 'unit processes'],
+  ['docs/how-to/jobs.md', 'unit processes'],
   ['cluster/package.json', 'unit releases packages'],
   ['test/processes/stories.test.ts', 'chaos'],
   ['test/processes/cluster.fixture.ts', undefined],
