@@ -13,8 +13,9 @@ import type { NamedIndex } from '../replica/indexes.ts'
 import type { ConstraintRecord } from '../transactions/constraint-record.ts'
 
 const firstRetryMs = 500
-/** Of one attempt. The check of an index continues where the last attempt has ended. */
 const attemptTimeoutMs = 10_000
+/** The next attempt continues where this one has ended, but only after a pause. */
+const indexCheckTimeoutMs = 300_000
 
 /**
  * Retries until the cluster is available and has space. Any other failure becomes a warning. The host must release the timers of
@@ -52,7 +53,7 @@ export async function checkIndexes(
       for (const { isHere, indexes } of groups.all) {
         if (!isHere || actors.get(actor.type) !== actor || fieldIndexOf(actor, index)?.isComputed === false)
           continue
-        await indexes.check({ actor, index }, environment.nowMs() + attemptTimeoutMs)
+        await indexes.check({ actor, index }, environment.nowMs() + indexCheckTimeoutMs)
       }
 }
 

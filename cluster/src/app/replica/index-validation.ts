@@ -2,7 +2,8 @@
  * [OQ10] Compares the stored entries of an index with its function, and corrects them. The identity of an index does not cover
  * its code, so any start or reload may have changed the results.
  */
-import { type IndexReader, sizeOf } from '@synod/actors'
+import { type IndexReader, valueReader } from '@synod/actors'
+import { assert } from '@synod/runtime/protocol'
 import type { Actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Environment } from '../model/environment.ts'
@@ -23,6 +24,8 @@ export const validationLimits = {
   bytesPerStep: 1 << 20,
   stepMs: 4,
 }
+/** They are read together, and the limits of a step apply between two batches. */
+const batchLimits = { actors: 100, bytes: 64 << 10 } as const
 
 /** `difference`: other code has stored other entries. `duplicate`: two actors have the same value in a unique index. */
 export type IndexFinding = 'difference' | 'duplicate'
@@ -104,20 +107,35 @@ export class IndexValidation {
   /** Refreshes as many actors as fit in a step. Returns whether more remain. */
   #refresh(index: IndexReader, keys: Iterable<string>): boolean {
     const { feed, environment } = this.#ports
-    const { repair } = index
-    const endMs = environment.nowMs() + validationLimits.stepMs
-    let [actors, bytes] = [0, 0]
+    const { actorsPerStep, bytesPerStep, stepMs } = validationLimits
+    assert(feed.store !== undefined, 'an index is checked while its replica has a store')
+    const reader = valueReader(feed.store, { limit: actorsPerStep, isAscending: true, isSinglePass: true })
+    const endMs = environment.nowMs() + stepMs
+    const batch = new Map<string, unknown>()
+    let [actors, bytes, batchBytes] = [0, 0, 0]
     for (const key of keys) {
       this.#from = key
-      const isFull = actors >= validationLimits.actorsPerStep || bytes >= validationLimits.bytesPerStep
-      if (isFull || (actors > 0 && environment.nowMs() >= endMs)) return true
-      const row = rowKey(this.#actor.type, key)
-      actors++
-      bytes += sizeOf(feed.found(row).value)
-      if (repair.refresh(namePrefix + row) && this.#phase === 'actors' && index.isReady) this.#onChange(row)
-      this.#checked++
+      if (batch.size >= Math.min(batchLimits.actors, actorsPerStep) || batchBytes >= batchLimits.bytes) {
+        actors += batch.size
+        bytes += batchBytes
+        batchBytes = 0
+        this.#flush(index, batch)
+        if (actors >= actorsPerStep || bytes >= bytesPerStep || environment.nowMs() >= endMs) return true
+      }
+      const name = namePrefix + rowKey(this.#actor.type, key)
+      batch.set(name, reader.get(name))
+      batchBytes += reader.size
     }
+    this.#flush(index, batch)
     return false
+  }
+
+  #flush(index: IndexReader, batch: Map<string, unknown>): void {
+    const changed = index.repair.refreshAll(batch)
+    this.#checked += batch.size
+    batch.clear()
+    if (this.#phase !== 'actors' || !index.isReady) return
+    for (const name of changed) this.#onChange(name.slice(namePrefix.length))
   }
 
   /** A function that fails has no value that could differ. It may only lack a variable that the program has yet to set. */

@@ -4,7 +4,7 @@ import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { identityOf, isSameIndex } from '../model/indexes/identity.ts'
 import { checkLabels } from '../model/indexes/labels.ts'
 import { acknowledgementOf, hasLabel, recordedFields } from '../model/indexes/recorded-indexes.ts'
-import { withRecordedDigests } from '../upgrade/index-identities.ts'
+import { wasComputed, withRecordedDigests } from '../upgrade/index-identities.ts'
 
 export type Entries = readonly StoredConstraint[]
 
@@ -28,9 +28,28 @@ export function entryIn(
 
 /** Whether the entry describes the index of this definition. Another default changes the value of a row that lacks the field. */
 export function isRecorded(entry: StoredConstraint | undefined, actor: Actor): entry is StoredConstraint {
-  if (entry === undefined || !isSameIndex(entry.identity, identityOf(actor, entry.index).identity))
-    return false
+  if (entry === undefined) return false
+  if (!isSameIndex(entry.identity, identityOf(actor, entry.index).identity))
+    return isCarriedOver(entry, actor)
   return entry.label === undefined || hasLabel(actor, entry)
+}
+
+/** [UQ14] Such an entry keeps the form of a function until the next `enforce`, because its earlier writers cannot check the fields. */
+export function isCarriedOver({ identity, index }: StoredConstraint, actor: Actor): boolean {
+  return wasComputed(identity, identityOf(actor, index).identity, actor)
+}
+
+/** Adds the label of this definition to the watch of an entry that describes its index. The entry keeps its state. */
+export function withOwnLabel(
+  entries: Entries,
+  entry: StoredConstraint,
+  actor: Actor,
+  period: string,
+): Entries {
+  const labels = [checkLabels(actor, entry.index).general, ...(entry.watch?.labels ?? [])].slice(0, maxLabels)
+  const { declared = entry.identity.declared } = identityOf(actor, entry.index).identity
+  const labelled = { ...entry, identity: { ...entry.identity, declared }, watch: { period, labels } }
+  return entries.map(one => (one === entry ? labelled : one))
 }
 
 /** Whether the groups accept the writes of this definition without a mark. */

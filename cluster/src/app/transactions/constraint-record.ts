@@ -20,7 +20,15 @@ import { hasFieldsOf, recordedFields } from '../model/indexes/recorded-indexes.t
 import { decodeRecord } from '../model/values/tags.ts'
 import { listQuery } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
-import { type Entries, entryIn, isRecorded, isWatched, withEntry } from './constraint-entries.ts'
+import {
+  type Entries,
+  entryIn,
+  isCarriedOver,
+  isRecorded,
+  isWatched,
+  withEntry,
+  withOwnLabel,
+} from './constraint-entries.ts'
 import { ConstraintsChanged, KnownConstraints } from './known-constraints.ts'
 import { RangeReader } from './range-reader.ts'
 
@@ -190,9 +198,15 @@ export class ConstraintRecord {
       const entry = entryIn(all, actor, index)
       if (!isRecorded(entry, actor)) return all
       // [BA10] A recorded function can have the identity of a list of fields.
-      const lacksFields = entry.label === undefined && recordedFields(actor, index) !== undefined
+      const lacksFields =
+        entry.label === undefined &&
+        recordedFields(actor, index) !== undefined &&
+        !isCarriedOver(entry, actor)
       if (!lacksFields && isWatched(entry, actor)) return all
-      return withEntry(all, actor, index, entry, entry.watch?.period ?? this.newPeriod())
+      const period = entry.watch?.period ?? this.newPeriod()
+      return lacksFields || entry.label !== undefined
+        ? withEntry(all, actor, index, entry, period)
+        : withOwnLabel(all, entry, actor, period)
     }, entries)
   }
 

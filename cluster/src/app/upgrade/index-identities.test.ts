@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { start } from '../calls/profiles.fixture.ts'
 import { indexId } from '../groups/remote/protocol.ts'
 import { actor, unique } from '../index.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
@@ -7,8 +8,8 @@ import { indexDefinitionOf } from '../replica/index-definitions.ts'
 import { User, writeByName } from '../transactions/users.fixture.ts'
 
 const identity = { versions: '1 1 1', declared: undefined, normalForm: 'form', source: 'text' }
-const userWith = (changes: object) =>
-  actor({ ...User.definition, ...changes } as never) as unknown as typeof User
+const userWith = (changes: object, base = User) =>
+  actor({ ...base.definition, ...changes } as never) as unknown as typeof User
 
 test('[OQ9] a replica keeps an index of 0.7.0 with the same declarations, and 0.7.0 does not parse its fingerprint', () => {
   const stored = JSON.stringify({ ...identity, inputs: [] })
@@ -79,3 +80,30 @@ test('[UQ8] a constraint that was enforced below cluster version 7 gets a watch'
     await writeByName(app, 'b', { email: 'a', name: '' })
     expect(await app.constraints.list()).toMatchObject([{ state: 'pending' }])
   }))
+
+test('[UQ14] a unique list of fields stays enforced when steps replace the migrate of its type', () => {
+  const Next = userWith({ index: { email: unique('email') }, migrations: { 2: { from: ['phone'], to: [] } } })
+  return deploy({ actors: [Next] }, async ({ members: [app] }) => {
+    const { calls, constraints } = app.wiring
+    const entry: StoredConstraint = {
+      type: 'users',
+      index: 'email',
+      identity: { versions: 'fields 2 1', declared: undefined, source: 'email' },
+      state: 'enforced',
+      rejectsOtherWriters: true,
+      watch: { period: 'p', labels: [7] },
+    }
+    const recorded = () => calls.unrecorded(caller => constraints.read(caller))
+    await app.get(Next, 'a').create({ email: 'a' })
+    await calls.unrecorded(caller => constraints.update(caller, () => [entry]))
+    const Restarted = await start(app, userWith({}, Next))
+    await app.get(Restarted, 'b').create({ email: 'b' })
+    await writeByName(app, 'old', { email: 'old', name: '' }, [7])
+    expect(await app.constraints.list()).toMatchObject([{ state: 'enforced' }])
+    expect(await recorded()).toMatchObject([{ identity: { versions: 'fields 2 1' } }])
+    await app.constraints.enforce(Restarted, 'email')
+    await app.get(Restarted, 'c').create({ email: 'c' })
+    expect(await app.constraints.list()).toMatchObject([{ state: 'enforced' }])
+    expect(await recorded()).toMatchObject([{ recorded: { fields: ['email'] } }])
+  })
+})

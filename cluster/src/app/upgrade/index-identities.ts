@@ -36,3 +36,13 @@ export function sourceHash(actor: Actor, name: string): number {
 export function withRecordedDigests(own: IndexIdentity, recorded: IndexIdentity): IndexIdentity {
   return own.source === '' ? { ...recorded, declared: own.declared ?? recorded.declared } : own
 }
+
+/**
+ * [UQ14] Whether a list of stored fields was recorded as computed, at the version that the definition still has. Releases up to 0.7.0
+ * did so for every index of a type with `migrate`, and the steps that replace that function name only the fields that it changed.
+ */
+export function wasComputed(recorded: IndexIdentity, own: IndexIdentity, { definition }: Actor): boolean {
+  const { version = 1, initialStateRevision = 1 } = definition
+  const computed = own.versions.replace(/^fields(?=$| each)/, `fields ${version} ${initialStateRevision}`)
+  return computed !== own.versions && recorded.versions === computed && recorded.source === own.source
+}
