@@ -11,6 +11,7 @@ import {
   type Index,
   prefixOf,
   reindex,
+  type StoredPosition,
   saveCatalog,
   storedPosition,
 } from './indexes.ts'
@@ -175,6 +176,29 @@ export class IndexRepair {
     reportChanges(store, index.definition.table)
     const row = new StoreReader(store).table(index.definition.table).get(name)
     return reindex(store, index, name, row, storedPosition(store, index, name))
+  }
+
+  /** The same for current rows whose names are close together. Returns the names of those whose positions have changed. */
+  refreshAll(rows: ReadonlyMap<string, unknown>): string[] {
+    const [store, index] = [this.#store, this.#index]
+    const names = [...rows.keys()].sort()
+    if (names.length === 0) return []
+    reportChanges(store, index.definition.table)
+    const prefix = prefixOf(index, 'r')
+    const scanned = new Map<string, unknown>()
+    let end = `${prefix}${names.at(-1)}\0`
+    // One scan replaces the lookups, up to the point at which it has mostly met other rows.
+    for (const [key, position] of localTable(store).scan({ from: prefix + names[0], to: end })) {
+      if (scanned.set(key, position).size <= 2 * names.length) continue
+      end = key
+      break
+    }
+    const stored = names.map(name =>
+      prefix + name < end
+        ? (scanned.get(prefix + name) as StoredPosition)
+        : storedPosition(store, index, name),
+    )
+    return names.filter((name, at) => reindex(store, index, name, rows.get(name), stored[at]))
   }
 
   /** The caller has refreshed every row that the index covers. */

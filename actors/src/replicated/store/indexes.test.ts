@@ -234,6 +234,24 @@ test('[IX6] a revalidation keeps the index ready until it finds a difference', (
   replica.expectExact()
 })
 
+test.each([1, 40])(
+  '[IX4] refreshing one in %i rows at a time corrects exactly the changed entries',
+  stride => {
+    const replica = new Replica(400)
+    replica.definitions = [byRemainder(2, false)]
+    replica.finish()
+    replica.checkpoint()
+    replica.definitions = [{ ...byRemainder(4, false), fingerprint: byRemainder(2, false).fingerprint }]
+    const rows = [...new StoreReader(replica.store).table('v').scan()].filter(([name]) =>
+      replica.definitions[0]?.covers?.(name),
+    ) as [string, { n: number }][]
+    const batches = Map.groupBy(rows, (_, at) => at % stride).values()
+    const changed = [...batches].flatMap(batch => replica.index('impure').repair.refreshAll(new Map(batch)))
+    expect(changed.sort()).toEqual(rows.filter(([, { n }]) => n % 4 > 1).map(([name]) => name))
+    replica.expectExact()
+  },
+)
+
 test('[IX7] an update that keeps its position dirties only its own row', () => {
   const replica = new Replica(3)
   replica.definitions = [byRemainder(2, true), byRemainder(2, false)]

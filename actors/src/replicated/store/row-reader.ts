@@ -9,6 +9,8 @@ export interface ReadPlan {
   readonly limit: number
   /** The names mostly ascend, so adjacent rows of the file are likely to be read next. */
   readonly isAscending: boolean
+  /** The rows are unlikely to be read again, so none is added to the cache. */
+  readonly isSinglePass?: boolean
 }
 
 export const rowReadLimits = {
@@ -34,6 +36,7 @@ export class RowReader<Row> {
   readonly #measure: (row: Row) => number
   #cachedRows: number
   #readsAhead: boolean
+  readonly #isSinglePass: boolean
   /** It has all rows of the file from `#pageStart` to its last key. */
   #page: StatePage | undefined
   #pageStart = ''
@@ -46,6 +49,7 @@ export class RowReader<Row> {
     this.#measure = measure
     this.#cachedRows = plan.limit <= rowReadLimits.shortPage ? plan.limit : rowReadLimits.leadingRows
     this.#readsAhead = plan.isAscending
+    this.#isSinglePass = plan.isSinglePass === true
   }
 
   get(name: string): Row | undefined {
@@ -61,6 +65,7 @@ export class RowReader<Row> {
 
   #usesCache(name: string): boolean {
     const { cache } = this.#data
+    if (this.#isSinglePass) return this.#table.evicted === 0 || this.#table.rows.has(name)
     if (this.#cachedRows-- > 0 || this.#table.evicted === 0) return true
     if (cache.bytes + cache.segmentBytes < rowReadLimits.freeShare * cache.budget.cacheBytes) return true
     return this.#table.rows.has(name) || ++cache.scannedRows % rowReadLimits.admissionPeriod === 0

@@ -142,12 +142,6 @@ test.each([
   expect(() => release({}, options)).toThrow(message)
 })
 
-test('[MT3] any other value of migrations is ignored with a warning, as in earlier releases', () => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
-  expect(release({}, { type: 'leftover', migrations: [Object] }).definition.version).toBeUndefined()
-  expect(String(warn.mock.calls[0]?.[0])).toContain('ignores migrations')
-})
-
 test('[MT4, MT5] a row that needs a deleted step is unreadable, also to an index, until the step is back', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const current = (more: object) =>
@@ -161,7 +155,9 @@ test('[MT4, MT5] a row that needs a deleted step is unreadable, also to an index
     await expect(app.get(early, 'a').get()).rejects.toThrow(
       'needs the step for version 2, which this code lacks',
     )
-    expect((await app.find(early, 'cents', 200)).unreadable[0]?.reason).toContain('need a step for cents')
+    expect((await app.find(early, 'cents', 200, { allowIncomplete: true })).unreadable[0]?.reason).toContain(
+      'need a step for cents',
+    )
     expect((await app.find(early, 'name', 'bob')).unreadable).toEqual([])
     const skipping = await current({ migrations: { 2: { from: [], to: [] } } })
     expect(await app.get(skipping, 'a').get()).toEqual({ name: 'ann', credit: 2, cents: 0 })

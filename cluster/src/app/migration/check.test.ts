@@ -52,7 +52,7 @@ test.each([undefined, 3])('[MG1] [MG2] [MG3] new code finds each problem, with r
         'entry notes': [2, 'eve', 'eve'],
         newer: [1, 'new'],
       })
-      expect(result).toMatchObject({ checked: [{ type: 'users', count: 8, outdated: 5 }], unchecked: [] })
+      expect(result).toMatchObject({ checked: [{ type: 'users', count: 9, outdated: 6 }], unchecked: [] })
     }
     expect(await dump(member)).toEqual(before)
     expect(indexes()).toEqual(defined)

@@ -121,7 +121,7 @@ describe('an index', () => {
       async ({ apps: [app, older] }) => {
         for (const [key, value] of Object.entries({ a: true, b: 'throw', c: true }))
           await older.get(Older, key).set({ value })
-        const found = await app.find(Thing, 'value', true)
+        const found = await app.find(Thing, 'value', true, { allowIncomplete: true })
         expect(keysOf(found)).toEqual(['a', 'c'])
         expect(found.unreadable).toEqual([
           { key: 'b', reason: 'the index value of things fails for b: no idea' },

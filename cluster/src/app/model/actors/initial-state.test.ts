@@ -122,7 +122,7 @@ describe('[SC5]', () => {
 function reportsOf(releases: { state: () => object; version?: number }[], hasOlderData = false) {
   let stored: InitialStateRecord | null = null
   return releases.map(release => {
-    const Account = actor({ type: 'accounts', on: {}, ...release })
+    const Account = actor({ type: 'accounts', on: {}, alwaysStore: false, ...release })
     const { record, changes, added, incompatible } = compare(
       Account,
       initialStateOf(Account),

@@ -19,7 +19,9 @@ test('[AP37] where a counter takes the name of another field, calls and readers 
     const said =
       'shows: left is defined as a counter, but is stored as a plain value: give the counter a new name'
     await expect(newer.get(Counted, 'a').look()).rejects.toThrow(said)
-    expect((await newer.list(Counted, '')).unreadable).toMatchObject([{ key: 'a' }])
+    expect((await newer.list(Counted, '', { allowIncomplete: true })).unreadable).toMatchObject([
+      { key: 'a' },
+    ])
     expect(await newer.get(Counted, 'b').look()).toEqual({ title: '', left: 5 })
   }
   return play([Numbered], program, [Counted])
@@ -30,7 +32,7 @@ test('[AP36, AP7] a step need not name the counters', () => {
     type: 'shows',
     version: 2,
     state: () => ({ name: '', places: counter(5) }),
-    migrations: { 2: { from: ['title'], to: ['name'], run: ({ title }) => ({ name: title }) } },
+    migrations: { 2: { from: ['title', 'left'], to: ['name'], run: ({ title }) => ({ name: title }) } },
     on,
   })
   const program = async ({ apps: [old, newer] }: Parameters<Parameters<typeof play>[1]>[0]) => {
