@@ -5,6 +5,7 @@
 import { promisify } from 'node:util'
 import { brotliCompress, brotliDecompressSync, constants, crc32 } from 'node:zlib'
 import type { DisabledToken, ScanAnswer, ShardMap } from '@synod/actors'
+import { oldestClusterVersion } from '@synod/runtime/host'
 import { assert, decode, encode, newestClusterVersion } from '@synod/runtime/protocol'
 import type { Lineage, Takeover } from '../config/history.ts'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
@@ -30,15 +31,12 @@ export const guardGroups: Readonly<Record<number, string>> = {
   8: '(this backup needs Synod 0.8.0 or later)',
 }
 
-/** [BU96, BU106] The lowest cluster version at which a node writes or restores a backup. */
-export const minBackupVersion = 7
-
 /** [BU96] Why a caller that announces this cluster version gets no backup. */
 export function readerProblem(announced: string | undefined): string | undefined {
   if (announced === undefined) return undefined
   if (!/^[1-9]\d{0,5}$/.test(announced))
     return 'clusterVersion must be a positive integer: the highest cluster version that the caller reads'
-  if (Number(announced) >= minBackupVersion) return undefined
+  if (Number(announced) >= oldestClusterVersion) return undefined
   return `this CLI reads cluster versions up to ${announced}, so it cannot read the backups of this cluster: use the CLI of the cluster's release`
 }
 
@@ -47,7 +45,7 @@ export function isGuardGroup(group: string): boolean {
 }
 
 export function guardFrames(level: number): readonly Group[] {
-  const group = guardGroups[Math.max(level, minBackupVersion)]
+  const group = guardGroups[Math.max(level, oldestClusterVersion)]
   assert(group !== undefined, `cluster version ${level} has no guard group`)
   return [{ type: 'group', group, slot: 0, index: 0, timeMs: 0, digest: 0, cut: 0 }]
 }

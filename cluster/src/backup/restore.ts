@@ -19,6 +19,7 @@ import {
 import { syncDescriptor } from '@synod/runtime/fsync'
 import {
   newestClusterVersion,
+  oldestClusterVersion,
   openSqlite,
   openStateFile,
   type Storage,
@@ -31,10 +32,9 @@ import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
 import { ensureLayout, keyspacesOf, settingsOf, storeFacts } from '../config/stored-layout.ts'
 import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
-import { versionOfBackup } from '../upgrade/backup/old-headers.ts'
 import { syncFile } from './background-sync.ts'
 import { DiskReservation } from './disk-space.ts'
-import { type Begin, minBackupVersion } from './format.ts'
+import type { Begin } from './format.ts'
 import { type GroupStates, type IndexesOf, openCopy } from './group-states.ts'
 import type { RebaseValue } from './rebase-clocks.ts'
 import { regrouped } from './regrouped.ts'
@@ -196,13 +196,7 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
   const version = restoredVersion(staged.begin, timeline.takeover)
   storage.raise?.(version)
   ensureLayout(data, map)
-  const upgradedFrom = versionOfBackup(staged.begin)
-  storeFacts(data, {
-    id: timeline.id,
-    timeline,
-    written: version,
-    ...(upgradedFrom && { upgradedFrom }),
-  })
+  storeFacts(data, { id: timeline.id, timeline, written: version })
   const seen = nodesOf(map)
     .filter(member => member !== node)
     .map(member => [member, { incarnation: firstIncarnation(timeline, member), turn: 0 }] as const)
@@ -216,7 +210,7 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
  */
 export function restoredVersion({ level }: Pick<Begin, 'level'>, takeover: Takeover | undefined): number {
   const isInBucket = takeover !== undefined && !takeover.isDrill
-  return isInBucket && level !== undefined ? Math.max(level, minBackupVersion) : newestClusterVersion
+  return isInBucket && level !== undefined ? Math.max(level, oldestClusterVersion) : newestClusterVersion
 }
 
 function installGroup(

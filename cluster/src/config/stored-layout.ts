@@ -147,8 +147,6 @@ export interface StoredFacts {
   readonly isReplaced?: boolean
   /** The cluster version that the node writes (LV1). */
   readonly written?: number
-  /** The cluster version of the data before its last upgrade or its restore (VD10). Only `readLayout` returns it. */
-  readonly upgradedFrom?: number
   /** The latest map, if it differs from the initial one. */
   readonly present?: ShardMap
 }

@@ -90,7 +90,8 @@ test('[IM5] entries of an actor that the application creates meanwhile are colle
   expect(await load(rows, 'skip')).toMatchObject({ skipped: 1 })
   const rowCount = async () =>
     [...((await real.fewKeys('app')) ?? [])].filter(key => key.startsWith('raced/')).length
-  await expect.poll(rowCount).toBe(2)
+  // The actor, its counter and its own entry.
+  await expect.poll(rowCount).toBe(3)
   expect(await ledgerOf('raced')).toEqual(['own'])
 })
 

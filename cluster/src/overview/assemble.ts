@@ -66,7 +66,7 @@ export function overviewOf(told: ClusterAnswers): Overview {
     ...unlistedOf(answers),
     ...backupOf(answers, atMs),
     ...alertsOf(answers),
-    ...wayBackOf(answers),
+    ...(answers.some(({ level }) => level?.next !== undefined) && { canRollBack: true }),
     ...fullnessOf(answers),
   }
   // A former leader of the directory may still tell an old one.
@@ -113,12 +113,6 @@ function changeOf(
 function fullnessOf(answers: readonly NodeStatusReport[]): Pick<Overview, 'full'> {
   const [full] = answers.flatMap(answer => answer.full ?? [])
   return full === undefined ? {} : { full }
-}
-
-function wayBackOf(answers: readonly NodeStatusReport[]): Pick<Overview, 'wayBack'> {
-  const open = answers.flatMap(({ level }) => level?.next ?? [])
-  if (open.length === 0) return {}
-  return { wayBack: open.some(({ held }) => held) ? 'held' : 'open' }
 }
 
 function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTold, place: number): NodeView {

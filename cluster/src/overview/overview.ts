@@ -32,8 +32,8 @@ export interface Overview {
   readonly alerts?: Readonly<Record<string, AlertView>>
   /** Why requests that would store more are refused, and what to do. Absent if they are not. */
   readonly full?: string
-  /** Present while an earlier release may take part. `held`: until somebody confirms the upgrade. */
-  readonly wayBack?: 'open' | 'held'
+  /** Present until an upgrade is finalized. */
+  readonly canRollBack?: true
   /** How nodes come in and leave, and groups move, in sentences. Absent if everything is in its place. */
   readonly progress?: string
   readonly verdict: HealthStatus

@@ -61,7 +61,7 @@ async function restore(timeline?: string): Promise<RestorePlan['source']> {
   return (await planRestore(prefix, { restore: request, hasPeers: false })).source
 }
 
-test('[HD21] if applications of 0.4.0 share a prefix, a restore needs a timeline', async () => {
+test('[HD21] if applications shared a prefix before it had a head, a restore needs a timeline', async () => {
   await upgradeBeside({ clusterId: 'second', level: 4 })
   store(2, { clusterId: 'second', level: 5 })
   const keys = [...server.objects.keys()]
@@ -82,7 +82,11 @@ test.each([
 
 test.each<[string, Partial<Begin>, boolean]>([
   ['an empty start', { clusterId: 'empty', level: 5 }, true],
-  ['a drill of 0.4.0', { clusterId: 'drill', level: 4, timeline: { id: 'drill', parent: 'first' } }, false],
+  [
+    'a drill from before the head',
+    { clusterId: 'drill', level: 4, timeline: { id: 'drill', parent: 'first' } },
+    false,
+  ],
   ['a cluster with another name', { cluster: 'app-2', clusterId: 'second', level: 4 }, false],
 ])('[HD21] %s does not block an automatic restore', async (_, other, warns) => {
   await upgradeBeside(other)

@@ -149,7 +149,7 @@ test.for([false, true])('[BU20] files of others are never touched (upgraded: %s)
     'shop-manual.synod': backupOf({ clusterId: 'own' }),
     [nameAt('01')]: backupOf({ cluster: 'shop-eu' }),
     [nameAt('02')]: backupOf({ clusterId: 'own', timeline: { id: 'drill' } }),
-    [nameAt('03')]: backupOf({ map: { ...map, id: 'a drill of 0.2.0' } }),
+    [nameAt('03')]: backupOf({ map: { ...map, id: 'a drill without a cluster ID' } }),
     [nameAt('04')]: Buffer.from('not a backup'),
     [nameAt('07')]: backupOf({ clusterId: 'same name, same second' }),
   }

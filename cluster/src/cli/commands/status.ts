@@ -133,7 +133,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       ),
       ...(constraints.length > 0 && { constraints }),
       backup: lastBackup(overview),
-      ...(overview.wayBack && { canRollBack: true }),
+      ...(overview.canRollBack && { canRollBack: true }),
       unlisted: overview.unlisted,
       disagreements: disagreementsIn(links),
       clocks: clocksApart(links),

@@ -20,11 +20,6 @@ export function predatesHeads({ level = 0 }: BackupHeader): boolean {
   return level < firstVersionWithHeads
 }
 
-/** Undefined for a backup of a stopped node, which has a `clusterId` but no `level`. */
-export function versionOfBackup({ level, clusterId }: BackupHeader): number | undefined {
-  return level ?? (clusterId === undefined ? 2 : undefined)
-}
-
 /** The header of a scheduled backup of 0.2.0 does not differ from that of a manual one. */
 export function mayBeScheduled({ sequence, level }: BackupHeader): boolean {
   return sequence !== undefined || level === undefined

@@ -20,14 +20,18 @@ function agoFrom(atMs: number): (since: number) => string {
   return since => `${durationText(Math.max(1, Math.round((atMs - since) / 1_000)) * 1_000)} ago`
 }
 
-function Saved({ overview: { atMs, backup, nodes, wayBack } }: { readonly overview: Overview }): ReactNode {
+function Saved({
+  overview: { atMs, backup, nodes, canRollBack },
+}: {
+  readonly overview: Overview
+}): ReactNode {
   const ready = Object.values(nodes).filter(({ state }) => state === 'ready')
   const releases = new Set(ready.flatMap(({ release }) => release ?? []))
   const lines = [
     ...(backup?.atMs === undefined ? [] : [`Last backup ${agoFrom(atMs)(backup.atMs)}.`]),
     ...(backup?.problem === undefined ? [] : [`Backup failed: ${backup.problem}.`]),
     ...(releases.size > 1 ? [`Mixed releases: ${[...releases].join(' and ')}.`] : []),
-    ...(wayBack === undefined ? [] : ['The rollback window is open.']),
+    ...(canRollBack ? ['The rollback window is open.'] : []),
   ]
   return lines.length > 0 && <p className="mt-1 text-ink3">{lines.join(' ')}</p>
 }
