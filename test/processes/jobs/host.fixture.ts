@@ -8,11 +8,11 @@ import { type Definition, define, jobTypes, kinds, type Role, sagaTypes } from '
 const released = process.argv[2]
 const library: typeof Synod = await import(released ?? '@synod/cluster/app')
 
-function optionsOf(role: Role): { actors: []; sagas: Definition[]; worker: true; leaseMs: number } {
-  const sagas = [...sagaTypes, ...jobTypes]
+function optionsOf(role: Role): { actors: []; runs: Definition[]; worker: true; leaseMs: number } {
+  const runs = [...sagaTypes, ...jobTypes]
     .filter(type => (kinds[type].runsOn ?? role) === role)
     .map(type => define(library, type, service))
-  return { actors: [], sagas, worker: true, leaseMs: 3_000 }
+  return { actors: [], runs, worker: true, leaseMs: 3_000 }
 }
 
 const handlers: Handlers = {

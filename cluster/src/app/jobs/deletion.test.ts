@@ -73,6 +73,9 @@ test('[JB30] a workflow is deleted with its collections, by a process without it
     cluster.deploy(Long)
     await cluster.start('a', { text: 'x'.repeat(5_000) })
     await cluster.settles('waiting')
+    await cluster.app.sagas.cancel(Long, 'a')
+    await cluster.settles('compensated')
+    await cluster.sleep(1_000)
     expect(rowsOf(cluster, 'flows').length).toBeGreaterThan(5)
     expect(await cluster.connect({ runs: [] }).sagas.delete(Long, 'a')).toBe(true)
     await cluster.until(() => rowsOf(cluster, 'flows').length + rowsOf(cluster, '#garbage').length === 0)
@@ -213,7 +216,8 @@ test('[JB32] a purge deletes the runs of its queue in the given phases', () =>
     }
     expect(await purged({ phases: ['delayed'] })).toEqual(['dated', 'delayed'])
     expect(await purged({ phases: ['queued'], type: Job })).toEqual(['waiting'])
-    expect(await purged()).toEqual(['retrying', 'workflow'])
+    // The workflow has started, so its `finally` blocks must still run.
+    expect(await purged()).toEqual(['retrying'])
     expect(await purged({ phases: ['failed', 'parked'] })).toEqual(['failed'])
     expect(await purged({ phases: ['completed'] })).toEqual(['completed'])
     await expect(app.queues.purge('unknown')).rejects.toThrow('there is no queue unknown')

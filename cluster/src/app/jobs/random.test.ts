@@ -112,7 +112,7 @@ async function play(seed: number): Promise<void> {
     }
     const definitions = define(() => expect.unreachable('members run no jobs'))
     const typeOf = ({ type }: Started) => definitions[types.indexOf(type)] as (typeof definitions)[number]
-    const options = { actors: [Ledger], sagas: definitions, worker: false, replicas }
+    const options = { actors: [Ledger], runs: definitions, worker: false, replicas }
     const asleepMs = () => wakesAtMs - sim.now
     const members = sim.nodes.map(node => new Process({ sim, node, environment, asleepMs }, options))
     const app: Application = (members[0] as Process).application

@@ -90,7 +90,7 @@ const Flow = workflow({
 })
 const jobOf = (name: string): object => ({ first: name, limited: name, retried: name, queued: name })
 /** The members define nothing, so a single client runs every step. */
-const onClient = { actors: [], sagas: [], clients: 1 }
+const onClient = { actors: [], runs: [], clients: 1 }
 
 test('[SG34] retried, limited and queued steps keep the context of their caller', () =>
   playCluster(async ({ connect }) => {
