@@ -56,7 +56,7 @@ test('[BU33, BU39, BU40] a crash at any step of a restore leaves an empty node, 
   }
 })
 
-test('[DF32] a backup of rows restores to cluster version 4, with the checksum table in its state file', async () => {
+test('[DF32] a backup of rows restores with the checksum table in its state file', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-open-data-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const [data, path] = [join(folder, 'data'), join(folder, 'a.synod')]

@@ -1,5 +1,6 @@
+import { NodeFaults } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
-import { firstFaults, withFirstFaults } from './faults.ts'
+import { faultRoutes, firstFaults, withFirstFaults } from './faults.ts'
 
 test('a node gets its first faults from its environment, with the time that is left of them', () => {
   const cut = { id: 'partition-1/n1-n2', action: 'cut', from: 'n1', to: 'n2', durationMs: 500 } as const
@@ -9,4 +10,12 @@ test('a node gets its first faults from its environment, with the time that is l
     { id: slow.id, action: 'slow-disk', delayMs: 40 },
   ])
   expect([withFirstFaults([]), firstFaults({}, 0)]).toEqual([{}, []])
+})
+
+test('[LV14] the routes serve a node that gets its faults after they were created', async () => {
+  const node = { faults: undefined as NodeFaults | undefined, note: () => undefined }
+  const routes = faultRoutes(node, () => 0)
+  expect((await routes.request('/')).status).toBe(404)
+  node.faults = new NodeFaults(() => undefined)
+  expect(await (await routes.request('/')).json()).toEqual([])
 })

@@ -65,42 +65,45 @@ export interface FaultyNode {
   note(name: string, attributes: Readonly<Record<string, Json>>): void
 }
 
-export function faultRoutes(node: FaultyNode, monotonicMs: () => number): Hono {
-  const { faults } = node
-  const app = new Hono()
-  if (faults === undefined) {
-    app.all('*', c =>
-      problem(
+type FaultEnv = { Variables: { faults: NodeFaults } }
+
+export function faultRoutes(node: FaultyNode, monotonicMs: () => number): Hono<FaultEnv> {
+  const app = new Hono<FaultEnv>()
+  app.use(async (c, next) => {
+    // A node that waits with an older folder gets its faults later (LV14).
+    const { faults } = node
+    if (faults === undefined)
+      return problem(
         c,
         404,
         'no-such-route',
         'fault injection is disabled: start the node with --faults to enable it',
-      ),
-    )
-    return app
-  }
-  app.get('/', c => c.json(faults.rules()))
+      )
+    c.set('faults', faults)
+    return next()
+  })
+  app.get('/', c => c.json(c.var.faults.rules()))
   app.post('/', async c => {
     const rule = parse(ruleSchema, await jsonBody(c))
-    explained(() => faults.add(ruleOf(rule, monotonicMs())))
+    explained(() => c.var.faults.add(ruleOf(rule, monotonicMs())))
     node.note('fault', defined(rule))
-    return c.json(faults.rules())
+    return c.json(c.var.faults.rules())
   })
   app.put('/', async c => {
     const rules = parse(z.array(ruleSchema), await jsonBody(c))
-    explained(() => faults.replace(rules.map(rule => ruleOf(rule, monotonicMs()))))
-    return c.json(faults.rules())
+    explained(() => c.var.faults.replace(rules.map(rule => ruleOf(rule, monotonicMs()))))
+    return c.json(c.var.faults.rules())
   })
   app.delete('/', c => {
-    for (const { id } of faults.rules()) node.note('fault over', { id })
-    faults.clear()
+    for (const { id } of c.var.faults.rules()) node.note('fault over', { id })
+    c.var.faults.clear()
     return c.json([])
   })
   app.delete('/:id', c => {
     const id = c.req.param('id')
-    if (!faults.remove(id)) return problem(c, 404, 'not-found', `there is no fault ${id}`)
+    if (!c.var.faults.remove(id)) return problem(c, 404, 'not-found', `there is no fault ${id}`)
     node.note('fault over', { id })
-    return c.json(faults.rules())
+    return c.json(c.var.faults.rules())
   })
   return app
 }

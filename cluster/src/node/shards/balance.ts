@@ -45,7 +45,6 @@ const hotShare = 0.5
 
 /** `?fresh=true`: measures all sizes again. */
 export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Response> {
-  // Leaders of the first level cannot be asked.
   await awaitBootstrap(ports.level)
   const { map } = await currentMap(ports.node, ports.map())
   const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true' ? 'fresh' : 'known')

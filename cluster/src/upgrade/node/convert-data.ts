@@ -3,7 +3,7 @@ import { statfsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { bytesToImport, importSegments, machineOf, replicaType, type ShardMap } from '@synod/actors'
 import { type DiskStorage, monotonicMs } from '@synod/runtime/host'
-import { actorId } from '@synod/runtime/protocol'
+import { type ActorId, actorId } from '@synod/runtime/protocol'
 import { inMb } from '../../node/capacity/messages.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { markConversion, unmarkConversion } from '../../process/conversion-marker.ts'
@@ -16,6 +16,13 @@ interface Folder {
 
 type Store = Pick<DiskStorage, 'actors' | 'rows' | 'files'>
 
+interface PendingGroup {
+  readonly actor: ActorId
+  /** The size of its segments. */
+  readonly bytes: number
+}
+
+const prefix = actorId(replicaType, '')
 /** State files have partly filled pages. */
 const sizeFactor = 1.6
 /** Of one transaction of the import. */
@@ -30,24 +37,10 @@ const reportIntervalMs = 10_000
  */
 export async function convertData(
   storage: Store,
-  data: Folder,
+  { folder, map }: Folder,
   log: Log,
   freeBytes: (folder: string) => number = freeBytesOf,
 ): Promise<void> {
-  try {
-    await importGroups(storage, data, log, freeBytes)
-  } finally {
-    unmarkConversion(data.folder)
-  }
-}
-
-async function importGroups(
-  storage: Store,
-  { folder, map }: Folder,
-  log: Log,
-  freeBytes: (folder: string) => number,
-): Promise<void> {
-  const prefix = actorId(replicaType, '')
   const pending = storage
     .actors()
     .filter(actor => actor.startsWith(prefix))
@@ -58,19 +51,30 @@ async function importGroups(
   for (const files of pending.map(({ actor }) => storage.files(actor))) {
     for (const name of files.names()) files.create(name)
   }
-  const totalBytes = pending.reduce((sum, { bytes }) => sum + bytes, 0)
+  const totalBytes = bytesOf(pending)
   requireSpace(folder, sizeFactor * totalBytes + Math.min(maxWalBytes, totalBytes), freeBytes(folder))
   log('info', 'converting the data to state files', { groups: pending.length, bytes: totalBytes })
+  try {
+    await importGroups(storage, { folder, map }, pending, log)
+  } finally {
+    unmarkConversion(folder)
+  }
+  log('info', 'conversion complete', {})
+}
+
+async function importGroups(
+  storage: Store,
+  { folder, map }: Folder,
+  pending: readonly PendingGroup[],
+  log: Log,
+): Promise<void> {
+  const totalBytes = bytesOf(pending)
   let doneBytes = 0
   let reportedMs = monotonicMs()
   for (const { actor, bytes } of pending) {
     const machine = machineOf(map, { group: actor.slice(prefix.length) })
-    for (const readBytes of importSegments(
-      storage.rows(actor),
-      storage.files(actor),
-      machine,
-      crypto.randomUUID(),
-    )) {
+    const steps = importSegments(storage.rows(actor), storage.files(actor), machine, crypto.randomUUID())
+    for (const readBytes of steps) {
       markConversion(folder)
       await pause(pauseMs)
       if (monotonicMs() - reportedMs < reportIntervalMs) continue
@@ -81,7 +85,10 @@ async function importGroups(
     }
     doneBytes += bytes
   }
-  log('info', 'conversion complete', {})
+}
+
+function bytesOf(groups: readonly PendingGroup[]): number {
+  return groups.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
 function requireSpace(folder: string, neededBytes: number, freeBytes: number): void {
