@@ -6,6 +6,7 @@ import type { Decrypter, Encrypter } from 'age-encryption'
 import { keysIn } from '../config/backup.ts'
 import { prepend } from '../process/async.ts'
 import { codeOf, exitCode, Failure, systemProblem } from '../process/failure.ts'
+import { decodeText } from '../process/text-input.ts'
 import { FileFailure } from './file-failure.ts'
 
 type Bytes = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
@@ -169,8 +170,7 @@ export async function readKeyFile(file: string): Promise<string> {
     const problem = systemProblem(Object.assign(error, { path: file })) ?? `${file}: ${error.message}`
     throw new Failure(`cannot read the key file ${problem}`, exitCode.usage)
   })
-  if (!bytes.includes(0)) return bytes.toString()
-  return new TextDecoder(bytes[0] === 0xfe || bytes[0] === 0 ? 'utf-16be' : 'utf-16le').decode(bytes)
+  return decodeText(bytes, `the key file ${file}`, { replacesInvalidBytes: true })
 }
 
 /** How a writer without a private key verifies a file. Throws `Failure` if it differs. */

@@ -1,9 +1,8 @@
 /** Combines files, flags and defaults into one object, in the form that the rest of the package uses. */
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { parseDocument } from 'yaml'
 import type { z } from 'zod'
-import { decodeText, detectEncoding } from '../process/text-input.ts'
+import { decodeText } from '../process/text-input.ts'
 import { type BackupEncryption, locationFrom, locationProblem } from './backup.ts'
 import { ConfigError } from './config-error.ts'
 import { splitEndpoint } from './endpoint.ts'
@@ -311,18 +310,7 @@ function readYaml<Schema extends z.ZodType>(
   path: string,
   shown: string,
 ): Parsed<z.output<Schema>> {
-  const bytes = readBytes(path, shown)
-  const text = hasValidUtf8Values(bytes) ? bytes.toString().replace(/^\ufeff/, '') : decode(bytes, shown)
-  return parseYaml(schema, withLineFeeds(text), shown)
-}
-
-const withLineFeeds = (text: string): string => text.replace(/\r+\n|\r/g, '\n')
-
-/** Invalid bytes in comments change no setting, and earlier releases accept them. */
-function hasValidUtf8Values(bytes: Buffer): boolean {
-  if (detectEncoding(bytes) !== 'utf-8') return false
-  const document = parseDocument(withLineFeeds(bytes.toString()))
-  return document.errors.length === 0 && !JSON.stringify(document).includes('\ufffd')
+  return parseYaml(schema, decode(readBytes(path, shown), shown).replace(/\r+\n|\r/g, '\n'), shown)
 }
 
 function decode(bytes: Buffer, shown: string): string {

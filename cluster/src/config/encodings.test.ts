@@ -22,14 +22,14 @@ test.each(['utf8', 'utf16le'] as const)('files from Windows are read in %s', enc
   expect(readToken(file(`\ufeff${token}\r\n`, encoding), 'token')).toBe(token)
 })
 
-test('Latin-1 is rejected, except in comments', () => {
+test('Latin-1 is rejected with its line', () => {
   const load = (text: string) => loadClusterConfig(file(text, 'latin1'), {}, folder)
   expect(() => load('nodes: 1\ndata: café\n')).toThrow('line 2 is not valid UTF-8')
-  expect(load('# café\nnodes: 1').nodes).toBe(1)
+  expect(() => load('# café\nnodes: 1')).toThrow('line 1 is not valid UTF-8')
   expect(() => readToken(file(`é${token}`, 'latin1'), 'token')).toThrow('line 1 is not valid UTF-8')
 })
 
-test('a secret file gives the same secret as in earlier releases', () => {
+test('a secret file is read as UTF-8, whatever it contains', () => {
   expect(readSecret(file(`\ufeff${token}\r\n${token}\r\n`, 'utf8'), '')).toBe(`${token}\r\n${token}`)
   expect(readSecret(file(`é${token}`, 'latin1'), '')).toBe(`\ufffd${token}`)
   expect(readSecret(file(`\ufeff${token}`, 'utf16le'), '')).toBe(`\ufffd\ufffd${[...token].join('\0')}\0`)

@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { detectEncoding } from '../process/text-input.ts'
+import { decodeText } from '../process/text-input.ts'
 import { ConfigError } from './config-error.ts'
 import { pathFrom } from './path.ts'
 import type { Chain } from './x509.ts'
@@ -86,8 +86,7 @@ const derSequence = 0x30
 function objectsIn(bytes: Buffer, label: string, reject: Reject): readonly (string | Buffer)[] {
   if (bytes.length === 0) reject('the file is empty')
   if (bytes[0] === derSequence && !bytes.includes('-----BEGIN')) return [bytes]
-  const encoding = detectEncoding(bytes)
-  const text = new TextDecoder(encoding === 'utf-32' ? 'utf-8' : encoding).decode(bytes)
+  const text = pemText(bytes, reject)
   // OpenSSL would silently ignore the incomplete end of a bundle.
   if (/-----(B|END)/.test(text.replace(pemBlock, '')))
     reject('a PEM block is incomplete; is the file truncated?')
@@ -101,6 +100,14 @@ function objectsIn(bytes: Buffer, label: string, reject: Reject): readonly (stri
     const lines = body.replace(/(\s|\\[rn])+/g, '\n').trim()
     return `-----BEGIN ${name}-----\n${lines}\n-----END ${name}-----`
   })
+}
+
+function pemText(bytes: Buffer, reject: Reject): string {
+  try {
+    return decodeText(bytes, 'not PEM or DER', { replacesInvalidBytes: true })
+  } catch (error) {
+    return reject((error as Error).message)
+  }
 }
 
 const invalidDer =

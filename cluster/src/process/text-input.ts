@@ -1,20 +1,12 @@
-/** Decodes text as editors and shells save it: UTF-8 or UTF-16, with or without a byte order mark. */
+/** Decodes text as editors and shells save it: UTF-8, or the encoding that its byte order mark names. */
 import { isUtf8 } from 'node:buffer'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
 import { exitCode, Failure } from './failure.ts'
 
-export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32'
-
-/** Without a byte order mark, the zero bytes of an initial ASCII character identify the encoding (YAML 1.2 §5.2). */
-export function detectEncoding([first, second, third, fourth]: Uint8Array): Encoding {
-  if ((first === 0 && second === 0) || (third === 0 && fourth === 0)) return 'utf-32'
-  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le'
-  if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be'
-  return 'utf-8'
-}
-
 /** Removes the byte order mark. Throws a `Failure` that begins with `source` instead of replacing invalid bytes. */
-export function decodeText(bytes: Buffer, source: string): string {
-  return [...decodeChunks([bytes], source)].join('')
+export function decodeText(bytes: Buffer, source: string, options?: DecodeOptions): string {
+  const decoder = new ChunkDecoder(source, options)
+  return decoder.write(bytes) + decoder.end()
 }
 
 /** Like `decodeText`, for input that is too large for one string. A chunk may end within a character. */
@@ -25,8 +17,10 @@ export function* decodeChunks(chunks: Iterable<Buffer>, source: string): Generat
 }
 
 export interface DecodeOptions {
-  /** Replaces the detection, unless the text has a byte order mark. */
+  /** For text without a byte order mark. The default is UTF-8. */
   readonly encoding?: string | undefined
+  /** For a format of which only the ASCII parts count, such as a PEM file with comments. */
+  readonly replacesInvalidBytes?: boolean
   /** Ends the message about invalid bytes. */
   readonly remedy?: string
 }
@@ -46,7 +40,7 @@ export class ChunkDecoder {
 
   write(chunk: Buffer): string {
     this.#pending = Buffer.concat([this.#pending, chunk])
-    // Detection needs four bytes, and a pipe may deliver fewer.
+    // A pipe may deliver a byte order mark in parts.
     if (this.#pending.length < 4) return ''
     const text = this.#decode(true)
     this.#pending = Buffer.alloc(0)
@@ -60,7 +54,7 @@ export class ChunkDecoder {
 
   #decode(stream: boolean): string {
     const bytes = this.#pending
-    this.#decoder ??= new TextDecoder(this.#encodingOf(bytes), { fatal: true })
+    this.#decoder ??= this.#decoderFor(bytes)
     try {
       return this.#decoder.decode(bytes, { stream })
     } catch {
@@ -79,11 +73,12 @@ export class ChunkDecoder {
     }
   }
 
-  #encodingOf(start: Buffer): string {
-    const detected = detectEncoding(start)
-    if (detected === 'utf-32') throw this.#invalid('it is UTF-32 or binary data', defaultRemedy)
-    const hasMark = /^(efbbbf|fffe|feff)/.test(start.toString('hex', 0, 3))
-    return hasMark ? detected : (this.#options.encoding ?? detected)
+  #decoderFor(start: Buffer): InstanceType<typeof TextDecoder> {
+    const encoding = getBOMEncoding(start) ?? this.#options.encoding ?? 'utf-8'
+    // Text in a wider encoding is often valid in this one, and would be misread silently.
+    if (new TextDecoder(encoding).decode(start.subarray(0, 4)).slice(0, 2).includes('\0'))
+      throw this.#invalid('it is UTF-16 without a byte order mark, UTF-32 or binary data', defaultRemedy)
+    return new TextDecoder(encoding, { fatal: !this.#options.replacesInvalidBytes })
   }
 
   #invalid(cause: string, remedy = this.#options.remedy ?? defaultRemedy): Failure {

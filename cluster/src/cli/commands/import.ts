@@ -134,7 +134,7 @@ export const importData: CommandDefinition = {
       .addOption(new Option('--format <format>', 'detected by default').choices(inputFormats))
       .option(
         '--encoding <name>',
-        'for input that is not UTF-8 or UTF-16, such as windows-1252',
+        'for input that is not UTF-8 and has no byte order mark, such as windows-1252',
         encodingName,
       )
       .option(
