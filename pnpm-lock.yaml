@@ -38,9 +38,6 @@ importers:
       jiti:
         specifier: ^2.7.0
         version: 2.7.0
-      msgpackr:
-        specifier: '*'
-        version: 2.1.6
       nanoid:
         specifier: ^6.0.2
         version: 6.0.2

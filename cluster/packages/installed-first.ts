@@ -19,15 +19,13 @@ export function installedFirst(): Plugin {
   return {
     name: 'installed-first',
     async resolveId(id: string, importer = ''): Promise<string | null> {
-      // The codec imports msgpackr through this module, which `bundledMsgpackr` replaces.
-      const name = id === './private-msgpackr.ts' ? 'msgpackr' : id
-      if (name === id && !Object.hasOwn(manifest.dependencies, packageName(id))) return null
+      if (!Object.hasOwn(manifest.dependencies, packageName(id))) return null
       // A fallback copy imports other fallback copies.
       if (sourcePath(importer).includes('node_modules/')) return null
       const fallback = await this.resolve(id, importer)
       if (fallback === null) throw new Error(`${importer} cannot resolve ${id}`)
-      fallbacks.set(prefix + name, fallback.id)
-      return prefix + name
+      fallbacks.set(prefix + id, fallback.id)
+      return prefix + id
     },
     load(id: string): string | null {
       if (!fallbacks.has(id)) return null
@@ -35,10 +33,7 @@ export function installedFirst(): Plugin {
       const version = testedVersions[packageName(name)] ?? ''
       const installed = `require(${JSON.stringify(loader)})`
       const fallback = `require(${JSON.stringify(fallbacks.get(id))})`
-      if (name !== 'msgpackr')
-        return `module.exports = ${installed}.loadInstalled('${name}', ${Number.parseInt(version, 10)}) ?? ${fallback}`
-      return `export const loadMsgpackr = (use, check) =>
-        ${installed}.loadUpdate('${name}', '${version}', copy => (use(copy), check())) ?? ${fallback}.loadMsgpackr(use)`
+      return `module.exports = ${installed}.loadInstalled('${name}', ${Number.parseInt(version, 10)}) ?? ${fallback}`
     },
   }
 }

@@ -9,45 +9,23 @@ const isInMainRealm: boolean = process.getBuiltinModule('node:path').join instan
 
 /** Packages whose state Synod must not share with the application, and the globals in which they keep some of it. */
 const privatePackages: Readonly<Record<string, readonly string[]>> = {
-  msgpackr: [],
   zod: ['__zod_globalConfig', '__zod_globalRegistry'],
 }
 
 /** Returns the exports of the module `id`, or `undefined` if the fallback copy must run. */
 export function loadInstalled(id: string, major: number): unknown {
-  return tryInstalled(id, (version, load) => {
-    if (!version.startsWith(`${major}.`))
-      throw new Error(`its version is ${version}, and Synod needs ${major}.x`)
-    return load()
-  })
-}
-
-/**
- * Like `loadInstalled`, for an optional peer, which `check` must accept too. A copy that is older than `bundled`, or has another
- * major version, was installed for other code, and causes no warning.
- */
-export function loadUpdate(id: string, bundled: string, check: (exports: unknown) => void): unknown {
-  return tryInstalled(id, (version, load) => {
-    const parts = version.split('.').map(part => Number.parseInt(part, 10))
-    const [major, minor, patch = 0] = bundled.split('.').map((part, at) => (parts[at] ?? 0) - Number(part))
-    if (major !== 0 || (minor || patch) < 0) return undefined
-    const exports = load()
-    check(exports)
-    return exports
-  })
-}
-
-function tryInstalled(id: string, use: (version: string, load: () => unknown) => unknown): unknown {
   if (!isInPackage || !isInMainRealm) return undefined
   // Bundlers would follow or replace an imported `createRequire`.
   const load = process.getBuiltinModule('node:module').createRequire(import.meta.url)
   try {
     const { folder, version } = packageOf(load.resolve(id))
+    if (!version.startsWith(`${major}.`))
+      throw new Error(`its version is ${version}, and Synod needs ${major}.x`)
     const globals = privatePackages[id]
-    if (globals === undefined) return use(version, () => load(id))
+    if (globals === undefined) return load(id)
     const cachedFiles = (): string[] => Object.keys(load.cache).filter(file => file.startsWith(folder + sep))
     const reload = (): unknown => withoutProperties(load.cache, cachedFiles, () => load(id))
-    return use(version, () => withoutProperties(globalThis, () => globals, reload))
+    return withoutProperties(globalThis, () => globals, reload)
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     // A deployment that copies only statically imported files, such as Next.js's standalone output, omits the package.

@@ -15,7 +15,7 @@ test('TypeScript 5 with module commonjs, which ignores exports, finds the same d
     expect(typesVersions['*'][name]).toEqual([exports[`./${name}`].types])
 })
 
-test.each(['react', 'better-auth', '@playwright/test', 'msgpackr'])(
+test.each(['react', 'better-auth', '@playwright/test'])(
   'the package installs without %s, and beside any version of it',
   name => {
     const { peerDependencies, peerDependenciesMeta } = require('./package.json')

@@ -4,8 +4,9 @@ import type { Plugin } from 'rolldown'
 const loader = /[\\/]private-msgpackr\.ts$/
 
 /**
- * A bundled copy stays private when the application is bundled, too. Its native addon comes straight from the platform's
- * package, because `msgpackr-extract`, which only selects that file, has an install script on which `pnpm add` fails.
+ * msgpackr defines the stored bytes, so only the tested copy may run. A bundled copy also stays private when the application is
+ * bundled. Its native addon comes straight from the platform's package, because `msgpackr-extract`, which only selects that
+ * file, has an install script on which `pnpm add` fails.
  */
 const bundledLoader = `
 import { existsSync } from 'node:fs'
@@ -23,7 +24,7 @@ if (process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED?.toLowerCase() !== 'true')
     // The addon is optional: without it, strings are decoded in JavaScript.
   }
 }
-export const loadMsgpackr = use => use({ addExtension, Packr, Unpackr })`
+export const msgpackr = { addExtension, Packr, Unpackr }`
 
 export const bundledMsgpackr: Plugin = {
   name: 'bundled-msgpackr',

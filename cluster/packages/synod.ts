@@ -30,11 +30,11 @@ const programs: readonly string[] = [
 ]
 
 /**
- * The first two load native addons, and the third is the application's own. Only the programs import the others. The
+ * The first loads a native addon, and the second is the application's own. Only the programs import the others. The
  * remaining declared dependencies go through `installedFirst`. Undeclared ones are only bundled, so that they cannot conflict
  * with an application's versions, and the unused parts of OpenTelemetry and the S3 client are not installed.
  */
-const external = /^(better-sqlite3|msgpackr|better-auth|commander|csv-parse|jiti|picocolors|protobufjs)(\/|$)/
+const external = /^(better-sqlite3|better-auth|commander|csv-parse|jiti|picocolors|protobufjs)(\/|$)/
 
 function isProgramCode(file: string): boolean {
   return /^(dashboard|cluster\/src\/(cli|launcher|playwright|admin-client|config\/cli-program\.ts))(\/|$)/.test(

@@ -5,9 +5,8 @@
  */
 
 import type { Packr, Unpackr } from 'msgpackr'
-import { checkCodec } from './codec-check.ts'
 import { replaced, shapes } from './codec-shapes.ts'
-import { loadMsgpackr, type Msgpackr } from './private-msgpackr.ts'
+import { type Msgpackr, msgpackr } from './private-msgpackr.ts'
 
 /** The tree of the listed shapes: each level is one more field name. */
 interface Shape {
@@ -226,6 +225,4 @@ export function decodeReceived(bytes: Uint8Array): unknown {
   return received.unpack(bytes)
 }
 
-loadMsgpackr(configure, () =>
-  checkCodec({ decode, decodeReceived, encodeKept, encodeUnshared, hasDoubtfulText }),
-)
+configure(msgpackr)

@@ -29,8 +29,6 @@ function loadUncached(): Msgpackr {
   return exports
 }
 
-/** Passes the instance to `use`. The package first tries an installed copy, and keeps it unless `_check` then throws. */
-export function loadMsgpackr(use: (msgpackr: Msgpackr) => void, _check: () => void): void {
-  // In a browser, the dashboard's bundle is the only user.
-  use(globalThis.process?.getBuiltinModule === undefined ? imported : loadUncached())
-}
+/** In a browser, the dashboard's bundle is the only user. */
+export const msgpackr: Msgpackr =
+  globalThis.process?.getBuiltinModule === undefined ? imported : loadUncached()

@@ -143,7 +143,7 @@ test('synod/better-auth signs a user up on the engine of synod', async () => {
 })
 
 test('the library adds no globals, and leaves the installed msgpackr unchanged', async () => {
-  link('msgpackr', folder)
+  symlinkSync(join(root, 'runtime/node_modules/msgpackr'), join(folder, 'node_modules', 'msgpackr'))
   onTestFinished(() => rmSync(join(folder, 'node_modules', 'msgpackr')))
   const program = `
     import { pack, unpack } from './node_modules/synod/node_modules/msgpackr/node-index.js'

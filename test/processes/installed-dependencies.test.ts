@@ -22,7 +22,7 @@ import { runIn, writeFiles } from './recipe.fixture.ts'
 const project = realpathSync(mkdtempSync(join(tmpdir(), 'synod-dependencies-')))
 const installed = (path: string): string => join(project, 'node_modules', path)
 const node = (...args: readonly string[]): Promise<string> => runIn(project, process.execPath, ...args)
-const declared = [...Object.keys(manifest.dependencies), 'msgpackr'].sort()
+const declared = Object.keys(manifest.dependencies).sort()
 let chunks: Awaited<ReturnType<typeof buildCode>> = []
 
 /** By package: a function that Synod calls in the first test. The empty name stands for the module itself. */
@@ -30,7 +30,6 @@ const probes: Readonly<Record<string, string>> = {
   '@hono/node-server': 'getRequestListener',
   'fastest-levenshtein': 'closest',
   hono: 'Hono',
-  msgpackr: 'Packr',
   nanoid: 'nanoid',
   pino: '',
   ws: 'WebSocketServer',
@@ -106,15 +105,13 @@ test('the package runs the installed copy of each declared dependency', async ()
 })
 
 test.each(['before', 'after'])(
-  "the application's zod and msgpackr stay separate if it loads them %s Synod",
+  "the application's zod stays separate if it loads it %s Synod",
   async order => {
     const program = `
     ${order === 'after' ? "require('synod')" : ''}
-    const [{ z }, msgpackr] = [require('zod'), require('msgpackr')]
+    const { z } = require('zod')
     require('synod')
-    assert.equal(require('msgpackr'), msgpackr)
     assert.equal(globalThis.__zod_globalConfig, z.config())
-    assert.deepEqual(msgpackr.unpack(msgpackr.pack(/a/g)), ['a', 'g'])
     console.log(new Set(process.zodConfigs).size, 'configurations')`
     writeFiles(project, { 'shared.cjs': `const assert = require('node:assert')${program}` })
     expect(await node('shared.cjs')).toContain('2 configurations')
@@ -135,47 +132,6 @@ test('the fallback copy replaces a missing dependency, and with a warning one of
   expect(output.match(/SYNOD_BUNDLED_DEPENDENCY.*/g)).toEqual([expect.stringMatching(/ ws, .* 7\.5\.0/)])
 })
 
-/** Replaces a text in a file of the installed msgpackr, for one test. */
-function editMsgpackr(path: string, text: string | RegExp, replacement: string): void {
-  const file = installed(`msgpackr/${path}`)
-  const original = readFileSync(file, 'utf8')
-  expect(original).toMatch(text)
-  writeFileSync(file, original.replace(text, replacement))
-  onTestFinished(() => writeFileSync(file, original))
-}
-
-test.each([
-  ['1.12.1', false],
-  ['2.0.6', false],
-  ['2.1.2', false],
-  ['2.10.0', true],
-  ['3.0.0', false],
-])(
-  'only an update replaces the bundled msgpackr, and no version causes a warning: %s',
-  async (version, isUsed) => {
-    editMsgpackr('package.json', /"version": ".*"/, `"version": "${version}"`)
-    const output = await node('main.mjs')
-    expect(calledIn(output).includes('msgpackr')).toBe(isUsed)
-    expect(output).not.toContain('Warning')
-  },
-)
-
-test.each([
-  'useToJSON',
-  'mapAsEmptyObject',
-  'writeFunction',
-  'variableMapSize',
-  'moreTypes',
-  'structuredClone',
-])('the bundled msgpackr replaces an update that ignores %s, with a warning', async option => {
-  editMsgpackr('dist/node.cjs', new RegExp(`\\.${option}\\b`, 'g'), '.ignored')
-  const program = readFileSync(join(project, 'main.mjs'), 'utf8')
-  writeFiles(project, { 'odd.mjs': program.replace('.add()', '.add({ constructor: 1, toJSON: 2 })') })
-  const output = await node('odd.mjs')
-  expect(output).toContain('count 1\n')
-  expect(output.match(/SYNOD_BUNDLED_DEPENDENCY.*/g)).toEqual([expect.stringContaining(' msgpackr, ')])
-})
-
 test('a long string keeps its byte order mark without the native addon of msgpackr', async () => {
   const withMark = program.replace(
     'await app.leave()',
@@ -190,7 +146,7 @@ test('a long string keeps its byte order mark without the native addon of msgpac
   })
   const output = await node('--env-file=no-addon.env', 'mark.mjs')
   expect(output).toContain('found true\n')
-  expect(output.match(/SYNOD_BUNDLED_DEPENDENCY.*/g)).toEqual([expect.stringContaining('byte order mark')])
+  expect(output).not.toContain('Warning')
 })
 
 test('a bundle that includes only Synod needs no package but SQLite', async () => {
