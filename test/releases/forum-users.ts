@@ -59,17 +59,19 @@ export const committedPosts: readonly number[] = [1, 2, 4]
 
 /**
  * Sends the mutation with this sequence number on a new connection, and returns its outcome. These are the messages of a page
- * of 0.6.0. `createClient` cannot send them, because it chooses a new ID and new keys.
+ * of 0.7.0. `createClient` cannot send them, because it chooses a new ID and new keys.
  */
 export async function post(app: Offices, sequence: number): Promise<unknown> {
   const socket = new WebSocket(`${app.url(sequence).replace('http', 'ws')}/live`)
   const send = (message: object): void => socket.send(JSON.stringify(message))
   const messages = on(socket, 'message', { close: ['close'] })
   let mutate = {}
+  let last = 'nothing'
   try {
     await once(socket, 'open')
     send({ type: 'hello', version: 1, revision: 2, token: poster })
     for await (const [{ data }] of messages) {
+      last = data
       const message = JSON.parse(data)
       if (message.type === 'response') return message.outcome
       if (message.type === 'ping') send({ type: 'pong', nonce: message.nonce })
@@ -87,7 +89,7 @@ export async function post(app: Offices, sequence: number): Promise<unknown> {
       if (message.type === 'welcome' || message.type === 'retry')
         send({ ...mutate, isInDoubt: message.isInDoubt ?? false })
     }
-    throw new Error(`the connection closed before the response to mutation ${sequence}`)
+    throw new Error(`the connection closed before the response to mutation ${sequence}, after ${last}`)
   } finally {
     socket.close()
   }

@@ -1,7 +1,4 @@
-/**
- * A ticket office of three processes. A released library runs it first, and today's goes on with its folders. So it uses
- * only what the guide of f3f364cc shows.
- */
+/** A ticket office of three processes. `older.test.ts` also runs it on old releases, so it uses only their API. */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { actor, counter, join } from '@synod/cluster/app'

@@ -32,13 +32,16 @@ type Settings =
   | DepotSettings
   | ForumSettings
 
-/** Copies a program into a checkout, where it imports the entry point that the manual of that release shows. */
-export function officeOf(source: string, file: string = officeToday): string {
+/** Copies a program into a checkout, where it imports `library`. The default is the entry point in the manual of 0.7.0. */
+export function officeOf(source: string, file: string = officeToday, library = 'synod/strict'): string {
   const modules = join(source, 'programs/node_modules')
-  if (mkdirSync(modules, { recursive: true }) !== undefined)
+  if (mkdirSync(modules, { recursive: true }) !== undefined) {
     symlinkSync(join(source, 'cluster/src/app'), join(modules, 'synod'))
+    // Otherwise the name `synod` would refer to the package at the root of the checkout.
+    writeFileSync(join(source, 'programs/package.json'), JSON.stringify({ type: 'module' }))
+  }
   const program = join(source, 'programs', basename(file))
-  writeFileSync(program, readFileSync(file, 'utf8').replaceAll("'@synod/cluster/app'", "'synod/strict'"))
+  writeFileSync(program, readFileSync(file, 'utf8').replaceAll("'@synod/cluster/app'", `'${library}'`))
   return program
 }
 
@@ -64,11 +67,22 @@ export class Offices {
   }
 
   async start(...which: readonly string[]): Promise<void> {
+    const started = which.length === 0 ? this.names : which
+    await this.launch(...started)
+    for (const name of started) {
+      const isReady = () => fetch(`http://${this.#members[name]}/_synod/readyz`).then(({ ok }) => ok)
+      const exitCode = () => this.#running.get(name)?.exitCode ?? null
+      await until(`${name} is ready`, () => exitCode() !== null || isReady())
+      if (exitCode() !== null) throw new Error(`${name} exited with ${exitCode()} before it was ready`)
+    }
+  }
+
+  /** Starts processes without waiting until they are ready. */
+  async launch(...started: readonly string[]): Promise<void> {
     if (this.#running.size === 0) {
       const base = await freeBasePort()
       this.#members = Object.fromEntries(this.names.map((name, at) => [name, `127.0.0.1:${base + at}`]))
     }
-    const started = which.length === 0 ? this.names : which
     for (const name of started) {
       const start: Start = {
         name,
@@ -87,10 +101,6 @@ export class Offices {
         env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env, ...build },
       })
       this.#running.set(name, child)
-    }
-    for (const name of started) {
-      const isReady = () => fetch(`http://${this.#members[name]}/_synod/readyz`).then(({ ok }) => ok)
-      await until(`${name} takes part`, isReady)
     }
   }
 
