@@ -19,6 +19,7 @@ import type { placementIndexes } from '../../actors/src/transactions/migration/p
 import type { sizeIndex } from '../../actors/src/transactions/migration/size-samples.ts'
 import type { Operation, OperationResult, Outcome, TxId } from '../../actors/src/transactions/operations.ts'
 import type { table } from '../../actors/src/transactions/rows.ts'
+import type { StateRow } from '../../actors/src/upgrade/segments.ts'
 import type { loggedValues } from '../../cluster/src/admin-client/logged-values.ts'
 import type { saveRecording } from '../../cluster/src/admin-client/save-recording.ts'
 import type { VersionRecord } from '../../cluster/src/app/calls/version-record.ts'
@@ -113,6 +114,7 @@ type ShardRow<Name extends keyof typeof table> = RowIn<ReturnType<(typeof table)
 
 /** Formats that are sent or stored as `unknown`, as JSON or as bytes, so that the search cannot see their types. */
 export interface DeclaredTypes {
+  'actor learner row "state"': StateRow
   'backup frame': BackupFrame
   'backup head': Head
   'backup label': BackupLabel

@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = 'e3fc3cd1df5b7ff4d063c2d100ca8dc8c97b970aa37fc74e20cac0750cafa080'
+const checksumAtRelease = '902d0667bffc1ab94a7c1d3f06e5f45735814ccb0ab357f86e39e6245b2efa69'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

@@ -39,18 +39,11 @@ export class Inventory {
   }
 }
 
-/** Entries of an index whose version has been raised since. Every release rebuilds an index of another version from the rows. */
-const rebuiltIndexEntries: readonly string[] = [
-  'index of runs: "p/*/*" "q/*/*/*"',
-  'index of runs: "p/*//*" "q/*/*@*/*/*" "q/*//*/*"',
-]
-
 /** Describes what the file lists and the source lacks. */
 export function removalReport(text: string, source: Inventory): string | undefined {
   const missing = linesOf(text).flatMap((line, index) =>
     Inventory.parse(line)
       .linesNotIn(source)
-      .filter(lost => !rebuiltIndexEntries.includes(lost))
       .map(lost => `  test/formats/inventory.txt:${index + 1}: ${lost}`),
   )
   if (missing.length === 0) return undefined

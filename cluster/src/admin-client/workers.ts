@@ -10,9 +10,7 @@ export async function listWorkers(found: FoundCluster): Promise<WorkerList> {
   const lists = answered(responses).map(({ answer }) => answer)
   if (lists.length > 0) return mergeWorkers(lists)
   const problems = responses.flatMap(one => ('problem' in one ? `${one.id}: ${one.problem}` : []))
-  throw new Failure(
-    ['no node could list the workers, which needs an application of 0.7.0 or later', ...problems].join('; '),
-  )
+  throw new Failure(['no node could list the workers, which needs an application', ...problems].join('; '))
 }
 
 /** A node may have restarted or be cut off, so the latest sighting of each worker counts. Those that have gone come last. */

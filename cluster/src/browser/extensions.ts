@@ -1,4 +1,4 @@
-/** Features that are functions instead of members of a client, so that mocks of the released types keep compiling. */
+/** Features that are functions instead of members of a client, because the members are the application's queries and mutations. */
 import type { InitialData } from './initial-data.ts'
 import { decode, encode } from './protocol.ts'
 import type { ClientControl, ConnectionRef, OptimisticStore } from './types.ts'
