@@ -2,12 +2,13 @@
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Warn } from '../../config/warnings.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
-import type { Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Environment } from '../model/environment.ts'
 import { fieldIndexOf } from '../model/indexes/field-index.ts'
+import { declaredId } from '../model/indexes/identity.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { messageOf } from '../model/sagas/errors.ts'
+import type { ListPorts } from '../queries/sources.ts'
 import type { IndexFinding } from '../replica/index-validation.ts'
 import type { NamedIndex } from '../replica/indexes.ts'
 import type { ConstraintRecord } from '../transactions/constraint-record.ts'
@@ -42,19 +43,26 @@ export async function runStartupCheck(
   }
 }
 
-/** [OQ10] `actors` is live, so a reload during the check does not bring back an earlier definition. */
-export async function checkIndexes(
-  groups: Groups,
-  actors: ReadonlyMap<string, Actor>,
-  environment: Pick<Environment, 'nowMs'>,
-): Promise<void> {
-  for (const actor of actors.values())
-    for (const index of Object.keys(actor.definition.index ?? {}))
-      for (const { isHere, indexes } of groups.all) {
-        if (!isHere || actors.get(actor.type) !== actor || fieldIndexOf(actor, index)?.isComputed === false)
-          continue
-        await indexes.check({ actor, index }, environment.nowMs() + indexCheckTimeoutMs)
-      }
+/**
+ * [OQ10] Checks the indexes for which a query would have to wait. `actors` is live, so a reload during the check does not bring
+ * back an earlier definition.
+ */
+export async function checkIndexes(lists: ListPorts, actors: ReadonlyMap<string, Actor>): Promise<void> {
+  const { environment } = lists.store
+  for (const actor of actors.values()) {
+    const names = Object.keys(actor.definition.index ?? {}).filter(
+      name => declaredId(actor, name) === undefined && fieldIndexOf(actor, name)?.isComputed !== false,
+    )
+    for (const { group, barrier } of names.length === 0 ? [] : lists.readPoints.barriers({ prefix: '' })) {
+      if (!group.isHere) continue
+      // A new function may rely on writes that this replica has yet to apply, so older rows would show a false difference.
+      if ((await lists.barriers.pass(group, barrier, environment.nowMs() + attemptTimeoutMs)) === undefined)
+        throw new Unavailable(`the replica of ${group.name} has not caught up`)
+      for (const index of names)
+        if (actors.get(actor.type) === actor)
+          await group.indexes.check({ actor, index }, environment.nowMs() + indexCheckTimeoutMs)
+    }
+  }
 }
 
 export interface FindingPorts {

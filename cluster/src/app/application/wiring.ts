@@ -528,7 +528,7 @@ export class Wiring {
 
   /** [OQ10] Checks the stored entries of index functions before a query needs them. */
   checkIndexes(): Promise<void> {
-    return checkIndexes(this.groups, this.registry.actors, this.store.environment)
+    return checkIndexes(this.listPorts, this.registry.actors)
   }
 
   /** [UQ11] Warns at startup, because the first rejected write may come much later. */

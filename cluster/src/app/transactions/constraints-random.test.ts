@@ -28,11 +28,12 @@ const byTeam = ({ email, team }: Fields) => (email ? [`${team} ${email}`] : [])
 const folded = ({ email }: Fields) => email?.toLowerCase()
 const exact = ({ email }: Fields) => email ?? undefined
 
-function release(index: object, values: Release['values'], team?: string, isFunction = false): Release {
+function release(index: object, values: Release['values'], team?: string, functionVersion = 0): Release {
   const defaults = { email: null, tags: [], ...(team && { team }) }
   const on = { put: (state: Fields, fields: Fields) => void Object.assign(state, fields) }
-  const definition = { type: 'users', alwaysStore: true, state: () => structuredClone(defaults), index, on }
-  return { actor: actor(definition as never) as Actor, defaults, values, isFunction }
+  const indexVersions = functionVersion > 0 ? { email: functionVersion } : {}
+  const definition = { type: 'users', state: () => structuredClone(defaults), index, indexVersions, on }
+  return { actor: actor(definition as never) as Actor, defaults, values, isFunction: functionVersion > 0 }
 }
 
 const list = (...fields: string[]) => unique(fields as never)
@@ -44,13 +45,8 @@ const releases = [
   release({ email: list('team', 'email') }, { email: byTeam }, 'x'),
   release({ email: list('team', 'email') }, { email: byTeam }, 'y'),
   release({ tag: unique(each('tags' as never)) }, { tag: ({ tags = [] }) => tags }, 'x'),
-  release({ email: unique(exact) }, { email: byEmail }, 'x', true),
-  release(
-    { email: unique(folded) },
-    { email: state => byEmail({ email: folded(state) ?? null }) },
-    'x',
-    true,
-  ),
+  release({ email: unique(exact) }, { email: byEmail }, 'x', 1),
+  release({ email: unique(folded) }, { email: state => byEmail({ email: folded(state) ?? null }) }, 'x', 2),
 ]
 
 class Run {
