@@ -43,6 +43,8 @@ const handlers: Handlers = {
       ...options,
       actors: [Count],
       runs: [Wait],
+      // The other members only receive the renewals.
+      worker: options.name === 'n1',
       leaseMs,
       deadlineMs: 120_000,
       server,
