@@ -1,8 +1,11 @@
 /** The nodes of a cluster restart in turn, while clients buy, and then its dashboard. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { storeFacts } from '../../cluster/src/config/stored-layout.ts'
+import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { processesOf, readRunning } from '../../cluster/src/launcher/running.ts'
-import { RealCluster } from './cluster.fixture.ts'
+import { cli, RealCluster } from './cluster.fixture.ts'
 import { Load } from './load.fixture.ts'
+import { localMembers, Nodes } from './nodes.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
@@ -38,4 +41,19 @@ test.each([
   } finally {
     await other.destroy()
   }
+})
+
+test('[LV16] status and upgrade say what a node with an older folder waits for', async () => {
+  const nodes = new Nodes({ members: localMembers(await freeBasePort()) })
+  onTestFinished(() => nodes.destroy())
+  await nodes.startAll()
+  await nodes.stopAll()
+  storeFacts(nodes.data('n1'), { written: 6 }, ['mayBeEmpty'])
+  const waiting = nodes.start('n1')
+  const reason = /stays unchanged until all members run .*n2 is unreachable.*lost permanently/
+  await nodes.reaches('n1', 'it logs the reason', async () => reason.test(waiting.said()))
+  const run = (...line: string[]) => cli(...line, '--url', nodes.url('n1'))
+  expect((await run('status')).stdout).toMatch(reason)
+  for (const line of [['upgrade'], ['upgrade', '--restart'], ['upgrade', '--confirm']])
+    expect(await run(...line)).toMatchObject({ code: 1, stderr: expect.stringMatching(reason) })
 })

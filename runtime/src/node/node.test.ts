@@ -390,3 +390,13 @@ describe('a node', () => {
     expect(existsSync(n1.folder)).toBe(false)
   })
 })
+
+test('an empty node reports a reason to wait that its host finds without any link', async () => {
+  const cluster = clusterOf(3)
+  await cluster.listen()
+  let reason: string | undefined
+  const node = await cluster.start(cluster.nodes[0] as TestNode, { initialize: () => reason })
+  expect(node.waitsFor()).not.toHaveProperty('reason')
+  reason = 'a peer is too old'
+  await until(() => node.waitsFor()?.reason === reason, 'it reports the reason')
+})

@@ -73,8 +73,8 @@ export class ProductionNode implements RunningNode {
       () =>
         this.#orDie(() => {
           this.kernel?.commitSightings()
-          // The host's reason to wait can expire without any message.
-          if (this.#dataLoss.wait?.reason !== undefined) this.#settle()
+          // The host's reason to wait can expire without any message, and `initialize` can find a new one.
+          if (this.#dataLoss.wait?.reason !== undefined || this.identity === undefined) this.#settle()
         }),
       this.#options.limits?.sightingsMs ?? defaultSightingsMs,
     )

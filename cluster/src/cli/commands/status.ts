@@ -61,6 +61,8 @@ interface Seen {
   readonly backup: string | null
   /** Present until an upgrade is finalized. */
   readonly canRollBack?: true
+  /** Why nodes have not started their actors, with the remedy. Absent if none waits. */
+  readonly waiting?: readonly string[]
   /** [ME19] */
   readonly unlisted?: Overview['unlisted']
   /** Between nodes with different configurations. */
@@ -116,6 +118,9 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       answered(statuses).flatMap(({ id, answer }) => (answer.fullness ? [[id, answer.fullness]] : [])),
     )
     const constraints = pendingConstraints(statuses, sameCluster(options))
+    const waiting = Object.entries(overview.nodes).flatMap(([id, { state, detail, isFenced }]) =>
+      state === 'starting' && detail && !isFenced ? [`${id}: ${detail}`] : [],
+    )
     return {
       verdict,
       health: healthOf({ ...overview, verdict }, answered(statuses).length),
@@ -134,6 +139,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       ...(constraints.length > 0 && { constraints }),
       backup: lastBackup(overview),
       ...(overview.canRollBack && { canRollBack: true }),
+      ...(waiting.length > 0 && { waiting }),
       unlisted: overview.unlisted,
       disagreements: disagreementsIn(links),
       clocks: clocksApart(links),
@@ -192,6 +198,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       ...(seen.canRollBack
         ? [`upgrade  not finalized; see: ${clusterLine('upgrade', ...sameCluster(options))}`]
         : []),
+      ...(seen.waiting ?? []).map(text => `waiting  ${text}`),
       ...seen.sagas.map(text => `run      ${text}`),
       ...(seen.constraints ?? []).map(text => `unique   ${text}`),
       ...(seen.unlisted && seen.unlisted.remedy !== verdict.requests
