@@ -15,10 +15,10 @@ import { checkOut, previous, releases } from './released.ts'
 
 const archive = 'd7cd9f5c-office.tar.br'
 
-/** The checksum of each file, except for the flight recorder's. */
+/** The checksum of each file, except for the log, the recordings and the lock, which hold no data. */
 function contentsOf(folder: string): Record<string, number> {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
-    name => !name.endsWith('.rec') && statSync(join(folder, name)).isFile(),
+    name => !/\.rec$|^node\.(log|lock)$/.test(name) && statSync(join(folder, name)).isFile(),
   )
   return Object.fromEntries(files.map(name => [name, crc32(readFileSync(join(folder, name)))]))
 }
