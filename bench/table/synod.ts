@@ -9,7 +9,7 @@ import { type Copies, type Row, writeCopies } from '../size/seed.ts'
 import { type Entry, type Issue, issue, keyOf, type Table } from './issues.ts'
 
 export interface SynodSettings {
-  /** The URL of the entry module of `synod/strict`. */
+  /** The URL of the entry module of `synod`. */
   readonly library: string
   readonly hasFunctionIndexes: boolean
 }
