@@ -33,7 +33,7 @@ export {
   type Tuning,
 } from './placement.ts'
 export { coordinatorType, isStrict, replicaType as quorumReplicaType } from './registers/quorum.ts'
-export { counterFloorRow, type QuorumReplicaNow, restoredRow } from './registers/replica-state.ts'
+export { counterFloorRow, restoredRow } from './registers/replica-state.ts'
 export { storedReplica } from './registers/stored-replica.ts'
 export { type CopyDisk, GroupCopy } from './replica/group-copy.ts'
 export type { SnapshotChunk } from './replica/messages.ts'
@@ -51,28 +51,17 @@ export { lostRows, scannedMeta, scannedRows } from './replicated/store/damage.ts
 export { backupEdits } from './replicated/store/export.ts'
 export { type IndexReader, type IndexScan, indexOf } from './replicated/store/index-reader.ts'
 export { endOfPrefix, type IndexDefinition, type Tally } from './replicated/store/indexes.ts'
-export {
-  insertKey,
-  keysBetween,
-  removeKey,
-  type SortedKeys,
-  sortedKeys,
-} from './replicated/store/sorted-keys.ts'
+export { insertKey, keysBetween, removeKey, sortedKeys } from './replicated/store/sorted-keys.ts'
 export { heapSizeOf } from './replicated/store/stored-value.ts'
 export type { Walk } from './replicated/store/walk.ts'
-export { groupActors, laterActor, type Replications, replications } from './replications.ts'
+export { groupActors, laterActor, replications } from './replications.ts'
 export { anchored, anchorKey } from './services/anchor.ts'
 export type * from './services/messages.ts'
-export type { ServiceConfig } from './services/state.ts'
 export type * from './sessions/messages.ts'
 export { mergePages } from './sessions/scan.ts'
-export { type SessionMessage, session } from './sessions/session.ts'
-export {
-  defaultLimits as defaultSessionLimits,
-  type SessionConfig,
-  type SessionLimits,
-} from './sessions/state.ts'
-export { type DirectoryMachine, directoryMachine } from './sharding/directory.ts'
+export { session } from './sessions/session.ts'
+export { defaultLimits as defaultSessionLimits } from './sessions/state.ts'
+export { directoryMachine } from './sharding/directory.ts'
 export {
   dynamicGroup,
   familyOf,
@@ -94,7 +83,7 @@ export { isStationary, mergeAt, splitAt } from './sharding/split-merge.ts'
 export { successorOf } from './sharding/successor.ts'
 export * from './sharding/token-table.ts'
 export { shopKeyspaces } from './shop/keyspaces.ts'
-export { type Measure, measures } from './shop/measures.ts'
+export { measures } from './shop/measures.ts'
 export type * from './shop/messages.ts'
 export { mostIdLength, mostPrefixLength, mostRows } from './shop/parameters.ts'
 export { orders, payment, stock } from './shop/shop.ts'
@@ -129,11 +118,7 @@ export type * from './transactions/messages.ts'
 export { addTallies, regroupInSteps, type ShardPlaces } from './transactions/migration/regroup.ts'
 export type * from './transactions/operations.ts'
 export { isRead } from './transactions/operations.ts'
-export {
-  resolveInDoubt,
-  resolveInDoubtInSteps,
-  resolveTransactions,
-} from './transactions/resolve-in-doubt.ts'
+export { resolveInDoubt, resolveInDoubtInSteps } from './transactions/resolve-in-doubt.ts'
 export { talliesIn } from './transactions/rows.ts'
 export { bytesToImport, importSegments } from './upgrade/import-segments.ts'
 export type { Predicate } from './upgrade/predicate-locks.ts'

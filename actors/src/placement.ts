@@ -14,7 +14,7 @@ import type { StateMachine } from './replicated/state-machine.ts'
 import { endorsingLogs, groupActors, laterActor, type Replications } from './replications.ts'
 import type { ServiceConfig } from './services/state.ts'
 import { session } from './sessions/session.ts'
-import type { SessionConfig, SessionLimits } from './sessions/state.ts'
+import type { SessionConfig } from './sessions/state.ts'
 import { directoryMachine } from './sharding/directory.ts'
 import { familyOf } from './sharding/dynamic-groups.ts'
 import { directoryGroup } from './sharding/messages.ts'
@@ -38,7 +38,6 @@ export interface NodeActorsConfig {
   /** Default: the replica sets in the map. */
   readonly registers?: ShardMap['registers'] | undefined
   readonly tuning?: Partial<Tuning>
-  readonly sessionLimits?: Partial<SessionLimits>
   readonly services?: Omit<ServiceConfig, 'anchors'>
   /** For tests: the state machine of a group, instead of the directory or a shard of transactions. */
   readonly machine?: ((group: GroupConfig) => StateMachine | undefined) | undefined
@@ -52,7 +51,6 @@ export function nodeActors(config: NodeActorsConfig): Placement[] {
   const groups = hosted.flatMap(group => actorsOf(config, group))
   const sessionConfig: SessionConfig = {
     map: config.present ?? map,
-    limits: config.sessionLimits,
     endorsingLogs: endorsingLogs(config.replications),
   }
   const own = { type: session, name: 'main', config: sessionConfig }

@@ -197,20 +197,6 @@ export function unreachable(value: never): never {
   throw new Error(`unreachable: ${JSON.stringify(value)}`)
 }
 
-/**
- * Thrown by `receive` to say that the event did not happen. Its effects are dropped, and a request gets `answer`. The
- * actor goes on with its state, which it must have left unchanged. Any other error counts as a failure.
- */
-export class Refusal extends Error {
-  override readonly name = 'Refusal'
-  readonly answer: unknown
-
-  constructor(message: string, options: ErrorOptions & { readonly answer?: unknown } = {}) {
-    super(message, options)
-    this.answer = options.answer
-  }
-}
-
 /** Thrown by `receive` to start again from the actor's rows. The effects of the event are dropped. This is no failure. */
 export class Restart extends Error {
   override readonly name = 'Restart'

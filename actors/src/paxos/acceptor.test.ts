@@ -2,7 +2,6 @@ import { nodeId } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
 import { at, batch, groupOf, sent } from '../replicated/group.fixture.ts'
 import { accept, n2, n3 } from './acceptor.fixture.ts'
-import { durableAcceptor } from './acceptor.ts'
 import { anAcceptor, ballot } from './actors.fixture.ts'
 import { noBallot } from './ballot.ts'
 import type { AcceptorMessage } from './messages.ts'
@@ -144,7 +143,10 @@ test('[PX2] durable state is equal before a crash and after it', () => {
   acceptor.message(n3, { type: 'prepare', ballot: ballot(2, 'n3'), from: 1 })
   const recover = { type: 'recover', nonce: 'n', incarnation: '2-b', from: 0 } as const
   acceptor.message(at('n3', 'acceptor'), recover)
-  const durable = () => ({ ...durableAcceptor(acceptor.state), log: [...acceptor.state.log] })
+  const durable = () => {
+    const { promise, log, base, lives, votes, hasEnded } = acceptor.state
+    return { promise, log: [...log], base, lives, votes, hasEnded }
+  }
   const before = durable()
   acceptor.restart()
   expect(durable()).toEqual(before)

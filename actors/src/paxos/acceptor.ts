@@ -182,9 +182,3 @@ function receiveMessage(
       return
   }
 }
-
-/** The part of the state that a crash must not change. */
-export function durableAcceptor(state: AcceptorState) {
-  const { promise, log, base, lives, votes, hasEnded } = state
-  return { promise, log, base, lives, votes, hasEnded }
-}

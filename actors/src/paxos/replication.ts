@@ -46,7 +46,6 @@ const toProposer: Record<ProposerMessage['type'], MessageKind> = {
 export const paxos: Replication = {
   name: 'paxos',
   promise: 'linearizable; durable on a majority before the response; available while a majority is up',
-  mayLose: 'nothing',
   log: acceptor.type,
   lead: proposer.type,
   endorsesReads: true,

@@ -2,7 +2,7 @@ import { decode, encode, nodeId } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
 import { anAcceptor, ballot } from '../paxos/actors.fixture.ts'
 import { at, sent } from '../replicated/group.fixture.ts'
-import { StoreReader } from '../replicated/store/store.ts'
+import { liveEntries, StoreReader } from '../replicated/store/store.ts'
 import {
   decidedSettled as decided,
   items,
@@ -14,7 +14,12 @@ import {
   slot,
   tellSettled as tell,
 } from './replica.fixture.ts'
-import { durableReplica } from './replica.ts'
+import type { ReplicaState } from './state.ts'
+
+/** The part of the state that a crash must not change: it is the same after a flush and after the restart. */
+function durableReplica({ flushed, host: { store, ...rest } }: ReplicaState) {
+  return { flushed, ...rest, entries: new Map(liveEntries(store)) }
+}
 
 describe('applying', () => {
   test('[RP2] in slot order, each once', () => {

@@ -20,7 +20,6 @@ import { type RouteSubscription, relayOn, unwrapRelayed } from '../replicated/re
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { trimCache } from '../replicated/store/cache.ts'
 import { checkStoreAfter } from '../replicated/store/check.ts'
-import { liveEntries } from '../replicated/store/store.ts'
 import { eraseStaleSegments, eraseTimer } from '../upgrade/retire-segments.ts'
 import { applyPending, onDecided, onEntries } from './apply.ts'
 import { expireAudit } from './audit.ts'
@@ -355,11 +354,4 @@ function onWritten(state: ReplicaState, machine: StateMachine, timer: string, ou
     pullNext(state, incoming.node, out)
     backfill(state, machine, out)
   }
-}
-
-/** The part of the state that a crash must not change: it is the same after a flush and after the restart. */
-export function durableReplica(state: ReplicaState) {
-  const { flushed, host } = state
-  const { store, ...rest } = host
-  return { flushed, ...rest, entries: new Map(liveEntries(store)) }
 }

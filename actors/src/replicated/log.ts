@@ -140,8 +140,6 @@ export interface Replication {
   readonly name: string
   /** The guarantees for users, as shown by `cluster promises`. */
   readonly promise: string
-  /** A log that may lose its tail takes no part in transactions over several groups. */
-  readonly mayLose: 'nothing' | 'a tail'
   /** The types of the actor that keeps the values, and of the actor that leads. */
   readonly log: string
   readonly lead: string

@@ -23,8 +23,7 @@ export function* resolveInDoubtInSteps(
   return yield* endMove(copies, map)
 }
 
-/** Leaves moves and tallies as they are, so `resolveInDoubt` can still follow. */
-export function resolveTransactions(copies: ReadonlyMap<string, ShardCopy>): void {
+function resolveTransactions(copies: ReadonlyMap<string, ShardCopy>): void {
   for (const { group, store } of copies.values()) {
     for (const [tx, { attempt, coordinator, prepared }] of [...table.prepared(store).scan()]) {
       const home = copies.get(coordinator)

@@ -43,7 +43,6 @@ const toPrimary: Record<PrimaryMessage['type'], MessageKind> = {
 export const vr: Replication = {
   name: 'vr',
   promise: 'the same guarantees as paxos, using Viewstamped Replication (primary-backup with view changes)',
-  mayLose: 'nothing',
   log: vrLog.type,
   lead: vrPrimary.type,
   actors: [vrLog, vrPrimary],

@@ -1,7 +1,7 @@
 /** On a system without `/proc`, such as macOS. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, utimesSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
@@ -47,8 +47,6 @@ const node = 'cluster/src/node/main.ts'
 test.each([
   ['a recorded node', 'SIGKILL', node, {}],
   ['a process that has reused the pid', null, node, { startedAtMs: 1000 }],
-  ['a node whose record has no start time', 'SIGKILL', node, { startedAtMs: undefined }],
-  ['another program with the pid of such a node', null, 'editor', { startedAtMs: undefined }],
 ])('%s gets the signal %s', async (_, expected, name, change) => {
   const { id, endedBy } = await program(name)
   record({ ...id, ...change })
@@ -59,7 +57,6 @@ test.each([
 test('a process that cannot be verified is reported, and not signalled', async () => {
   const { id, endedBy } = await program(node)
   record({ pid: id.pid, began: '' })
-  utimesSync(join(folder, 'cluster.json'), 1, 1)
   await expect(endLeftovers(folder)).rejects.toThrow(`cannot verify that process ${id.pid}`)
   expect(await endedBy()).toBe(null)
 })

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { writeDurably } from '../process/durable-file.ts'
 import { codeOf, Failure } from '../process/failure.ts'
-import { isAlive, type ProcessId, withStartTime } from '../process/process-id.ts'
+import { isAlive, type ProcessId } from '../process/process-id.ts'
 
 export interface RunningNodeEntry {
   readonly id: string
@@ -47,9 +47,7 @@ export function readRunning(data: string): RunningCluster | undefined {
 /** Reads a file that names processes. Undefined if it does not exist. */
 function readRecord<Content>(path: string): Content | undefined {
   try {
-    const text = readFileSync(path, 'utf8')
-    const { mtimeMs } = statSync(path)
-    return JSON.parse(text, (_name, value) => (value?.began === '' ? withStartTime(value, mtimeMs) : value))
+    return JSON.parse(readFileSync(path, 'utf8'))
   } catch (error) {
     if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR') return undefined
     if (codeOf(error) !== 'EACCES') throw error

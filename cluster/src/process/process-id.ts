@@ -20,20 +20,6 @@ export function processId(pid: number): ProcessId {
   return { pid, began: '', startedAtMs: askPs(pid)?.startedAtMs }
 }
 
-const synodCommand = /\b(src\/(cli|launcher|node)|dashboard\/server)\/main\.[jt]s |\bsynod(\.js)? start\b/
-
-/**
- * Completes an old record that has no start time. The process is the recorded one
- * if it runs Synod and is older than the record. Any other program has reused the pid.
- */
-export function withStartTime(id: ProcessId, recordedAtMs: number): ProcessId {
-  if (id.began !== '' || id.startedAtMs !== undefined || hasProc() || !exists(id.pid)) return id
-  const found = askPs(id.pid)
-  if (found === undefined) return id
-  if (!synodCommand.test(found.command)) return { pid: 0, began: '' }
-  return found.startedAtMs <= recordedAtMs ? { ...id, startedAtMs: found.startedAtMs } : id
-}
-
 /** `unverified`: some process has the pid, and its start time cannot be compared. */
 function stateOf(id: ProcessId): 'running' | 'gone' | 'unverified' {
   const { pid, began, startedAtMs } = id

@@ -22,7 +22,6 @@ export function serviceOf(group: string): string {
 
 /** Actors of this type are the front doors of groups (`replicaType` of the actors package). */
 export const replicaType = 'learner'
-export const sessionType = 'session'
 
 /** Whether the actor stores the keys of a quorum keyspace. */
 export function isQuorumReplica(address: string): boolean {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Refusal, Restart } from '../actor.ts'
+import { Restart } from '../actor.ts'
 import { actorId } from '../address.ts'
 import { StorageError } from '../storage/storage.ts'
 import { BackgroundCommits } from './background-commits.fixture.ts'
@@ -15,7 +15,6 @@ const teller = probe(
     if (text.includes('pass')) out.send(at('hearer'), text)
     if (text.includes('arm')) out.setTimer('t', 0)
     if (text.includes('restart')) throw new Restart('asked to')
-    if (text.includes('refuse')) throw new Refusal('no', { answer: 'refused' })
     if (event.kind === 'request') out.reply(event.request, text)
     else out.send(at('far', n2), text.includes('read') ? `read ${out.read?.('k')}` : text.slice(0, 20))
   },
@@ -89,7 +88,7 @@ test('[KN2] rows that find a commit running share the next one', () => {
   expect([storage.turn(), sent()]).toEqual([2, ['keep 2', 'keep 3']])
 })
 
-test('[KN1] responses, refusals and notes wait for the rows, and timers do not', () => {
+test('[KN1] responses and notes wait for the rows, and timers do not', () => {
   const notes: string[] = []
   const { node, endCommit } = started({ observer: { note: (_actor, name) => notes.push(name) } })
   node.spawn({
@@ -97,15 +96,11 @@ test('[KN1] responses, refusals and notes wait for the rows, and timers do not',
     receive: (seen, event, out) =>
       event.kind === 'timer' ? seen.push('@') : saver.receive(seen, event, out),
   })
-  const answers = [
-    node.ask(at('saver'), 'go'),
-    node.ask(at('teller'), 'keep'),
-    node.ask(at('teller'), 'refuse'),
-  ]
+  const answers = [node.ask(at('saver'), 'go'), node.ask(at('teller'), 'keep')]
   node.settle()
   expect([answers.flat(), notes, node.kernel.state(actorId('saver', 'x'))]).toEqual([[], [], ['?go', '@']])
   endCommit()
-  expect(answers.flat()).toMatchObject([{ result: 'saved' }, { result: 'keep' }, { result: 'refused' }])
+  expect(answers.flat()).toMatchObject([{ result: 'saved' }, { result: 'keep' }])
   expect(notes).toEqual(['saved'])
 })
 

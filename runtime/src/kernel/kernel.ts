@@ -205,12 +205,6 @@ export class Kernel {
     return this.#core.delivery.sentByGroups()
   }
 
-  /** The reason why the actor does not run, or undefined while it runs. */
-  trouble(id: ActorId): string | undefined {
-    const cell = this.#core.cells.get(id)
-    return cell === undefined || cell.status === 'running' ? undefined : cell.lastError?.message
-  }
-
   /** The live state itself, for readers outside the actor. It may be ahead of the actor's durable rows. Undefined once one of its state files has failed. */
   state(id: ActorId): unknown {
     const cell = this.#core.cells.get(id)

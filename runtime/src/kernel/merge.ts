@@ -31,13 +31,7 @@ export function merge(core: Core, cell: Cell, trace: string | undefined): void {
 
 const noBatch = { bytes: 0 }
 
-export function reply(
-  core: Core,
-  cell: Cell,
-  request: Request,
-  result: unknown,
-  trace: string | undefined,
-): void {
+function reply(core: Core, cell: Cell, request: Request, result: unknown, trace: string | undefined): void {
   const awaited = core.gate.awaitedBy(cell)
   const answered = { outcome: 'answered', result } as const
   recordResponse(core, cell.address, request)

@@ -2,7 +2,7 @@
  * The ports of the kernel: all that it needs from the world to run a node's turns. The production node connects them
  * to SQLite, WebSockets and the machine's clock, the simulator to virtual ones.
  */
-import type { Json, Now, Placement, Refusal, Request } from '../actor.ts'
+import type { Json, Now, Placement, Request } from '../actor.ts'
 import type { ActorId, Address, NodeId } from '../address.ts'
 import type { Sighting, Storage, Write } from '../storage/storage.ts'
 
@@ -60,8 +60,6 @@ export interface Observer {
   note?(actor: Address | NodeId, name: string, attributes: Readonly<Record<string, Json>>, now: Now): void
   deadLetter?(envelope: Envelope, reason: DeadLetterReason): void
   failed?(actor: Address, error: Error, restarts: number): void
-  /** The actor refused an event that has no asker. */
-  refused?(actor: Address, refusal: Refusal): void
   /** The actor failed too often. */
   escalated?(actor: Address, error: Error, step: Escalation): void
   /** At the end of a turn, before its messages leave. */

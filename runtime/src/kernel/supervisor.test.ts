@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { assert, type Outbox, Refusal, Restart } from '../actor.ts'
+import { assert, type Outbox, Restart } from '../actor.ts'
 import { type ActorId, actorId } from '../address.ts'
 import { at, n2, probe, testNode } from './kernel.fixture.ts'
 
@@ -180,28 +180,6 @@ test('an actor may throw any value', () => {
   node.kernel.tell(at('frail'), 'm')
   node.settle()
   expect(node.kernel.actors()).toMatchObject([{ status: 'backingOff', lastError: 'undefined' }])
-})
-
-test('[KN39] a refusal drops the event and its effects, answers a request, and counts as no failure', () => {
-  const refused: unknown[] = []
-  const node = testNode({ observer: { refused: (actor, { message }) => refused.push([actor, message]) } })
-  const strict = probe('t', (event, out) => {
-    out.save('seen', 1)
-    out.send(at('far', n2), 'seen')
-    out.setTimer('later', 0)
-    if (event.kind !== 'timer') throw new Refusal('not today', { answer: 'come back' })
-  })
-  node.spawn(strict)
-  for (let again = 0; again < 50; again++) {
-    const answers = node.ask(at('t'), 'please')
-    node.settle()
-    expect(answers).toEqual([{ outcome: 'answered', result: 'come back' }])
-  }
-  node.kernel.tell(at('t'), 'now')
-  node.settle()
-  expect(refused).toEqual([[at('t'), 'not today']])
-  expect([node.sent(), node.kernel.stats().commits]).toEqual([[], 0])
-  expect(node.kernel.actors()).toMatchObject([{ status: 'running', restarts: 0, handled: 51 }])
 })
 
 test('[KN42] an actor that asks for a restart gets its rows back, and has not failed', () => {

@@ -1,5 +1,5 @@
 /** The three parts of a turn: handle a batch of events, begin to commit what they wrote, release what has passed the gate. */
-import { Refusal, type TimerEvent } from '../actor.ts'
+import type { TimerEvent } from '../actor.ts'
 import type { Cell, Timer } from './cell.ts'
 import { beginCommit, commitEverything, endCommit, isDiskBusy } from './commits.ts'
 import { type Core, nextTurnAt } from './core.ts'
@@ -7,7 +7,7 @@ import { rejectRequest } from './external-requests.ts'
 import { performStateEffects } from './files.ts'
 import { failed, start } from './lifecycle.ts'
 import type { Mailbox, WaitingEvent } from './mailbox.ts'
-import { merge, reply } from './merge.ts'
+import { merge } from './merge.ts'
 import type { TurnReport } from './ports.ts'
 
 /** How many messages an actor handles before the next actor has its turn. Each change of actor empties some caches. */
@@ -136,25 +136,12 @@ function dispatch(core: Core, cell: Cell, event: WaitingEvent | TimerEvent, trac
   if (core.stateErrors.size > 0) thrown = core.stateErrors.get(cell) ?? thrown
   const wrote = core.out.writes.length > 0
   if (thrown === handled) merge(core, cell, trace)
-  else if (thrown instanceof Refusal) refusedBy(core, cell, event, thrown, trace)
   else {
     failed(core, cell, thrown)
     if (event.kind === 'request') rejectRequest(core, cell.address, event.request, event.message, 'failed')
   }
   recorder?.ended(wrote, thrown !== handled)
   if ((++core.events & (clockEvery - 1)) === 0) readClock(core)
-}
-
-function refusedBy(
-  core: Core,
-  cell: Cell,
-  event: WaitingEvent | TimerEvent,
-  refusal: Refusal,
-  trace: string | undefined,
-): void {
-  core.out.clear()
-  if (event.kind !== 'request') core.ports.observer?.refused?.(cell.address, refusal)
-  else reply(core, cell, event.request, refusal.answer, trace)
 }
 
 function readClock(core: Core): void {

@@ -4,9 +4,17 @@ import { createServer } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { connect } from '@synod/cluster/client'
 import { decode, encode } from '@synod/runtime/protocol'
-import { closeCodes, webSocketCodes } from '../../../cluster/src/node/socket/socket-codes.ts'
+import { closeCodes } from '../../../cluster/src/node/socket/socket-codes.ts'
 import type { Endpoint } from './attack.ts'
 import { RawSocket } from './raw-socket.ts'
+
+/** WebSocket's own codes (RFC 6455 §7.4.1), sent by `ws` if the bytes below the messages are invalid. */
+export const webSocketCodes = {
+  protocolError: 1002,
+  notUtf8: 1007,
+  tooManyPieces: 1008,
+  tooBig: 1009,
+} as const
 
 export const documentedClient: ReadonlyMap<number, string> = new Map(
   Object.entries({ ...closeCodes, ...webSocketCodes }).map(([name, code]) => [code, name]),

@@ -1,10 +1,10 @@
 /** Unauthorized connections: a wrong secret, cluster, version or name; corrupt handshakes or frames; idle sockets. */
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Random } from '@synod/runtime/simulation'
-import { webSocketCodes } from '../../../cluster/src/node/socket/socket-codes.ts'
 import { closeCodes } from '../../../runtime/src/mesh/close-codes.ts'
 import { Handshake, wireVersion } from '../../../runtime/src/mesh/handshake.ts'
 import { within } from './attack.ts'
+import { webSocketCodes } from './client-socket.ts'
 import { documentedMesh, type Member, partyOf } from './mesh-socket.ts'
 import { mutateBytes } from './mutate.ts'
 import { type Closed, framed, RawSocket } from './raw-socket.ts'

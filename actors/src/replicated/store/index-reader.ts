@@ -71,11 +71,6 @@ export class IndexReader {
     return this.#index.backfill === undefined
   }
 
-  /** [IX6] Whether a background pass has yet to evaluate some rows again. */
-  get isRevalidating(): boolean {
-    return this.#index.revalidation !== undefined
-  }
-
   /** An estimate from 0 to 1. */
   get progress(): number {
     const { backfill, definition } = this.#index

@@ -157,9 +157,8 @@ class Model {
     const { capture } = this
     if (capture !== undefined) {
       this.compare(capture.rows.store, capture.expected)
-      const after = this.key()
-      const rows = Array.from(capture.rows.rows(after), ([prefix, name, value]) => [prefix + name, value])
-      same(rows, between(capture.expected, `${after}\0`))
+      const from = this.key()
+      same([...capture.rows.store.scan(from)], between(capture.expected, from))
       if (this.below(2) === 0) return
       capture.rows.release()
     }

@@ -64,7 +64,7 @@ test('[RM15] after any steps, rows by owner and number are the same as in a plai
           expect([...namesIn(rows, '')].map(name => `r/${name}`)).toEqual(expect.arrayContaining(keys))
         if (step === 'entries') expect(new Map(liveEntries(data))).toEqual(twin)
         if (step === 'capture')
-          expect(Array.from(snapshotStore(data).rows(), ([, name]) => `r/${name}`)).toEqual(keys)
+          expect(Array.from(snapshotStore(data).store.scan(), ([key]) => key)).toEqual(keys)
         const wrong = owners.flatMap(owner =>
           numbers.filter(number => {
             const name = `${owner}:${number}`

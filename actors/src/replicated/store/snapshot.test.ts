@@ -20,11 +20,11 @@ test('[RP6] captured rows stay the same, whatever is put and deleted afterwards'
   writer.delete('b')
   writer.put('d/4', 'new')
   writer.commit()
-  expect([...captured.rows()]).toEqual([
-    ['a/', '1', 'x'],
-    ['a/', '2', 'y'],
-    ['', 'b', 'z'],
-    ['c/', '3', 'w'],
+  expect([...captured.store.scan()]).toEqual([
+    ['a/1', 'x'],
+    ['a/2', 'y'],
+    ['b', 'z'],
+    ['c/3', 'w'],
   ])
 })
 
@@ -37,5 +37,5 @@ test('[RM22] a capture whose snapshot has ended throws instead of omitting rows'
   expect(captured.isClosed).toBe(false)
   files.closeSnapshots()
   expect(captured.isClosed).toBe(true)
-  expect(() => [...captured.rows()]).toThrow('cannot read')
+  expect(() => [...captured.store.scan()]).toThrow('cannot read')
 })

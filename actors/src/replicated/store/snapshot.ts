@@ -15,7 +15,7 @@ import {
   valueIn,
 } from './data.ts'
 import { copyKeys } from './sorted-keys.ts'
-import { placedRows, StoreReader } from './store.ts'
+import { StoreReader } from './store.ts'
 
 export type PlacedRow = readonly [prefix: string, name: string, value: unknown]
 
@@ -41,10 +41,6 @@ export class StoreSnapshot {
   /** True after `release`, or once the host has ended the snapshot. */
   get isClosed(): boolean {
     return this.isReleased || this.snapshot?.isClosed === true
-  }
-  /** In key order. `after` is a key: the prefix and the name of a row. */
-  rows(after?: string): Iterable<PlacedRow> {
-    return placedRows(this.data, after)
   }
   /** [RP33] True once the whole file has matched its digest. Until then, any row may be stale. Throws `StateCorrupt`. */
   verifyStep(maxBytes = verifyStepBytes): boolean {

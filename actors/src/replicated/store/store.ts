@@ -62,8 +62,8 @@ export function liveEntries(data: StoreData): Iterable<readonly [key: string, va
 }
 
 /** The replicated rows whose keys follow `after`, in key order. */
-export function* placedRows(data: StoreData, after?: string): Iterable<PlacedRow> {
-  for (const [table, range] of tableRanges(data, after === undefined ? '' : `${after}\0`, undefined)) {
+export function* placedRows(data: StoreData): Iterable<PlacedRow> {
+  for (const [table, range] of tableRanges(data, '', undefined)) {
     for (const [name, value] of scanTable(data, table, range)) yield [table.prefix, name, value]
   }
 }

@@ -2,7 +2,6 @@
 
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { type Budget, errorMessage, milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
 import type { WorkerProcess } from '../../node/admin/worker-messages.ts'
@@ -130,8 +129,6 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly idempotency?: IdempotencyOptions | undefined
   /** In a client, in place of `idempotency`. */
   readonly memberLimits?: (() => IdempotencyLimits) | undefined
-  /** The cluster version that this process may write; by default the newest. */
-  readonly level?: (() => number) | undefined
   /** A restored cluster has a new ID. Undefined until this process knows it. */
   readonly clusterId?: (() => string | undefined) | undefined
   /** The same object for all applications of this cluster that share a process, as in a simulation. */
@@ -183,8 +180,6 @@ export class Wiring {
   readonly #deadlineMs: number
   readonly #warn: NonNullable<ApplicationPorts['warn']>
   readonly cluster: object
-  /** The cluster version that this process may write. */
-  readonly level: () => number
   /** Whether `end` was called. */
   hasEnded = false
 
@@ -200,18 +195,13 @@ export class Wiring {
       log: callLog,
       spanAttributes,
     } = ports
-    const {
-      worker: isWorker = true,
-      logger: log = () => undefined,
-      level = () => newestClusterVersion,
-    } = ports
+    const { worker: isWorker = true, logger: log = () => undefined } = ports
     const { warn = (code, message) => log('warn', message, { code }), clusterId = () => 'simulation' } = ports
     const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { least: 1 })
     const node = sessionNodes[0] as SessionNode
     this.#ports = ports
     this.log = log
     this.callLog = callLog
-    this.level = level
     this.spanAttributes = spanAttributes
     this.stats = ports.onFunctionCounts && new FunctionStats(environment, ports.onFunctionCounts)
     this.pacer = new CallPacer(environment)

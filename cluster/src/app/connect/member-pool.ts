@@ -93,7 +93,6 @@ export class MemberPool {
   #logged: 'connected' | 'disconnected' | 'denied' = 'connected'
   #access = new AbortController()
   #isClosed = false
-  #level = 0
 
   constructor(ports: PoolPorts) {
     const { urls, environment } = ports
@@ -136,11 +135,6 @@ export class MemberPool {
   /** The latest successful handshake. */
   get latest(): MemberInfo | undefined {
     return this.#latest?.info
-  }
-
-  /** The highest cluster version that a member has reported. Members learn of a new one at different times. */
-  get level(): number {
-    return this.#level
   }
 
   /** Those that have passed their handshake, and are still open. */
@@ -297,7 +291,6 @@ export class MemberPool {
       if (endpoint.member.isolations * refreshMs >= redialMs) link.close()
       this.#latest = { info: response, atMs: this.#ports.environment.nowMs() }
       this.#first ??= response
-      this.#level = Math.max(this.#level, response.level)
       this.#ready.resolve()
     } else {
       endpoint.member = undefined

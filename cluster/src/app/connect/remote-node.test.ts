@@ -127,16 +127,6 @@ test('[CL18] a member stops at an expired outcome, and retries after overload', 
   expect([await end, ask.mock.calls.length]).toEqual(['IndefiniteError: expired', 3])
 })
 
-test('[CN1] a client learns of a finalized upgrade from any member', async () => {
-  let newest = 7
-  const pool = poolOf(['a', 'b'], (_, connection) => ({ ...info, level: connection === 0 ? newest : 7 }))
-  const { level } = clientPorts(pool, await pool.ready(1_000), environment)
-  expect(level?.()).toBe(7)
-  newest = 8
-  await vi.advanceTimersByTimeAsync(2_000)
-  expect(level?.()).toBe(8)
-})
-
 /** Two members, of which the first is preferred. `fault` replaces its responses after the first handshake. */
 async function withFaultyMember(fault: (request: ClientRequest) => object | undefined) {
   const nodes = ['n1', 'n2'].map(nodeId)

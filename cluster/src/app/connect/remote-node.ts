@@ -30,7 +30,6 @@ type ClientPorts = Pick<
   | 'replicas'
   | 'isPartial'
   | 'memberLimits'
-  | 'level'
   | 'clusterId'
   | 'access'
   | 'expectsHandover'
@@ -53,7 +52,6 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     replicas: info.groups.map(({ name, shards }) => new Replica(name, shards, replica)),
     isPartial: true,
     memberLimits: () => (pool.latest ?? info).idempotency,
-    level: () => Math.max(info.level, pool.level),
     clusterId: () => (pool.latest ?? info).clusterId,
     access: () => pool.access,
     flush: () => pool.flush(),

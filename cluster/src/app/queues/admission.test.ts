@@ -16,6 +16,8 @@ function groupWith(steps: readonly WaitingStep[]): TicketSource {
       running: 0,
       paused: 0,
       priorities: ['100'],
+      lanes: [['lane', 0]],
+      retries: { priorities: [], holders: 0 },
       oldestMs: null,
     }),
     flows: async (from, to) => (steps.length > 0 && from <= flow && flow < to ? [flow] : []),
@@ -25,8 +27,8 @@ function groupWith(steps: readonly WaitingStep[]): TicketSource {
 
 test('[QU4] a step does not overtake a predecessor that a lagging group has not shown yet', async () => {
   const [first, second] = [
-    { row: 'a', queuedAt: 1, bytes: 0 },
-    { row: 'b', queuedAt: 2, bytes: 0 },
+    { row: 'a', queuedAt: 1, bytes: 0, lane: 'lane' },
+    { row: 'b', queuedAt: 2, bytes: 0, lane: 'lane' },
   ] as const
   const lagging: WaitingStep[] = []
   const state = {

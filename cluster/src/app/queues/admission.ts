@@ -122,7 +122,7 @@ function demandOf(
   ports: AdmissionPorts,
 ): Map<string, number> {
   const ready = new Map<string, number>()
-  for (const [lane, count] of counts.flatMap(({ lanes = [] }) => lanes))
+  for (const [lane, count] of counts.flatMap(({ lanes }) => lanes))
     ready.set(lane, (ready.get(lane) ?? 0) + count)
   return new Map(Array.from(ready, ([lane, count]) => [lane, ports.demand(lane, count, state)]))
 }
@@ -135,13 +135,7 @@ function retryShareOf(
   demand: ReadonlyMap<string, number>,
 ): number {
   const usable = [...demand.values()].reduce((total, free) => total + Math.max(0, free), holders)
-  return (
-    Math.min(concurrency, usable) / 2 -
-    sum(
-      counts.flatMap(({ retries }) => retries ?? []),
-      'holders',
-    )
-  )
+  return Math.min(concurrency, usable) / 2 - counts.reduce((total, one) => total + one.retries.holders, 0)
 }
 
 export function sum<Field extends string>(

@@ -84,7 +84,7 @@ class Shares {
   }
 
   /** Returns false if the slot must be recorded in the journal. */
-  add({ row, queuedAt, lane = '' }: WaitingStep, journal: StoredJournal | undefined): boolean {
+  add({ row, queuedAt, lane }: WaitingStep, journal: StoredJournal | undefined): boolean {
     const step = journal?.steps[0]
     if (!journal || !mayBeLeased(journal) || step?.queuedAt !== queuedAt || this.#freeBytes <= 0) return false
     const freeOf = ({ lessee, free }: Share): number => {

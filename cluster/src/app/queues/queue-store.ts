@@ -301,7 +301,7 @@ export class QueueStore {
     const counts = await Promise.all(
       Array.from(points, async ([group, point]) => {
         const query = { type: 'queueCounts', point, queues: [name], withAge: true, leased } as const
-        const { items, unrecorded = [] } = await remote.ask(group, query, caller)
+        const { items, unrecorded } = await remote.ask(group, query, caller)
         for (const id of unrecorded) running.add(id)
         return withLeased(items[0] as QueueCounts, unrecorded.length)
       }),

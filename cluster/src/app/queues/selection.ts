@@ -107,7 +107,7 @@ export class Selection {
 
   async fill(counts: readonly QueueCounts[]): Promise<void> {
     const priorities = [...new Set(counts.flatMap(one => one.priorities))].sort()
-    const retried = [...new Set(counts.flatMap(one => one.retries?.priorities ?? []))].sort()
+    const retried = [...new Set(counts.flatMap(one => one.retries.priorities))].sort()
     while (this.#free > 0) {
       const first = await this.#peek(priorities, false)
       const mayRetry = first === undefined || this.#retryShare > 0
@@ -138,9 +138,9 @@ export class Selection {
   /** Returns false if the lane is full. The steps behind it were not read. The next admission finds them, because it omits the lane. */
   #take(candidate: Candidate): boolean {
     const { step, key, priority, isRetry } = candidate
-    const demand = step.lane === undefined ? 1 : (this.#demand.get(step.lane) ?? 0)
+    const demand = this.#demand.get(step.lane) ?? 0
     if (demand <= 0) return false
-    if (step.lane !== undefined) this.#demand.set(step.lane, demand - 1)
+    this.#demand.set(step.lane, demand - 1)
     const name = cursorName(priority, isRetry)
     const line = this.#lines.get(name) as Line
     line.candidates.shift()
@@ -205,7 +205,7 @@ export class Selection {
     const [priority, key] = [flow.slice(0, priorityLength), flow.slice(priorityLength)]
     const keyLimit = this.#perKey === null || key === '' ? Number.POSITIVE_INFINITY : this.#perKey - held
     const blockedAt = steps.findIndex(
-      step => starved.includes(step.lane ?? '') || (step.isRetry ?? false) !== isRetry,
+      step => starved.includes(step.lane) || (step.isRetry ?? false) !== isRetry,
     )
     const count = Math.min(
       depth,
@@ -214,7 +214,7 @@ export class Selection {
     )
     return steps
       .slice(0, Math.max(0, count))
-      .map(step => ({ step, key, keyLimit, priority, isRetry, lane: step.lane ?? '' }))
+      .map(step => ({ step, key, keyLimit, priority, isRetry, lane: step.lane }))
   }
 
   /**

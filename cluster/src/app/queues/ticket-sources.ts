@@ -120,7 +120,7 @@ export class TicketSources {
           withAge: false,
           leased,
         } as const
-        const { items, unrecorded = [], readAt = 0 } = await remote.ask(group, query, caller)
+        const { items, unrecorded, readAt } = await remote.ask(group, query, caller)
         // An older replica would show a job as waiting although its lease has ended.
         points.set(group, Math.max(point(), readAt))
         return { ...(items[0] as QueueCounts), unrecorded }

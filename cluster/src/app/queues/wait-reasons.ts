@@ -51,7 +51,7 @@ export async function waitReasons(
     const message = `RetryAfter has paused the queue until ${new Date(throttledUntilMs).toISOString()}`
     return [{ cause: 'throttled', message }]
   }
-  const lanes = [...new Set(counts.flatMap(({ lanes = [] }) => lanes.map(([lane]) => lane)))]
+  const lanes = [...new Set(counts.flatMap(({ lanes }) => lanes.map(([lane]) => lane)))]
   const absent = lanes.filter(lane => unserved.includes(lane)).map(missingWorker)
   const limits = limitsReached(state, counts, now)
   if (limits.length > 0) return [...limits, ...absent]

@@ -127,9 +127,9 @@ export interface QueueCounts extends Readonly<Record<QueuedStep['status'], numbe
   /** When the oldest waiting step arrived, in Unix milliseconds. */
   readonly oldestMs: number | null
   /** The lanes of the waiting steps, and how many runs are ready in each. */
-  readonly lanes?: readonly (readonly [lane: string, ready: number])[]
+  readonly lanes: readonly (readonly [lane: string, ready: number])[]
   /** The priorities of the waiting retries, and how many retries hold a slot. */
-  readonly retries?: { readonly priorities: readonly string[]; readonly holders: number }
+  readonly retries: { readonly priorities: readonly string[]; readonly holders: number }
 }
 
 export interface TicketFilter {
@@ -147,7 +147,7 @@ export interface WaitingStep {
   /** Of the row, roughly. */
   readonly bytes: number
   /** With its version. */
-  readonly lane?: string
+  readonly lane: string
   readonly isLeasable?: boolean
   readonly isRetry?: true
   /** Present if the end of its latest attempt, and not its arrival, decides its place. In Unix milliseconds. */

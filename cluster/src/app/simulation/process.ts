@@ -40,7 +40,6 @@ export interface ProcessOptions
     | 'leaseMs'
     | 'verifiesReplay'
     | 'idempotency'
-    | 'level'
     | 'logger'
     | 'capacityError'
     | 'spanAttributes'
@@ -155,7 +154,7 @@ export class Process {
 
   #info(): MemberInfo {
     const { node, replicas } = this
-    const { idempotency, level = () => newestClusterVersion } = this.#options
+    const { idempotency } = this.#options
     // Simulated clients connect to every member, so they need no report of partitions.
     const reachablePeers = (): NodeId[] => this.#sim.nodes.filter(peer => peer !== node)
     return memberInfo(
@@ -163,7 +162,7 @@ export class Process {
         node,
         replicas,
         idempotency: idempotencyLimits(idempotency),
-        level,
+        level: () => newestClusterVersion,
         clusterId: () => 'simulation',
         reachablePeers,
         clockOf: group => this.#application?.wiring.clockOf(group),

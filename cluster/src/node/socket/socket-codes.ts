@@ -18,14 +18,6 @@ export const socketLimits = {
   rowLevels: 72,
 } as const
 
-/** WebSocket's own codes (RFC 6455 §7.4.1), sent by `ws` if the bytes below the messages are invalid. */
-export const webSocketCodes = {
-  protocolError: 1002,
-  notUtf8: 1007,
-  tooManyPieces: 1008,
-  tooBig: 1009,
-} as const
-
 /**
  * With this header, a client asks that a commit is answered with only the list of its results. The rest of that answer
  * takes a twentieth of a leader's time to encode.

@@ -84,9 +84,9 @@ export interface RunResponses {
   readonly queueCounts: {
     readonly items: readonly QueueCounts[]
     /** The journal IDs of those `leased` jobs that the counts include as waiting. */
-    readonly unrecorded?: readonly string[]
+    readonly unrecorded: readonly string[]
     /** The log position of the replica. */
-    readonly readAt?: number
+    readonly readAt: number
   }
   readonly queueTickets: { readonly items: readonly string[] }
   readonly queueFlows: { readonly items: readonly string[] }

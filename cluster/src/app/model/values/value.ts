@@ -66,10 +66,6 @@ export function storableCopy<Value>(value: Value, subject: string, levels?: numb
   return capture(value, subject, levels).value
 }
 
-export function isStorable(value: unknown): boolean {
-  return !(tryCapture(value) instanceof Unstorable)
-}
-
 function tryCopy(value: unknown, levels: number, found: Captured): unknown {
   if (typeof value === 'string') {
     found.bytes += value.length + 2
