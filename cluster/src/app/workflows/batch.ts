@@ -245,15 +245,14 @@ export class Batch {
    */
   async #closeReceive(operation: Operation): Promise<void> {
     const replay = this.#replay
-    if (!this.#mayLoseSignals && replay.displacesReceive(operation)) {
-      replay.problem ??= lostSignalError(operation)
-      return
-    }
     const entry = this.#entryFor(operation, { state: 'done', result: operation.result })
     await replay.deliver(entry)
     const lost = this.#mayLoseSignals ? undefined : replay.lostSignals.get(entry.name)
     const kept = lost === undefined ? [] : [...this.lostSignals, lost]
-    if (lost !== undefined && (lost.hasEffect || replay.needsSignal(entry.received) || exceedsLimits(kept))) {
+    if (
+      lost !== undefined &&
+      (lost.continuedIn === 'callback' || replay.needsSignal(lost) || exceedsLimits(kept))
+    ) {
       replay.problem ??= lostSignalError(entry)
       return
     }
@@ -265,10 +264,11 @@ export class Batch {
   /** [WF26] Parks a run that needs a signal that a loser has taken, until `ctx.race` has withdrawn that loser. */
   #recoverSignals(): void {
     const { lostSignals } = this
-    const needed = lostSignals.filter(({ entry }) => this.#replay.needsSignal(entry.received))
+    const needed = lostSignals.filter(one => this.#replay.needsSignal(one))
     if (needed.length === 0 || !this.isForward) return
     const taken = needed.find(({ isWithdrawn }) => !isWithdrawn)
-    if (taken !== undefined) this.#replay.problem = lostSignalError(taken.entry)
+    if (taken !== undefined)
+      this.#replay.problem = lostSignalError(taken.entry, taken.continuedIn === 'helper')
     else
       this.add({
         type: 'keepSignals',

@@ -20,6 +20,11 @@ const receivers: Record<string, Program> = {
   'an async function': helper,
 }
 
+const recording: Program = async ctx => {
+  const value = await ctx.receive('event')
+  return await ctx.step('record', () => value)
+}
+
 type Race = (ctx: Context, receiver: Program, timeoutMs: number) => Promise<unknown>
 const plain: Race = (ctx, receiver, ms) => Promise.race([receiver(ctx), ctx.sleep(ms)])
 const declared: Race = (ctx, receiver, ms) => ctx.race([() => receiver(ctx), () => ctx.sleep(ms)])
@@ -118,6 +123,87 @@ test('[WF26] consumers of one signal continue beside functions that have lost a 
       [1, 3, 5],
     ])
   }))
+
+test('[WF26] a run parks instead of missing a signal that a losing helper has used', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        await plain(ctx, recording, 200)
+        await ctx.sleep(3_000)
+        return await ctx.receive('event', { timeoutMs: 5_000 })
+      }),
+    )
+    await cluster.start()
+    await cluster.sleep(1_500)
+    await cluster.signal('event', 'first')
+    expect((await cluster.settles('parked')).waitingFor).toMatch(
+      /event#1 .* has consumed .* send the signal again/,
+    )
+    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.signal('event', 'again')
+    expect(await cluster.run()).toBe('again')
+  }))
+
+test('[WF26] a listener that has lost a race takes any number of signals, and passes them to continueAs', () => {
+  overrideLimits(workflowLimits, { lostReceives: 2 })
+  return withCluster(async cluster => {
+    cluster.deploy(
+      flow(async (ctx, { seen }: { seen?: unknown[] }) => {
+        if (seen !== undefined) return seen
+        const values: unknown[] = []
+        const listen = async () => {
+          for (;;) values.push(await ctx.receive('event'))
+        }
+        await Promise.race([listen(), ctx.sleep(100)])
+        await ctx.sleep(4_000)
+        return ctx.continueAs({ seen: values })
+      }),
+    )
+    await cluster.start()
+    for (const value of range(4)) await cluster.sleep(500).then(() => cluster.signal('event', value))
+    expect(await cluster.run()).toEqual(range(4))
+  })
+})
+
+test.each<[string, Program]>([
+  [
+    'a losing helper is awaited later',
+    async ctx => {
+      const asked = recording(ctx)
+      await Promise.race([asked, ctx.sleep(200)])
+      await ctx.sleep(3_000)
+      return [await asked, await ctx.receive('event')]
+    },
+  ],
+  [
+    'a losing helper takes both signals itself',
+    async ctx => {
+      const both = (async () => [await ctx.receive('event'), await ctx.receive('event')])()
+      await Promise.race([both, ctx.sleep(200)])
+      await ctx.sleep(9_000)
+      return await both
+    },
+  ],
+  [
+    'a receive is requested between a helper and its race',
+    async ctx => {
+      const other = (async () => await ctx.receive('other'))()
+      const first = ctx.receive('event')
+      await Promise.race([other, ctx.sleep(200)])
+      return [await first, await ctx.receive('event')]
+    },
+  ],
+])('[WF26] a run does not park if %s', (_, program) =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(program))
+    await cluster.start()
+    for (const value of ['a', 'b']) {
+      await cluster.sleep(2_500)
+      await cluster.signal('event', value)
+    }
+    expect(await cluster.run()).toEqual(['a', 'b'])
+  }),
+)
 
 test('[WF13, WF26] continueAs does not leave a signal with a loser', () =>
   withCluster(async cluster => {

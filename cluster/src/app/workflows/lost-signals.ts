@@ -19,8 +19,11 @@ export interface LostSignal {
   readonly entry: HistoryEntry
   /** The code has changed since the entry was recorded, and `ctx.race` now withdraws its `receive`. */
   readonly isWithdrawn: boolean
-  /** The loser has requested an operation because of it. */
-  readonly hasEffect: boolean
+  /**
+   * Whether the loser has requested an operation because of it. A `callback` must not continue. A `helper` is an async function, which
+   * does, because the workflow may await it later. Its signal then cannot be taken back.
+   */
+  readonly continuedIn: 'callback' | 'helper' | undefined
 }
 
 /** Whether the journal could not take all of them back. */
@@ -31,10 +34,14 @@ export function exceedsLimits(signals: readonly LostSignal[]): boolean {
   )
 }
 
-export function lostSignalError({ name, received }: Operation): StoredError {
+export function lostSignalError({ name, received }: Operation, isUsed = false): StoredError {
+  const remedy =
+    'ctx.race instead of Promise.race or Promise.any, and pass a helper as a function, as in () => helper(ctx)'
   return {
     name: confirmableError,
     code: lostSignalsCode,
-    message: `${name} has lost a race, but would still consume the signal ${received}. The signal is kept. Use ctx.race instead of Promise.race or Promise.any, and pass a helper as a function, as in () => helper(ctx). To let losers consume signals in this run, use skip`,
+    message: isUsed
+      ? `${name} has lost a race, but has consumed the signal ${received} and continued, so a later receive would miss it. Use skip, and send the signal again if that receive needs it. In a new version, use ${remedy}`
+      : `${name} has lost a race, but would still consume the signal ${received}. The signal is kept. Use ${remedy}. To let losers consume signals in this run, use skip`,
   }
 }

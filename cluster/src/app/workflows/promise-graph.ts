@@ -61,6 +61,8 @@ interface PromiseNode {
   claims?: (() => void)[] | undefined
   /** The latest pending promise without a parent, such as that of an async function, that the code had not yet subscribed to. */
   scope?: PromiseNode | undefined
+  /** The `scope` of its latest subscriber. */
+  awaitedIn?: PromiseNode | undefined
   /** Its position among the promises without a parent. */
   order?: number
   error?: unknown
@@ -68,12 +70,15 @@ interface PromiseNode {
   failedSteps?: readonly string[]
 }
 
-/** The promises that one activation has resolved, of which some had lost a race before. */
-export interface ResolvedLosers {
-  /** Whether a callback of a loser has not finished yet. */
-  readonly isContinuing: boolean
+export interface Losers {
   /** `claim` runs when the function subscribes to one of the promises again. */
   onClaim(claim: () => void): void
+}
+
+/** The promises that one activation has resolved, of which some had lost a race before. */
+export interface ResolvedLosers extends Losers {
+  /** Whether a callback of a loser has not finished yet. */
+  readonly isContinuing: boolean
 }
 
 export class PromiseGraph {
@@ -176,13 +181,13 @@ export class PromiseGraph {
   }
 
   /**
-   * Whether an async function that has lost a race may have requested this operation. V8 does not link an `await` to the
-   * promise of its function, so the answer is also true for other code between the call of that function and its race.
+   * The async function that awaits this operation, if it has lost a race. V8 does not link an `await` to the promise of its
+   * function, so a callback that is attached between the call of that function and its race also counts as part of it.
    */
-  mayBeInLoser(operation: AnyPromise): boolean {
-    for (let { scope } = this.#nodeOf(operation); scope !== undefined; scope = scope.scope)
-      if (scope.resolvedIn === undefined && hasLost(scope, () => true)) return true
-    return false
+  loserAwaiting(operation: AnyPromise): Losers | undefined {
+    for (let scope = this.#nodeOf(operation).awaitedIn; scope !== undefined; scope = scope.scope)
+      if (scope.resolvedIn === undefined && hasLost(scope, () => true)) return claimable([scope])
+    return undefined
   }
 
   /** Call it in an activation, before the function resumes with the outcome of this promise. */
@@ -202,13 +207,7 @@ export class PromiseGraph {
       isContinuing: losers.some(({ successors = [] }) =>
         successors.some(next => next.isCallback && next.resolvedIn === undefined),
       ),
-      onClaim: claim => {
-        const nodes = new Set(resolved)
-        for (const node of nodes) {
-          node.claims = [...(node.claims ?? []), claim]
-          for (const next of node.successors ?? []) if (!isDeadEnd(next)) nodes.add(next)
-        }
-      },
+      ...claimable(resolved),
     }
   }
 
@@ -244,6 +243,7 @@ export class PromiseGraph {
     const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
     this.#latest = { promise, parent: combinator ? undefined : input }
     if (input === undefined) return void roots.push(node)
+    input.awaitedIn = node.scope
     this.#unhandled.delete(input)
     this.#wake(input)
     if (input.claims !== undefined) for (const claim of input.claims.splice(0)) claim()
@@ -405,6 +405,18 @@ export class PromiseGraph {
       this.#nodes.set(promise, node)
     }
     return node
+  }
+}
+
+function claimable(losers: readonly PromiseNode[]): Losers {
+  return {
+    onClaim: claim => {
+      const nodes = new Set(losers)
+      for (const node of nodes) {
+        node.claims = [...(node.claims ?? []), claim]
+        for (const next of node.successors ?? []) if (!isDeadEnd(next)) nodes.add(next)
+      }
+    },
   }
 }
 

@@ -35,7 +35,7 @@ import { FailureTracker, type Reaction } from './failure-tracker.ts'
 import { LoopGuard } from './loop-guard.ts'
 import type { LostSignal } from './lost-signals.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
-import { type Branch, PromiseGraph, untilIdle } from './promise-graph.ts'
+import { type Branch, type Losers, PromiseGraph, untilIdle } from './promise-graph.ts'
 import { isStopped, race } from './race.ts'
 import { ResultOrder } from './result-order.ts'
 
@@ -401,6 +401,7 @@ export class Replay {
     this.#matcher?.onShown(entry)
     this.#handles = thrown === undefined ? request.handles : name
     const isWithdrawn = received !== undefined && this.#isWithdrawn(request)
+    const helper = received === undefined ? undefined : this.promises.loserAwaiting(request.settle.promise)
     const exit = this.#exit
     await this.#activate(() => {
       if (received !== undefined) this.promises.watchLosers(request.settle.promise)
@@ -413,37 +414,36 @@ export class Replay {
           request.kind === 'wait' && request.isNamed && received ? { name: received, value } : value,
         )
     })
-    if (received !== undefined && this.#exit === exit) this.#noteLostSignal(entry, isWithdrawn)
+    if (received !== undefined && this.#exit === exit) this.#noteLostSignal(entry, isWithdrawn, helper)
     if (this.#cleanup?.deferred.delete(name)) await this.#interrupt(this.#cleanup, this.#latestRequests)
   }
 
-  /** [WF26] Call it after the function has seen the signal. */
-  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean): void {
-    const losers = this.promises.takeResolvedLosers()
-    const hasEffect = this.#latestRequests.length > 0
+  /** [WF26] Call it after the function has seen the signal. `helper` is the losing async function that has awaited it. */
+  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean, helper: Losers | undefined): void {
+    const resolved = this.promises.takeResolvedLosers()
+    const hasRequests = this.#latestRequests.length > 0
     // If all losers have ended, the requests come from other code, which the signal has also reached.
-    if (losers === undefined || (hasEffect && !losers.isContinuing)) return
-    this.lostSignals.set(entry.name, { entry, isWithdrawn, hasEffect })
-    losers.onClaim(() => this.lostSignals.delete(entry.name))
+    if (hasRequests && resolved?.isContinuing === false) return
+    const losers = resolved ?? helper
+    if (losers === undefined && !isWithdrawn) return
+    const continuedIn = hasRequests ? (resolved === undefined ? 'helper' : 'callback') : undefined
+    // A helper may take any number of signals in a loop, and one of each name is enough to park the run.
+    const isSimilar = (other: LostSignal): boolean =>
+      other.continuedIn === 'helper' && other.entry.received === entry.received
+    if (continuedIn === 'helper' && [...this.lostSignals.values()].some(isSimilar)) return
+    this.lostSignals.set(entry.name, { entry, isWithdrawn, continuedIn })
+    losers?.onClaim(() => this.lostSignals.delete(entry.name))
   }
 
-  /** [WF26] Whether a signal with this name would reach code that has lost no race, in this history or after `continueAs`. */
-  needsSignal(name: string | undefined): boolean {
+  /** [WF26] Whether the signal would reach code that has lost no race. A helper may have passed it on to `continueAs`. */
+  needsSignal({ entry: { received: name }, continuedIn }: LostSignal): boolean {
     const ending = this.ending ?? this.deferredEnding
-    return ending === undefined ? this.#liveReceives(name).length > 0 : ending.type === 'continue'
-  }
-
-  /** [WF26] Whether this `receive` may be in an async function that has lost a race, while other code awaits the same signal. */
-  displacesReceive({ name, received }: Operation): boolean {
-    const mayBeInLoser = ({ settle }: Pending): boolean => this.promises.mayBeInLoser(settle.promise)
-    const request = this.receives.get(name)
-    return request !== undefined && mayBeInLoser(request) && !this.#liveReceives(received).every(mayBeInLoser)
-  }
-
-  #liveReceives(signal: string | undefined): Pending[] {
-    return [...this.receives.values()].filter(
-      ({ accepts, settle }) =>
-        accepts?.some(one => one === signal) && !this.promises.hasLostRace(settle.promise),
+    if (ending !== undefined) return ending.type === 'continue' && continuedIn !== 'helper'
+    return [...this.receives.values()].some(
+      ({ accepts, settle: { promise } }) =>
+        accepts?.some(one => one === name) &&
+        !this.promises.hasLostRace(promise) &&
+        this.promises.loserAwaiting(promise) === undefined,
     )
   }
 
