@@ -10,7 +10,7 @@ const sources = globSync(join(import.meta.dirname, '../src/{app,client}/**/*.ts'
   .join('\n')
 const page = read(referencePage)
 const interfaceText = (name: string) =>
-  new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(sources)?.[0] ?? ''
+  new RegExp(`^export interface ${name}\\b.*?(^}|\\{}$)`, 'ms').exec(sources)?.[0] ?? ''
 
 test('the library reference is current', () => {
   expect(page, 'run: node cluster/packages/api-reference.ts').toBe(apiReference())

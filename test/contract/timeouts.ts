@@ -34,7 +34,6 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/client/router.ts': ['askMs'],
   'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
   // Learning the version of a new cluster
-  'cluster/src/app/store/version-gate.ts': ['versionWaitMs'],
   // Failure detection. An election or a new connection would drop claims and repeat requests.
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
   'actors/src/paxos/leading.ts': ['silenceTicks'],

@@ -83,7 +83,7 @@ const corruptStore: readonly Case[] = Object.entries({
   'cannot be found by its name': "UPDATE rows SET key = CAST(key AS BLOB) WHERE key = 'file'",
   'not all from the same time': "DELETE FROM rows WHERE key = 'file'",
   "the node's own ": "UPDATE meta SET crc = 0 WHERE name = 'identity'",
-  'its format is version': 'PRAGMA user_version = 99',
+  'this program reads version': 'PRAGMA user_version = 99',
   '. If it is corrupt: ': 'ALTER TABLE journal RENAME TO kournal',
 }).map(([text, sql]) => ({ says: [text], provoke: afterSql(sql), remedies: [salvage] }))
 
@@ -424,6 +424,8 @@ export const exemptions: Readonly<Record<string, readonly string[]>> = {
     'the store is closed',
     'the store is closed',
     'the store was opened read-only',
+    // Salvage catches this error, and converts a copy.
+    'start its node once to upgrade it',
     'there is no store here',
     ' are allowed',
   ],

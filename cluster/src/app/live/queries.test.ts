@@ -219,6 +219,7 @@ test('[LQ1] a range that depends on the time stays current under constant writes
   return playLive(api, async ({ apps: [app], connect }) => {
     const [client] = connect(3)
     const seen = [observe(client.single), observe(client.several)]
+    await sleep(300)
     for (let price = 1; price <= 80; price++) await app.get(Lot, 'a').set({ category: 'art', price })
     for (const { states } of seen) expect(states.length).toBeGreaterThan(5)
   })

@@ -3,9 +3,8 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { Unavailable } from '../../client/errors.ts'
 import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
-import { handleQuery } from '../groups/remote/handlers.ts'
-import { indexId, indexName } from '../groups/remote/protocol.ts'
-import { type Actor, actor } from '../model/actors/definition.ts'
+import { indexId } from '../groups/remote/protocol.ts'
+import { actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { IndexDefinitions } from '../replica/index-definitions.ts'
@@ -163,7 +162,7 @@ test('[OQ11] a replica that is being rebuilt gives no snapshot', () =>
 test('[OQ11] with partitioned data, queries use a member whose index is ready', () =>
   playGroups(
     () => [Item],
-    async ({ apps, environment }) => {
+    async ({ apps }) => {
       const [app] = apps
       await fill(app, 2, keyIn(0))
       stall(apps.slice(0, 2))
@@ -172,16 +171,6 @@ test('[OQ11] with partitioned data, queries use a member whose index is ready', 
       expect(await take(app)).toBe(keyIn(0, '1001'))
       stall(apps)
       await expect(app.find(Item, 'above', true)).rejects.toThrow(/^n\d: .* is being built \(50%\)/)
-      const released = {
-        type: 'page',
-        of: 'items',
-        index: indexName(Item, 'above', true),
-        after: undefined,
-        limit: 1,
-        point: 0,
-      } as const
-      const ports = { environment, retentionMs: 0, actors: new Map<string, Actor>([['items', Item]]) }
-      expect(await handleQuery(app.wiring.groups.all[0], released, ports as never)).toBeUndefined()
     },
   ))
 

@@ -96,14 +96,10 @@ test('[WT9] a request that fails does not block those that share its transaction
 test('[WT9] old code keeps dates and requests until a follower has the new code', () =>
   play(
     async ({ app, processes, ledger, jump, log, fired }) => {
-      const deploy = (sagas: (typeof Renewal)[]) =>
-        processes.find(({ leads }) => !leads)?.application.wiring.define([Plan], sagas)
       await ledger.dates()
-      const set = (name: 'note' | 'renew', at: number) =>
-        processes
-          .find(({ leads }) => !leads)
-          ?.application.get(Plan, 'a')
-          .set([name, { at }])
+      const follower = processes.find(({ leads }) => !leads)?.application
+      const deploy = (sagas: (typeof Renewal)[]) => follower?.wiring.define([Plan], sagas)
+      const set = (name: 'note' | 'renew', at: number) => follower?.get(Plan, 'a').set([name, { at }])
       deploy([])
       await set('renew', epochMs + day)
       await set('note', epochMs + 2 * day)

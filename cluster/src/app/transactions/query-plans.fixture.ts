@@ -29,6 +29,7 @@ export const codes = {
   current: Current,
   other: actor({
     ...common,
+    indexVersions: { rank: 2 },
     index: {
       rank: item => 5 - item.rank,
       tag: each(item => item.tags),

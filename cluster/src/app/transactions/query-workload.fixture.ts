@@ -109,7 +109,7 @@ export async function runQueries(seed: number, scenario: Scenario): Promise<read
 /** The constraint of a new type is enforced at once, and would reject code without it. A process declares it only once. */
 async function admitOldCode(callers: readonly Caller[]): Promise<void> {
   for (const { app, code } of callers)
-    await app.wiring.constraints.declare(codes[code], {
+    await app.wiring.constraints.declare(app.wiring.registry.require(codes[code]), {
       dueAt: app.wiring.store.environment.nowMs() + deadlineMs,
     })
   await callers[0]?.app.constraints.drop(codes.current, 'serial')

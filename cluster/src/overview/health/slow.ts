@@ -45,9 +45,11 @@ export function slownessOf(
     const { cause, subject } = measurements[delay]
     const comparison =
       isStalled || fastestMs === 0 ? '' : `, compared with ${compactDuration(fastestMs)} on the fastest node`
+    // In an old recording, the queueing delay includes the commits.
+    const isCauseKnown = cause === 'disk' || own.loopMs !== undefined
     return {
       slowSinceMs: atMs - now.slowForMs,
-      slowCause: cause,
+      ...(isCauseKnown && { slowCause: cause }),
       slowReason: `${subject} ${compactDuration(ms)}${comparison}.`,
     }
   }
