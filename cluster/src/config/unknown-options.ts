@@ -37,6 +37,21 @@ export function requireKnownOptions(
   throw usageError(`${subject} has no option ${JSON.stringify(shown).slice(1, -1)}: ${remedy}`)
 }
 
+/** For the argument after the last parameter of a function. `map` passes an index there, so only an object is rejected. */
+export function rejectOptions(subject: string, surplus: unknown): void {
+  if (typeof surplus !== 'object' || surplus === null || Object.getPrototypeOf(surplus) !== Object.prototype)
+    return
+  if (Object.keys(surplus).length === 0) return
+  const given = inspect(surplus, { depth: 0, maxStringLength: maxShownLength, breakLength: Infinity })
+  throw usageError(`${subject} takes no options: remove ${given.slice(0, 2 * maxShownLength)}`)
+}
+
+/** Throws a `TypeError` unless each of these options is a boolean or undefined. A query string supplies `'true'` instead. */
+export function requireBooleans(subject: string, options: Readonly<Record<string, unknown>>): void {
+  for (const [name, value = false] of Object.entries(options))
+    if (typeof value !== 'boolean') throw usageError(`${subject}: the option ${name} must be true or false`)
+}
+
 /** Creates a check whose names the compiler compares with the type of the options. */
 export function optionCheck<Options>(
   defaultSubject: string,

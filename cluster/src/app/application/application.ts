@@ -2,7 +2,7 @@
 
 import { usageError } from '@synod/runtime/protocol'
 import type { ReadOptions } from '../../client/read-options.ts'
-import { requireKnownOptions } from '../../config/unknown-options.ts'
+import { rejectOptions, requireKnownOptions } from '../../config/unknown-options.ts'
 import { withCallSite } from '../calls/call-site.ts'
 import { refuseInBody } from '../calls/nested-calls.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
@@ -167,11 +167,17 @@ export class Application {
   }
 
   /** Starts several runs in one transaction: all of them, or none. It holds 1,000 runs, or 300 with `dedupe` or `debounce`. */
-  async startMany<Of extends Steps>(
+  startMany<Of extends Steps>(
     type: Saga<Of> & NotAnActor,
     runs: readonly (StartOptions & WithArgs<Of>)[],
+  ): Promise<RunHandle<RunResult<Of>>[]>
+  async startMany<Of extends Steps>(
+    type: Saga<Of>,
+    runs: readonly (StartOptions & WithArgs<Of>)[],
+    surplus?: unknown,
   ): Promise<RunHandle<RunResult<Of>>[]> {
     const keys = await this.#wiring.pacer.pace(() => {
+      rejectOptions('startMany, whose entries have their own options,', surplus)
       if (!Array.isArray(runs)) throw usageError('startMany needs an array, like [{ args, delayMs }]')
       const names = ['args', ...startOptionNames]
       for (const [at, run] of runs.entries())
@@ -355,10 +361,7 @@ export class Application {
    * replication group, and includes every change that was acknowledged before the call. It reads no state.
    */
   count(actor: Actor, prefix?: string): Promise<number>
-  /**
-   * Counts the actors that match a value or a range of an index. If the index function may depend on more than the state, the
-   * key and constants, it reads the matches in pages of 1,000, and concurrent changes may or may not count.
-   */
+  /** Counts the entries of an index that match a value or a range. It reads no state. */
   count<Type extends Actor, Name extends IndexOf<Type>>(
     actor: Type,
     index: Name,

@@ -11,9 +11,11 @@ import {
   connect,
   counter,
   join,
+  RetryAfter,
   range,
   saga,
   simulate,
+  unique,
 } from '../index.ts'
 
 const Log = actor({
@@ -98,6 +100,9 @@ test('[AP110] each function throws for an unknown option, and names the intended
     }
   }))
 
+const withSurplus = (target: object, name: string, ...args: unknown[]): unknown =>
+  Reflect.apply(Reflect.get(target, name), target, [...args, { filter: call }])
+
 const unusableValues: Record<string, (app: Application) => unknown> = {
   'must be a function': app => app.list(Log, '', { filter: { owner: 'ann' } as never }),
   "the offset of a list is '2'": app => app.list(Log, '', { offset: '2' as never }),
@@ -109,6 +114,18 @@ const unusableValues: Record<string, (app: Application) => unknown> = {
   'the result of queue()': () => withStep({ call, queue: { name: 'files', concurrency: 1 } }),
   'retention: use { completedMs, failedMs }': () =>
     saga({ type: 'a', steps: { send: { call } }, retention: 5 as never }),
+  'the schema of state must be a Standard Schema': () =>
+    actor({ ...blank, schema: { state: call as never } }),
+  'counters must be true or false': app => app.list(Log, '', { counters: 'true' as never }),
+  'watch: the option snapshot': app => app.watch(Log, '', { snapshot: 'false' as never }).next(),
+  'RetryAfter has no option pause': () => new RetryAfter(5, { pause: true } as never),
+  'comes before its options': app => app.sagas.cancel(Mail, 'a', { force: true } as never),
+  'count takes no options': app => withSurplus(app, 'count', Log, 'size', 1),
+  'startMany, whose entries': app => withSurplus(app, 'startMany', Mail, [{}]),
+  'drain takes no options': app => withSurplus(app.queues, 'drain', 'mail'),
+  'result takes no options': app => withSurplus(app.handle(Mail, 'a'), 'result'),
+  'logs.arm takes no options': app => withSurplus(app.get(Log, 'a'), 'arm', 5),
+  'unique takes no options': () => withSurplus({ unique }, 'unique', 'size'),
   'collection takes no argument': () => (collection as (entries: unknown) => unknown)([1]),
 }
 
@@ -116,4 +133,9 @@ test('[AP110] a value that cannot be applied is rejected', () =>
   simulate({ actors: [Log], faults: false }, async app => {
     for (const [message, use] of Object.entries(unusableValues))
       await expect.soft((async () => use(app))()).rejects.toThrow(message)
+  }))
+
+test('[AP110] a method can be passed to map', () =>
+  simulate({ actors: [Log], faults: false }, async app => {
+    expect(await Promise.all([1_000, 2_000].map(app.get(Log, 'a').arm as never))).toHaveLength(2)
   }))

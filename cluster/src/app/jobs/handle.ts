@@ -1,5 +1,7 @@
 /** The handle of a run (JB2). */
+
 import type { Json } from '@synod/runtime/protocol'
+import { rejectOptions } from '../../config/unknown-options.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import type { SagaStatus } from '../model/sagas/status.ts'
 import type { StorableReceiver } from '../model/values/storable.ts'
@@ -32,7 +34,10 @@ export function runHandle<Result>(
   return {
     type,
     key,
-    result,
+    result: async (surplus?: unknown) => {
+      rejectOptions('result', surplus)
+      return result()
+    },
     status: () => control.status({ type }, key),
     progress: async () => (await control.status({ type }, key))?.progress,
     cancel: (reason, options) => control.cancel({ type }, key, reason, options),

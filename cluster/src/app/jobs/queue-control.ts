@@ -1,7 +1,7 @@
 /** Operates queues without a deployment (../queues/SPEC.md, QU10 to QU12). */
 
 import { usageError } from '@synod/runtime/protocol'
-import { requireKnownOptions } from '../../config/unknown-options.ts'
+import { rejectOptions, requireKnownOptions } from '../../config/unknown-options.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { isQueue, type Queue, type QueueLimits, queue } from '../model/queues/definition.ts'
@@ -56,7 +56,9 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
     command: string,
     given: Queue | string,
     settings: QueueSettings,
+    surplus?: unknown,
   ): Promise<void> => {
+    rejectOptions(command, surplus)
     const name = nameOf(given)
     const apply = (): Promise<boolean> =>
       run(
@@ -71,8 +73,8 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
   }
   return {
     list: () => run('queues list', '', caller => ports.queues.statuses(caller)),
-    pause: given => configure('pause', given, { isPaused: true }),
-    resume: given => configure('resume', given, { isPaused: false }),
+    pause: (given, surplus?: unknown) => configure('pause', given, { isPaused: true }, surplus),
+    resume: (given, surplus?: unknown) => configure('resume', given, { isPaused: false }, surplus),
     async setLimits(given, limits) {
       if (limits === undefined) throw usageError('setLimits needs limits, or null to remove the overrides')
       requireKnownOptions('setLimits', limits ?? undefined, ['concurrency', 'rate', 'perKey'])
@@ -80,8 +82,8 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
         overrides: limits && queue({ ...limits, name: nameOf(given) }).limits,
       })
     },
-    async drain(given) {
-      await configure('drain', given, {})
+    async drain(given, surplus?: unknown) {
+      await configure('drain', given, {}, surplus)
       return drain(ports, run, nameOf(given))
     },
     async purge(given, options = {}) {

@@ -261,6 +261,7 @@ export function restoreOf({
   if (alwaysRestore !== undefined && typeof alwaysRestore !== 'boolean')
     throw usageError('alwaysRestore must be true or false')
   if (alwaysRestore && restore === undefined) throw usageError('alwaysRestore requires restore')
+  if ((at || timeline) && restore === undefined) throw usageError('at and timeline require restore')
   if (restore === undefined) return undefined
   const atMs = at instanceof Date ? at.getTime() : at && parseTimestamp(at, Date.now())
   if (at !== undefined && !Number.isFinite(atMs))

@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { ageBoundOf } from '../../client/read-options.ts'
-import { optionCheck } from '../../config/unknown-options.ts'
+import { optionCheck, requireBooleans } from '../../config/unknown-options.ts'
 import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
 import { addRowsRead, type Caller } from '../model/environment.ts'
 import type {
@@ -190,10 +190,11 @@ export function listing<State extends object>(
   return Object.defineProperty(states, 'unreadable', { value: unreadable }) as never
 }
 
-export function checkListOptions({ limit = longestList, reverse = false, offset = 0 }: ListOptions): void {
+export function checkListOptions(options: ListOptionsWith<boolean>): void {
+  const { limit = longestList, offset = 0, reverse, counters, allowIncomplete } = options
+  requireBooleans('a list', { reverse, counters, allowIncomplete })
   if (!(Number.isSafeInteger(offset) && offset >= 0))
     throw rangeError(`the offset of a list is ${inspect(offset)}: use an integer of 0 or more`)
-  if (typeof reverse !== 'boolean') throw usageError('the option reverse must be true or false')
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= longestList)) {
     throw rangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)
   }

@@ -1,6 +1,7 @@
 /** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
 
 import { usageError } from '@synod/runtime/protocol'
+import { rejectOptions } from '../../config/unknown-options.ts'
 import type { Actor, IndexElement } from '../model/actors/definition.ts'
 import { actorIn, checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -165,6 +166,7 @@ export function countQuery(
   scope: string,
   match: readonly unknown[],
 ): Query {
+  rejectOptions('count', match[1])
   return match.length === 0
     ? listQuery(registry.prefer(actor), scope, {})
     : findQuery(registry.require(actor), scope, match[0], {})

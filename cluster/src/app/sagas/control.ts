@@ -1,7 +1,7 @@
 /** [SG15] Inspects and repairs runs, for applications and operators. */
 
 import { usageError } from '@synod/runtime/protocol'
-import { requireKnownOptions } from '../../config/unknown-options.ts'
+import { rejectOptions, requireKnownOptions } from '../../config/unknown-options.ts'
 import type { RunSummary } from '../groups/remote/run-queries.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
@@ -187,6 +187,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
         )
       }),
     cancel: async (saga, key, reason = 'it was cancelled', options = {}) => {
+      rejectOptions('the reason of cancel, which comes before its options,', reason)
       requireKnownOptions('cancel', options, ['force'])
       return send(saga, key, { type: 'cancel', message: messageOf(reason), force: options.force === true })
     },

@@ -54,8 +54,8 @@ export class AnyProcess implements App, LiveHost {
   readonly constraints: App['constraints'] = this.#control('constraints', constraintMethods)
   readonly start: App['start'] = async (type, ...input) =>
     this.handle(type, (await this.#program.calling(this.#one().application.start(type, ...input))).key)
-  readonly startMany: App['startMany'] = async (type, runs) =>
-    (await this.#program.calling(this.#one().application.startMany(type, runs))).map(({ key }) =>
+  readonly startMany: App['startMany'] = async (type, ...rest) =>
+    (await this.#program.calling(this.#one().application.startMany(type, ...rest))).map(({ key }) =>
       this.handle(type, key),
     )
   /** It is bound to no process, so it outlasts a crash of the one that started its run. */

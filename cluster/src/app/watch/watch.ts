@@ -1,6 +1,6 @@
 /** Creates the subscriptions of an application, as asynchronous generators. */
 
-import { optionCheck } from '../../config/unknown-options.ts'
+import { optionCheck, requireBooleans } from '../../config/unknown-options.ts'
 import type { CallRunner } from '../calls/call-runner.ts'
 import type { Group } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -67,6 +67,8 @@ export class Subscriptions {
     isInternal = false,
   ): Updates<State> {
     checkOptions(options)
+    const { snapshot, counters, allowIncomplete } = options
+    requireBooleans('watch', { snapshot, counters, allowIncomplete })
     const { calls, readPoints, access } = this.#ports
     const ports: SubscriptionPorts = {
       ...this.#ports,

@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
-import { requireKnownOptions } from '../../config/unknown-options.ts'
+import { rejectOptions, requireKnownOptions } from '../../config/unknown-options.ts'
 import { jsonBytes } from '../model/collections/format.ts'
 import { parseArgs } from '../model/jobs/arguments.ts'
 import { ticketFor } from '../model/queues/definition.ts'
@@ -178,12 +178,14 @@ export function contextFor(ports: ContextPorts): Context {
         )
       return start()
     },
-    race(entrants) {
+    race(entrants, surplus?: unknown) {
       enter('race')
+      rejectOptions('ctx.race', surplus)
       return ports.race(entrants)
     },
-    sleep(until) {
+    sleep(until, surplus?: unknown) {
       enter('sleep')
+      rejectOptions('ctx.sleep', surplus)
       // A delay that is computed from a date in the past is negative.
       const due =
         typeof until === 'object'

@@ -408,6 +408,13 @@ function checkNames(definition: AnyDefinition): void {
       `actor type ${type}: schema must name what it validates; did you mean { state: schema }?`,
     )
   checkSchemas(schema, `schema of actor type ${type}`)
+  const { state, args, entries } = schema ?? {}
+  for (const [name, one] of [['state', state] as const, ...Object.entries({ ...args, ...entries })]) {
+    if (one !== undefined && typeof one?.['~standard']?.validate !== 'function')
+      throw usageError(
+        `actor type ${type}: the schema of ${name} must be a Standard Schema, such as z.object({})`,
+      )
+  }
   const methodNames = Object.keys(on ?? {})
   for (const name of Object.keys(schema?.args ?? {})) {
     if (methodNames.includes(name)) continue

@@ -1,4 +1,5 @@
 /** A reference to an actor: an object with its methods. */
+import { rejectOptions } from '../../../config/unknown-options.ts'
 import { captureJson, copyOf, copyTree } from './copy.ts'
 import type { Actor, Methods, Ref } from './definition.ts'
 import type { Method } from './draft.ts'
@@ -12,7 +13,8 @@ export function refTo<On extends Methods>(
   const copy = actor.isInternal ? copyTree : copyOf
   const ref: Record<string, unknown> = {}
   for (const name of Object.keys(actor.definition.on)) {
-    ref[name] = async (args?: unknown) => {
+    ref[name] = async (args?: unknown, surplus?: unknown) => {
+      if (surplus !== undefined) rejectOptions(`${actor.type}.${name}`, surplus)
       // The method runs later. Until then, the caller may change its objects.
       const json = actor.isInternal ? undefined : captureJson(args)
       return call(

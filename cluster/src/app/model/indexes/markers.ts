@@ -1,5 +1,7 @@
 /** [OQ30] The declarations in `index`: lists of fields, and `unique` and `each`, which mark an index without changing its values. */
+
 import { usageError } from '@synod/runtime/protocol'
+import { rejectOptions } from '../../../config/unknown-options.ts'
 import type { Actor } from '../actors/definition.ts'
 import { isTagKey } from '../values/tags.ts'
 import { type IndexResult, maxElements } from './encoding.ts'
@@ -33,7 +35,8 @@ export function unique<State, Value extends IndexResult | undefined>(
 export function unique<const Fields extends FieldList>(fields: Fields): FieldIndex<Fields, false>
 /** Declares the same for each entry of a multi-entry index, as in `unique(each('emails'))`. */
 export function unique<Fields>(index: FieldIndex<Fields, true>): FieldIndex<Fields, true>
-export function unique(given: unknown): object {
+export function unique(given: unknown, surplus?: unknown): object {
+  rejectOptions('unique', surplus)
   const index = requireFunction('unique', given)
   const declared = { ...declarationOf(index), isUnique: true }
   return Object.assign((state: never, key: string) => index(state, key), { [marker]: declared })
@@ -49,7 +52,8 @@ export function each<State, Value extends IndexResult>(
 ): (state: State, key: string) => Value
 /** Gives an actor one entry for each element of an array field, as in `each(['project', 'labels'])`. Exactly one field is an array. */
 export function each<const Fields extends FieldList>(fields: Fields): FieldIndex<Fields, true>
-export function each(index: unknown): object {
+export function each(index: unknown, surplus?: unknown): object {
+  rejectOptions('each', surplus)
   const declared = { ...declarationOf(requireFunction('each', index)), isMultiEntry: true }
   // A function that wraps this one would lose the marker, and its array would pass for one compound value.
   const reject = (): never => {

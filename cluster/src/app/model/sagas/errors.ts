@@ -1,7 +1,9 @@
 /** The errors of sagas. */
+
 import { inspect, types } from 'node:util'
 import { milliseconds } from '@synod/runtime/protocol'
 import { DefiniteError, IndefiniteError, SynodError } from '../../../client/errors.ts'
+import { requireBooleans, requireKnownOptions } from '../../../config/unknown-options.ts'
 import type { StoredError } from '../workflows/state.ts'
 
 /**
@@ -64,6 +66,8 @@ export class RetryAfter extends SynodError {
   constructor(delayMs: number, options?: { readonly pauseQueue?: boolean | undefined }) {
     super(`it asked for a retry after ${delayMs} ms`)
     this.delayMs = Math.ceil(milliseconds('the delay of RetryAfter', delayMs, { least: 0 }))
+    requireKnownOptions('RetryAfter', options, ['pauseQueue'], { pause: 'pauseQueue' })
+    requireBooleans('RetryAfter', { ...options })
     this.pauseQueue = options?.pauseQueue === true
   }
 }
