@@ -38,7 +38,11 @@ type Use = (typo: object, app: Application) => unknown
 const uses: Record<string, readonly [string, string, Use]> = {
   actor: ['indexes', 'index', typo => actor({ ...blank, ...typo })],
   schema: ['arg', 'args', schema => actor({ ...blank, schema })],
-  'schema.args': ['ad', 'add', args => actor({ ...blank, on: { add() {} }, schema: { args } })],
+  'schema.args': [
+    'ad',
+    'add',
+    () => actor({ ...blank, on: { add() {} }, schema: { args: { ad: z.any() } as never } }),
+  ],
   counter: ['maxx', 'max', typo => counter(0, typo)],
   saga: ['onFailur', 'onFailure', typo => saga({ type: 'typos', steps: { send: { call } }, ...typo })],
   step: ['compensate', 'undo', typo => withStep({ call, ...typo })],

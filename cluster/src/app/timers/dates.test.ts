@@ -95,7 +95,7 @@ test('[WT9] a request that fails does not block those that share its transaction
 
 test('[WT9] old code keeps dates and requests until a follower has the new code', () =>
   play(
-    async ({ app, processes, ledger, jump, log, fired }) => {
+    async ({ app, processes, ledger, jump, log }) => {
       await ledger.dates()
       const follower = processes.find(({ leads }) => !leads)?.application
       const deploy = (sagas: (typeof Renewal)[]) => follower?.wiring.define([Plan], sagas)
@@ -110,7 +110,7 @@ test('[WT9] old code keeps dates and requests until a follower has the new code'
       await jump(day, 13_000)
       expect(log.join()).toContain('run type renewals is not registered')
       await jump(day, 12_000)
-      expect(await fired()).toEqual([0, epochMs + 2 * day])
+      expect(await follower?.get(Plan, 'a').fired()).toEqual([0, epochMs + 2 * day])
       deploy([Renewal])
       await jump(0, 10_000)
       expect(await app.get(Ledger, 'a').dates()).toEqual(['2026-01-02T00'])
