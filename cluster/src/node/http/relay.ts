@@ -97,6 +97,7 @@ export class Relay {
 
   #forward(request: IncomingMessage, response: ServerResponse, target: string, memberUrl: string): void {
     const url = new URL(this.#options.nextHop?.(memberUrl) ?? memberUrl)
+    const isMember = url.href === new URL(memberUrl).href
     const isSecure = url.protocol === 'https:'
     const upstream = (isSecure ? https : http).request(url, {
       method: request.method,
@@ -115,7 +116,11 @@ export class Relay {
     upstream.once('response', reply => {
       // The caller may have left in this turn of the event loop, and `pipeline` throws for a destroyed stream.
       if (response.destroyed) return void reply.destroy()
-      const headers = without(reply.headers, droppedFromResponse)
+      // A member that is still starting has no relay, and so does not name itself.
+      const headers = {
+        ...(isMember && { [relayHeaders.node]: target }),
+        ...without(reply.headers, droppedFromResponse),
+      }
       response.writeHead(reply.statusCode ?? 502, headers)
       // An error destroys both streams, so the caller sees that the response is incomplete.
       pipeline(reply, response, () => undefined)
