@@ -1,29 +1,41 @@
 /** A member or a `connect` worker for jobs that continue in the same turn of the event loop, and each block it for a second. */
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, type JoinOptions, job, join } from '@synod/cluster/app'
+import { actor, connect, type JoinOptions, job, join } from '@synod/cluster/app'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const isMemberWorker = process.argv[2] === 'members'
 let ends = 0
 let shared: Promise<void> | undefined
+const Page = actor({
+  type: 'pages',
+  state: () => ({ saves: 0 }),
+  on: {
+    save: state => {
+      state.saves += 1
+    },
+  },
+})
+let save: (key: string) => Promise<unknown>
 const Render = job({
   type: 'renders',
   maxAttempts: 1,
-  async run(_args, { signal, progress }) {
+  async run(_args, { key, signal, progress }) {
     // Timers continue one by one, and the reactions of one promise all at once, before the first job has ended.
-    const isShared = process.argv[3] === 'one promise'
+    const isShared = process.argv[3] !== 'timers'
     shared ??= sleep(50)
     await (isShared ? shared : sleep(5))
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000)
-    if (isShared) progress('rendered')
+    if (process.argv[3] === 'one promise') progress('rendered')
+    if (process.argv[3] === 'one promise and before a call') await save(key)
     signal.throwIfAborted()
     ends += 1
   },
 })
-const common = { actors: [], runs: [Render], deadlineMs: 120_000 }
+const common = { actors: [Page], runs: [Render], deadlineMs: 120_000 }
 
-function serve(app: Pick<Awaited<ReturnType<typeof connect>>, 'startMany'>): void {
+function serve(app: Pick<Awaited<ReturnType<typeof connect>>, 'startMany' | 'get'>): void {
+  save = key => app.get(Page, key).save()
   handlers.render = async (count: number) => {
     const runs = await app.startMany(
       Render,

@@ -9,6 +9,7 @@ test.each([
   ['members', 'one promise'],
   ['clients', 'timers'],
   ['clients', 'one promise'],
+  ['clients', 'one promise and before a call'],
 ])(
   '[SG54] jobs that together block one of the %s for longer than a lease run once, after %s',
   async (role, cause) => {

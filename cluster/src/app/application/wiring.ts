@@ -285,6 +285,7 @@ export class Wiring {
         oldUsedBytes,
       },
       begin: waitedMs => this.#begin(waitedMs),
+      renewLeasesIfBlocked: () => this.engine.overdueLeases.renewIfBlocked(),
     })
 
     const following = { groups, members: this.remote, environment, readPoints }

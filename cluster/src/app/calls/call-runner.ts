@@ -20,6 +20,8 @@ export interface CallRunnerPorts extends OpenCallsPorts {
   readonly spanAttributes: Attributes | undefined
   /** Resolves to the deadline of a call, once it can start. */
   begin(waitedMs: number): Promise<number>
+  /** [SG54] The caller may be a step that has just blocked the event loop. */
+  renewLeasesIfBlocked(): void
 }
 
 export interface CallDetails extends CallCost {
@@ -50,7 +52,8 @@ export class CallRunner {
     details?: CallDetails,
     spanName: string = name,
   ): Promise<Result> {
-    const { spanAttributes } = this.#ports
+    const { spanAttributes, renewLeasesIfBlocked } = this.#ports
+    renewLeasesIfBlocked()
     if (spanAttributes === undefined || !isTracing()) return this.admit(name, key, call, undefined, details)
     const [, type, operation = spanName] = /^(.+)[. ](.+)$/.exec(spanName) ?? []
     const origin = originOf(details?.label ?? labelOf(details?.function))

@@ -111,7 +111,7 @@ export class SagaEngine {
   readonly #registry: Registry
   readonly limiter: ConcurrencyLimiter
   readonly #quarantine: Quarantine
-  readonly #overdueLeases: OverdueLeases
+  readonly overdueLeases: OverdueLeases
   readonly #settings: Record<keyof WorkerOptions, number>
   /** By row. One worker per saga, so that a process never takes over its own running call. */
   readonly #workers = new Map<
@@ -129,7 +129,7 @@ export class SagaEngine {
     this.#settings = workerSettings(ports)
     this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
     this.#quarantine = new Quarantine(ports.environment)
-    this.#overdueLeases = new OverdueLeases({
+    this.overdueLeases = new OverdueLeases({
       environment: ports.environment,
       log: ports.log,
       leaseMs: this.#settings.leaseMs,
@@ -323,7 +323,7 @@ export class SagaEngine {
       transactions: this.#ports.transactions,
       pacer: this.#ports.pacer,
       isExclusive: saga.exclusiveAttempts === true,
-      overdueLeases: this.#overdueLeases,
+      overdueLeases: this.overdueLeases,
       planner:
         saga.workflow === undefined
           ? stepListPlanner(saga, key)
