@@ -57,7 +57,9 @@ test('the current CLI says how to upgrade the cluster, and starts it with the cu
   expect(await outputOf(cluster.cli('upgrade'))).toContain('is installed. To start a rolling upgrade: ')
   await cluster.stop()
   await cluster.start('--faults')
-  await expect.poll(() => outputOf(cluster.cli('upgrade'))).toContain('You can roll back until you finalize')
+  await expect
+    .poll(() => outputOf(cluster.cli('upgrade')))
+    .toContain('You can roll back to release 0.7.0 until you finalize')
 })
 
 test('the configurations of the manual are valid', () => {

@@ -182,7 +182,7 @@ describe('an upgrade', () => {
     await runs('n1', 'today')
     await runs(old, 'today')
     await goesOn(load)
-    const wayBack = `All nodes run ${release}.\nYou can roll back until you finalize`
+    const wayBack = `All nodes run ${release}.\nYou can roll back to release 0.7.0 until you finalize`
     await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
     expect((await cli('status', '--url', nodes.url('n1'))).stdout).toContain('upgrade  not finalized')
     await load.end()

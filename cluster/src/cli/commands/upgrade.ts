@@ -67,7 +67,7 @@ async function act(options: Options): Promise<void> {
 function rollbackText({ since, next }: VersionStatus, again: readonly string[]): string {
   if (next === undefined) return `The cluster version requires release ${since} or later.`
   if (next.missing.length > 0) return 'The upgrade is not finalized: nodes can still run an earlier release.'
-  return `You can roll back until you finalize the upgrade: ${clusterLine('upgrade', '--confirm', ...again)}`
+  return `You can roll back to release ${since} until you finalize the upgrade: ${clusterLine('upgrade', '--confirm', ...again)}`
 }
 
 const manualRestart =
