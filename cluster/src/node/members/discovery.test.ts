@@ -46,6 +46,13 @@ test('[ME12] an empty node gets the map from a member that it does not know, and
   expect(n1.store).not.toHaveBeenCalled()
 })
 
+test('[ME12] an empty node recognizes its cluster in a view that has only the fields of every release', async () => {
+  const n1 = await start('n1', 1)
+  const view = { terms: '', cluster: { id: 'ours' }, at: { host, port: 4 }, epoch: 5, map: joined }
+  n1.discovery.respond({ peer: nodeId('n4'), process: 'p', text: JSON.stringify(view) })
+  expect(n1.present.now).toEqual(joined)
+})
+
 test('[ME12] a later map of another cluster is not adopted', async () => {
   const n2 = await start('n2', 2, 'ours')
   const leftover = await start('n4', 4, 'theirs', { ...joined, epoch: 99 })

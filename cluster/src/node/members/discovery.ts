@@ -16,7 +16,7 @@ import type { MapCache } from './map-cache.ts'
 import { addressSchema } from './nodes.ts'
 import type { SecondCluster } from './second-cluster.ts'
 
-/** Both request and response. */
+/** Both request and response. A new field must be optional: an empty node has to recognize its cluster in any release (ME12). */
 const viewSchema = z.object({
   terms: z.string(),
   cluster: z.object({ id: z.string(), isNamed: z.literal(true).exactOptional() }).optional(),
@@ -28,7 +28,7 @@ const viewSchema = z.object({
   later: z.array(z.string()).readonly().optional(),
   origin: originSchema.optional(),
   /** Whether the sender has links to a majority of its directory. */
-  hasQuorum: z.boolean(),
+  hasQuorum: z.boolean().default(false),
   epoch: z.int(),
   /** Only for a receiver that has reported a lower epoch. */
   map: z.custom<ShardMap>().optional(),
