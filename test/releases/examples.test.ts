@@ -64,7 +64,12 @@ test('the program of the README continues with the data of the release', async (
 })
 
 test('the template of `synod new-app` passes its own tests', async () => {
-  const output = await node('--test', '--test-reporter=tap', 'cluster/examples/new-app/server.test.ts')
+  const output = await node(
+    '--test',
+    '--test-force-exit',
+    '--test-reporter=tap',
+    'cluster/examples/new-app/server.test.ts',
+  )
   expect(output).toMatch(/^# pass [1-9]/m)
 })
 
