@@ -144,6 +144,22 @@ test('[WF26] a run parks instead of missing a signal that a losing helper has us
     expect(await cluster.run()).toBe('again')
   }))
 
+test('[WF26] awaiting one losing helper does not hide the signal that another has used', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        const first = recording(ctx)
+        await Promise.race([first, ctx.sleep(100)])
+        await plain(ctx, recording, 100)
+        await ctx.sleep(4_000)
+        return [await first, await ctx.receive('event', { timeoutMs: 5_000 })]
+      }),
+    )
+    await cluster.start()
+    for (const value of ['a', 'b']) await cluster.sleep(1_000).then(() => cluster.signal('event', value))
+    expect((await cluster.settles('parked')).waitingFor).toMatch(/event#2 .* has consumed/)
+  }))
+
 test('[WF26] a listener that has lost a race takes any number of signals, and passes them to continueAs', () => {
   overrideLimits(workflowLimits, { lostReceives: 2 })
   return withCluster(async cluster => {
@@ -182,6 +198,15 @@ test.each<[string, Program]>([
       await Promise.race([both, ctx.sleep(200)])
       await ctx.sleep(9_000)
       return await both
+    },
+  ],
+  [
+    'a second helper is called between a helper and its race',
+    async ctx => {
+      const other = (async () => await ctx.receive('other'))()
+      const first = recording(ctx)
+      await Promise.race([other, ctx.sleep(200)])
+      return [await first, await ctx.receive('event')]
     },
   ],
   [

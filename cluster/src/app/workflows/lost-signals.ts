@@ -24,6 +24,7 @@ export interface LostSignal {
    * does, because the workflow may await it later. Its signal then cannot be taken back.
    */
   readonly continuedIn: 'callback' | 'helper' | undefined
+  readonly helperId: number | undefined
 }
 
 /** Whether the journal could not take all of them back. */

@@ -61,7 +61,7 @@ interface PromiseNode {
   claims?: (() => void)[] | undefined
   /** The latest pending promise without a parent, such as that of an async function, that the code had not yet subscribed to. */
   scope?: PromiseNode | undefined
-  /** The `scope` of its latest subscriber. */
+  /** The `scope` of its latest subscriber, or the result of that combinator. */
   awaitedIn?: PromiseNode | undefined
   /** Its position among the promises without a parent. */
   order?: number
@@ -73,6 +73,11 @@ interface PromiseNode {
 export interface Losers {
   /** `claim` runs when the function subscribes to one of the promises again. */
   onClaim(claim: () => void): void
+}
+
+/** An async function that has lost a race. */
+export interface LosingHelper extends Losers {
+  readonly id: number | undefined
 }
 
 /** The promises that one activation has resolved, of which some had lost a race before. */
@@ -181,12 +186,17 @@ export class PromiseGraph {
   }
 
   /**
-   * The async function that awaits this operation, if it has lost a race. V8 does not link an `await` to the promise of its
-   * function, so a callback that is attached between the call of that function and its race also counts as part of it.
+   * The async function that awaits this operation, directly or through others, if it has lost a race. V8 does not link an `await`
+   * to the promise of its function, so a callback that is attached between the call of that function and its race also counts.
    */
-  loserAwaiting(operation: AnyPromise): Losers | undefined {
-    for (let scope = this.#nodeOf(operation).awaitedIn; scope !== undefined; scope = scope.scope)
-      if (scope.resolvedIn === undefined && hasLost(scope, () => true)) return claimable([scope])
+  loserAwaiting(operation: AnyPromise): LosingHelper | undefined {
+    const scopes = new Set([this.#nodeOf(operation).awaitedIn])
+    for (const scope of scopes) {
+      if (scope === undefined) break
+      if (scope.resolvedIn === undefined && hasLost(scope, () => true))
+        return { id: scope.order, ...claimable([scope]) }
+      scopes.add(scope.awaitedIn)
+    }
     return undefined
   }
 
@@ -243,7 +253,7 @@ export class PromiseGraph {
     const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
     this.#latest = { promise, parent: combinator ? undefined : input }
     if (input === undefined) return void roots.push(node)
-    input.awaitedIn = node.scope
+    input.awaitedIn = combinator ? root : node.scope
     this.#unhandled.delete(input)
     this.#wake(input)
     if (input.claims !== undefined) for (const claim of input.claims.splice(0)) claim()

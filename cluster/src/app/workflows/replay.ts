@@ -35,7 +35,7 @@ import { FailureTracker, type Reaction } from './failure-tracker.ts'
 import { LoopGuard } from './loop-guard.ts'
 import type { LostSignal } from './lost-signals.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
-import { type Branch, type Losers, PromiseGraph, untilIdle } from './promise-graph.ts'
+import { type Branch, type LosingHelper, PromiseGraph, untilIdle } from './promise-graph.ts'
 import { isStopped, race } from './race.ts'
 import { ResultOrder } from './result-order.ts'
 
@@ -419,7 +419,7 @@ export class Replay {
   }
 
   /** [WF26] Call it after the function has seen the signal. `helper` is the losing async function that has awaited it. */
-  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean, helper: Losers | undefined): void {
+  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean, helper: LosingHelper | undefined): void {
     const resolved = this.promises.takeResolvedLosers()
     const hasRequests = this.#latestRequests.length > 0
     // If all losers have ended, the requests come from other code, which the signal has also reached.
@@ -429,9 +429,11 @@ export class Replay {
     const continuedIn = hasRequests ? (resolved === undefined ? 'helper' : 'callback') : undefined
     // A helper may take any number of signals in a loop, and one of each name is enough to park the run.
     const isSimilar = (other: LostSignal): boolean =>
-      other.continuedIn === 'helper' && other.entry.received === entry.received
+      other.continuedIn === 'helper' &&
+      other.helperId === helper?.id &&
+      other.entry.received === entry.received
     if (continuedIn === 'helper' && [...this.lostSignals.values()].some(isSimilar)) return
-    this.lostSignals.set(entry.name, { entry, isWithdrawn, continuedIn })
+    this.lostSignals.set(entry.name, { entry, isWithdrawn, continuedIn, helperId: helper?.id })
     losers?.onClaim(() => this.lostSignals.delete(entry.name))
   }
 
