@@ -10,12 +10,14 @@ import {
   collection,
   connect,
   counter,
+  job,
   join,
   RetryAfter,
   range,
   saga,
   simulate,
   unique,
+  workflow,
 } from '../index.ts'
 
 const Log = actor({
@@ -138,6 +140,16 @@ test('[AP110] a value that cannot be applied is rejected', () =>
     for (const [message, use] of Object.entries(unusableValues))
       await expect.soft((async () => use(app))()).rejects.toThrow(message)
   }))
+
+test('[AP110] the result of a run can be the function of a step', () => {
+  const Answer = job({ type: 'answers', run: () => 7 })
+  let result: () => Promise<number>
+  const Wait = workflow({ type: 'waits', run: ctx => ctx.step('wait', result, { maxAttempts: 1 }) })
+  return simulate({ actors: [], runs: [Answer, Wait], faults: false }, async app => {
+    result = (await app.start(Answer, {})).result
+    expect(await (await app.start(Wait, {})).result()).toBe(7)
+  })
+})
 
 test('[AP110] a method can be passed to map', () =>
   simulate({ actors: [Log], faults: false }, async app => {

@@ -35,7 +35,8 @@ export function runHandle<Result>(
     type,
     key,
     result: async (surplus?: unknown) => {
-      rejectOptions('result', surplus)
+      // `ctx.step(name, handle.result)` passes the context of the step.
+      if (!Object.hasOwn(Object(surplus), 'attempt')) rejectOptions('result', surplus)
       return result()
     },
     status: () => control.status({ type }, key),
