@@ -89,7 +89,7 @@ export interface WorkQuery {
   readonly lanes?: readonly LaneCapacity[]
   /** A poll replaces the previous one of the same worker. */
   readonly worker?: string
-  /** Only leaders of 0.7.0 read it (SG53). */
+  /** [SG53] A poll without it gets no work. */
   readonly journalVersion?: number
   /** Present if the worker accepts leases (QU15). */
   readonly leasing?: {

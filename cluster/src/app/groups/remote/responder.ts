@@ -55,7 +55,9 @@ async function responseTo(
     offers.exchange?.request(query.changedQueue)
     return { items: [], waitingLanes: offers.exchange?.waitingLanes(query.changedQueue) ?? [] }
   }
-  if (replica.leads && (query.limit > 0 || query.lanes !== undefined)) return await offers.poll(query)
+  const isPoll = query.limit > 0 || query.lanes !== undefined
+  if (isPoll && query.journalVersion === undefined) return undefined
+  if (isPoll && replica.leads) return await offers.poll(query)
   offers.announce(query.types)
   return undefined
 }
