@@ -56,7 +56,9 @@ export class Lists implements Workload {
   #plan(keys: readonly string[], writes: boolean): readonly (readonly ['append' | 'r', string])[] {
     const { random } = this.#ports
     const reads = keys.filter(() => !writes || random.chance(0.5)).map(key => ['r', key] as const)
-    const appends = writes ? keys.map(key => ['append', key] as const) : []
+    // A writer that only reads a list prepares a shared lock, and would show write skew without it.
+    const written = keys.length > 1 && this.#element % 3 === 0 ? keys.slice(0, -1) : keys
+    const appends = writes ? written.map(key => ['append', key] as const) : []
     return [...reads, ...appends]
   }
 
