@@ -43,7 +43,7 @@ const uses: Record<string, readonly [string, string, Use]> = {
   'schema.args': [
     'ad',
     'add',
-    () => actor({ ...blank, on: { add() {} }, schema: { args: { ad: z.any() } as never } }),
+    () => actor({ ...blank, on: { add() {} }, schema: { args: { ad: z.any() } } } as never),
   ],
   counter: ['maxx', 'max', typo => counter(0, typo)],
   saga: ['onFailur', 'onFailure', typo => saga({ type: 'typos', steps: { send: { call } }, ...typo })],
