@@ -48,7 +48,7 @@ function casesByTitle(withSlowCases: boolean): ReadonlyMap<string, Case> {
 
 async function connectReader(): Promise<Connected> {
   const access = await request<Pick<ConnectionOptions, 'urls' | 'token'>>('readAccess')
-  return connect({ ...access, ...optionsFor('caller') })
+  return connect({ ...access, ...optionsFor('caller'), shared: false })
 }
 
 function info(message: string, { node, peer }: Record<string, unknown>): void {

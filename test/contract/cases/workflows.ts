@@ -39,7 +39,7 @@ const Rental = workflow({
 const Reminder = workflow({
   type: 'reminders',
   async run(ctx) {
-    await Promise.race([ctx.receive('reply').then(value => ({ value })), ctx.receive('reply'), ctx.sleep(1)])
+    await ctx.race([ctx.receive('reply').then(value => ({ value })), ctx.receive('reply'), ctx.sleep(1)])
     await ctx.step('remind', () => callService(ctx.key))
     return ctx.receive('reply', { timeoutMs: 0 })
   },
