@@ -86,7 +86,7 @@ Object.assign(handlers, {
   ready: (): Promise<unknown> => Promise.all(ready),
   linked: (peers: number): Promise<void> => until(() => links.size === ready.length * peers),
   async connect(roles: readonly Role[], urls: readonly string[], token: string): Promise<void> {
-    for (const role of roles) apps.push(await connect({ urls, token, ...optionsFor(role) }))
+    for (const role of roles) apps.push(await connect({ urls, token, ...optionsFor(role), shared: false }))
     db = connectStore(urls, { token, deadlineMs })
   },
   async endStartup(): Promise<void> {
