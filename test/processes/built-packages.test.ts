@@ -77,7 +77,7 @@ beforeAll(async () => {
   link('@types/node', project)
   link(`@msgpackr-extract/msgpackr-extract-${process.platform}-${process.arch}`, folder)
   const [, program = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? []
-  expect(program).toContain("from 'synod/strict'")
+  expect(program).toContain("from 'synod'")
   writeFileSync(join(project, 'seats.mts'), program)
   writeFileSync(join(project, 'client.mts'), client)
   writeFileSync(join(project, 'page.mts'), page)

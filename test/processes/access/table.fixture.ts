@@ -44,6 +44,7 @@ export const ofNodes = {
     PUT /admin/recording  GET /admin/requests                  GET /admin/map        GET /admin/groups
     GET /admin/versions/:set                 GET /admin/audit/:group                 GET /admin/log/:group
     GET /admin/txns/:group                   GET /admin/backup                     POST /admin/leads ALL /admin/faults/*
+    GET /admin/faults   POST /admin/faults   PUT /admin/faults   DELETE /admin/faults   DELETE /admin/faults/:id
     GET /admin/level      POST /admin/level                    GET /admin/plan       POST /admin/place
     POST /admin/nodes     PUT /admin/keyspaces/:name           DELETE /admin/keyspaces/:name
     POST /admin/move      POST /admin/split     POST /admin/merge
