@@ -94,7 +94,7 @@ async function applicationMetrics() {
       ...Reminder.definition,
       migrations: { 2: { from: [], to: ['note'], run: () => JSON.parse('') } },
     })
-    expect((await orders.app.list(Unreadable, '')).unreadable).toHaveLength(1)
+    expect((await orders.app.list(Unreadable, '', { allowIncomplete: true })).unreadable).toHaveLength(1)
     const api = { user: query({ run: (_, { user }) => user }) }
     const live = serve(orders.app, { api, authenticate: () => ({ user: 'guest' }) })
     const page = live.client()

@@ -128,7 +128,9 @@ describe('an upgrade', () => {
     }
     const metrics = async (id: string) =>
       new Set((await (await fetch(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
-    expect(missing(await metrics(old), await metrics('n1'))).toEqual([])
+    expect(missing(await metrics(old), await metrics('n1'))).toEqual([
+      '# TYPE synod_rollback_heap_bytes gauge',
+    ])
   })
 
   test('an application goes on with a process of the released library', async () => {

@@ -47,7 +47,8 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   expect(await runWith(reader, 'app', 'migrate', '--force', ...module)).toMatchObject({ code: 2 })
   expect(await dump(app)).toEqual(before)
 
-  app.wiring.registry.actors.set('users', User)
+  app.wiring.define([User])
+  await app.wiring.checkInitialStates(() => undefined)
   expect(await run('migrate')).toMatchObject({
     code: 4,
     out: expect.stringContaining('3 stored, 3 rewritten'),
@@ -55,9 +56,7 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   await app.get(User, 'cem').set({ email: 'cem' })
   expect(await run('migrate', 'users')).toMatchObject({
     code: 0,
-    out: expect.stringMatching(
-      /email is enforced.*delete the branches of migrate for version 1, if.*client.*backup/s,
-    ),
+    out: expect.stringMatching(/email is enforced.*you can delete migrations\[2\].*client.*backup/s),
   })
   expect(JSON.parse((await run('check', '--json')).out)).toEqual({
     problems: [],

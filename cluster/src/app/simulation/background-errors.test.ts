@@ -57,10 +57,10 @@ test('[AP141] a timer whose state is too large fails it too', () =>
     ),
   ).rejects.toThrow('timer grow of lots a failed'))
 
-test('[AP141] without the option, each error is printed once, and the simulation passes', async () => {
+test('[AP141] with failOnBackgroundErrors: false, each error is printed once, and the simulation passes', async () => {
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => write.mockRestore())
-  await simulate({ ...code, faults: false, seeds: 2 }, async app => {
+  await simulate({ ...code, faults: false, seeds: 2, failOnBackgroundErrors: false }, async app => {
     for (const start of Object.values(starts)) await start(app)
     await sleep(20_000)
   })

@@ -7,7 +7,7 @@ import { simulate } from './simulate.ts'
 
 /** Runs one saga for each seed. Returns `completed` or the name of its error, for each. */
 async function outcomes(seeds: number, steps: Record<string, Step>, check = (_entries: string[]) => {}) {
-  const Order = saga({ type: 'orders', steps: steps as never }) as Saga
+  const Order = saga({ type: 'orders', steps: steps as never, exclusiveAttempts: false }) as Saga
   const ends: string[] = []
   await simulate(
     { actors: [Ledger], runs: [Order], seeds, deadlineMs: 60_000 },
