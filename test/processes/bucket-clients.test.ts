@@ -136,7 +136,7 @@ test('[CN35] the running steps of clients outlast a handover that takes longer t
     urls,
     token,
     actors: [Counter],
-    sagas: [...sagas, ...workflows],
+    runs: [...sagas, ...workflows],
     leaseMs,
     deadlineMs: leaseMs,
   }

@@ -104,7 +104,7 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
   })
   const model = {
     actors: hasIndexes ? [Account, Items, Products, Bookings] : [Account],
-    sagas: [Pay, Calls, PayWorkflow],
+    runs: [Pay, Calls, PayWorkflow],
   }
   const joinAs = async ({ peerPort, ...member }: Member): Promise<Synod.Application> => {
     const app = await join({ ...member, ...model, server: createServer().listen(peerPort, '127.0.0.1') })
