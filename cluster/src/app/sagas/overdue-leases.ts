@@ -55,6 +55,7 @@ export class OverdueLeases {
 
   /** It sends at once, because a microtask would wait behind the steps that are ready to block next. */
   renewIfBlocked(): void {
+    if (this.#checkAtMs === Number.POSITIVE_INFINITY) return
     const { environment, leaseMs, sender } = this.#ports
     const nowMs = environment.nowMs()
     if (nowMs < this.#checkAtMs || !sender?.canSend()) return
