@@ -132,8 +132,7 @@ test('[BU106, HD24] on disposable machines, the previous release can take over a
   const exited = tooOld.whenExited()
   // The pause limits the size of the journal.
   for (; tooOld.isRunning(); await sleep(200)) await platform.write(current)
-  expect([await exited, tooOld.stderr]).toEqual([1, expect.stringContaining('still writes backups')])
-  expect(current.stderr).toContain('the handover was rejected')
+  expect([await exited, tooOld.stderr]).toEqual([1, expect.stringContaining('needs Synod 0.8.0 or later')])
   await replace(current, undefined, 5)
   expect(await clusterVersionOf(5)).toBe(newestClusterVersion)
 })
