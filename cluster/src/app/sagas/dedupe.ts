@@ -3,7 +3,7 @@ import { assert } from '@synod/runtime/protocol'
 import { decideHandover, type FailingStep, failingStepOf } from '../model/jobs/handover.ts'
 import { type DedupeState, dedupeActor, type WaitingRun } from '../model/jobs/rows.ts'
 import type { SagaEvent } from '../model/sagas/events.ts'
-import { isTerminal, isUnstarted } from '../model/sagas/journal.ts'
+import { isDormant, isTerminal, isUnstarted } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { hasEnded } from '../model/sagas/succession.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -53,10 +53,10 @@ export async function follow(
   if (journal === undefined || (journal.failure === null && hasEnded(journal))) return inherited
   const send = (...events: SagaEvent[]): Promise<unknown> => store.apply(run, { id: journal.id, events }, tx)
   // A restarted run may not have begun either. Its date must not delay the newer request.
-  const isDormant = journal.predecessor !== undefined || typeof journal.startAtMs === 'number'
-  if (isDormant) await send(...supersession(key))
+  const hasNotBegun = isDormant(journal)
+  if (hasNotBegun) await send(...supersession(key))
   await send({ type: 'succession', change: 'followed', option })
-  return isDormant || hasEnded(journal) ? inherited : { key, after: run.key }
+  return hasNotBegun || hasEnded(journal) ? inherited : { key, after: run.key }
 }
 
 /** Starts the successor of an ID if its turn has come, and deletes an unused row. Resolves to a warning if it has ended a run. */

@@ -6,6 +6,7 @@ import {
   aborted,
   book,
   decline,
+  flow,
   flows,
   loseResponse,
   overrideLimits,
@@ -343,3 +344,15 @@ test('[WF23] after a return, other branches start only shielded operations', () 
     },
     { verifiesReplay: true },
   ))
+
+test('[WF20, JB20] a restarted run that still waits for its start date is cancelled at once', () =>
+  withCluster(async cluster => {
+    const Delayed = flow(ctx => ctx.step('work', () => 1))
+    cluster.deploy(Delayed)
+    await cluster.app.start(Delayed, {}, { key: 'a', delayMs: 86_400_000 })
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('compensated')
+    await cluster.app.sagas.restart(flows, 'a')
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('compensated')
+  }))

@@ -256,6 +256,11 @@ export function isPassed({ state }: StepRecord): boolean {
   return state === 'done' || state === 'omitted' || state === 'timedOut'
 }
 
+/** Whether it waits for its start date or a predecessor, and so has not begun. */
+export function isDormant({ startAtMs, predecessor }: Journal): boolean {
+  return predecessor !== undefined || typeof startAtMs === 'number'
+}
+
 /** For a signal, a date or a predecessor. */
 export function isWaiting({ startAtMs, steps, predecessor, failure }: Journal): boolean {
   if (predecessor !== undefined && failure === null) return true

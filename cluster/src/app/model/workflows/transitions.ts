@@ -1,6 +1,13 @@
 import { assert } from '@synod/runtime/protocol'
 import type { Failed, SagaEffects } from '../sagas/events.ts'
-import { isTerminal, type Journal, type SagaFailure, type Signal, type StepRecord } from '../sagas/journal.ts'
+import {
+  isDormant,
+  isTerminal,
+  type Journal,
+  type SagaFailure,
+  type Signal,
+  type StepRecord,
+} from '../sagas/journal.ts'
 import {
   beginAttempt,
   clearErrors,
@@ -58,6 +65,8 @@ export function isStopping(journal: Journal): boolean {
 
 /** Whether a cancellation or deadline must pass through the function (WF20). One that never ran has nothing to clean up. */
 export function unwindsOnCancel(journal: Journal): journal is WorkflowJournal {
+  // An earlier cancellation has advanced the sequence of a restarted run, even if that has not begun.
+  if (isDormant(journal)) return false
   return isWorkflow(journal) && bodyOf(journal).unwindOnCancel === true && journal.workflow.sequence > 0
 }
 
