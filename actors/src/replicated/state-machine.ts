@@ -62,8 +62,8 @@ export interface ApplyContext {
   readonly history?: number
   /** For recordings, on the leader only: what a transaction changes. It has no effect. */
   readonly changed?: TellChange | undefined
-  /** Tells the host of a replica the value that a write replaces, if any. It has no effect. */
-  readonly onWrite?: (item: string, previous: Json | undefined) => void
+  /** Reports to the host of a replica the value that a write replaces, and its index labels. It has no effect. */
+  readonly onWrite?: (item: string, previous: Json | undefined, labels?: readonly (number | string)[]) => void
 }
 
 /** Null stands for a missing value, undefined for one that is too long to be told. */

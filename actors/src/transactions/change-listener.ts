@@ -2,6 +2,7 @@
 
 import type { Json } from '@synod/runtime/protocol'
 import { assert } from '@synod/runtime/protocol'
+import type { IndexLabels } from '../concurrency/ranges.ts'
 import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
 import { Entry, lookUp, tableNamed, valueIn } from '../replicated/store/data.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
@@ -20,6 +21,8 @@ export interface ValueChange {
   readonly isNew: boolean
   /** The value before the command. */
   readonly previous?: Json | undefined
+  /** Those of the put, unless the command has written the key more than once. */
+  readonly indexLabels?: IndexLabels | undefined
   /** The position of the command in the history of the group. */
   readonly index: number
 }
@@ -43,22 +46,30 @@ export function withChangeListener(machine: StateMachine, listener: ChangeListen
       const { index, history } = context
       if (index !== last + 1) listener.skipped(index, history)
       last = index
-      /** Item → its previous value. */
-      const items = new Map<string, Json | undefined>()
+      const items = new Map<string, Pick<ValueChange, 'previous' | 'indexLabels'>>()
       const result = machine.apply(store, command, {
         ...context,
-        onWrite: (item, previous) => {
-          context.onWrite?.(item, previous)
-          if (!items.has(item)) items.set(item, previous)
+        onWrite: (item, previous, indexLabels) => {
+          context.onWrite?.(item, previous, indexLabels)
+          const first = items.get(item)
+          items.set(item, first === undefined ? { previous, indexLabels } : { previous: first.previous })
         },
       })
       if (items.size > 0) {
         const changes: ValueChange[] = []
-        for (const [item, previous] of items) {
+        for (const [item, { previous, indexLabels }] of items) {
           const slash = item.indexOf('/')
           const value = table.values(store).get(item)?.value
           const [keyspace, key] = [item.slice(0, slash), item.slice(slash + 1)]
-          changes.push({ keyspace, key, value, index, isNew: (previous ?? null) === null, previous })
+          changes.push({
+            keyspace,
+            key,
+            value,
+            index,
+            isNew: (previous ?? null) === null,
+            previous,
+            indexLabels,
+          })
         }
         listener.changed(changes, history)
       }

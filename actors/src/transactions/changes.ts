@@ -62,7 +62,7 @@ export function applyWrites(
     else values.put(item, lock.row)
     if (isTracking && value !== undefined) invalidate(store, item, lock.labels)
     context.changed?.(tx, item, was, told(value))
-    context.onWrite?.(item, before?.value)
+    context.onWrite?.(item, before?.value, operation.op === 'put' ? operation.indexLabels : undefined)
     if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
       if (isRecordKey(operation.key)) setGuards(store, value)
       else markUnchecked(store, operation, item, added)

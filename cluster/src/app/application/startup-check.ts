@@ -72,25 +72,33 @@ export interface FindingPorts {
   hasEnded(): boolean
 }
 
-/** [OQ10, UQ15] The replica corrects its entries itself. */
+const findings: Readonly<Record<IndexFinding, string>> = {
+  difference: 'gives other values than its stored entries, which this process corrects',
+  duplicate: 'gives the same value for two actors',
+  write: 'gives other values in this process than in one that has written an actor',
+}
+
+/** [OQ10, UQ15, UQ16] The replica corrects its entries itself. */
 export function onIndexFinding(
   { constraints, environment, warn, hasEnded }: FindingPorts,
   { actor, index }: NamedIndex,
   finding: IndexFinding,
 ): void {
   const { isUnique } = declaredIndex(actor, index)
-  if (finding === 'difference')
-    warn(
-      'SYNOD_INDEX_CHANGED',
-      `the index ${index} of ${actor.type} gives other values than its stored entries, which this process corrects. ` +
-        `When its results change, raise indexVersions.${index}, so that processes with the old and the new code can tell` +
-        (isUnique
-          ? `. Its constraint is pending: run synod app enforce ${actor.type} ${index} --module FILE`
-          : ''),
-    )
+  warn(
+    'SYNOD_INDEX_CHANGED',
+    `the index ${index} of ${actor.type} ${findings[finding]}. ` +
+      `When its results change, raise indexVersions.${index}, so that processes with the old and the new code can tell` +
+      (isUnique
+        ? `. Its constraint is pending: run synod app enforce ${actor.type} ${index} --module FILE`
+        : ''),
+  )
   if (!isUnique) return
   void runStartupCheck(
-    () => constraints.suspend(actor, index, { dueAt: environment.nowMs() + attemptTimeoutMs }),
+    () =>
+      constraints.suspend(actor, index, finding === 'write', {
+        dueAt: environment.nowMs() + attemptTimeoutMs,
+      }),
     warn,
     hasEnded,
     environment,

@@ -49,6 +49,8 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
   readonly definitions = new IndexDefinitions()
   /** [SN8] Set by the first follower that counts. Until then, no write pays for it. */
   keepsPreviousRows = false
+  /** [UQ16] Receives each write while the replica applies it. */
+  onWrite: ((write: ValueChange) => void) | undefined
   readonly #replica: () => ReplicaData | undefined
   readonly #followers = new Set<Follower>()
   readonly #recent: Commit[] = []
@@ -78,6 +80,7 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     const ours = values.filter(value => value.keyspace === keyspace)
     const point = ours[0]?.index
     if (point === undefined) return
+    for (const write of ours) this.onWrite?.(write)
     const changes = ours.map(({ key, value }) => ({ row: key, kept: value as unknown as Row | undefined }))
     const size = ours.reduce((sum, { value }) => sum + (value === undefined ? 0 : sizeOf(value)), 0)
     const commit = { changes, point, history, size }

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { start } from '../calls/profiles.fixture.ts'
-import { actor, UniqueViolation, unique } from '../index.ts'
+import { actor, each, UniqueViolation, unique } from '../index.ts'
 import { deploy, numbered } from '../queries/deployments.fixture.ts'
 import { validationLimits } from './index-validation.ts'
 import { scanMetric } from './scan-reports.ts'
@@ -130,6 +130,49 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
       expect(await stateOf(app)).toBe('enforced')
       await client.get(New, 'y').create({ name: 'Yan' })
       expect(await stateOf(app)).toBe('pending')
+    })
+  })
+
+  test.each(['client', 'member'])(
+    '[UQ16] the first write that shows the other function of a %s is noticed',
+    role => {
+      const [Old, New] = [uniqueUsers(exact), uniqueUsers(lower)]
+      const logs: string[] = []
+      const logger = (_: string, message: string) => void logs.push(message)
+      return deploy({ actors: [New], replicas, logger }, async ({ members, connect, environment }) => {
+        const [app] = members
+        await app.get(New, 'a').create({ name: 'ann' })
+        const writer = role === 'client' ? connect({ actors: [Old] }) : members[1]
+        if (role === 'member') await start(members[1], Old)
+        for (const member of members) await member.wiring.checkIndexes()
+        await writer.get(Old, 'b').create({ name: 'bob' })
+        await environment.sleep(1_000)
+        expect(await stateOf(app)).toBe('enforced')
+        await writer.get(Old, 'c').create({ name: 'ANN' })
+        await environment.sleep(1_000)
+        expect(await app.constraints.list()).toMatchObject([{ state: 'pending', rejectsOtherWriters: true }])
+        expect(logs.join()).toContain('than in one that has written an actor')
+      })
+    },
+  )
+
+  test('[UQ16] writes with the same function keep the constraint enforced, also if their labels are omitted or merged', () => {
+    const Tagged = actor({
+      type: 'users',
+      state: () => ({ tags: [] as string[] }),
+      index: { tags: unique(each(({ tags }) => tags.map(tag => tag.toLowerCase()))) },
+    })
+    return deploy({ actors: [Tagged], replicas }, async ({ members, connect, environment }) => {
+      const client = connect({ actors: [Tagged] })
+      const [a, b] = [client.get(Tagged, 'a'), client.get(Tagged, 'b')]
+      await client.get(Tagged, 'first').create({ tags: ['E'] })
+      for (const member of members) await member.wiring.checkIndexes()
+      await a.create({ tags: ['A'.repeat(900)] })
+      await b.create({ tags: numbered('B'.repeat(100), 200) })
+      await Promise.all(numbered('C', 20).map(tag => a.update({ tags: [tag, 'D'] })))
+      await b.delete()
+      await environment.sleep(1_000)
+      expect(await stateOf(members[0])).toBe('enforced')
     })
   })
 

@@ -27,8 +27,11 @@ export const validationLimits = {
 /** They are read together, and the limits of a step apply between two batches. */
 const batchLimits = { actors: 100, bytes: 64 << 10 } as const
 
-/** `difference`: other code has stored other entries. `duplicate`: two actors have the same value in a unique index. */
-export type IndexFinding = 'difference' | 'duplicate'
+/**
+ * `difference`: other code has stored other entries. `duplicate`: two actors have the same value in a unique index. `write`: a
+ * writer has checked other values in a unique index than this process computes.
+ */
+export type IndexFinding = 'difference' | 'duplicate' | 'write'
 
 export interface ValidationPorts {
   readonly feed: ChangeFeed

@@ -18,6 +18,7 @@ import {
   mapped,
   unionOf,
 } from '../model/indexes/key-ranges.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
@@ -37,6 +38,7 @@ import {
   type SeekPage,
 } from './seek.ts'
 import { pageFrom, skipEntries } from './skipper.ts'
+import { WriteComparisons } from './write-comparisons.ts'
 
 /** An index of the application. Where it is undefined, the index of keys is meant. */
 export interface NamedIndex {
@@ -91,6 +93,7 @@ export class Indexes {
   readonly #feed: ChangeFeed
   readonly #environment: Environment
   readonly #pacer: ReadPacer
+  readonly #writes: WriteComparisons
   /** [OQ14] By type: the queries that wait for an index, oldest first. */
   readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
 
@@ -98,6 +101,8 @@ export class Indexes {
     this.#feed = feed
     this.#environment = environment
     this.#pacer = pacer
+    this.#writes = new WriteComparisons(environment, index => this.onFinding?.(index, 'write'))
+    feed.onWrite = write => this.#writes.compare(write)
   }
 
   /**
@@ -216,6 +221,7 @@ export class Indexes {
       this.onFinding?.({ actor, index: name }, finding)
     }
     const validation = new IndexValidation(actor, name, { feed: this.#feed, environment, report }, isRecheck)
+    if (declaredIndex(actor, name).isUnique) this.#writes.watch({ actor, index: name })
     validations.set(index.identity, { validation, isEarly: isEarly === true })
     return validation
   }

@@ -114,7 +114,7 @@ async function enforce(
   if (isEnforced || duplicates.length > 0)
     return { type, index, ...stateFor(isEnforced, staysGuarded), duplicates: isEnforced ? [] : duplicates }
   throw new DefiniteError(
-    `the constraint ${index} of ${type} was dropped or redefined during its check, and is not enforced: repeat the call`,
+    `the constraint ${index} of ${type} was dropped, redefined or bypassed during its check, and is not enforced: deploy the same code everywhere, and repeat the call`,
   )
 }
 

@@ -170,12 +170,17 @@ export class ConstraintRecord {
       await this.declare(actor, { dueAt: this.#lists.store.environment.nowMs() + timeoutMs })
   }
 
-  /** [UQ15] Returns an enforced constraint to pending. Other writers stay rejected. */
-  async suspend(actor: Actor, index: string, caller: Caller): Promise<void> {
+  /**
+   * [UQ15] Returns an enforced constraint to pending. Other writers stay rejected. With `endsCheck`, a running `enforce` fails,
+   * because its scan may have passed the cause.
+   */
+  async suspend(actor: Actor, index: string, endsCheck: boolean, caller: Caller): Promise<void> {
     await this.update(caller, entries => {
       const entry = entryIn(entries, actor, index)
-      if (!isRecorded(entry, actor) || entry.state !== 'enforced') return entries
-      return withEntry(entries, actor, index, { ...entry, state: 'pending' }, this.newPeriod())
+      if (!isRecorded(entry, actor)) return entries
+      if (entry.state !== 'enforced' && !(endsCheck && entry.checkId !== undefined)) return entries
+      const state = { ...entry, state: 'pending', checkId: undefined } as const
+      return withEntry(entries, actor, index, state, this.newPeriod())
     })
   }
 

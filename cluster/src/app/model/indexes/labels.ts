@@ -142,6 +142,16 @@ function addEntryLabels(
   }
 }
 
+/** [UQ16] Whether the labels state that their writer has checked this unique index, but lack an entry that `write` adds to it. */
+export function hasCheckedOtherValues(labels: IndexLabels, write: RowWrite, name: string): boolean {
+  const change = write.entryChanges.find(({ index }) => index === name)
+  if (!change?.isKnown || !labels.includes(checkLabels(write.actor, name).general)) return false
+  const [added, removed] = [change.added.map(truncated), change.removed.map(truncated)]
+  if (added.every(entry => labels.includes(entry))) return false
+  // The writer omits entries that do not fit.
+  return lengthOf([...labels, 0, ...added, ...removed]) <= transactionLimits.labelsLength
+}
+
 /**
  * For one write that replaces two consecutive writes of a row. An entry that both have changed is as it was before, unless its
  * label may be truncated, and so may stand for two entries.
