@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { applicationFlags } from '../build/programs.ts'
 import { cli, until } from '../processes/cluster.fixture.ts'
@@ -23,6 +23,8 @@ export const studioToday = join(import.meta.dirname, 'studio.ts')
 export const depotToday = join(import.meta.dirname, 'depot.ts')
 export const forumToday = join(import.meta.dirname, 'forum.ts')
 export const auctionToday = join(import.meta.dirname, 'auction.ts')
+
+const releaseFlags = [...applicationFlags, '--import', import.meta.resolve('./without-lease-hook.ts')]
 
 type Settings =
   | AuctionSettings
@@ -95,7 +97,8 @@ export class Offices {
       const program = this.#programOf(name)
       // The test build lacks the forum's adapter for Better Auth, which would load a second copy of the library.
       const build = program === forumToday && { SYNOD_TEST_BUILD: '' }
-      const child = spawn(process.execPath, [...applicationFlags, program, JSON.stringify(start)], {
+      const flags = dirname(program) === import.meta.dirname ? applicationFlags : releaseFlags
+      const child = spawn(process.execPath, [...flags, program, JSON.stringify(start)], {
         stdio: 'inherit',
         // Most of a start is spent on compiling the library.
         env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env, ...build },
