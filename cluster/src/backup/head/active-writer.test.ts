@@ -140,3 +140,23 @@ test('[BU138] an idle member stores only one point', async () => {
   await writer.stop()
   expect(flush).toHaveBeenCalledOnce()
 })
+
+test('[HD24] the writer cancels the request of a successor without its secret, and keeps serving', async () => {
+  const head = { timeline: 'own', successor: { id: 'other' } }
+  const cancelHandover = vi.fn()
+  const [log, drain] = [vi.fn(), vi.fn()]
+  const prefix = scripted({
+    claim: { state: 'hold', head, record: { role: 'current' }, acceptsSuccessor: false, cancelHandover },
+    options: { settings: {}, log },
+    data: () => ({ timeline: 'own', hasPeers: false }),
+    error: 'a problem that the step has reported',
+    isDisplaced: false,
+    isExclusive: false,
+    onStep: undefined,
+  })
+  const writer = new ActiveWriter(prefix, { drain } as never)
+  prefix.onStep?.()
+  await vi.waitFor(() => expect(cancelHandover).toHaveBeenCalledOnce())
+  expect(log.mock.calls).toEqual([['error', expect.stringContaining('has not shown the secret'), {}]])
+  expect([drain.mock.calls, writer.fenceReason]).toEqual([[], undefined])
+})
