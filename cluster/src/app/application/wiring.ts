@@ -496,7 +496,6 @@ export class Wiring {
     }
   }
 
-  /** [SN7] */
   validatedReads(pace: Pace, caller: Caller): ValidatedReads {
     return validatedReads({ lists: this.listPorts, registry: this.registry, pace, caller })
   }

@@ -98,7 +98,7 @@ export class OpenCalls {
   }
 
   run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
-    if (this.#isOver) return this.#ports.pacer.pace(() => Promise.reject(unavailable('has left its cluster')))
+    if (this.#isOver) return this.#ports.pacer.pace(() => Promise.reject(unavailable(hasLeft)))
     const lane = cost?.kind === 'saga' ? this.#sagas : this.#calls
     const weight = cost?.kind === undefined ? 1 : 2
     const limit = Math.min(maxCalls, Math.floor(this.#ports.heap.limitBytes / heapBytesPerCall / weight))
@@ -215,6 +215,8 @@ export class OpenCalls {
     if (this.#isOver && this.#count === 0) this.#ended.resolve()
   }
 }
+
+const hasLeft = 'has left its cluster: leave and close end the application for all modules that share it'
 
 function unavailable(reason: string): Unavailable {
   return new Unavailable(`this process ${reason}; no changes were applied`)
