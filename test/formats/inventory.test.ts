@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = '902d0667bffc1ab94a7c1d3f06e5f45735814ccb0ab357f86e39e6245b2efa69'
+const checksumAtRelease = 'dcc5e0f9d2f1df67b4cb77bba2645844b87bbf7cf4f7efa557e15042d8801e71'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

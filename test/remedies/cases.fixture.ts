@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, relative } from 'node:path'
-import { openSqlite, type SqliteStorage } from '@synod/runtime/host'
+import type { SqliteStorage } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import { expect, vi } from 'vitest'
 import { overwrite, stateFileIn, zeroPage } from '../../cluster/src/app/join/salvage.fixture.ts'
@@ -345,15 +345,6 @@ async function restoreOverData(site: Site, isDamaged = false): Promise<void> {
 }
 
 const tools: readonly Case[] = [
-  {
-    says: ['in this backup cannot be extracted'],
-    async provoke(site) {
-      await site.withStore(storage => storage.backup(site.path('node.db')))
-      fail(/state\.partial/, 'SQLITE_FULL')
-      openSqlite(site.folder).close()
-    },
-    remedies: ['copy it to a writable folder'],
-  },
   {
     says: ['has no intact data'],
     provoke: backupAfter(site => {

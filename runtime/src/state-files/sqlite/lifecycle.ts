@@ -13,7 +13,7 @@ import {
   rmSync,
   statSync,
 } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import Sqlite from 'better-sqlite3'
 import type { ActorId } from '../../address.ts'
 import { hasFreeDescriptors, withSpareDescriptors } from '../../storage/descriptors.ts'
@@ -48,15 +48,6 @@ function filePrefix(actor: ActorId): string {
     .replace(/[^0-9a-z._-]/g, unit =>
       /[A-Z]/.test(unit) ? `+${unit.toLowerCase()}` : `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
     )
-}
-
-/** The inverse of `stateFilePath`. */
-export function ownerOfStateFile(path: string): { readonly actor: ActorId; readonly name: string } {
-  const [, prefix = '', name = ''] = /^(.*)\.([0-9a-z]+)\.db$/.exec(basename(path)) ?? []
-  const id = prefix.replace(/\+[a-z]|%[0-9a-f]{4}/g, code =>
-    code[0] === '+' ? code.slice(1).toUpperCase() : String.fromCharCode(Number.parseInt(code.slice(1), 16)),
-  )
-  return { actor: (id.includes('/') ? id : `learner/${id}`) as ActorId, name }
 }
 
 /** Includes the remains of an interrupted creation or removal, so that the actor can remove them. */

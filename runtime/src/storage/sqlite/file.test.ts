@@ -328,28 +328,4 @@ describe('read only, and copies', () => {
     for (const name of ['node.db', 'node.db-wal']) copyFileSync(join(folder, name), join(crashed, name))
     expect(open(crashed, { readOnly: true }).turn()).toBe(2)
   })
-
-  it('[ST27] a backup is the state of one turn, taken while commits continue', async () => {
-    const { folder } = written()
-    const store = open(folder)
-    const target = newFolder()
-    const backup = store.backup(join(target, 'node.db'))
-    for (let turn = 2; turn <= 30; turn++) {
-      store.commit(turn, [
-        { actor: a, key: `k${String(turn).padStart(2, '0')}`, value: new Uint8Array(5_000) },
-      ])
-    }
-    await backup
-    const copy = open(target)
-    expect(copy.identity()?.node).toBe('n1')
-    expect([...copy.rows(a).entries()]).toHaveLength(copy.turn())
-  })
-
-  it('[ST27] a backup that fails leaves nothing behind', async () => {
-    const { folder } = written()
-    const store = open(folder)
-    const target = join(newFolder(), 'absent', 'node.db')
-    await expect(store.backup(target)).rejects.toThrow(StorageError)
-    expect(existsSync(`${target}.partial`)).toBe(false)
-  })
 })

@@ -1,8 +1,7 @@
 /** Tests of operations that fail between two steps, and of a step that nobody sees: syncing the folder to disk. */
-import fs, { readFileSync, writeFileSync } from 'node:fs'
+import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join } from 'node:path'
-import Database from 'better-sqlite3'
 import { afterEach, expect, it } from 'vitest'
 import { nodeId } from '../../address.ts'
 import { StorageError } from '../storage.ts'
@@ -34,24 +33,6 @@ it.each([
   later(() => after.close())
   expect(after.identity()).toEqual(identity)
   expect(after.sightings().size).toBe(0)
-})
-
-it('[ST27] a backup that fails halfway leaves the existing one in place', async () => {
-  const store = openSqlite(newFolder())
-  later(() => store.close())
-  const target = join(newFolder(), 'node.db')
-  await store.backup(target)
-  const good = readFileSync(target)
-  const { backup } = Database.prototype
-  later(() => {
-    Database.prototype.backup = backup
-  })
-  Database.prototype.backup = async path => {
-    writeFileSync(path, 'half of it')
-    throw new Error('no space')
-  }
-  await expect(store.backup(target)).rejects.toThrow('no space')
-  expect(readFileSync(target).equals(good)).toBe(true)
 })
 
 it('[ST7] a new data folder is on disk before the first turn, and so are the new folders above it', () => {

@@ -20,14 +20,12 @@ import { Journal, touchedBy } from '../journal/journal.ts'
 import { throughJournal } from '../journal/overlay-rows.ts'
 import type { Touched } from '../journal/pending-rows.ts'
 import { LiveFiles } from '../live-files.ts'
-import { unpackState } from '../packed-state.ts'
 import { SpaceManager } from '../space-manager.ts'
 import type { Identity, Sighting, Storage, StoreSpace, Write } from '../storage.ts'
 import { type StoreLimits, storeLimits } from '../store-limits.ts'
 import { type ActorWrites, mergeWrites } from '../turn-writes.ts'
 import { commitMarkerPath } from '../wal/commit-marker.ts'
 import { holeOf, recordHole } from '../wal/rewrite.ts'
-import { writeBackup } from './backup.ts'
 import { checkStructure } from './corruption-check.ts'
 import {
   type ClaimedFolder,
@@ -143,8 +141,7 @@ export class SqliteStorage implements Storage {
         moveJournal: isSmall => this.#movePart(isSmall),
       })
       this.#table.check(this.#turn)
-      const isBackup = claim !== undefined && unpackState(database, dirname(file), this.#turn)
-      const missing = isBackup ? 'none' : claim?.missingTurns(this.#turn, this.#identity)
+      const missing = claim?.missingTurns(this.#turn, this.#identity)
       const hasLoss = missing === 'lost'
       this.warning = missing === 'copied' ? incompleteCopyWarning(dirname(file)) : undefined
       this.#holePath = hasLoss && readOnly ? commitMarkerPath(dirname(file)) : holeOf(file)
@@ -292,19 +289,6 @@ export class SqliteStorage implements Storage {
 
   hole(): string | undefined {
     return existsSync(this.#holePath) ? this.#holePath : undefined
-  }
-
-  /**
-   * Makes a consistent copy of the store while it is in use. `path` is a file. An existing file is replaced only when
-   * the copy is complete and verified. The copy includes the state files: to use it, put it into a data folder as `node.db`.
-   */
-  backup(path: string): Promise<void> {
-    const verify = (file: string, copy: Database.Database): number => {
-      const store = new SqliteStorage(file, copy, { readOnly: true })
-      store.#table.damage.throwIfAny()
-      return store.#turn
-    }
-    return writeBackup({ database: this.#database, state: this.#state, turn: () => this.#turn, verify }, path)
   }
 
   /** How much the next open would have to move into the table. */

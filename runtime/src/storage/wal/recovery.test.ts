@@ -3,7 +3,7 @@ import { cpSync, readFileSync, renameSync, rmSync, truncateSync, utimesSync, wri
 import { join } from 'node:path'
 import { afterEach, expect, it, vi } from 'vitest'
 import { actorId, nodeId } from '../../address.ts'
-import { cleanUp, later, newFolder } from '../sqlite/sqlite.fixture.ts'
+import { cleanUp, later, newFolder, tamper } from '../sqlite/sqlite.fixture.ts'
 import { openSqlite, type SqliteStorage } from '../sqlite/sqlite.ts'
 import { committedPages } from './format.ts'
 import { repairWal } from './repair.ts'
@@ -207,14 +207,15 @@ it('[ST53] a commit to a truncated log fails, and does not corrupt the store', (
   expect(reopened(folder)).toEqual([0, true])
 })
 
-it('[ST52] the log of a crashed store is not applied to a backup that replaces it', async () => {
-  const { folder, store } = running()
-  store.files(actor).create('1')
+it('[ST52] the log of a crashed store is not applied to a backup that replaces it', () => {
+  const { folder, store: first } = running()
+  first.close()
   const backup = join(newFolder(), 'backup.db')
-  await store.backup(backup)
+  tamper(first.file, `VACUUM INTO '${backup}'`)
+  const store = open(folder)
   commit(store, 2)
   const wal = crash(folder, store)
   cpSync(backup, store.file)
-  expect(reopened(folder)).toEqual([3, false])
+  expect(reopened(folder)).toEqual([3, true])
   expect(readFileSync(`${walOf(folder)}.orphaned`).equals(wal)).toBe(true)
 })
