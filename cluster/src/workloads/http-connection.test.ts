@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import { afterEach, expect, test, vi } from 'vitest'
-import { ConnectionLost, HttpConnection, parseAnswer } from './http-connection.ts'
+import { ConnectionLost, HttpConnection } from './http-connection.ts'
 
 let server: Server | undefined
 let connection: HttpConnection | undefined
@@ -24,21 +24,28 @@ function serve(onConnection: (socket: Socket) => void): Promise<HttpConnection> 
 
 const answer = 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello'
 
-test('an answer is read by its length, however it is cut into packets', () => {
-  for (let at = 0; at < answer.length; at++) expect(parseAnswer(answer.slice(0, at))).toBeUndefined()
-  expect(parseAnswer(answer)).toEqual({ status: 200, body: 'hello', end: answer.length, close: false })
+test('an answer in chunks is read to its last', async () => {
+  const chunked = 'HTTP/1.1 400 Bad\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n'
+  const client = await serve(socket => socket.on('data', () => socket.write(chunked)))
+  expect(await client.request('POST', '/a', 60_000)).toEqual({ status: 400, body: 'abcde' })
 })
 
-test('an answer in chunks is read to its last', () => {
-  const chunked =
-    'HTTP/1.1 400 Bad\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n'
-  for (let at = 0; at < chunked.length; at++) expect(parseAnswer(chunked.slice(0, at))).toBeUndefined()
-  expect(parseAnswer(chunked)).toEqual({ status: 400, body: 'abcde', end: chunked.length, close: true })
+test.each([
+  ['is not HTTP', 'SSH-2.0\r\n\r\n'],
+  ['breaks off', answer.slice(0, -1)],
+])('after an answer that %s, the outcome is unknown', async (_, text) => {
+  const client = await serve(socket => socket.on('data', () => socket.end(text)))
+  await expect(client.request('POST', '/a', 60_000)).rejects.toMatchObject({ sent: true })
 })
 
-test('an invalid answer is distinguished from an incomplete one', () => {
-  expect(parseAnswer('SSH-2.0\r\n\r\n')).toBe('bad')
-  expect(parseAnswer('HTTP/1.1 200 OK\r\n\r\n')).toBe('bad')
+test('a request on a reused connection may have been seen, and closing rejects it and all later ones', async () => {
+  let requests = 0
+  const client: HttpConnection = await serve(socket =>
+    socket.on('data', () => (++requests === 1 ? socket.write(answer) : client.close())),
+  )
+  await client.request('POST', '/a', 60_000)
+  await expect(client.request('POST', '/a', 60_000)).rejects.toMatchObject({ sent: true })
+  await expect(client.request('POST', '/a', 60_000)).rejects.toMatchObject({ sent: false })
 })
 
 test('one connection serves many requests', async () => {

@@ -18,13 +18,13 @@ interface Posting {
 
 export class ShopUser {
   readonly #connections: readonly HttpConnection[]
-  readonly #authorization: string
+  readonly #authorization: Readonly<Record<string, string>>
   #at: number
 
   constructor(nodes: readonly TargetNode[], startAt: number) {
     this.#connections = nodes.map(({ url }) => new HttpConnection(url))
     const token = nodes[0]?.token
-    this.#authorization = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`
+    this.#authorization = token === undefined ? {} : { Authorization: `Bearer ${token}` }
     this.#at = startAt % nodes.length
   }
 
@@ -34,16 +34,11 @@ export class ShopUser {
     done: string,
     { waitMs = timeoutMs, headers = {} }: Posting = {},
   ): Promise<Answered> {
-    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+    const sent = { ...this.#authorization, ...headers }
     let why = ''
     for (let tries = 0; tries < this.#connections.length; tries++) {
       try {
-        const answer = await this.#connection().request(
-          'POST',
-          path,
-          waitMs,
-          this.#authorization + lines.join(''),
-        )
+        const answer = await this.#connection().request('POST', path, waitMs, sent)
         return { step: stepOf(answer, done), body: answer.body }
       } catch (error) {
         if (!(error instanceof ConnectionLost)) throw error
