@@ -63,8 +63,6 @@ export class TraceArchiver {
   dropped = 0
   /** The records that it has visited in search of traces. */
   scannedRecords = 0
-  /** The total time spent reading and copying. */
-  spentMs = 0
   readonly #ports: TraceArchiverPorts
   /** Collects traces until the next call of `work`. */
   #open: Batch | undefined
@@ -226,7 +224,6 @@ export class TraceArchiver {
   ): Promise<void> {
     const { detail, first } = this.#ports
     for (const { sequence, beganMs, endedMs } of detail.spans(first)) {
-      const began = performance.now()
       const inBlock = spans.filter(span => span.fromMs <= endedMs && span.toMs >= beganMs)
       const block = inBlock.length === 0 ? undefined : this.#read(sequence)
       if (block === undefined) continue
@@ -238,7 +235,6 @@ export class TraceArchiver {
             block.eachOf(run, see)
           }
       for (const { fromMs, toMs } of inBlock) block.each(fromMs, toMs, seeRun)
-      this.spentMs += performance.now() - began
       await nextRound()
     }
   }

@@ -81,7 +81,6 @@ export class Claim {
   #record: FolderRecord
   #verified: Candidate['verified']
   #serial = 0
-  #hasRead = false
   #observed:
     | {
         readonly renewed: number
@@ -116,11 +115,6 @@ export class Claim {
 
   get record(): FolderRecord {
     return this.#record
-  }
-
-  /** Whether any read of the head has succeeded. */
-  get hasRead(): boolean {
-    return this.#hasRead
   }
 
   get role(): Candidate['role'] {
@@ -382,7 +376,6 @@ export class Claim {
     const before = this.#observed
     this.#observed = undefined
     const { renewed, survivor } = await log.read()
-    this.#hasRead = true
     const atMs = monotonicMs()
     this.#observed =
       before?.renewed === renewed

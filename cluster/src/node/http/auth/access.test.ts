@@ -24,7 +24,7 @@ function caller(headers: Caller['headers'] = {}, more: Partial<Caller> = {}): Ca
 /** The status for each audience; 200 for those who are let in. */
 function answers(gate: Access, asking: Caller): number[] {
   const audiences: Audience[] = ['everybody', 'clients', 'readers', 'admins']
-  return audiences.map(audience => gate.deny(asking, audience)?.status ?? 200)
+  return audiences.map(audience => gate.check(asking, audience)?.status ?? 200)
 }
 
 describe('[ND9] everybody, clients, readers, admins', () => {
@@ -83,7 +83,7 @@ describe('[ND10] a name that somebody has pointed at this machine', () => {
 
   test('does not matter to a caller with a token, and the refusal says what to do', () => {
     expect(answers(access, caller({ host: 'n.example', ...bearer('access-token') }))[1]).toBe(200)
-    const denied = access.deny(caller({ host: 'n.example' }, here), 'clients')
+    const denied = access.check(caller({ host: 'n.example' }, here), 'clients')
     expect(denied?.detail).toContain('access: { hosts: [n.example] }')
   })
 })
@@ -131,7 +131,7 @@ describe('[DB7] a browser with a cookie', () => {
 
   test('is told how to get further, and has the role of its link', () => {
     const viewer = caller({ ...cookie('viewer'), ...own }, { method: 'POST' })
-    expect(access.deny(viewer, 'admins')?.detail).toContain('cluster link --role operator')
+    expect(access.check(viewer, 'admins')?.detail).toContain('cluster link --role operator')
     expect(access.role(viewer)).toBe('viewer')
     expect(access.role(caller(cookie('operator')))).toBe('operator')
   })
@@ -164,7 +164,7 @@ describe('behind a proxy', () => {
 
   test('[ND11] the documented Host header opens the feed on any port, and a missing port is explained', () => {
     const headers = { ...cookie('viewer'), upgrade: 'websocket', origin: 'https://localhost:8443' }
-    const deny = (name: string) => access.deny(caller({ ...headers, host: name }), 'admins')
+    const deny = (name: string) => access.check(caller({ ...headers, host: name }), 'admins')
     const directive = 'proxy_set_header Host $http_host'
     expect(deny('localhost:8443')).toBeUndefined()
     expect(deny('localhost')?.detail).toContain(directive)

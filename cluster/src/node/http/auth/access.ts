@@ -135,14 +135,6 @@ export class Access {
     return unauthenticated(caller, audience)
   }
 
-  /** As `check`, but a token that cannot be verified yet counts as invalid. */
-  deny(caller: Caller, audience: Audience): Denied | undefined {
-    const rejection = this.check(caller, audience)
-    return (
-      rejection && { status: rejection.status === 503 ? 401 : rejection.status, detail: rejection.detail }
-    )
-  }
-
   /** If it returns a promise, `check` must wait for it. */
   prepare({ headers }: Pick<Caller, 'headers'>): Promise<void> | undefined {
     return headers.authorization?.includes(tokenPrefix) ? this.tokens.refresh() : undefined
