@@ -62,7 +62,7 @@ export class Refused extends DefiniteError {
   }
 }
 
-/** [AP16] */
+/** [AP16] `isStorageFull` distinguishes it from an oversized value, which has the same reason. */
 export function storageFull(detail: string, trace?: string): Refused {
   const error = new Refused('tooLarge', 0, `insufficient storage: ${detail}`, trace)
   return Object.assign(error, { isStorageFull: true } as const)

@@ -98,7 +98,7 @@ export function abortTransfer(state: ReplicaState, out: Outbox, reason = 'it is 
   discardStaging(incoming.staging, out)
 }
 
-/** [RP6] */
+/** [RP6] Lets the sender release its capture early, because its write-ahead log grows while a version is pinned. */
 export function releaseSender(state: ReplicaState, node: NodeId, capture: string, out: Outbox): void {
   toOtherReplica(state, node, { type: 'replica.snapshotAsked', capture, done: true }, out)
 }

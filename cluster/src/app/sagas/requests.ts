@@ -309,7 +309,7 @@ export class SagaRequests implements SagaCommands {
     await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
   }
 
-  /** [QU6] */
+  /** [QU6] The limits are stored before the run starts, because no worker may have published them yet. */
   async #publishQueues(saga: Saga): Promise<void> {
     try {
       for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)

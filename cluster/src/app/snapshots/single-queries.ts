@@ -15,7 +15,7 @@ export interface SingleQueryPorts extends DatabasePorts {
   readonly reads: SourcePorts
   readonly slicer: TimeSlicer
   readonly cluster: object
-  /** [SN7] */
+  /** [SN7] The reads of a transaction, for a query whose passes are invalidated by changes. */
   validatedReads(pace: Pace, caller: Caller): ValidatedReads
 }
 

@@ -69,7 +69,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     return this.#node?.storedLevel() ?? oldestClusterVersion
   }
 
-  /** [LV6] */
+  /** [LV6] An empty folder does not show the version of its cluster, so a new node adopts that of a peer. */
   get #isNew(): boolean {
     return this.#written === undefined && this.#stored === oldestClusterVersion
   }

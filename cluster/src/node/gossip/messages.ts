@@ -53,7 +53,7 @@ export interface VersionReport {
   readonly written: number
   /** Always 0. Release 0.7.0 requires it. */
   readonly held: number
-  /** [LV6] */
+  /** [LV6] The node started with an empty folder, so its version may not be that of the cluster. */
   readonly isNew: boolean
   readonly identity?: ClusterId
   /** [LV8] Reported by the first member during bootstrap. */

@@ -181,7 +181,7 @@ function settle(database: Database.Database, file: string): void {
   reserveWal(file, walBytes)
 }
 
-/** [ST40] */
+/** [ST40] The conversion of an older folder moves the state out of this file, and leaves most of its pages free. */
 export function compact(database: Database.Database, file: string): void {
   compactIfSparse(database, spaceOf(database), file)
   reserveWal(file, walBytes)

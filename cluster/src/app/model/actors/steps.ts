@@ -66,7 +66,7 @@ export function validateSteps(actor: StepsOwner): void {
   }
 }
 
-/** [MT3] */
+/** [MT3] If `migrate` were ignored, the fields that it converts would silently get their defaults. */
 export function rejectMigrate(definition: Actor['definition']): void {
   if (Reflect.get(definition, 'migrate') === undefined) return
   const { type, version = 2 } = definition
@@ -162,7 +162,7 @@ function migratedVersions(actor: Actor, stored: number): number[] {
   )
 }
 
-/** [MT5] */
+/** [MT5] A version after `stored` that `migrate` has produced, and for which the definition has no step. */
 function unportedVersion(actor: Actor, stored: number): number | undefined {
   return migratedVersions(actor, stored).find(
     target => !stepsOf(actor).some(({ version }) => version === target),
