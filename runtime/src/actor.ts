@@ -91,7 +91,7 @@ export interface Outbox<Message = unknown> {
   /** Reads one of this actor's rows, durable or not. It may wait for the disk: see `ActorType.readsRows`. */
   read?(key: string): unknown
   /** Writes or removes one of this actor's state files, after all earlier rows of the node are durable. */
-  state?(effect: StateEffect): void
+  state(effect: StateEffect): void
   /**
    * Arms a timer, or re-arms it. Timers are volatile: `start` must arm them again. A delay of 0 fires in the next
    * turn. In `start`, a delay of 0 or less means that the timer was due that long ago: it fires before any message
@@ -124,6 +124,12 @@ export function linkTimeoutMs(out: Pick<Outbox, 'linkTimeoutMs'>, node: NodeId |
   return node === undefined ? 0 : (out.linkTimeoutMs?.(node) ?? 0)
 }
 
+/** The state files among the rows that `start` receives. */
+export function filesOf({ files }: Rows): StateFiles {
+  assert(files !== undefined, 'the rows of a starting actor include its state files')
+  return files
+}
+
 /** The size limit of an encoded row. SQLite, as `better-sqlite3` sets it up, takes 512 MiB including the names. */
 export const mostRowBytes = 511 << 20
 
@@ -132,7 +138,7 @@ export interface Rows {
   get(key: string): unknown
   /** In key order. Without a range: all rows. */
   entries(range?: KeyRange): Iterable<readonly [key: string, value: unknown]>
-  /** The actor's state files, if the host supports them. The actor may keep them in its state. */
+  /** The actor's state files, in the rows that `start` receives. The actor may keep them in its state. */
   readonly files?: StateFiles | undefined
 }
 

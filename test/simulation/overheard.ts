@@ -6,7 +6,6 @@ import {
   type NodeId,
   type Outbox,
   type StateEffect,
-  writeState,
 } from '@synod/runtime/protocol'
 
 type Fields = Readonly<Record<string, unknown>>
@@ -43,7 +42,7 @@ export class Overheard implements Outbox {
   save: Outbox['save'] = (key, value, options) => this.#real.save(key, value, options)
   erase: Outbox['erase'] = key => this.#real.erase(key)
   read = (key: string): unknown => this.#real.read?.(key)
-  state = (effect: StateEffect): void => writeState(this.#real, effect)
+  state = (effect: StateEffect): void => this.#real.state(effect)
   setTimer: Outbox['setTimer'] = (name, delayMs) => this.#real.setTimer(name, delayMs)
   cancelTimer: Outbox['cancelTimer'] = name => this.#real.cancelTimer(name)
   random: Outbox['random'] = () => this.#real.random()

@@ -1,5 +1,5 @@
 /** Creates a replica's state files, and limits the batches that are in flight to each. */
-import { type Outbox, type StateBatch, type StateFile, writeState } from '@synod/runtime/protocol'
+import type { Outbox, StateBatch, StateFile } from '@synod/runtime/protocol'
 import type { ReplicaState } from './state.ts'
 import { newFileId } from './state-pointer.ts'
 
@@ -28,7 +28,7 @@ export function writeBatch({ name, inFlight }: FileWriter, batch: StateBatch, ou
   while (inFlight.has(`written/${name}/${lane}`)) lane++
   const done = `written/${name}/${lane}`
   inFlight.add(done)
-  writeState(out, { write: name, batch, done })
+  out.state({ write: name, batch, done })
 }
 
 export function isCompletion(timer: string): boolean {

@@ -9,7 +9,6 @@ import {
   type StateFiles,
   StorageError,
   salvageRemedy,
-  writeState,
 } from '@synod/runtime/protocol'
 import { readMeta } from '../replicated/store/file.ts'
 import { abandonRepair, type Repair, repairStep } from './repair.ts'
@@ -140,7 +139,7 @@ export function finishRebuild(state: ReplicaState, out: Outbox): void {
 }
 
 export function endRebuild(state: ReplicaState, out: Outbox): void {
-  for (const name of state.rebuild?.retained ?? []) writeState(out, { remove: name })
+  for (const name of state.rebuild?.retained ?? []) out.state({ remove: name })
   if (state.rebuild?.repair) abandonRepair(state, state.rebuild.repair, out)
   state.rebuild = undefined
 }

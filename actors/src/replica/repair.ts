@@ -2,14 +2,7 @@
  * Repairs a corrupt state file without another replica (RP70, RP71). The intact entries are copied to a new file, the
  * pointer switches to it, and the replica restarts. The `rebuild` timer drives all steps, and completes their writes.
  */
-import {
-  activitiesOf,
-  type DamageScan,
-  type Outbox,
-  Restart,
-  StateCorrupt,
-  writeState,
-} from '@synod/runtime/protocol'
+import { activitiesOf, type DamageScan, type Outbox, Restart, StateCorrupt } from '@synod/runtime/protocol'
 import { isDerived, scannedMeta } from '../replicated/store/damage.ts'
 import { headerKey, localPrefix } from '../replicated/store/format.ts'
 import { createFile } from './file-writer.ts'
@@ -67,7 +60,7 @@ export function takeOutdatedCopy(repair: Repair): StatePointer | undefined {
 
 export function abandonRepair({ files }: ReplicaState, repair: Repair, out: Outbox): void {
   repair.scan?.close()
-  if (repair.copy) writeState(out, { remove: repair.copy.name })
+  if (repair.copy) out.state({ remove: repair.copy.name })
   repair.scan = undefined
   repair.copy = undefined
   activitiesOf(files).release(activity, repair.failure)
@@ -120,5 +113,5 @@ function copyBatch(scan: DamageScan, copy: Copy, from: string, dropsIndexes: boo
   const values = found.values.filter((_, at) => isKept(found.keys[at] as string))
   for (const { length } of [...keys, ...values]) copy.bytes += length
   copy.next = found.next
-  writeState(out, { write: copy.name, batch: { keys, values, commit: true }, done: 'rebuild' })
+  out.state({ write: copy.name, batch: { keys, values, commit: true }, done: 'rebuild' })
 }

@@ -2,15 +2,7 @@
  * A replica (Paxos Made Moderately Complex §2 and Fig. 1), the same for every log. It applies the chosen slots, in
  * order, to the group's state machine. It is also the group's front door: all requests for the state machine go to it.
  */
-import {
-  type ActorType,
-  assert,
-  type Event,
-  nodeOf,
-  type Outbox,
-  unreachable,
-  withStateFiles,
-} from '@synod/runtime/protocol'
+import { type ActorType, assert, type Event, nodeOf, type Outbox, unreachable } from '@synod/runtime/protocol'
 import type { Endorsed } from '../replicated/endorsement.ts'
 import type { ReadPointRequest } from '../replicated/follower-read.ts'
 import { replicaType } from '../replicated/group.ts'
@@ -78,7 +70,7 @@ type Received = OwnMessage | GroupQuery | Endorsed | ReadPointRequest
 
 /** The actor type for replicas of this state machine. */
 export function replica(machine: StateMachine): ActorType<ReplicaState, Received, ReplicaConfig> {
-  return withStateFiles<ReplicaState, Received, ReplicaConfig>({
+  return {
     type: replicaType,
     observesPeers: true,
     mailboxLimit: 50_000,
@@ -114,7 +106,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
 
     describe: state => describeReplica(state, machine),
     figures: (state, now) => figuresOf(state, machine, now.monotonicMs),
-  })
+  }
 }
 
 function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Received>, out: Outbox) {

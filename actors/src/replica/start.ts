@@ -6,7 +6,6 @@ import {
   type Start,
   StateCorrupt,
   type StateFiles,
-  writeState,
 } from '@synod/runtime/protocol'
 import { successionOf } from '../replicated/group.ts'
 import { follow, newGroupClock } from '../replicated/group-clock.ts'
@@ -141,5 +140,5 @@ function reconcileFiles(
       name !== state.incoming?.staging?.file.name &&
       !rebuild?.retained.includes(name)
     )
-      writeState(out, { remove: name })
+      out.state({ remove: name })
 }

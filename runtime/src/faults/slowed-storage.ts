@@ -10,7 +10,6 @@ import type { SlowDisk } from './slow-disk.ts'
 const pollMs = 50
 
 export class SlowedStorage implements Storage {
-  readonly files?: (actor: ActorId) => HostedStateFiles
   readonly #storage: Storage
   readonly #disk: SlowDisk
   readonly #monotonicMs: () => number
@@ -19,7 +18,6 @@ export class SlowedStorage implements Storage {
 
   constructor(storage: Storage, disk: SlowDisk, monotonicMs: () => number) {
     this.#storage = storage
-    if (storage.files) this.files = storage.files.bind(storage)
     this.#disk = disk
     this.#monotonicMs = monotonicMs
   }
@@ -67,6 +65,10 @@ export class SlowedStorage implements Storage {
 
   rows(actor: ActorId): Rows {
     return this.#storage.rows(actor)
+  }
+
+  files(actor: ActorId): HostedStateFiles {
+    return this.#storage.files(actor)
   }
 
   actors(): ActorId[] {

@@ -1,10 +1,8 @@
-import { describe, expect, it } from 'vitest'
-import { type AnyActorType, type Outbox, Restart } from '../actor.ts'
+import { expect, it } from 'vitest'
+import { type ActorType, type AnyActorType, filesOf, type Outbox, Restart } from '../actor.ts'
 import { actorId } from '../address.ts'
-import { forwardingOutbox } from '../forwarding-outbox.ts'
 import { batchOf, contentsOf } from '../state-files/state-files.contract.ts'
 import { StateCorrupt, type StateFile } from '../state-files/state-files.ts'
-import { filesOf, withStateFiles, writeState } from '../state-files/with-state-files.ts'
 import { MemoryStorage } from '../storage/memory.ts'
 import { DescriptorsExhausted } from '../storage/storage.ts'
 import { at, n2, testNode } from './kernel.fixture.ts'
@@ -17,7 +15,7 @@ interface State {
 
 const id = actorId('writer', 'x')
 
-const writer = withStateFiles<State, Action, unknown>({
+const writer: ActorType<State, Action, unknown> = {
   type: 'writer',
   start(_start, rows) {
     const files = filesOf(rows)
@@ -34,7 +32,7 @@ const writer = withStateFiles<State, Action, unknown>({
     else if (event.kind === 'message') event.message(out, file)
   },
   describe: ({ events }) => events,
-})
+}
 
 function start(storage = new MemoryStorage(), type: AnyActorType = writer) {
   const node = testNode({ storage })
@@ -47,10 +45,10 @@ function start(storage = new MemoryStorage(), type: AnyActorType = writer) {
 }
 
 function write(changes: Record<string, string | undefined>, commit = true): Action {
-  return out => writeState(out, { write: '1', batch: batchOf(changes, commit), done: 'written' })
+  return out => out.state({ write: '1', batch: batchOf(changes, commit), done: 'written' })
 }
 
-const remove: Action = out => writeState(out, { remove: '1' })
+const remove: Action = out => out.state({ remove: '1' })
 
 const swallow: Action = (out, file) => {
   try {
@@ -168,42 +166,18 @@ it('[KN47] an actor reads its committed rows during an event', () => {
   expect(read).toEqual([1, undefined])
 })
 
-function withoutState(out: Outbox): Outbox {
-  const { state: _, ...rest } = forwardingOutbox(out)
-  return rest
-}
+it('exactly the committed batches survive a crash', () => {
+  const { storage, run, state } = start()
+  run(write({ '': '', a: '1', 'b/c': '1' }))
+  run(write({ a: undefined }))
+  run(write({ d: 'lost' }, false))
+  expect(state().events).toEqual(['created', 'written', 'written', 'written'])
+  expect(contentsOf(start(storage.copy()).state().file)).toEqual({ '': '', 'b/c': '1' })
+})
 
-const receive: AnyActorType['receive'] = (state, event, out) =>
-  writer.receive(state, event, withoutState(out))
-
-describe.each<[string, (storage: MemoryStorage) => ReturnType<typeof start>]>([
-  ['the kernel', storage => start(storage)],
-  ['a custom Storage', storage => start(Object.assign(storage, { files: undefined }))],
-  ['a custom Outbox in receive', storage => start(storage, { ...writer, receive })],
-  [
-    'a custom Outbox',
-    storage =>
-      start(storage, {
-        ...writer,
-        receive,
-        start: (given, rows, out) => writer.start(given, rows, withoutState(out)),
-      }),
-  ],
-])('under %s', (_name, host) => {
-  it('[DF9] exactly the committed batches survive a crash', () => {
-    const { storage, run, state } = host(new MemoryStorage())
-    run(write({ '': '', a: '1', 'b/c': '1' }))
-    run(write({ a: undefined }))
-    run(write({ d: 'lost' }, false))
-    expect(state().events).toEqual(['created', 'written', 'written', 'written'])
-    for (const next of [host, start])
-      expect(contentsOf(next(storage.copy()).state().file)).toEqual({ '': '', 'b/c': '1' })
-  })
-
-  it('[DF9] [KN44] a removal cancels completion events, and is durable', () => {
-    const { storage, run, state } = host(new MemoryStorage())
-    run(write({ a: '1' }), remove)
-    expect(state().events).toEqual(['created'])
-    expect(host(storage.crash()).state().events).toEqual(['created'])
-  })
+it('[KN44] a removal cancels completion events, and is durable', () => {
+  const { storage, run, state } = start()
+  run(write({ a: '1' }), remove)
+  expect(state().events).toEqual(['created'])
+  expect(start(storage.crash()).state().events).toEqual(['created'])
 })

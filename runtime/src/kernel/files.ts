@@ -1,5 +1,5 @@
 /** Connects actors to their state files: effects, completion events and errors (KN43 to KN46). */
-import { assert, type Rows } from '../actor.ts'
+import type { Rows } from '../actor.ts'
 import { type HostedStateFiles, StateCorrupt, type StateEffect } from '../state-files/state-files.ts'
 import type { StorageError } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
@@ -13,10 +13,10 @@ export function withFiles(core: Core, cell: Cell, rows: Rows): Rows {
   return {
     get: key => rows.get(key),
     entries: range => rows.entries(range),
-    get files(): HostedStateFiles | undefined {
+    get files(): HostedStateFiles {
       if (cell.files === undefined) {
-        cell.files = core.ports.storage.files?.(cell.id)
-        cell.files?.reset(error => report(core, cell, error))
+        cell.files = core.ports.storage.files(cell.id)
+        cell.files.reset(error => report(core, cell, error))
       }
       return cell.files
     },
@@ -51,8 +51,7 @@ export function performStateEffects(core: Core): void {
     0,
     waiting < 0 ? Number.POSITIVE_INFINITY : waiting,
   )) {
-    const files = cell.files ?? core.ports.storage.files?.(cell.id)
-    assert(files !== undefined, `${cell.id} writes a state file, but the storage has none`)
+    const files = cell.files ?? core.ports.storage.files(cell.id)
     if ('remove' in effect) {
       files.remove(effect.remove)
       core.timers.cancelCompletions(cell, effect.remove)

@@ -44,8 +44,8 @@ export interface Storage {
   /** The number of the last committed turn; 0 before the first. */
   turn(): number
   rows(actor: ActorId): Rows
-  /** The actor's state files; the same object at every call. Without this method, they are kept in rows (DF9). */
-  files?(actor: ActorId): HostedStateFiles
+  /** The actor's state files; the same object at every call. */
+  files(actor: ActorId): HostedStateFiles
   /** Every actor that has rows. */
   actors(): ActorId[]
   /**

@@ -8,7 +8,6 @@ import {
   type Outbox,
   StateCorrupt,
   type StateEffect,
-  writeState,
 } from '@synod/runtime/protocol'
 import { type ReplicaState, toLog } from '../../../actors/src/replica/state.ts'
 import { thaw } from '../../../actors/src/replicated/store/file.ts'
@@ -41,12 +40,12 @@ export const stateFileBugs: ActorBugs = {
   }),
   /** Each batch of a checkpoint commits separately. */
   checkpointNotAtomic: onEffects((effect, out) =>
-    writeState(out, 'write' in effect ? { ...effect, batch: { ...effect.batch, commit: true } } : effect),
+    out.state('write' in effect ? { ...effect, batch: { ...effect.batch, commit: true } } : effect),
   ),
   /** A write counts as complete when it is queued. */
   completesWhenQueued: onEffects((effect, out) => {
     if ('write' in effect) out.setTimer(effect.done, 0)
-    writeState(out, 'write' in effect ? { ...effect, done: 'written/ignored' } : effect)
+    out.state('write' in effect ? { ...effect, done: 'written/ignored' } : effect)
   }),
   /** Snapshots and block streams skip the digest, so a dropped write spreads to other replicas. */
   copyNotVerified: inReplica(type =>

@@ -1,5 +1,5 @@
 /** Captures: the pinned states that lagging replicas and backups read (RP6). */
-import { type Address, barrierBatch, type Outbox, type StateFile, writeState } from '@synod/runtime/protocol'
+import { type Address, barrierBatch, type Outbox, type StateFile } from '@synod/runtime/protocol'
 import type { StateMachine } from '../../replicated/state-machine.ts'
 import { hasUnsavedIndexes } from '../../replicated/store/export.ts'
 import { readMeta } from '../../replicated/store/file.ts'
@@ -93,7 +93,7 @@ export function readChunk(
   if (typeof body === 'object') return { capture: id, slot, index, timeMs, digest, ...body }
   if (!capture.isLoading && state.file !== undefined) {
     capture.isLoading = true
-    writeState(out, { write: state.file.name, batch: barrierBatch, done: barrierPrefix + id })
+    out.state({ write: state.file.name, batch: barrierBatch, done: barrierPrefix + id })
   }
   return body
 }

@@ -1,5 +1,5 @@
 /** Replaces the applied state with a complete snapshot (RP3), or with nothing (RP15). */
-import { activitiesOf, type NodeId, type Outbox, writeState } from '@synod/runtime/protocol'
+import { activitiesOf, type NodeId, type Outbox } from '@synod/runtime/protocol'
 import { follow } from '../../replicated/group-clock.ts'
 import { type Host, newHost } from '../../replicated/machine-host.ts'
 import type { StateMachine } from '../../replicated/state-machine.ts'
@@ -108,7 +108,7 @@ function replaceHost(state: ReplicaState, machine: StateMachine, host: Host, out
   stopSide(state, machine, out)
   releaseCaptures(state)
   releaseAudit(state)
-  if (state.file !== undefined) writeState(out, { remove: state.file.name })
+  if (state.file !== undefined) out.state({ remove: state.file.name })
   state.file = undefined
   state.host = host
   state.digests.clear()

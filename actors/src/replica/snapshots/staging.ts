@@ -1,12 +1,5 @@
 /** Writes the chunks of a snapshot to a staging file. Nothing uses that file until it is complete and verified (RP3). */
-import {
-  assert,
-  importedBytes,
-  type NodeId,
-  type Outbox,
-  type Rows,
-  writeState,
-} from '@synod/runtime/protocol'
+import { assert, importedBytes, type NodeId, type Outbox, type Rows } from '@synod/runtime/protocol'
 import { readHeader } from '../../replicated/store/format.ts'
 import { finishLoad } from '../../replicated/store/load.ts'
 import { createFile, type FileWriter, writeBatch } from '../file-writer.ts'
@@ -85,7 +78,7 @@ function stagingAt({ clock }: ReplicaState, row: StagingRow, bytes: number): Sta
 
 export function discardStaging({ file }: Staging, out: Outbox): void {
   out.erase(stagingRow)
-  writeState(out, { remove: file.name })
+  out.state({ remove: file.name })
 }
 
 export function hasAllChunks({ phase }: Staging): boolean {
