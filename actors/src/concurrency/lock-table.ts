@@ -2,7 +2,7 @@
  * The lock table in a leader's memory: the locks of the transactions that it coordinates, and of the shares prepared
  * here. Compatible modes are equal, so an item has one mode and a set of holders.
  */
-import { assert, ChurnMap } from '@synod/runtime/protocol'
+import { assert, ChurnMap, getOrCreate } from '@synod/runtime/protocol'
 import {
   compatible,
   coveredBy,
@@ -77,9 +77,7 @@ export function acquire(table: LockTable, holder: string, request: LockRequest):
     else held.holders.add(holder)
   }
   for (const prefix of request.prefixes) {
-    const holders = table.prefixes.get(prefix)
-    if (holders === undefined) table.prefixes.set(prefix, new Set([holder]))
-    else holders.add(holder)
+    getOrCreate(table.prefixes, prefix, () => new Set()).add(holder)
   }
 }
 

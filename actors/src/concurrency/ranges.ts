@@ -3,6 +3,8 @@
  * with the entries that it adds and removes.
  */
 
+import { getOrCreate } from '@synod/runtime/protocol'
+
 /** Part of an index that a transaction has read. */
 export interface RangeRead {
   /** The second `/`-separated segment of the keys of its rows. */
@@ -87,9 +89,7 @@ export class RangeLocks {
     const range = lockedRange(lock)
     const indexes = this.#bounds.get(range.scope) ?? new Map<number, Bounds[]>()
     this.#bounds.set(range.scope, indexes)
-    const known = indexes.get(range.index)
-    if (known === undefined) indexes.set(range.index, [range])
-    else known.push(range)
+    getOrCreate(indexes, range.index, () => []).push(range)
   }
 
   excludes(item: string, labels: IndexLabels | undefined): boolean {

@@ -8,7 +8,7 @@
  * all locks are granted at once, so a cycle needs two groups. A cycle lasts until somebody is wounded, so it is enough
  * to wound late.
  */
-import { ChurnMap } from '@synod/runtime/protocol'
+import { ChurnMap, partitionPoint } from '@synod/runtime/protocol'
 import {
   compatible,
   coveredBy,
@@ -64,15 +64,7 @@ export function enqueue(queue: WaitQueue, waiter: Waiter): void {
 
 /** The position for this age: behind all older waiters. */
 function placeIn(line: readonly Waiter[], age: Age): number {
-  let low = 0
-  let high = line.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    const other = line[middle]
-    if (other !== undefined && isOlder(other.age, age)) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(line.length, at => isOlder((line[at] as Waiter).age, age))
 }
 
 export function dequeue(queue: WaitQueue, tx: string): Waiter | undefined {

@@ -1,4 +1,5 @@
 /** Divides operations among the groups that hold their keys, by a shard map. Pure. */
+import { getOrCreate } from '@synod/runtime/protocol'
 import { locate, placement, replicaSetsOf, type ShardMap, shardsOf } from '../sharding/shard-map.ts'
 import type { Numbered, Share } from './messages.ts'
 import type { Operation } from './operations.ts'
@@ -21,9 +22,7 @@ export function byGroup(map: ShardMap, keys: readonly OnKey[]): ByGroup | Mispla
   for (const [position, one] of keys.entries()) {
     const group = groupFor(map, one)
     if (group === undefined) return { misplaced: position, detail: unknownKeyspace(map, one.keyspace) }
-    const positions = groups.get(group)
-    if (positions === undefined) groups.set(group, [position])
-    else positions.push(position)
+    getOrCreate(groups, group, () => []).push(position)
   }
   return groups
 }

@@ -1,6 +1,7 @@
 /** [BU49] Where a backup file holds the block streams of its groups, so that they can be read again. */
 import { closeSync, openSync, readSync } from 'node:fs'
 import { StorageError, type StreamSource } from '@synod/runtime/host'
+import { partitionPoint } from '@synod/runtime/lookup'
 
 /** The blocks of one frame. */
 interface Extent {
@@ -68,11 +69,5 @@ export class BlockLocations {
 
 /** The last extent that starts at or before the offset. */
 function extentAt(extents: readonly Extent[], offset: number): number {
-  let [low, high] = [0, extents.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((extents[middle] as Extent).streamOffset <= offset) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  return partitionPoint(extents.length, at => (extents[at] as Extent).streamOffset <= offset) - 1
 }

@@ -12,7 +12,7 @@ import {
   type StateMachine,
 } from '@synod/actors'
 import { MemoryStateFiles } from '@synod/runtime/host'
-import { type ActivityProgress, StateCorrupt } from '@synod/runtime/protocol'
+import { type ActivityProgress, getOrCreate, StateCorrupt } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, isGuardGroup, type LogPart, type Moment, unpacked } from './format.ts'
 import type { Scratch } from './scratch.ts'
@@ -107,9 +107,7 @@ export async function replay(
       checked(frame.group, () => groups.get(frame.group)?.addBlocks(frame.blocks))
     else if (frame.type === 'values') later.set(frame.group, frame.values)
     else if (frame.type === 'keys') {
-      const before = keys.get(frame.keyspace)
-      if (before === undefined) keys.set(frame.keyspace, [...frame.entries])
-      else before.push(...frame.entries)
+      getOrCreate(keys, frame.keyspace, () => []).push(...frame.entries)
     } else if (frame.type === 'entries') groups.get(frame.group)?.add(frame.entries)
     else if (frame.type === 'end') {
       for (const group of withBlocks) checked(group, () => groups.get(group)?.endBlocks())

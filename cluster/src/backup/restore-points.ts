@@ -1,5 +1,6 @@
 /** Archives the groups' logs in the newest backup, with a restore point every few seconds (SPEC.md, BU9 to BU11). */
 import { dataGroups, type GroupConfig } from '@synod/actors'
+import { getOrCreate } from '@synod/runtime/lookup'
 import { Failure } from '../process/failure.ts'
 import type { ArchiveLog, LogCursor } from './archive-log.ts'
 import { cutThrough } from './collect.ts'
@@ -266,9 +267,7 @@ export class RestorePointWriter {
     if (to !== undefined && from > to) throw new Failure(`the leader of ${group} has yet to catch up`)
     for await (const chosen of chosenAfter(asker, config, from, to)) {
       const { slot, values } = chosen
-      const buffered = archive.buffered.get(group)
-      if (buffered === undefined) archive.buffered.set(group, { slot, values: [...values] })
-      else buffered.values.push(...values)
+      getOrCreate(archive.buffered, group, () => ({ slot, values: [] })).values.push(...values)
       archive.positions.set(group, endOf(chosen))
       archive.bufferedBytes += values.reduce((sum, { length }) => sum + length, 0)
       if (archive.bufferedBytes > maxBufferedBytes) await this.#flush(archive)

@@ -5,7 +5,7 @@
  * Robinson 1981; optimistic-retry.ts).
  */
 import { defaultSessionLimits, type Operation } from '@synod/actors'
-import { type Json, usageError } from '@synod/runtime/protocol'
+import { getOrCreate, type Json, usageError } from '@synod/runtime/protocol'
 import { type Bodies, resultOf } from './bodies.ts'
 import type { Kept } from './json-types.ts'
 import {
@@ -126,11 +126,7 @@ export class Transaction {
 
   #remembered(keyspace: string, key: string): Promise<Versioned> {
     const at = qualifiedKey({ keyspace, key })
-    const known = this.#reads.get(at)
-    if (known !== undefined) return known
-    const reading = this.#checked(keyspace, key, this.#ahead.get(at))
-    this.#reads.set(at, reading)
-    return reading
+    return getOrCreate(this.#reads, at, () => this.#checked(keyspace, key, this.#ahead.get(at)))
   }
 
   async #checked(keyspace: string, key: string, ahead: Found | undefined): Promise<Versioned> {

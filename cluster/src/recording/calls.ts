@@ -1,5 +1,6 @@
 /** Messages that ask, paired with their answers. */
 
+import { getOrCreate } from '@synod/runtime/lookup'
 import type { Message } from './messages.ts'
 import { groupOf, isQuorumReplica, isRequester, nodeOf } from './names.ts'
 
@@ -138,9 +139,7 @@ function byKey(messages: readonly Message[], keyOf: (message: Message) => string
   const lists = new Map<string, Message[]>()
   for (const message of messages) {
     const key = keyOf(message)
-    const list = lists.get(key)
-    if (list === undefined) lists.set(key, [message])
-    else list.push(message)
+    getOrCreate(lists, key, () => []).push(message)
   }
   return lists
 }

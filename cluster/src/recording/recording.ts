@@ -10,6 +10,7 @@ import type {
   Requested,
   Sent,
 } from '@synod/runtime/host'
+import { getOrCreate, partitionPoint } from '@synod/runtime/lookup'
 import { ClockAlignment, type Clocks } from './clock-alignment.ts'
 import { groupOf, isAsker, keysOf, nodeOf, replicaType, transactionKey } from './names.ts'
 
@@ -110,8 +111,8 @@ export class Recording {
   }
 
   life({ node, process }: { readonly node: string; readonly process: string }): Life {
-    const lives = within(this.#lives, node, () => new Map<string, Life>())
-    return within(lives, process, () => this.#begin(node, process))
+    const lives = getOrCreate(this.#lives, node, () => new Map<string, Life>())
+    return getOrCreate(lives, process, () => this.#begin(node, process))
   }
 
   #begin(node: string, process: string): Life {
@@ -225,11 +226,11 @@ export class Recording {
     if (slot === undefined || entry.actor.includes(`/${replicaType}/`)) return
     const group = groupOf(entry.actor)
     push(this.slots, `${group} ${slot}`, entry)
-    within(this.members, group, () => new Set<string>()).add(entry.node)
+    getOrCreate(this.members, group, () => new Set<string>()).add(entry.node)
   }
 
   #leaves(entry: Sent): void {
-    const positions = within(this.#sent, entry.node, () => new Map<number, Sent>())
+    const positions = getOrCreate(this.#sent, entry.node, () => new Map<number, Sent>())
     if (positions.has(entry.position)) return
     positions.set(entry.position, entry)
     this.#key(entry)
@@ -242,11 +243,11 @@ export class Recording {
     if (slot === undefined || entry.to.includes(`/${replicaType}/`)) return
     const group = groupOf(entry.to)
     push(this.slotsSent, `${group} ${slot}`, entry)
-    within(this.members, group, () => new Set<string>()).add(nodeOf(entry.to))
+    getOrCreate(this.members, group, () => new Set<string>()).add(nodeOf(entry.to))
   }
 
   #arrives(node: string, first: number, count: number, atMs: number): void {
-    const positions = within(this.#arrivals, node, () => new Map<number, number>())
+    const positions = getOrCreate(this.#arrivals, node, () => new Map<number, number>())
     for (let index = 0; index < count; index++) {
       const place = position(first, index)
       // A duplicate has the same position, and arrives later.
@@ -282,18 +283,8 @@ function isNew(seen: Set<string>, { process }: RecordingEntry, name: number | st
   return !seen.has(key) && seen.add(key) !== undefined
 }
 
-function within<Value>(map: Map<string, Value>, name: string, begin: () => Value): Value {
-  const known = map.get(name)
-  if (known !== undefined) return known
-  const value = begin()
-  map.set(name, value)
-  return value
-}
-
 export function push<Key, Value>(map: Map<Key, Value[]>, key: Key, value: Value): void {
-  const list = map.get(key)
-  if (list === undefined) map.set(key, [value])
-  else list.push(value)
+  getOrCreate(map, key, () => []).push(value)
 }
 
 /** As `position` of the runtime's recorder: positions count down from -1, and start again after 2³⁰. */
@@ -308,12 +299,5 @@ function firstFrom(commits: readonly Committed[], atMs: number): number {
 
 /** Binary search: the items that match follow all that do not. */
 function firstIndex<Item>(items: readonly Item[], matches: (item: Item) => boolean): number {
-  let low = 0
-  let high = items.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (!matches(items[middle] as Item)) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(items.length, at => !matches(items[at] as Item))
 }

@@ -1,5 +1,6 @@
 /** What to keep of a recording: the transactions, calls and slots of some requests, within a span of time. */
 import { batchSteps } from '../actor.ts'
+import { getOrCreate } from '../lookup.ts'
 import { flags, kinds } from './format/layout.ts'
 import type { RawBlock, RawRecord } from './format/raw-block.ts'
 import { NumberSet } from './number-set.ts'
@@ -120,9 +121,7 @@ export class Selection extends Stories {
 
 /** Adds a number of this owner. */
 export function add(numbers: Numbers, owner: string, number: number): void {
-  const known = numbers.get(owner)
-  if (known === undefined) numbers.set(owner, new NumberSet().add(number))
-  else known.add(number)
+  getOrCreate(numbers, owner, () => new NumberSet()).add(number)
 }
 
 function names(sets: Indexed, block: RawBlock, record: RawRecord, part: number): boolean {

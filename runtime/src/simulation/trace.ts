@@ -2,6 +2,7 @@
  * The trace of a simulation: a running hash over everything that happened, in order, and on demand the same as JSON
  * lines. Two runs of a seed must give the same hash. If they do not, the two files show the first difference.
  */
+import { getOrCreate } from '../lookup.ts'
 import { fnv1a } from './random.ts'
 
 export type TraceKind =
@@ -81,12 +82,7 @@ export class Trace {
 }
 
 function kindOf(kind: TraceKind): number {
-  let code = kinds.get(kind)
-  if (code === undefined) {
-    code = fnv1a(kind) & 0xffffff
-    kinds.set(kind, code)
-  }
-  return code
+  return getOrCreate(kinds, kind, () => fnv1a(kind) & 0xffffff)
 }
 
 function hex(word: number): string {

@@ -4,6 +4,7 @@
  */
 import { decodeReceived, encode } from '../codec.ts'
 import type { Envelope } from '../kernel/ports.ts'
+import { getOrCreate } from '../lookup.ts'
 import { fnv1a } from './random.ts'
 
 /** The messages of one frame. */
@@ -46,11 +47,6 @@ export class AddressHash {
   }
 
   #hash(address: string): number {
-    let hash = this.#known.get(address)
-    if (hash === undefined) {
-      hash = fnv1a(address)
-      this.#known.set(address, hash)
-    }
-    return hash
+    return getOrCreate(this.#known, address, () => fnv1a(address))
   }
 }

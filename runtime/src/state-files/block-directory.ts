@@ -5,6 +5,7 @@
  * a block is current (DF32), so the owner must pass every commit to `update`, or replace the directory.
  */
 import type { Database, Statement } from 'better-sqlite3'
+import { partitionPoint } from '../lookup.ts'
 import { compareKey, largeEntryBytes, maxKey, noBytes, type StoredBlock, tryDecodeBlock } from './block.ts'
 
 /** Pairs of a block's ID and its new checksum, which is 0 for a removed block; or `all` if there were too many. */
@@ -116,28 +117,21 @@ export class BlockDirectory {
     const run = this.#runs[this.#runsBefore(key, isBelow) - 1]
     if (run === undefined) return 0
     const { fences, cells } = run
-    // The search ends at the first fence that starts a later block.
-    let [low, high] = [1, cells.length >>> 1]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      const order = compareKey(fences, cells[2 * middle] as number, cells[2 * middle + 2] as number, key)
-      if (order < 0 || (order === 0 && !isBelow)) low = middle + 1
-      else high = middle
-    }
-    return cells[2 * low - 1] as number
+    // The first block needs no comparison, so this is the index of the last one that does not start later.
+    const block = partitionPoint((cells.length >>> 1) - 1, at => {
+      const order = compareKey(fences, cells[2 * at + 2] as number, cells[2 * at + 4] as number, key)
+      return order < 0 || (order === 0 && !isBelow)
+    })
+    return cells[2 * block + 1] as number
   }
 
   /** The number of runs that start below `key`, or also at it unless `isBelow`. */
   #runsBefore(key: Buffer, isBelow: boolean): number {
     const text = key.toString('latin1')
-    let [low, high] = [0, this.#lows.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      const fence = this.#lows[middle] as string
-      if (isBelow ? fence < text : fence <= text) low = middle + 1
-      else high = middle
-    }
-    return low
+    return partitionPoint(this.#lows.length, at => {
+      const fence = this.#lows[at] as string
+      return isBelow ? fence < text : fence <= text
+    })
   }
 
   /** Replaces the run that contains `key`, or fills the gap around it. */

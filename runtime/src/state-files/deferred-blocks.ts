@@ -1,4 +1,5 @@
 /** [DF12] The blocks of an import that stay in their source until a read or write needs them. */
+import { partitionPoint } from '../lookup.ts'
 import { StorageError } from '../storage/storage.ts'
 import { InvalidData, type StoredBlock } from './block.ts'
 import { type Boundary, parseBlocks, type StreamPosition, streamStart } from './block-stream.ts'
@@ -53,14 +54,11 @@ export class DeferredBlocks {
   }
 
   #find(key: Buffer, side: 'at' | 'below'): Segment | undefined {
-    let [low, high] = [0, this.#segments.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      const order = (this.#segments[middle] as Segment).start.fence.compare(key)
-      if (order < 0 || (order === 0 && side === 'at')) low = middle + 1
-      else high = middle
-    }
-    return this.#segments[low - 1]
+    const count = partitionPoint(this.#segments.length, at => {
+      const order = (this.#segments[at] as Segment).start.fence.compare(key)
+      return order < 0 || (order === 0 && side === 'at')
+    })
+    return this.#segments[count - 1]
   }
 
   #read({ start, end }: Segment): StoredBlock[] {

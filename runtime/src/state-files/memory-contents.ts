@@ -1,4 +1,5 @@
 /** The contents of a state file in memory. They are immutable, so snapshots and copies of a disk share them. */
+import { partitionPoint } from '../lookup.ts'
 import type { PageRequest, StateBatch, StatePage } from './state-files.ts'
 
 export interface Contents {
@@ -61,12 +62,5 @@ export function withBatches(before: Contents, batches: readonly StateBatch[]): C
 
 /** The index of the first key that is not below `key`. */
 export function lowerBound(sorted: readonly string[], key: string): number {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((sorted[middle] as string) < key) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(sorted.length, at => (sorted[at] as string) < key)
 }

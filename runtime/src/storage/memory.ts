@@ -6,6 +6,7 @@
 import { assert, type KeyRange, type Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { decode, encode } from '../codec.ts'
+import { getOrCreate } from '../lookup.ts'
 import { lowerBound } from '../state-files/memory-contents.ts'
 import { MemoryStateFiles } from '../state-files/memory-files.ts'
 import { DamagedRow } from './corruption.ts'
@@ -82,12 +83,7 @@ export class MemoryStorage implements Storage {
 
   files(actor: ActorId): MemoryStateFiles {
     this.#use()
-    let files = this.#files.get(actor)
-    if (files === undefined) {
-      files = new MemoryStateFiles()
-      this.#files.set(actor, files)
-    }
-    return files
+    return getOrCreate(this.#files, actor, () => new MemoryStateFiles())
   }
 
   /** The state files of the actors that have used some. */

@@ -5,6 +5,7 @@
  */
 import type { KeyRange } from '../actor.ts'
 import type { ActorId } from '../address.ts'
+import { getOrCreate } from '../lookup.ts'
 import type { Write } from './storage.ts'
 
 export interface ActorWrites {
@@ -25,22 +26,13 @@ export function mergeWrites(writes: readonly Write[]): ReadonlyMap<ActorId, Acto
   for (const write of writes) {
     if (of === undefined || write.actor !== actor) {
       actor = write.actor
-      of = mergingOf(byActor, actor)
+      of = getOrCreate(byActor, actor, () => ({ ranges: [], keys: new Map() }))
     }
     if ('key' in write) of.keys.set(write.key, write)
     else if (typeof write.erase === 'string') of.keys.set(write.erase, write)
     else eraseRange(of, write.erase)
   }
   return byActor
-}
-
-function mergingOf(byActor: Map<ActorId, Merging>, actor: ActorId): Merging {
-  let of = byActor.get(actor)
-  if (of === undefined) {
-    of = { ranges: [], keys: new Map() }
-    byActor.set(actor, of)
-  }
-  return of
 }
 
 function eraseRange(merging: Merging, range: KeyRange): void {

@@ -3,6 +3,7 @@
  * coordinating leader first turns the bounds of each add into bounds of the sum. The sum then fits exactly if the adds
  * fit one after the other (CC5). Members of every release judge the same commands alike.
  */
+import { getOrCreate } from '@synod/runtime/protocol'
 import { unbounded } from '../../concurrency/escrow.ts'
 import { itemOf } from '../../concurrency/lock-modes.ts'
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
@@ -40,9 +41,7 @@ function chainsOf(operations: readonly Numbered[]): Map<string, Add[]> {
   for (const { operation } of operations) {
     if (operation.op !== 'add') continue
     const item = itemOf(operation)
-    const chain = chains.get(item)
-    if (chain === undefined) chains.set(item, [operation])
-    else chain.push(operation)
+    getOrCreate(chains, item, () => []).push(operation)
   }
   for (const [item, chain] of chains) if (chain.length === 1) chains.delete(item)
   if (chains.size === 0) return chains

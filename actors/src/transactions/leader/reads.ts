@@ -3,7 +3,7 @@
  * its keys must finish, because they may already be decided and acknowledged. Shares prepared later do not delay it.
  */
 
-import type { Address, Request } from '@synod/runtime/protocol'
+import { type Address, getOrCreate, type Request } from '@synod/runtime/protocol'
 import type { ReadonlyStore, Seat } from '../../replicated/state-machine.ts'
 import { keptSizeOf } from '../change-listener.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
@@ -93,9 +93,7 @@ export function onConfirmed(turn: Turn, token: number): void {
     return
   }
   for (const tx of read.waitsFor) {
-    const readers = state.readers.get(tx)
-    if (readers === undefined) state.readers.set(tx, new Set([token]))
-    else readers.add(token)
+    getOrCreate(state.readers, tx, () => new Set()).add(token)
   }
 }
 

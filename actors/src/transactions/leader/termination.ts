@@ -3,7 +3,7 @@
  * attempt, that group first logs an abort. Answers without a log write are only facts that stay true forever, so a
  * deposed leader cannot give a wrong answer.
  */
-import type { Address } from '@synod/runtime/protocol'
+import { type Address, getOrCreate } from '@synod/runtime/protocol'
 import type { Abort, AbortResult } from '../commands.ts'
 import { isExpired } from '../dedup/exactly-once.ts'
 import type { Attempt, Inquire, TxKey, Wound } from '../messages.ts'
@@ -91,9 +91,7 @@ function answerFromLog(turn: Turn, group: string, { tx, attempt }: Attempt): boo
 function abortUnless({ state, out }: Turn, group: string, attempts: readonly Attempt[]): void {
   if (attempts.length === 0) return
   for (const { tx } of attempts) {
-    const inquirers = state.inquirers.get(tx)
-    if (inquirers === undefined) state.inquirers.set(tx, new Set([group]))
-    else inquirers.add(group)
+    getOrCreate(state.inquirers, tx, () => new Set()).add(group)
   }
   out.propose({ type: 'abort', attempts })
 }

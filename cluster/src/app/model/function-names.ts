@@ -1,7 +1,7 @@
 /** The names under which an application's functions are traced and counted (../calls/SPEC.md, FN1 to FN3). */
 
 import { inspect } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
+import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import { type OptionCheck, optionCheck } from '../../config/unknown-options.ts'
 import type { FunctionKind } from '../../recording/origin.ts'
 
@@ -45,7 +45,7 @@ const reads = new Map<ReadOperation, Map<string, Map<string, FunctionName>>>()
 
 /** For a live query or a mutation, `name` is its key in the API. For a run, it is its type. */
 export function functionName(kind: FunctionKind, name: string, origin: Origin = 'defined'): FunctionName {
-  const names = tableIn(byKind, kind)
+  const names = getOrCreate(byKind, kind, () => new Map())
   const known = names.get(name)
   if (known !== undefined) return known
   if (name !== otherFunctions) {
@@ -83,7 +83,7 @@ export function readName(
   given?: string,
 ): FunctionName {
   const index = typeof given === 'string' && Object.hasOwn(definition.index ?? {}, given) ? given : ''
-  const types = tableIn(reads, operation)
+  const types = getOrCreate(reads, operation, () => new Map())
   const known = types.get(type)?.get(index)
   if (known !== undefined) return known
   const name = `${type}.${operation}${index === '' ? '' : `(${index})`}`
@@ -126,15 +126,6 @@ function remember(
   part: string,
   found: FunctionName,
 ): FunctionName {
-  if (found.name !== otherFunctions) tableIn(table, type).set(part, found)
+  if (found.name !== otherFunctions) getOrCreate(table, type, () => new Map()).set(part, found)
   return found
-}
-
-function tableIn<Key, Value>(tables: Map<Key, Map<string, Value>>, key: Key): Map<string, Value> {
-  let table = tables.get(key)
-  if (table === undefined) {
-    table = new Map()
-    tables.set(key, table)
-  }
-  return table
 }

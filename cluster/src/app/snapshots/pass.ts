@@ -3,7 +3,7 @@
  * own moment. The pass records the changes since its start, which tell afterwards whether the reads form a snapshot.
  */
 import { sizeOf } from '@synod/actors'
-import { type Json, StorageError } from '@synod/runtime/protocol'
+import { getOrCreate, type Json, StorageError } from '@synod/runtime/protocol'
 import { AccessDenied, Unavailable } from '../../client/errors.ts'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
 import { loadNewerVersions } from '../calls/version-record.ts'
@@ -196,11 +196,7 @@ export class Pass implements Reader {
       offset,
       mayBeShort,
     ])
-    const known = this.#listings.get(key)
-    if (known !== undefined) return known
-    const listing = this.#readPage(query, limit, offset, usage, mayBeShort)
-    this.#listings.set(key, listing)
-    return listing
+    return getOrCreate(this.#listings, key, () => this.#readPage(query, limit, offset, usage, mayBeShort))
   }
 
   async #readPage(

@@ -1,5 +1,6 @@
 /** Bytes or changes by the positions of their keys, from the marks of groups (TX39). */
 import type { Mark } from '@synod/actors'
+import { partitionPoint } from '@synod/runtime/lookup'
 
 /** The positions from `from` (included) to `to` (excluded) in a keyspace. */
 export interface KeyRange {
@@ -62,12 +63,8 @@ export class Amounts {
 }
 
 function countBelow(ascending: readonly number[], bound: number, orEqual?: 'or equal'): number {
-  let [low, high] = [0, ascending.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    const value = ascending[middle] as number
-    if (value < bound || (orEqual && value === bound)) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(ascending.length, at => {
+    const value = ascending[at] as number
+    return orEqual ? value <= bound : value < bound
+  })
 }

@@ -2,6 +2,7 @@
  * Finds requests that were resent for lack of a response. Retries join the first, so only it is on the critical path.
  */
 import type { Handled } from '@synod/runtime/host'
+import { getOrCreate } from '@synod/runtime/lookup'
 import { refusals } from '../calls.ts'
 import type { Message } from '../messages.ts'
 import { groupOf, isRequester } from '../names.ts'
@@ -27,9 +28,7 @@ export class Retries {
     for (const message of messages) {
       if (!requestTypes.has(message.type) || isRequester(message.to)) continue
       const key = keyOf(message)
-      const series = this.#series.get(key)
-      if (series === undefined) this.#series.set(key, [message])
-      else series.push(message)
+      getOrCreate(this.#series, key, () => []).push(message)
     }
     this.#findJoined(records, messages)
   }

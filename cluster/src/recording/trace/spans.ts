@@ -1,6 +1,7 @@
 /** The spans of one request. Names are for people; services are chosen so that the graph of calls tells the truth. */
 
 import type { Handled, Noted } from '@synod/runtime/host'
+import { getOrCreate } from '@synod/runtime/lookup'
 import { type RecordedCall, refusals } from '../calls.ts'
 import { describe, interruptionOf, spanEventOf } from '../causes.ts'
 import type { Choice } from '../choices.ts'
@@ -151,9 +152,7 @@ export class SpanMaker {
       isCritical,
       attributes: { ...attributes, 'synod.role': role, ...unknownEnds(false, respondedMs === undefined) },
     })
-    const working = this.#working.get(asked.to)
-    if (working === undefined) this.#working.set(asked.to, [server])
-    else working.push(server)
+    getOrCreate(this.#working, asked.to, () => []).push(server)
   }
 
   /** [TR10] When the caller stopped waiting or, if that is not recorded, the last record of the call. */

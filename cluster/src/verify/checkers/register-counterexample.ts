@@ -9,6 +9,7 @@
  * proves it belongs to the impossible operation. A stretch that ends later proves it as well, so a binary search
  * finds that return.
  */
+import { partitionPoint } from '@synod/runtime/lookup'
 import type { RegisterOperation } from './history.ts'
 import type { RegisterHistory } from './register-history.ts'
 import type { RegisterStep } from './register-model.ts'
@@ -124,14 +125,7 @@ function search(hunt: Hunt, steps: readonly RegisterStep[], initial: number): Se
 
 /** How many operations returned before the time. */
 export function countReturnedBefore({ ended }: RegisterHistory, time: number): number {
-  let low = 0
-  let high = ended.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((ended[middle]?.return ?? 0) < time) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(ended.length, at => (ended[at]?.return ?? 0) < time)
 }
 
 function report(

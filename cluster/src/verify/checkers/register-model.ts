@@ -2,6 +2,7 @@
  * A register's operations in the form that the search uses. Values are small numbers, and operations that neither
  * change nor prove anything are left out.
  */
+import { getOrCreate } from '@synod/runtime/lookup'
 import type { RegisterOperation, Value } from './history.ts'
 
 /** The effect of an operation on a register whose state is one value. */
@@ -31,12 +32,7 @@ export class ValueNumbers {
 
   of(value: Value): number {
     const text = canonical(value)
-    let number = this.#numbers.get(text)
-    if (number === undefined) {
-      number = this.#numbers.size
-      this.#numbers.set(text, number)
-    }
-    return number
+    return getOrCreate(this.#numbers, text, () => this.#numbers.size)
   }
 
   get count(): number {

@@ -7,6 +7,7 @@
  * This finds most real violations (stale reads and lost writes of distinct values) at the cost of a sort. Finding
  * nothing proves nothing.
  */
+import { partitionPoint } from '@synod/runtime/lookup'
 import type { RegisterStep } from './register-model.ts'
 
 interface Zone {
@@ -93,12 +94,5 @@ function firstWithin(steps: readonly RegisterStep[], zones: readonly Zone[]): nu
 
 /** The last zone that begins before the time. */
 function zoneAt(zones: readonly Zone[], time: number): Zone | undefined {
-  let low = 0
-  let high = zones.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((zones[middle] as Zone).from < time) low = middle + 1
-    else high = middle
-  }
-  return zones[low - 1]
+  return zones[partitionPoint(zones.length, at => (zones[at] as Zone).from < time) - 1]
 }

@@ -3,6 +3,7 @@
  * that equal states have equal texts. Frozen objects are messages, rows or parts of them. They never change, so they
  * are shared, and written out once.
  */
+import { getOrCreate } from '../../lookup.ts'
 import { MemoryStateFiles } from '../../state-files/memory-files.ts'
 
 /** A copy of an actor's state, whose handles refer to `files`. */
@@ -75,12 +76,9 @@ export function textOf(value: unknown, met: Map<object, number> = new Map()): st
 function textOfObject(value: object, met: Map<object, number>): string {
   const isBytes = value instanceof Uint8Array
   if (isBytes || Object.isFrozen(value)) {
-    let text = texts.get(value)
-    if (text === undefined) {
-      text = isBytes ? `<${Buffer.from(value).toString('latin1')}>` : spelled(value, new Map())
-      texts.set(value, text)
-    }
-    return text
+    return getOrCreate(texts, value, () =>
+      isBytes ? `<${Buffer.from(value).toString('latin1')}>` : spelled(value, new Map()),
+    )
   }
   const number = met.get(value)
   if (number !== undefined) return `#${number}`
@@ -143,12 +141,7 @@ const known = new WeakMap<object, number>()
 
 /** The hash of a frozen object, computed once. */
 export function hashOfFrozen(value: object): number {
-  let hash = known.get(value)
-  if (hash === undefined) {
-    hash = hashOf(textOf(value))
-    known.set(value, hash)
-  }
-  return hash
+  return getOrCreate(known, value, () => hashOf(textOf(value)))
 }
 
 function mixed(word: number): number {

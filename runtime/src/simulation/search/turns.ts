@@ -9,6 +9,7 @@ import type { AnyActorType, Placement } from '../../actor.ts'
 import { type ActorId, type Address, actorId, actorOf, address, type NodeId } from '../../address.ts'
 import { deepFreeze } from '../../kernel/freeze.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
+import { getOrCreate } from '../../lookup.ts'
 import { MemoryStorage } from '../../storage/memory.ts'
 import type { End, Flight, SearchModel } from './model.ts'
 import { copyWithFiles, hashOf, textOf } from './plain.ts'
@@ -70,12 +71,7 @@ export class Turns {
   flight({ from, to, message }: Pick<Flight, 'from' | 'to' | 'message'>): Flight {
     deepFreeze(message)
     const hash = hashOf(`${from}>${to}:${textOf(message)}`)
-    let flight = this.#flights.get(hash)
-    if (flight === undefined) {
-      flight = { from, to, message, hash }
-      this.#flights.set(hash, flight)
-    }
-    return flight
+    return getOrCreate(this.#flights, hash, () => ({ from, to, message, hash }))
   }
 
   /** The first start of a node, on an empty disk. */
@@ -95,12 +91,7 @@ export class Turns {
 
   #remembered(node: SearchNode, what: string, run: () => TurnOutcome): TurnOutcome {
     const key = `${node.hash} ${what}`
-    let outcome = this.#outcomes.get(key)
-    if (outcome === undefined) {
-      outcome = this.#checked(node, run())
-      this.#outcomes.set(key, outcome)
-    }
-    return outcome
+    return getOrCreate(this.#outcomes, key, () => this.#checked(node, run()))
   }
 
   #checked(before: SearchNode, outcome: TurnOutcome): TurnOutcome {

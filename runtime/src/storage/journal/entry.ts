@@ -5,6 +5,7 @@
 import type { KeyRange } from '../../actor.ts'
 import type { ActorId, NodeId } from '../../address.ts'
 import { decode, encode } from '../../codec.ts'
+import { partitionPoint } from '../../lookup.ts'
 import { decodeProgress, encodeProgress, type PeerProgressFields } from '../peer-progress-format.ts'
 import { originalKey, storedKey } from '../sqlite/stored-key.ts'
 import { type Sighting, StorageError } from '../storage.ts'
@@ -109,13 +110,7 @@ export function partAt(bytes: Uint8Array, at: number): { actor: ActorId; key?: s
     Array.from({ length: pairs.length / 2 + 1 }, (_, count) => ({ part, count })),
   )
   const end = ({ part, count }: Upto) => lengthUpTo(actors, part, count)
-  let [low, high] = [0, parts.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (end(parts[middle] as Upto) > at) high = middle
-    else low = middle + 1
-  }
-  const found = parts[low]
+  const found = parts[partitionPoint(parts.length, index => end(parts[index] as Upto) <= at)]
   const of = found && actors[found.part]
   if (found === undefined || of === undefined) return undefined
   const actor = of[0] as ActorId

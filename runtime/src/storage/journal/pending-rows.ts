@@ -4,6 +4,7 @@
  */
 import type { KeyRange } from '../../actor.ts'
 import type { ActorId } from '../../address.ts'
+import { getOrCreate } from '../../lookup.ts'
 
 export interface PendingActor {
   /** Key → the turn that wrote or erased it last. */
@@ -32,11 +33,7 @@ export class PendingRows {
   }
 
   note(turn: number, { actor, ranges, keys }: Touched): void {
-    let pending = this.#actors.get(actor)
-    if (pending === undefined) {
-      pending = { latest: new Map(), ranges: [] }
-      this.#actors.set(actor, pending)
-    }
+    const pending = getOrCreate(this.#actors, actor, () => ({ latest: new Map(), ranges: [] }))
     const { latest } = pending
     let count = ranges.length
     for (const { from, to } of ranges) {

@@ -1,5 +1,5 @@
 /** The row of an actor: its state, the version of the state's form, and its timers. */
-import { type Json, SynodError, usageError } from '@synod/runtime/protocol'
+import { getOrCreate, type Json, SynodError, usageError } from '@synod/runtime/protocol'
 import { clusterLine } from '../../../config/command.ts'
 import { internalFormOf } from '../../upgrade/journals.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
@@ -156,13 +156,10 @@ const firstNames = new WeakMap<Actor, Names>()
 
 /** Of the first state. */
 function namesIn(actor: Actor): Names {
-  let names = firstNames.get(actor)
-  if (names === undefined) {
+  return getOrCreate(firstNames, actor, () => {
     const { state, counters } = firstState(actor)
-    names = { fields: Object.keys(storableState(actor, state) as object), counters: [...counters.keys()] }
-    firstNames.set(actor, names)
-  }
-  return names
+    return { fields: Object.keys(storableState(actor, state) as object), counters: [...counters.keys()] }
+  })
 }
 
 /** [AP36] A field of the first state that a state does not have. */

@@ -1,4 +1,5 @@
 /** Maps an actor to its rows in the store, and back. Each counter has a row of its own. */
+import { getOrCreate } from '@synod/runtime/lookup'
 import {
   type Found,
   type OnKey,
@@ -12,11 +13,7 @@ import { firstState, foreignValue, holdsActor, type Row, type StoredActor, state
 const counterNames = new WeakMap<Actor, readonly string[]>()
 
 export function countersOf(actor: Actor): readonly string[] {
-  const known = counterNames.get(actor)
-  if (known !== undefined) return known
-  const names = [...firstState(actor).counters.keys()]
-  counterNames.set(actor, names)
-  return names
+  return getOrCreate(counterNames, actor, () => [...firstState(actor).counters.keys()])
 }
 
 /** The row of an actor, and then those of its counters. */
