@@ -393,6 +393,32 @@ test('[WF15] a failure stays if a parallel branch has replaced it with a fallbac
     expect(await cluster.run()).toEqual(['fallback', 9])
   }))
 
+test.each([
+  ['rethrow', false, [0, 1, 2]],
+  // Up to the failure of the run, this history cannot be told from that of handlers that would rethrow.
+  ['are interrupted fallbacks', true, [0, 'handled', 'handled']],
+])('[WF15] one restart completes parallel handlers with different names that %s', (_, recovers, result) =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster)
+    const reserve = vi.fn()
+    const branch = (ctx: WorkflowContext, n: number) =>
+      push(ctx, n, `push ${n}`).catch(async error => {
+        const handle = () => cluster.sleep(300 + 500 * n)
+        await ctx.step(`handle ${n}`, handle, { id: n, cancellable: recovers })
+        if (recovers && n > 0) return 'handled'
+        throw error
+      })
+    cluster.deploy(
+      flow(async ctx => {
+        await ctx.step('reserve', reserve, { undo() {} })
+        return Promise.all(range(3).map(n => branch(ctx, n)))
+      }),
+    )
+    await repair()
+    expect([await cluster.run(), reserve.mock.calls.length]).toEqual([result, 2])
+  }),
+)
+
 test('[WF17] the sleep of an error handler does not become the timeout of a later step', () =>
   withCluster(
     async cluster => {
