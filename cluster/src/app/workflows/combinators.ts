@@ -1,4 +1,4 @@
-/** Tells which `Promise` combinator has created a promise. The hooks report only its parent, as they do for any `then`. */
+/** Tells which `Promise` combinator has created a promise. The hooks report the same for `race`, `all` and an async function. */
 const combinators = ['all', 'allSettled', 'any', 'race'] as const
 export type Combinator = (typeof combinators)[number]
 

@@ -1,9 +1,17 @@
-import { promiseHooks } from 'node:v8'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { newWorkflow, workflowLimits } from '../model/workflows/state.ts'
 import { Batch } from './batch.ts'
 import { Replay, type Run } from './replay.ts'
-import { type Cluster, flow, flows, overrideLimits, range, withCluster } from './workflows.fixture.ts'
+import {
+  type Cluster,
+  decline,
+  flow,
+  flows,
+  loseResponse,
+  overrideLimits,
+  range,
+  withCluster,
+} from './workflows.fixture.ts'
 
 type Context = Parameters<Parameters<typeof flow>[0]>[0]
 type Program = (ctx: Context) => Promise<unknown>
@@ -124,24 +132,105 @@ test('[WF26] consumers of one signal continue beside functions that have lost a 
     ])
   }))
 
-test('[WF26] a run parks instead of missing a signal that a losing helper has used', () =>
+const timed: Program = ctx => ctx.receive('event', { timeoutMs: 5_000 })
+
+test.each<[string, Program]>([
+  ['a later receive', timed],
+  ['continueAs', ctx => ctx.continueAs({ isNext: true })],
+  [
+    'a receive after a restart',
+    ctx => ctx.step('finish', ({ key }) => key.includes('~') || decline()).then(() => timed(ctx)),
+  ],
+])('[WF26] %s parks if a losing helper has used the signal, and ctx.race recovers it', (name, next) =>
+  withCluster(
+    async cluster => {
+      const record = vi.fn()
+      const ask: Program = async ctx => {
+        await ctx.receive('event')
+        await ctx.step('record', record)
+        await ctx.sleep(60_000)
+      }
+      const version = (race: Race) =>
+        flow(async (ctx, { isNext }: { isNext?: true }) => {
+          if (isNext) return timed(ctx)
+          await race(ctx, ask, 200)
+          await ctx.sleep(3_000)
+          return next(ctx)
+        })
+      cluster.deploy(version(plain))
+      await cluster.start()
+      await cluster.sleep(1_500)
+      await cluster.signal('event', 'yes')
+      if (name.includes('restart'))
+        await cluster.settles('compensated').then(() => cluster.app.sagas.restart(flows, 'a'))
+      expect((await cluster.settles('parked')).waitingFor).toMatch(
+        /event#1 .* has consumed .* is kept.*ctx\.race/,
+      )
+      cluster.deploy(version(declared))
+      await cluster.settles('completed')
+      expect([await cluster.run(), record.mock.calls.length]).toEqual(['yes', 1])
+    },
+    { verifiesReplay: true },
+  ),
+)
+
+test.each(range(3))(
+  '[WF26] a losing helper that awaits a constant is still a loser (position %i)',
+  position =>
+    withCluster(async cluster => {
+      const ask: Program = async ctx => {
+        if (position === 0) await undefined
+        await ctx.step('ask', () => 1)
+        if (position === 1) await undefined
+        await ctx.receive('event')
+        await ctx.step('record', () => 1)
+        if (position === 2) await undefined
+      }
+      cluster.deploy(
+        flow(ctx =>
+          plain(ctx, ask, 500)
+            .then(() => ctx.sleep(3_000))
+            .then(() => timed(ctx)),
+        ),
+      )
+      await cluster.start()
+      await cluster.sleep(1_500).then(() => cluster.signal('event'))
+      await expectParked(cluster)
+    }),
+)
+
+test('[WF20, WF26] a cleanup parks if a losing helper has used its signal', () =>
   withCluster(async cluster => {
     cluster.deploy(
-      flow(async ctx => {
-        await plain(ctx, recording, 200)
-        await ctx.sleep(3_000)
-        return await ctx.receive('event', { timeoutMs: 5_000 })
-      }),
+      flow(ctx =>
+        plain(ctx, recording, 200)
+          .then(() => ctx.sleep(60_000))
+          .finally(() => timed(ctx)),
+      ),
     )
     await cluster.start()
-    await cluster.sleep(1_500)
-    await cluster.signal('event', 'first')
-    expect((await cluster.settles('parked')).waitingFor).toMatch(
-      /event#1 .* has consumed .* send the signal again/,
-    )
-    await cluster.app.sagas.skip(flows, 'a')
-    await cluster.signal('event', 'again')
-    expect(await cluster.run()).toBe('again')
+    await cluster.sleep(1_500).then(() => cluster.signal('event'))
+    await cluster.sleep(500).then(() => cluster.app.sagas.cancel(flows, 'a'))
+    await expectParked(cluster)
+  }))
+
+test('[WF26] a step that a loser has started finishes under ctx.race, and no further one starts', () =>
+  withCluster(async cluster => {
+    const [record, next] = [vi.fn(loseResponse), vi.fn()]
+    const ask: Program = async ctx => {
+      await ctx.receive('event')
+      await ctx.step('record', record)
+      await ctx.step('next', next)
+    }
+    const version = (race: Race) => flow(ctx => race(ctx, ask, 200).then(() => ctx.sleep(20_000)))
+    cluster.deploy(version(plain))
+    await cluster.start()
+    await cluster.sleep(1_500).then(() => cluster.signal('event'))
+    await cluster.until(() => record.mock.calls.length > 0)
+    cluster.deploy(version(declared))
+    record.mockReset().mockResolvedValue(undefined as never)
+    await cluster.settles('completed')
+    expect([record.mock.calls.length, next.mock.calls.length]).toEqual([1, 0])
   }))
 
 test('[WF26] awaiting one losing helper does not hide the signal that another has used', () =>
@@ -160,26 +249,73 @@ test('[WF26] awaiting one losing helper does not hide the signal that another ha
     expect((await cluster.settles('parked')).waitingFor).toMatch(/event#2 .* has consumed/)
   }))
 
-test('[WF26] a listener that has lost a race takes any number of signals, and passes them to continueAs', () => {
-  overrideLimits(workflowLimits, { lostReceives: 2 })
-  return withCluster(async cluster => {
+test.each(['skip', 'a deployment'])(
+  '[WF26] a losing listener parks continueAs until %s confirms its signals',
+  remedy =>
+    withCluster(async cluster => {
+      const version = (isRaced: boolean) =>
+        flow(async (ctx, { seen }: { seen?: unknown[] }) => {
+          if (seen !== undefined) return [...seen, await ctx.receive('event', { timeoutMs: 100 })]
+          const values: unknown[] = []
+          const listener = (async () => {
+            for (;;) values.push(await ctx.receive('event'))
+          })()
+          await (isRaced
+            ? Promise.race([listener, ctx.sleep(100)])
+            : ctx.race([() => listener, ctx.sleep(100)]))
+          await ctx.sleep(4_000)
+          return ctx.continueAs({ seen: values })
+        })
+      cluster.deploy(version(true))
+      await cluster.start()
+      for (const value of range(4)) await cluster.sleep(500).then(() => cluster.signal('event', value))
+      await expectParked(cluster)
+      if (remedy === 'skip') await cluster.app.sagas.skip(flows, 'a')
+      else cluster.deploy(version(false))
+      await cluster.settles('completed')
+      expect(await cluster.run()).toEqual([...range(4), undefined])
+    }),
+)
+
+test.each<[string, (ctx: Context, helpers: Promise<unknown>[]) => Promise<unknown>]>([
+  ['Promise.race', (ctx, helpers) => Promise.race([...helpers, ctx.sleep(100)])],
+  ['a nested race', async (ctx, helpers) => await Promise.race([Promise.all(helpers), ctx.sleep(100)])],
+  ['ctx.race', (ctx, helpers) => ctx.race([...helpers.map(one => () => one), ctx.sleep(100)])],
+])('[WF26] the caller of helpers that later lose %s is no loser', (_, race) =>
+  withCluster(async cluster => {
     cluster.deploy(
-      flow(async (ctx, { seen }: { seen?: unknown[] }) => {
+      flow(async (ctx, { seen }: { seen?: unknown }) => {
         if (seen !== undefined) return seen
-        const values: unknown[] = []
-        const listen = async () => {
-          for (;;) values.push(await ctx.receive('event'))
-        }
-        await Promise.race([listen(), ctx.sleep(100)])
-        await ctx.sleep(4_000)
-        return ctx.continueAs({ seen: values })
+        const helpers = range(2).map(async () => await ctx.sleep(60_000))
+        await ctx.step('prepare', () => 1)
+        await race(ctx, helpers)
+        const value = await ctx.receive('event')
+        return ctx.continueAs({ seen: await ctx.step('record', () => value) })
       }),
     )
     await cluster.start()
-    for (const value of range(4)) await cluster.sleep(500).then(() => cluster.signal('event', value))
-    expect(await cluster.run()).toEqual(range(4))
-  })
-})
+    await cluster.sleep(1_000).then(() => cluster.signal('event', 'yes'))
+    expect(await cluster.run()).toBe('yes')
+  }),
+)
+
+test('[WF26] a callback that the function awaits again parks between both waits, and ctx.race continues it', () =>
+  withCluster(async cluster => {
+    const version = (isDeclared: boolean) =>
+      flow(async ctx => {
+        const recorded = ctx.receive('event').then(value => ctx.step('record', () => value))
+        const elements = [recorded, ctx.sleep(200)]
+        await (isDeclared ? ctx.race(elements) : Promise.race(elements))
+        return ctx.sleep(3_000).then(() => recorded)
+      })
+    cluster.deploy(version(false))
+    await cluster.start()
+    await cluster.sleep(1_500).then(() => cluster.signal('event', 'yes'))
+    await expectParked(cluster)
+    cluster.deploy(version(true))
+    await cluster.settles('completed')
+    expect(await cluster.run()).toBe('yes')
+  }))
 
 test.each<[string, Program]>([
   [
@@ -454,26 +590,4 @@ test.each([
   replay.checkOpen(open)
   await new Batch(run, replay, 3).plan(false)
   expect([replay.problem, replay.ending]).toEqual([undefined, { type: 'complete', result: 'yes' }])
-})
-
-test("[WF27] the promises of the host do not run under the hooks of a workflow's function", async () => {
-  let isHooked = false
-  const { createHook } = promiseHooks
-  const spy = vi.spyOn(promiseHooks, 'createHook').mockImplementation(hooks => {
-    const stop = createHook(hooks)
-    isHooked = true
-    return () => {
-      isHooked = false
-      stop()
-    }
-  })
-  onTestFinished(() => spy.mockRestore())
-  const seen = { host: new Set<boolean>(), workflow: new Set<boolean>() }
-  const host = async () => {
-    for (const _ of range(100)) seen.host.add((await undefined) ?? isHooked)
-  }
-  const Flow = flow(async () => void seen.workflow.add(isHooked))
-  const run = { id: '', args: {}, steps: Flow.specs, workflow: newWorkflow() } as Run
-  await Promise.all([host(), Replay.start(Flow, 'a', run, 0).then(host)])
-  expect(seen).toEqual({ host: new Set([false]), workflow: new Set([true]) })
 })

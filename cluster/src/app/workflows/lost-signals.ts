@@ -21,10 +21,9 @@ export interface LostSignal {
   readonly isWithdrawn: boolean
   /**
    * Whether the loser has requested an operation because of it. A `callback` must not continue. A `helper` is an async function, which
-   * does, because the workflow may await it later. Its signal then cannot be taken back.
+   * does, because the workflow may await it later.
    */
   readonly continuedIn: 'callback' | 'helper' | undefined
-  readonly helperId: number | undefined
 }
 
 /** Whether the journal could not take all of them back. */
@@ -36,13 +35,12 @@ export function exceedsLimits(signals: readonly LostSignal[]): boolean {
 }
 
 export function lostSignalError({ name, received }: Operation, isUsed = false): StoredError {
-  const remedy =
-    'ctx.race instead of Promise.race or Promise.any, and pass a helper as a function, as in () => helper(ctx)'
+  const harm = isUsed
+    ? `has consumed the signal ${received} and continued, so a later receive or continueAs would miss it`
+    : `would still consume the signal ${received}`
   return {
     name: confirmableError,
     code: lostSignalsCode,
-    message: isUsed
-      ? `${name} has lost a race, but has consumed the signal ${received} and continued, so a later receive would miss it. Use skip, and send the signal again if that receive needs it. In a new version, use ${remedy}`
-      : `${name} has lost a race, but would still consume the signal ${received}. The signal is kept. Use ${remedy}. To let losers consume signals in this run, use skip`,
+    message: `${name} has lost a race, but ${harm}. The signal is kept. To deliver it${isUsed ? ' again' : ''}, use ctx.race instead of Promise.race or Promise.any, and pass a helper as a function, as in () => helper(ctx). To let losers consume signals in this run, use skip`,
   }
 }

@@ -63,6 +63,8 @@ interface PromiseNode {
   scope?: PromiseNode | undefined
   /** The `scope` of its latest subscriber, or the result of that combinator. */
   awaitedIn?: PromiseNode | undefined
+  /** The number of the microtask in which it got that subscriber. */
+  subscribedIn?: number | undefined
   /** Its position among the promises without a parent. */
   order?: number
   error?: unknown
@@ -70,21 +72,8 @@ interface PromiseNode {
   failedSteps?: readonly string[]
 }
 
-export interface Losers {
-  /** `claim` runs when the function subscribes to one of the promises again. */
-  onClaim(claim: () => void): void
-}
-
-/** An async function that has lost a race. */
-export interface LosingHelper extends Losers {
-  readonly id: number | undefined
-}
-
-/** The promises that one activation has resolved, of which some had lost a race before. */
-export interface ResolvedLosers extends Losers {
-  /** Whether a callback of a loser has not finished yet. */
-  readonly isContinuing: boolean
-}
+/** Promises that hold or await the outcome of a `receive` that has lost a race. */
+export type Losers = readonly PromiseNode[]
 
 export class PromiseGraph {
   /** The IDs of the withdrawn waits that may have resumed. */
@@ -100,7 +89,10 @@ export class PromiseGraph {
   #resolved: AnyPromise[] = []
   /** The promises that have been resolved since `watchLosers`. */
   #watched: PromiseNode[] | undefined
-  #latest: { readonly promise: AnyPromise; readonly parent: PromiseNode | undefined } | undefined
+  /** `awaitedIn` is that of the parent before this subscription. */
+  #latest: ({ promise: AnyPromise } & Record<'parent' | 'awaitedIn', PromiseNode | undefined>) | undefined
+  /** By subscriber: the promises whose `claims` run when the function blocks. */
+  readonly #claimed = new Map<PromiseNode, PromiseNode>()
   /** The branch whose function `ctx.race` is calling. */
   #entered: Branch | undefined
   /** The number of promises in this activation. */
@@ -122,6 +114,8 @@ export class PromiseGraph {
     const blocked = untilBlocked()
     resume()
     await blocked
+    for (const { claims = [] } of this.#claimed.values()) for (const claim of claims.splice(0)) claim()
+    this.#claimed.clear()
     this.#activation += 1
   }
 
@@ -186,15 +180,14 @@ export class PromiseGraph {
   }
 
   /**
-   * The async function that awaits this operation, directly or through others, if it has lost a race. V8 does not link an `await`
+   * The async function that awaits this operation, directly or through others, if it has lost `Promise.race`. V8 does not link an `await`
    * to the promise of its function, so a callback that is attached between the call of that function and its race also counts.
    */
-  loserAwaiting(operation: AnyPromise): LosingHelper | undefined {
+  loserAwaiting(operation: AnyPromise): Losers | undefined {
     const scopes = new Set([this.#nodeOf(operation).awaitedIn])
     for (const scope of scopes) {
       if (scope === undefined) break
-      if (scope.resolvedIn === undefined && hasLost(scope, () => true))
-        return { id: scope.order, ...claimable([scope]) }
+      if (scope.resolvedIn === undefined && hasLost(scope, race => !race.isDeclared)) return [scope]
       scopes.add(scope.awaitedIn)
     }
     return undefined
@@ -206,19 +199,15 @@ export class PromiseGraph {
     if (!this.#hasLostConsumer(promise) || this.hasLostRace(promise, true)) this.#watched = []
   }
 
-  /** Call it after that activation. Undefined if it has completed nothing that had already lost a race. */
-  takeResolvedLosers(): ResolvedLosers | undefined {
+  /** Call it after that activation. Undefined if it has completed nothing that had already lost a race. `isContinuing`: a callback of a loser has not finished. */
+  takeResolvedLosers(): { readonly losers: Losers; readonly isContinuing: boolean } | undefined {
     const resolved = this.#watched ?? []
     this.#watched = undefined
     const isEarlier = ({ resolvedIn = 0 }: PromiseNode): boolean => resolvedIn < this.#activation - 1
     const losers = resolved.filter(node => hasLost(node, isEarlier))
     if (losers.length === 0) return undefined
-    return {
-      isContinuing: losers.some(({ successors = [] }) =>
-        successors.some(next => next.isCallback && next.resolvedIn === undefined),
-      ),
-      ...claimable(resolved),
-    }
+    const isPendingCallback = (next: PromiseNode) => next.isCallback && next.resolvedIn === undefined
+    return { losers: resolved, isContinuing: losers.some(one => one.successors?.some(isPendingCallback)) }
   }
 
   /** Whether a branch that has lost a race still awaits the promise. */
@@ -251,12 +240,12 @@ export class PromiseGraph {
     while (roots.at(-1)?.resolvedIn !== undefined) roots.pop()
     const root = input && this.#mayBeCombined(parent, input) ? roots.at(-1) : undefined
     const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
-    this.#latest = { promise, parent: combinator ? undefined : input }
+    this.#latest = { promise, parent: combinator ? undefined : input, awaitedIn: input?.awaitedIn }
     if (input === undefined) return void roots.push(node)
     input.awaitedIn = combinator ? root : node.scope
     this.#unhandled.delete(input)
     this.#wake(input)
-    if (input.claims !== undefined) for (const claim of input.claims.splice(0)) claim()
+    if (input.claims?.length) this.#claimed.set(node, input)
     if (input.successors?.slice(-1).some(isDeadEnd)) input.hasLostBefore = true
     const derived = root && combinator ? Object.assign(root, { combinator }) : node
     if (derived.sources === undefined) derived.sources = [input]
@@ -280,7 +269,9 @@ export class PromiseGraph {
       scope = input.scope
       latestScope = { scope }
     }
-    while (scope !== undefined && (scope.resolvedIn ?? scope.sources) !== undefined) scope = scope.scope
+    if (input !== undefined) input.subscribedIn = microtasks
+    while (scope && ((scope.resolvedIn ?? scope.sources) !== undefined || scope.subscribedIn === microtasks))
+      scope = scope.scope
     if (scope !== undefined) node.scope = scope
     if (input !== undefined) return
     node.order = ++this.#roots
@@ -361,8 +352,11 @@ export class PromiseGraph {
     if (promise !== this.#latest?.promise) return
     // It wraps a constant. For `await 1`, V8 reports the enclosing function's promise as its parent, which is no consumer.
     node.sources = []
-    const { parent } = this.#latest
-    if (parent !== undefined && parent.resolvedIn === undefined) removeConsumer(parent, node)
+    const { parent, awaitedIn } = this.#latest
+    if (parent === undefined || parent.resolvedIn !== undefined) return
+    removeConsumer(parent, node)
+    this.#claimed.delete(node)
+    latestScope = { scope: Object.assign(parent, { awaitedIn, subscribedIn: undefined }) }
   }
 
   /** The function may await a rejected promise much later. Until then, the rejection must not end the process. */
@@ -418,15 +412,12 @@ export class PromiseGraph {
   }
 }
 
-function claimable(losers: readonly PromiseNode[]): Losers {
-  return {
-    onClaim: claim => {
-      const nodes = new Set(losers)
-      for (const node of nodes) {
-        node.claims = [...(node.claims ?? []), claim]
-        for (const next of node.successors ?? []) if (!isDeadEnd(next)) nodes.add(next)
-      }
-    },
+/** `claim` runs when the function subscribes to one of the promises again. */
+export function onClaim(losers: Losers, claim: () => void): void {
+  const nodes = new Set(losers)
+  for (const node of nodes) {
+    node.claims = [...(node.claims ?? []), claim]
+    for (const next of node.successors ?? []) if (!isDeadEnd(next)) nodes.add(next)
   }
 }
 
@@ -511,6 +502,7 @@ let latestScope: Pick<PromiseNode, 'scope'> | undefined
 
 /** The promise whose callback or `await` is running. */
 let running: AnyPromise | undefined
+let microtasks = 0
 
 function currentGraph(): PromiseGraph | undefined {
   const graph = (currentWorkflow() as { readonly promises: PromiseGraph } | undefined)?.promises
@@ -538,6 +530,7 @@ function untilBlocked(): Promise<void> {
     init: onInit,
     before: promise => {
       running = promise
+      microtasks += 1
       latestScope = undefined
       if (roots.length > 0) roots = []
     },

@@ -35,7 +35,7 @@ import { FailureTracker, type Reaction } from './failure-tracker.ts'
 import { LoopGuard } from './loop-guard.ts'
 import type { LostSignal } from './lost-signals.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
-import { type Branch, type LosingHelper, PromiseGraph, untilIdle } from './promise-graph.ts'
+import { type Branch, type Losers, onClaim, PromiseGraph, untilIdle } from './promise-graph.ts'
 import { isStopped, race } from './race.ts'
 import { ResultOrder } from './result-order.ts'
 
@@ -136,7 +136,7 @@ export class Replay {
   #nowMs: number
   #undoing: ReadonlySet<string> = new Set()
   /** The requests that never start, because they followed the function's return, or the loss of their branch. */
-  readonly #ignored = new Set<string>()
+  readonly #ignored = new Map<string, Pending>()
   #hasReadClock = false
   #isActive = false
   #isOrdered = true
@@ -261,7 +261,7 @@ export class Replay {
     else this.#unsettled.set(name, pending)
     // The result would not reflect a further effect, and the run could repeat it after `continueAs`.
     if (hasLost || (this.deferredEnding !== undefined && request.cancellable !== false))
-      this.#ignored.add(name)
+      this.#ignored.set(name, pending)
     else this.#schedule(pending)
     return { name, promise: pending.settle.promise as Promise<never> }
   }
@@ -419,28 +419,22 @@ export class Replay {
   }
 
   /** [WF26] Call it after the function has seen the signal. `helper` is the losing async function that has awaited it. */
-  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean, helper: LosingHelper | undefined): void {
+  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean, helper: Losers | undefined): void {
     const resolved = this.promises.takeResolvedLosers()
     const hasRequests = this.#latestRequests.length > 0
     // If all losers have ended, the requests come from other code, which the signal has also reached.
     if (hasRequests && resolved?.isContinuing === false) return
-    const losers = resolved ?? helper
+    const losers = resolved?.losers ?? helper
     if (losers === undefined && !isWithdrawn) return
     const continuedIn = hasRequests ? (resolved === undefined ? 'helper' : 'callback') : undefined
-    // A helper may take any number of signals in a loop, and one of each name is enough to park the run.
-    const isSimilar = (other: LostSignal): boolean =>
-      other.continuedIn === 'helper' &&
-      other.helperId === helper?.id &&
-      other.entry.received === entry.received
-    if (continuedIn === 'helper' && [...this.lostSignals.values()].some(isSimilar)) return
-    this.lostSignals.set(entry.name, { entry, isWithdrawn, continuedIn, helperId: helper?.id })
-    losers?.onClaim(() => this.lostSignals.delete(entry.name))
+    this.lostSignals.set(entry.name, { entry, isWithdrawn, continuedIn })
+    onClaim(losers ?? [], () => this.lostSignals.delete(entry.name))
   }
 
-  /** [WF26] Whether the signal would reach code that has lost no race. A helper may have passed it on to `continueAs`. */
-  needsSignal({ entry: { received: name }, continuedIn }: LostSignal): boolean {
+  /** [WF26] Whether the signal would reach code that has lost no race. After `continueAs`, any `receive` may need it. */
+  needsSignal({ entry: { received: name } }: LostSignal): boolean {
     const ending = this.ending ?? this.deferredEnding
-    if (ending !== undefined) return ending.type === 'continue' && continuedIn !== 'helper'
+    if (ending !== undefined) return ending.type === 'continue'
     return [...this.receives.values()].some(
       ({ accepts, settle: { promise } }) =>
         accepts?.some(one => one === name) &&
@@ -543,7 +537,7 @@ export class Replay {
   }
 
   #match({ name, kind, accepts, child }: Operation, recorded: string): Pending | undefined {
-    const request = this.requestNamed(name)
+    const request = this.requestNamed(name) ?? this.#adopt(name)
     const isSame =
       request?.kind === kind &&
       (request.kind !== 'wait' || request.accepts?.join() === accepts?.join()) &&
@@ -555,6 +549,16 @@ export class Replay {
       `${recorded} ${describe(kind, name, detail)}, but the code ${this.summary}: restore it, or test ctx.version`,
     )
     return undefined
+  }
+
+  /** [WF26] A loser has started this operation under `Promise.race`, before `ctx.race` was deployed. */
+  #adopt(name: string): Pending | undefined {
+    const request = this.#ignored.get(name)
+    if (request === undefined) return undefined
+    this.#ignored.delete(name)
+    this.#unsettled.set(name, request)
+    if (request.kind !== 'change') this.#addPending(request)
+    return request
   }
 
   /** What the function wants next. */
