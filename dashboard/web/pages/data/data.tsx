@@ -1,39 +1,21 @@
-/** [DB19] Actor types and keyspaces, the keys of the selected one, and the data of the selected key. */
-import { isApplication } from '@synod/cluster/overview'
 import { memo, type ReactNode, useEffect } from 'react'
 import type { ValueOf } from '../../../server/views/index.ts'
-import { LiveOnly } from '../../components/live-only.tsx'
+import { LiveOnlyPage } from '../../components/live-only.tsx'
 import { digits } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { useTimeSelection } from '../../time-selection/selection.ts'
 import { ListItem, type Selection, type Source, useSelection } from './data-parts.tsx'
 import { Details } from './details.tsx'
 import { KeyList } from './key-list.tsx'
 
 export function Data(): ReactNode {
   return (
-    <div className="px-6 pt-3 pb-4">
-      <h1 className="sr-only">Data</h1>
-      <Content />
-    </div>
+    <LiveOnlyPage name="Data" unavailable="Stored data is available only in the live view.">
+      {hasApplication => <Browser hasActors={hasApplication} />}
+    </LiveOnlyPage>
   )
-}
-
-function Content(): ReactNode {
-  const { isLive } = useTimeSelection()
-  const news = useView('overview')
-  if (news.value === undefined)
-    return (
-      <ViewBoundary news={news} reading="Loading data">
-        {() => null}
-      </ViewBoundary>
-    )
-  if (!isLive || news.value.recorded !== undefined)
-    return <LiveOnly title="Stored data is available only in the live view." />
-  return <Browser hasActors={isApplication(news.value)} />
 }
 
 /** Memoized, because the overview changes four times a second. */
