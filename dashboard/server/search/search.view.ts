@@ -1,9 +1,11 @@
 /** What a reader may mean by a few letters: requests by their title, events by their words, actors by type and key. */
-import { isRead } from '@synod/cluster/cli'
+
+import { isRead, listActors, listActorTypes } from '@synod/cluster/cli'
+import { rowKey } from '@synod/cluster/edge'
 import { isApplication } from '@synod/cluster/overview'
 import { z } from 'zod'
 import { nameOfRequest, titleOfRequest } from '../../shared/request-names.ts'
-import { findInstances } from '../actors/instances.view.ts'
+import { unreadable } from '../actors/sagas.view.ts'
 import { eventsOf } from '../history/events.ts'
 import type { Requests } from '../requests/requests.ts'
 import { type Sources, view } from '../views/view.ts'
@@ -69,9 +71,24 @@ async function eventsLike(words: string, { cluster, eventLogs }: Sources): Promi
   return Object.fromEntries(alike.slice(-most).toReversed())
 }
 
+/** `text`: a prefix of the key, or of `type/key`. */
 async function actorsLike(text: string, { cluster }: Sources): Promise<SearchView['actors']> {
   if (!isApplication(await cluster.overview())) return {}
-  const { instances } = await findInstances(cluster, text, most)
-  const found = Object.entries(instances)
-  return Object.fromEntries(found.map(([id, { type, key }]) => [id, `${type}/${key}`]))
+  const running = await cluster.running()
+  const { types } = await listActorTypes(running).catch(unreadable)
+  const queries = types.flatMap(({ type }) => {
+    if (`${type}/`.startsWith(text)) return [{ type, prefix: '' }]
+    const qualified = text.startsWith(`${type}/`) ? [{ type, prefix: text.slice(type.length + 1) }] : []
+    return [...qualified, { type, prefix: text }]
+  })
+  const found: Record<string, string> = {}
+  for (const query of queries) {
+    const limit = most - Object.keys(found).length
+    if (limit === 0) break
+    const { actors, next } = await listActors(running, { ...query, limit }).catch(unreadable)
+    for (const { type, key, version, isInvalid } of actors)
+      if (!isInvalid && version > 0) found[rowKey(type, key)] = `${type}/${key}`
+    if (next !== undefined) break
+  }
+  return found
 }

@@ -6,8 +6,7 @@ import { messages } from '../actions/messages.view.ts'
 import { stories } from '../actions/scenarios.view.ts'
 import { actor, rows } from '../actors/actor.view.ts'
 import { actors } from '../actors/actors.view.ts'
-import { instances } from '../actors/instances.view.ts'
-import { saga, sagas } from '../actors/sagas.view.ts'
+import { sagas } from '../actors/sagas.view.ts'
 import { overview } from '../cluster/overview.view.ts'
 import { traceLosses } from '../collector/losses.view.ts'
 import {
@@ -57,7 +56,6 @@ export const views = {
   heat,
   incidents,
   indexes,
-  instances,
   keys,
   keyspaces,
   load,
@@ -76,7 +74,6 @@ export const views = {
   requests,
   run,
   runs,
-  saga,
   sagas,
   search,
   shards,
