@@ -10,6 +10,13 @@ export {
 } from '../client/errors.ts'
 export type { ReadOptions } from '../client/read-options.ts'
 export type { BackupEncryption } from '../config/backup.ts'
+export type {
+  QueueLimits,
+  QueueStatus,
+  QueueWaitReason,
+  StepState,
+  StepStatus,
+} from '../node/admin/saga-messages.ts'
 export type { App as Application } from './application/application.ts'
 export type { Logger, PinoLogger } from './application/logger.ts'
 export { type Connected, type ConnectionOptions, connect } from './connect/connect.ts'
@@ -100,7 +107,7 @@ export {
   type StartOptions,
   type WithArgs,
 } from './model/jobs/definition.ts'
-export { type Queue, type QueueDefinition, type QueueLimits, queue } from './model/queues/definition.ts'
+export { type Queue, type QueueDefinition, queue } from './model/queues/definition.ts'
 export type {
   Database,
   EntriesOptions,
@@ -141,10 +148,10 @@ export {
   StepFailed,
   Undone,
 } from './model/sagas/errors.ts'
-export type { RunRetention, SagaFailure, SagaState, StepState } from './model/sagas/journal.ts'
+export type { RunRetention, SagaFailure, SagaState } from './model/sagas/journal.ts'
 export type { RunPhase } from './model/sagas/phase.ts'
 export type { RunSnapshot } from './model/sagas/run-outcome.ts'
-export type { SagaStatus, StepStatus } from './model/sagas/status.ts'
+export type { SagaStatus } from './model/sagas/status.ts'
 export type { SignalOutcome } from './model/sagas/waits.ts'
 export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
@@ -163,8 +170,6 @@ export {
   workflow,
 } from './model/workflows/definition.ts'
 export { IncompleteResult } from './queries/omissions.ts'
-export type { QueueStatus } from './queues/queue-store.ts'
-export type { QueueWaitReason } from './queues/wait-reasons.ts'
 export type {
   CancelOptions,
   CheckResult,

@@ -58,7 +58,7 @@ export {
   type SagaDetails,
   type SignalBody,
   type SignalResult,
-  type StepDetails,
+  type StepStatus,
   sagaCommands,
 } from '../node/admin/saga-messages.ts'
 export { type WorkerStatus, workerName, workerTypes } from '../node/admin/worker-messages.ts'

@@ -1,5 +1,6 @@
 /** Detects a cluster that cannot make progress: too few nodes answer, or a group has no leader. */
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { answered, askAll, type NodeAnswer } from '../admin-client/ask-nodes.ts'
 import type { FoundCluster } from '../admin-client/find-cluster.ts'
 import type { GroupRow } from '../node/admin/admin.ts'
@@ -17,7 +18,8 @@ export async function whenStuck(
 ): Promise<void> {
   let fineAt = performance.now()
   while (!signal.aborted) {
-    await pause(pollMs, signal)
+    // It rejects only when the signal aborts.
+    if (await sleep(pollMs, false, { signal }).catch(() => true)) return
     const why = whyStuck(await askAll<readonly GroupRow[]>(found, '/groups'))
     if (why === undefined) fineAt = performance.now()
     else if (performance.now() - fineAt >= giveUpMs && !signal.aborted) throw new Failure(why)
@@ -31,14 +33,4 @@ export function whyStuck(told: readonly NodeAnswer<readonly GroupRow[]>[]): stri
   if (answered(told).length * 2 <= told.length) return `no majority${who}`
   const alone = summarize(told).filter(({ leader }) => leader === null)
   return alone.length === 0 ? undefined : `no leader for ${alone.map(({ group }) => group).join(', ')}${who}`
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise(resolve => {
-    const timer = setTimeout(resolve, ms)
-    signal.addEventListener('abort', () => {
-      clearTimeout(timer)
-      resolve()
-    })
-  })
 }

@@ -70,11 +70,6 @@ export class Router {
     return this.#map === undefined ? undefined : locate(this.#map, keyspace, key)?.group
   }
 
-  /** Like `toGroup`, for the group of a key. */
-  to(keyspace: string, key: string): Connection {
-    return this.toGroup(this.groupOf(keyspace, key))
-  }
-
   /** The connection to the group's leader, or else to a node that knows the leader, or else any. */
   toGroup(group: string | undefined): Connection {
     const leader = group === undefined ? undefined : this.#leaders.leaderOf(group)

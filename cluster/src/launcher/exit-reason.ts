@@ -1,5 +1,7 @@
 /** Finds the exit reason of a node's process, where only the operating system or the log's tail has it. */
-import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs'
+
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { readOrEmpty } from '../process/port-holder.ts'
 
 const tailBytes = 16_384
 
@@ -16,14 +18,6 @@ export function exitReason(status: string, logFile: string, killsBefore: number)
 /** The number of out-of-memory kills on this machine, or 0 if it is unavailable. */
 export function memoryKills(): number {
   return Number(/^oom_kill (\d+)$/m.exec(readOrEmpty('/proc/vmstat'))?.[1] ?? 0)
-}
-
-function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return ''
-  }
 }
 
 function readTail(path: string): string {

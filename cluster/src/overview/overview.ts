@@ -83,7 +83,7 @@ export interface NodeView {
   readonly hears: number
   /** Since when one of its delays has been long, and much longer than at another node. */
   readonly slowSinceMs?: number
-  /** Absent if it is not slow, or if its release does not report the cause. */
+  /** Absent if it is not slow, or if an old recording lacks the cause. */
   readonly slowCause?: DelayCause
   /** The measurement that makes it slow, in a sentence. */
   readonly slowReason?: string

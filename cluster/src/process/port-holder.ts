@@ -10,9 +10,9 @@ export interface Holder {
 export function portHolder(port: number, proc = '/proc'): Holder | undefined {
   const inodes = listeningInodes(port, proc)
   if (inodes.size === 0) return undefined
-  for (const pid of entries(proc)) {
+  for (const pid of entriesOrEmpty(proc)) {
     if (!/^\d+$/.test(pid)) continue
-    if (entries(`${proc}/${pid}/fd`).some(fd => inodes.has(linkOf(`${proc}/${pid}/fd/${fd}`)))) {
+    if (entriesOrEmpty(`${proc}/${pid}/fd`).some(fd => inodes.has(linkOf(`${proc}/${pid}/fd/${fd}`)))) {
       return { pid: Number(pid), command: commandOf(Number(pid), proc) }
     }
   }
@@ -21,7 +21,7 @@ export function portHolder(port: number, proc = '/proc'): Holder | undefined {
 
 /** The command line of a process, with its arguments joined by spaces. Empty if the process is gone. */
 export function commandOf(pid: number, proc = '/proc'): string {
-  return read(`${proc}/${pid}/cmdline`).split('\0').join(' ').trim()
+  return readOrEmpty(`${proc}/${pid}/cmdline`).split('\0').join(' ').trim()
 }
 
 /** The data folder of a Synod cluster, from the command line of its launcher, of a node or of the dashboard. */
@@ -38,7 +38,7 @@ export function isStandaloneDashboard(command: string): boolean {
   const file = /\/main\.[jt]s (.+\/dashboard\/dashboard\.json)$/.exec(command)?.[1]
   if (file === undefined) return false
   try {
-    return JSON.parse(read(file)).launcher === undefined
+    return JSON.parse(readOrEmpty(file)).launcher === undefined
   } catch {
     // The folder can be deleted while the process runs.
     return false
@@ -51,7 +51,7 @@ function listeningInodes(port: number, proc: string): Set<string> {
   const wanted = port.toString(16).toUpperCase().padStart(4, '0')
   const inodes = new Set<string>()
   for (const table of ['tcp', 'tcp6']) {
-    for (const line of read(`${proc}/net/${table}`).split('\n').slice(1)) {
+    for (const line of readOrEmpty(`${proc}/net/${table}`).split('\n').slice(1)) {
       const columns = line.trim().split(/\s+/)
       if (columns[3] === listening && columns[1]?.split(':')[1] === wanted)
         inodes.add(`socket:[${columns[9]}]`)
@@ -61,14 +61,14 @@ function listeningInodes(port: number, proc: string): Set<string> {
 }
 
 // Processes come and go, and those of other users are unreadable, so unreadable files count as missing.
-function read(path: string): string {
+export function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch {
     return ''
   }
 }
-function entries(path: string): string[] {
+export function entriesOrEmpty(path: string): string[] {
   try {
     return readdirSync(path)
   } catch {

@@ -1,9 +1,8 @@
 /** Identifies a process by its pid and its start time, so that a reused pid is not mistaken for it. */
 
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
 import { codeOf, Failure } from './failure.ts'
-import { commandOf } from './port-holder.ts'
+import { commandOf, entriesOrEmpty, readOrEmpty } from './port-holder.ts'
 
 export interface ProcessId {
   readonly pid: number
@@ -109,12 +108,8 @@ function askPs(pid: number): PsEntry | undefined {
 const hasProc = (): boolean => beganOf(process.pid) !== ''
 
 function bootId(): string | undefined {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
-  } catch {
-    // A sandbox may hide `/proc/sys`.
-    return undefined
-  }
+  // A sandbox may hide `/proc/sys`.
+  return readOrEmpty('/proc/sys/kernel/random/boot_id').trim() || undefined
 }
 
 /**
@@ -122,12 +117,8 @@ function bootId(): string | undefined {
  * the start time is the 20th.
  */
 function statOf(pid: number): string[] {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  } catch {
-    return []
-  }
+  const stat = readOrEmpty(`/proc/${pid}/stat`)
+  return stat === '' ? [] : stat.slice(stat.lastIndexOf(')') + 2).split(' ')
 }
 /** 0 if the process is gone, or has no parent. */
 export const parentOf = (pid: number): number => Number(statOf(pid)[1] ?? 0)
@@ -147,15 +138,7 @@ const beganOf = (pid: number) => statOf(pid)[19] ?? ''
  * has ended. The other threads hold its ports and files until they have ended, too.
  */
 function isOver(pid: number): boolean {
-  return statOf(pid)[0] === 'Z' && threadsOf(pid) <= 1
-}
-
-function threadsOf(pid: number): number {
-  try {
-    return readdirSync(`/proc/${pid}/task`).length
-  } catch {
-    return 0
-  }
+  return statOf(pid)[0] === 'Z' && entriesOrEmpty(`/proc/${pid}/task`).length <= 1
 }
 
 /** Whether all processes are gone within the time. */

@@ -1,25 +1,14 @@
 /** Follows the actors of all nodes while somebody watches them: their counters, and a sample of their newest messages. */
+
 import { answered, askAll } from '@synod/cluster/cli'
+import type { ActorRow } from '@synod/cluster/edge'
 import type { Cluster } from '../cluster/cluster.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 import { SharedPoll } from '../cluster/shared-poll.ts'
 import { createYielder } from '../traces/yield.ts'
 import { type ActorWork, type Message, NodeWork } from './node-work.ts'
 
-/** What a node tells of an actor. */
-interface Summary {
-  readonly id: string
-  readonly type: string
-  readonly status: string
-  readonly mailbox: number
-  readonly handled: number
-  readonly restarts: number
-  readonly lastError?: string
-  /** What it is there for. Absent if its name says it all. */
-  readonly purpose?: string
-}
-
-export interface ActorSeen extends Summary {
+export interface ActorSeen extends ActorRow {
   readonly node: string
   readonly perSecond: number
   readonly longestWaitMs: number
@@ -57,7 +46,7 @@ export class Actors {
   async #look(): Promise<readonly ActorSeen[]> {
     const found = await this.#cluster.running()
     const [told, work] = await Promise.all([
-      askAll<readonly Summary[]>(found, '/actors'),
+      askAll<readonly ActorRow[]>(found, '/actors'),
       Promise.all(found.nodes.map(async ({ id, url }) => [id, await this.#read(id, url)] as const)),
     ])
     const works = new Map(work)
@@ -70,7 +59,7 @@ export class Actors {
     )
   }
 
-  #actor(node: string, summary: Summary, work: ActorWork | undefined, before: Counted): ActorSeen {
+  #actor(node: string, summary: ActorRow, work: ActorWork | undefined, before: Counted): ActorSeen {
     const key = `${node}/${summary.id}`
     const now = { handled: summary.handled, atMs: performance.now() }
     this.#handled.set(key, now)

@@ -5,12 +5,12 @@ import {
   runKind,
   type SagaCommandName,
   type SagaDetails,
-  type StepDetails,
+  type StepStatus,
 } from '@synod/cluster/cli'
 import { decodeJournal, decodeOnce, onceType, sagaStatusOf } from '@synod/cluster/edge'
 import { displayedState } from '@synod/cluster/overview'
 
-export interface SagaStep extends Omit<StepDetails, 'result'> {
+export interface SagaStep extends Omit<StepStatus, 'result'> {
   /** JSON. */
   readonly result?: string
 }
@@ -62,7 +62,7 @@ export function sagaView(details: SagaDetails): SagaView {
   }
 }
 
-export function stepView({ result, ...step }: StepDetails): SagaStep {
+export function stepView({ result, ...step }: StepStatus): SagaStep {
   return { ...step, ...(result !== undefined && { result: JSON.stringify(result) }) }
 }
 
@@ -70,7 +70,7 @@ function onceView(key: string, state: object): SagaView | undefined {
   const record = decodeOnce(state)
   if (record === undefined) return undefined
   const { result, isExpired } = record
-  const step: StepDetails = {
+  const step: StepStatus = {
     name: 'transaction',
     state: 'done',
     failedAttempts: 0,

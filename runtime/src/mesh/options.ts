@@ -21,7 +21,7 @@ export interface PeerAddress {
   readonly id: NodeId
   readonly host: string
   readonly port: number
-  /** If the peer shares its server with others: the part of the path before `/mesh`. */
+  /** If the peer shares its server with others: the part of the path before `/mesh`, for example `/_synod`. */
   readonly path?: string
   /** Whether its server speaks TLS. */
   readonly isSecure?: boolean

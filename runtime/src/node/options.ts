@@ -11,20 +11,12 @@ import type { Wait } from '../membership/data-loss-detection.ts'
 import type { WitnessLists } from '../membership/witnesses.ts'
 import type { ConfigCheck } from '../mesh/config-check.ts'
 import type { ExchangeMessage } from '../mesh/exchange.ts'
-import type { LinkStatus, Log, MeshLimits } from '../mesh/options.ts'
+import type { LinkStatus, Log, MeshLimits, PeerAddress } from '../mesh/options.ts'
 import type { Recorder } from '../recorder/recorder.ts'
 import type { Identity, Sighting, Storage, StoreSpace } from '../storage/storage.ts'
 
-export interface MemberAddress {
+export interface MemberAddress extends Omit<PeerAddress, 'id'> {
   readonly id: string
-  readonly host: string
-  readonly port: number
-  /** If the node shares its server with others: the part of the path before `/mesh`, for example `/_synod`. */
-  readonly path?: string
-  /** Whether its server speaks TLS. */
-  readonly isSecure?: boolean
-  /** Nobody needs it any more. If it is away, it may stay so. */
-  readonly hasLeft?: boolean
 }
 
 export interface NodeObserver extends Observer {

@@ -33,8 +33,7 @@ export interface MemoryDisk {
   writeError?(name: string, batch: StateBatch): StorageError | undefined
   /** [DF60] False makes a background write wait. It requires `schedule`. */
   hasSpace?(name: string, batch: StateBatch): boolean
-  committed?(name: string, batches: readonly StateBatch[]): void
-  removed?(name: string): void
+  committed?(): void
 }
 
 export interface MemoryFileData extends ImportTarget {
@@ -99,14 +98,14 @@ export class MemoryStateFiles implements HostedStateFiles {
     assert(/^[0-9a-z]+$/.test(name), `invalid name of a state file: ${name}`)
     this.remove(name)
     this.#files.set(name, { contents: emptyContents, uncommitted: [], corruption: undefined })
-    this.disk.committed?.(name, [])
+    this.disk.committed?.()
     return new MemoryFile(this, name)
   }
 
   remove(name: string): void {
     this.#queue = this.#queue.filter(write => write.name !== name)
     for (const snapshot of this.#snapshots) if (snapshot.name === name) snapshot.release()
-    if (this.#files.delete(name)) this.disk.removed?.(name)
+    this.#files.delete(name)
   }
 
   reset(onError?: (error: StorageError) => void): void {
@@ -263,7 +262,7 @@ export class MemoryStateFiles implements HostedStateFiles {
     file.uncommitted = batch.commit ? [] : batches
     if (batch.commit) {
       file.contents = withBatches(file.contents, batches)
-      this.disk.committed?.(name, batches)
+      this.disk.committed?.()
     }
   }
 

@@ -1,9 +1,9 @@
 /** Interprets the scan of a corrupt state file by the layout of a store (format.ts). */
 import { type DamageScan, decode, type LostRange } from '@synod/runtime/protocol'
-import { endOf, headerKey, rowPrefix } from './format.ts'
+import { endOfPrefix, headerKey, rowPrefix } from './format.ts'
 import type { PlacedRow } from './snapshot.ts'
 
-const rowsEnd = endOf(rowPrefix)
+const rowsEnd = endOfPrefix(rowPrefix)
 const portionBytes = 256 << 10
 
 /** Whether the range can hold neither replicated rows nor the header. */

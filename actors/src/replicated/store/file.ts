@@ -30,7 +30,7 @@ import {
 import {
   decodeRow,
   encodeHeader,
-  endOf,
+  endOfPrefix,
   headerKey,
   pagesBetween,
   readHeader,
@@ -106,20 +106,20 @@ function useLocalFileRows({ local }: StoreData): void {
 function* residentRows(store: StoreData): Generator<readonly [key: string, value: unknown]> {
   const skipped = [...store.tables.values()].filter(table => !table.isResident)
   let from = rowPrefix
-  for (const to of [...skipped.map(table => table.filePrefix), endOf(rowPrefix)]) {
+  for (const to of [...skipped.map(table => table.filePrefix), endOfPrefix(rowPrefix)]) {
     for (const { keys, values } of pagesBetween(store, from, to)) {
       // A copy, because application code can change decoded bytes.
       for (const [at, key] of keys.entries())
         yield [key.slice(rowPrefix.length), decodeRow(store, Buffer.from(values[at] as Uint8Array))]
     }
-    from = endOf(to)
+    from = endOfPrefix(to)
   }
 }
 
 /** For a table that the writer of the file did not declare. */
 function countRows(store: StoreData, { filePrefix }: TableData): number {
   let count = 0
-  for (const { keys } of pagesBetween(store, filePrefix, endOf(filePrefix))) count += keys.length
+  for (const { keys } of pagesBetween(store, filePrefix, endOfPrefix(filePrefix))) count += keys.length
   return count
 }
 

@@ -40,7 +40,7 @@ export function accessTo(reader: StateReader): FileAccess {
 }
 
 /** The lowest key above all keys with this prefix, which ends in an ASCII character. */
-export function endOf(prefix: string): string {
+export function endOfPrefix(prefix: string): string {
   return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
 }
 

@@ -1,9 +1,9 @@
 /** Builds, revalidates and deletes indexes in bounded steps (IX2, IX5, IX6). */
 
 import { reportChanges, type StoreData } from './data.ts'
+import { endOfPrefix } from './format.ts'
 import {
   adoptDefinitions,
-  endOfPrefix,
   type Index,
   type IndexedMachine,
   type Indexes,

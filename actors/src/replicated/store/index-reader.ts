@@ -1,11 +1,12 @@
 /** Access to the indexes of a live store, for leader sides and for the host of a replica. `apply` must not use it. */
+
 import { assert } from '@synod/runtime/protocol'
 import type { ReadonlyStore } from '../state-machine.ts'
 import { reportChanges, type StoreData } from './data.ts'
 import { dirtyBytes } from './file.ts'
+import { endOfPrefix } from './format.ts'
 import {
   adoptDefinitions,
-  endOfPrefix,
   failedRows,
   firstPass,
   type Index,

@@ -103,11 +103,6 @@ export function prefixOf({ id }: Pick<Index, 'id'>, part: 'e' | 'n' | 'r' | ''):
   return `${id}:${part}`
 }
 
-/** The first string above all that have this prefix, which must not end with U+FFFF. */
-export function endOfPrefix(prefix: string): string {
-  return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
-}
-
 /** A store that has never had an index gets no index state. */
 export function loadCatalog(store: StoreData, machine: IndexedMachine): void {
   const catalog = localTable(store).get(catalogRow) as Catalog | undefined

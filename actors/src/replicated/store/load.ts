@@ -4,7 +4,7 @@
  */
 import { encode, type StateBatch, type StateFile } from '@synod/runtime/protocol'
 import type { TableLayout } from './data.ts'
-import { accessTo, encodeHeader, endOf, headerKey, pagesBetween, rowPrefix } from './format.ts'
+import { accessTo, encodeHeader, endOfPrefix, headerKey, pagesBetween, rowPrefix } from './format.ts'
 import type { PlacedRow } from './snapshot.ts'
 
 export interface Loader {
@@ -48,7 +48,7 @@ export function finishLoad({ counts }: Loader, meta: unknown): StateBatch {
 export function finishLoadSync(file: StateFile, machine: TableLayout, meta: unknown): number {
   file.writeSync({ keys: [], values: [], commit: true })
   const loader = newLoader(machine)
-  for (const { keys } of pagesBetween(accessTo(file), rowPrefix, endOf(rowPrefix))) {
+  for (const { keys } of pagesBetween(accessTo(file), rowPrefix, endOfPrefix(rowPrefix))) {
     for (const key of keys) countRow(loader, key)
   }
   file.writeSync(finishLoad(loader, meta))

@@ -1,7 +1,7 @@
 /** [RM24] Reads the rows of one page of a query. A long page leaves the cache to the rows that calls need. */
 import type { StatePage } from '@synod/runtime/protocol'
 import { Entry, lookUp, type StoreData, type TableData, valueIn } from './data.ts'
-import { decodeRow, endOf, readPage, readRow } from './format.ts'
+import { decodeRow, endOfPrefix, readPage, readRow } from './format.ts'
 import { positionIn } from './sorted-keys.ts'
 
 export interface ReadPlan {
@@ -89,7 +89,7 @@ export class RowReader<Row> {
     if (!this.#readsAhead) return undefined
     this.#page = readPage(this.#data, {
       from: key,
-      to: endOf(this.#table.filePrefix),
+      to: endOfPrefix(this.#table.filePrefix),
       maxRows: Math.min(Math.max(readAhead.minRows, 2 * lastRows), readAhead.maxRows),
       maxBytes: readAhead.maxBytes,
     })

@@ -1,7 +1,7 @@
 /** Scans of a store: the names in memory, merged with pages of the file. They bypass the cache. */
 import type { StatePage } from '@synod/runtime/protocol'
 import { type StoreData, sortNames, type TableData, valueIn } from './data.ts'
-import { decodeRow, endOf, readPage } from './format.ts'
+import { decodeRow, endOfPrefix, readPage } from './format.ts'
 import { keyAfter, keyBefore, type SortedKeys } from './sorted-keys.ts'
 
 /** `from` is included and `to` is excluded, in either direction. */
@@ -98,7 +98,7 @@ export class TableCursor {
     let page = this.#checkpoint === frozenNames ? this.#page : undefined
     if (page === undefined || (this.#position === page.keys.length && page.more)) {
       const from = filePrefix + this.#from + (this.#includesFrom ? '' : '\0')
-      const to = this.#to === undefined ? endOf(filePrefix) : filePrefix + this.#to
+      const to = this.#to === undefined ? endOfPrefix(filePrefix) : filePrefix + this.#to
       if (from >= to) return undefined
       const maxRows = this.#pageRows
       page = readPage(this.#data, { from, to, reverse: this.#reverse, maxRows, maxBytes: maxPageBytes })
@@ -135,7 +135,7 @@ export function* tableRanges(
   for (const table of tables.values()) {
     const { prefix } = table
     if (to !== undefined && to <= prefix) break
-    const end = endOf(prefix)
+    const end = endOfPrefix(prefix)
     if (at >= end) continue
     if (at < prefix) yield [rest, { from: at, to: prefix }]
     const last = to !== undefined && to < end ? to.slice(prefix.length) : undefined

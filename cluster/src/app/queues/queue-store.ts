@@ -1,6 +1,7 @@
 /** Reads and updates the queues of an application, across its groups. */
 
 import type { Found } from '../../client/optimistic-retry.ts'
+import type { QueueStatus } from '../../node/admin/saga-messages.ts'
 import type { Group, Points } from '../groups/groups.ts'
 import type { Actor, Ref } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
@@ -32,36 +33,10 @@ import { MissingWorkers } from './missing-workers.ts'
 import { Publisher } from './publisher.ts'
 import type { TicketSource } from './selection.ts'
 import { sourceId, type TicketSourcePorts, TicketSources } from './ticket-sources.ts'
-import { type QueueWaitReason, unavailableGroup, waitReasons } from './wait-reasons.ts'
+import { unavailableGroup, waitReasons } from './wait-reasons.ts'
 import type { LeaseState, Lessee } from './worker-polls.ts'
 
-/** The state of a queue in the whole cluster. */
-export interface QueueStatus {
-  /** The name of the queue. */
-  readonly name: string
-  /** The limits that are in effect. */
-  readonly limits: QueueLimits
-  /** Those among them that `setLimits` has set. */
-  readonly overrides?: QueueLimits
-  /** Present after `pause`. */
-  readonly isPaused?: true
-  /** The end of a pause that `RetryAfter` has requested, in Unix milliseconds. */
-  readonly throttledUntil?: number
-  /** The steps that wait for a slot. */
-  readonly depth: number
-  /** The steps that have a slot, and wait for a worker. */
-  readonly ready: number
-  /** The attempts in progress. */
-  readonly running: number
-  /** The steps that wait for a retry, or are parked. */
-  readonly paused: number
-  /** How long the oldest step has waited for a slot; 0 if none waits. */
-  readonly oldestAgeMs: number
-  /** How many attempts have been given a slot so far. */
-  readonly admitted: number
-  /** Why steps wait for a slot. Missing if none does, and all replication groups are available. */
-  readonly waitReasons?: readonly QueueWaitReason[]
-}
+export type { QueueStatus }
 
 export interface QueueStorePorts extends TicketSourcePorts {
   /** Whether this process runs steps. */

@@ -1,32 +1,11 @@
 /** Explains why the steps of a queue wait (QU23). */
+import type { QueueWaitReason } from '../../node/admin/saga-messages.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { currentLog, limitsOf, type QueueState } from '../model/queues/queue-actor.ts'
 import { codeOf, codeText } from '../model/sagas/lanes.ts'
 import type { QueueCounts } from '../replica/run-index.ts'
 import { sum } from './admission.ts'
 import { Selection, type SelectionPorts } from './selection.ts'
-
-/** One reason why the steps of a queue wait. */
-export interface QueueWaitReason {
-  /** For programs. `throttled` is a pause that `RetryAfter` has requested. Later releases may add causes. */
-  readonly cause:
-    | 'paused'
-    | 'throttled'
-    | 'concurrency'
-    | 'rate'
-    | 'perKey'
-    | 'noWorker'
-    | 'workersBusy'
-    | 'groupUnavailable'
-  /** For operators. */
-  readonly message: string
-  /** With `noWorker`: the type of the runs. */
-  readonly type?: string
-  /** With `noWorker`: the step, unless the runs are workflows. */
-  readonly step?: string
-  /** With `groupUnavailable`: the replication group. The counts of the queue omit its steps. */
-  readonly group?: string
-}
 
 export function unavailableGroup(group: string, stopsQueue: boolean): QueueWaitReason {
   const effect = stopsQueue ? 'the whole queue waits' : 'its steps wait'

@@ -6,7 +6,7 @@ import type {
   SagaDetails,
   SagaId,
   SagaSummary,
-  StepDetails,
+  StepStatus,
 } from '../../node/admin/saga-messages.ts'
 import { runKind } from '../../node/admin/saga-messages.ts'
 import { duration } from '../../text/format.ts'
@@ -59,10 +59,10 @@ export function detailLines(details: SagaDetails): string[] {
   )
 }
 
-export function stepTable(steps: readonly StepDetails[]): string {
+export function stepTable(steps: readonly StepStatus[]): string {
   const optional = [
-    { title: 'queue', value: ({ queue }: StepDetails): string => printable(queue?.name ?? '') },
-    { title: 'child', value: ({ child }: StepDetails): string => (child ? runName(child) : '') },
+    { title: 'queue', value: ({ queue }: StepStatus): string => printable(queue?.name ?? '') },
+    { title: 'child', value: ({ child }: StepStatus): string => (child ? runName(child) : '') },
   ]
   return table(steps, [
     { title: 'step', value: step => printable(step.name) },

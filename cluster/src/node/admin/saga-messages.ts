@@ -1,4 +1,4 @@
-/** The requests and responses of `/admin/sagas`, shared by nodes and their clients. */
+/** The requests and responses of `/admin/sagas`, shared by nodes and their clients. The library exports some. */
 import type { Json } from '@synod/runtime/protocol'
 
 export const sagaCommands = ['cancel', 'retry', 'skip', 'restart'] as const
@@ -89,31 +89,51 @@ export interface NodeSagas {
   readonly replicas: readonly ReplicaSagas[]
 }
 
-/** The library's `StepStatus`, as the lower layers know it. Times are in Unix milliseconds. */
-export interface StepDetails {
+/**
+ * `inDoubt`: a call that has started, and may have happened. `omitted`: its `when` returned false. `skipped`: an operator
+ * waived its compensation.
+ */
+export type StepState =
+  | 'pending'
+  | 'waiting'
+  | 'inDoubt'
+  | 'done'
+  | 'omitted'
+  | 'timedOut'
+  | 'rejected'
+  | 'compensated'
+  | 'skipped'
+
+/** The progress of one saga step. */
+export interface StepStatus {
+  /** The name of the step. */
   readonly name: string
-  readonly state:
-    | 'pending'
-    | 'waiting'
-    | 'inDoubt'
-    | 'done'
-    | 'omitted'
-    | 'timedOut'
-    | 'rejected'
-    | 'compensated'
-    | 'skipped'
+  /** How far the step has progressed. */
+  readonly state: StepState
+  /** The failed attempts of the step and of its compensation. */
   readonly failedAttempts: number
+  /** Whether the step needs an operator. */
   readonly isParked: boolean
+  /** The signal of a `wait` step. */
   readonly signal?: string
+  /** The date of the step in Unix milliseconds, once it is known. */
   readonly at?: number
+  /** The stored result, if any. */
   readonly result?: Json
+  /** The last error while the step is retried or parked, or why its result was not stored. */
   readonly error?: string
+  /** In the history of a workflow: the stack of that error. */
   readonly stack?: string
+  /** What the step does. `workflow` is the function of a workflow. */
   readonly kind?: 'change' | 'call' | 'wait' | 'child' | 'workflow'
+  /** Up to four of its latest attempts, or its wait, in Unix milliseconds. */
   readonly attempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
+  /** The same for its compensation. */
   readonly undoAttempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
+  /** Its queue, and when it arrived there. */
   readonly queue?: { readonly name: string; readonly since?: number }
-  readonly child?: SagaId
+  /** The run that it has started. */
+  readonly child?: { readonly type: string; readonly key: string }
 }
 
 interface RunProgress extends SagaId {
@@ -135,7 +155,7 @@ export interface SagaDetails extends RunProgress {
   readonly at?: number
   readonly args?: Json
   readonly unusedSignals?: Readonly<Record<string, Json>>
-  readonly steps: readonly StepDetails[]
+  readonly steps: readonly StepStatus[]
   readonly stack?: string
   readonly restarts?: number
   readonly parent?: SagaId
@@ -180,37 +200,69 @@ export interface HistoryQuery extends SagaId {
 
 export interface HistoryPage {
   /** In the order in which they finished. */
-  readonly steps: readonly StepDetails[]
+  readonly steps: readonly StepStatus[]
   /** Missing on the last page. */
   readonly next?: number | undefined
 }
 
+/** The limits of a queue. They apply to the whole cluster, and each is optional. */
 export interface QueueLimits {
+  /** How many steps run at once. */
   readonly concurrency?: number | undefined
+  /** At most `count` attempts start in any period of `perMs`. */
   readonly rate?: { readonly count: number; readonly perMs: number } | undefined
+  /** How many steps with the same `queueKey` are in progress. With 1, they run in order, including their retries. */
   readonly perKey?: { readonly concurrency: number } | undefined
 }
 
-/** The library's `QueueStatus`. */
+/** The state of a queue in the whole cluster. */
 export interface QueueStatus {
+  /** The name of the queue. */
   readonly name: string
+  /** The limits that are in effect. */
   readonly limits: QueueLimits
+  /** Those among them that `setLimits` has set. */
   readonly overrides?: QueueLimits
+  /** Present after `pause`. */
   readonly isPaused?: true
+  /** The end of a pause that `RetryAfter` has requested, in Unix milliseconds. */
   readonly throttledUntil?: number
+  /** The steps that wait for a slot. */
   readonly depth: number
+  /** The steps that have a slot, and wait for a worker. */
   readonly ready: number
+  /** The attempts in progress. */
   readonly running: number
+  /** The steps that wait for a retry, or are parked. */
   readonly paused: number
+  /** How long the oldest step has waited for a slot; 0 if none waits. */
   readonly oldestAgeMs: number
+  /** How many attempts have been given a slot so far. */
   readonly admitted: number
-  readonly waitReasons?: readonly {
-    readonly cause: string
-    readonly message: string
-    readonly type?: string
-    readonly step?: string
-    readonly group?: string
-  }[]
+  /** Why steps wait for a slot. Missing if none does, and all replication groups are available. */
+  readonly waitReasons?: readonly QueueWaitReason[]
+}
+
+/** One reason why the steps of a queue wait. */
+export interface QueueWaitReason {
+  /** For programs. `throttled` is a pause that `RetryAfter` has requested. Later releases may add causes. */
+  readonly cause:
+    | 'paused'
+    | 'throttled'
+    | 'concurrency'
+    | 'rate'
+    | 'perKey'
+    | 'noWorker'
+    | 'workersBusy'
+    | 'groupUnavailable'
+  /** For operators. */
+  readonly message: string
+  /** With `noWorker`: the type of the runs. */
+  readonly type?: string
+  /** With `noWorker`: the step, unless the runs are workflows. */
+  readonly step?: string
+  /** With `groupUnavailable`: the replication group. The counts of the queue omit its steps. */
+  readonly group?: string
 }
 
 export interface QueueList {

@@ -1,7 +1,8 @@
 /** [LV10] Imports the segments, in which releases before 0.3.0 stored the applied state, into state files. */
-import { statfsSync } from 'node:fs'
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { bytesToImport, importSegments, machineOf, replicaType, type ShardMap } from '@synod/actors'
+import { freeBytesAt } from '@synod/runtime/disk-space'
 import { type DiskStorage, monotonicMs } from '@synod/runtime/host'
 import { type ActorId, actorId } from '@synod/runtime/protocol'
 import { inMb } from '../../node/capacity/messages.ts'
@@ -39,7 +40,7 @@ export async function convertData(
   storage: Store,
   { folder, map }: Folder,
   log: Log,
-  freeBytes: (folder: string) => number = freeBytesOf,
+  freeBytes: (folder: string) => number = freeBytesAt,
 ): Promise<void> {
   const pending = storage
     .actors()
@@ -97,9 +98,4 @@ function requireSpace(folder: string, neededBytes: number, freeBytes: number): v
     `${folder}: converting the data to state files needs about ${Math.max(1, inMb(neededBytes))} MB, but the disk has ${inMb(freeBytes)} MB left; ` +
       'no data was lost: free some space and start the node again',
   )
-}
-
-function freeBytesOf(folder: string): number {
-  const { bavail, bsize } = statfsSync(folder)
-  return bavail * bsize
 }

@@ -4,17 +4,10 @@ import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { requireKnownOptions } from '../../../config/unknown-options.ts'
+import type { QueueLimits } from '../../../node/admin/saga-messages.ts'
 import type { Ticket } from '../sagas/journal.ts'
 
-/** The limits of a queue. They apply to the whole cluster, and each is optional. */
-export interface QueueLimits {
-  /** How many steps run at once. */
-  readonly concurrency?: number | undefined
-  /** At most `count` attempts start in any period of `perMs`. */
-  readonly rate?: { readonly count: number; readonly perMs: number } | undefined
-  /** How many steps with the same `queueKey` are in progress. With 1, they run in order, including their retries. */
-  readonly perKey?: { readonly concurrency: number } | undefined
-}
+export type { QueueLimits }
 
 /** The argument of `queue`. */
 export interface QueueDefinition extends QueueLimits {

@@ -1,5 +1,7 @@
 /** The state of one saga (../../sagas/SPEC.md), and what follows from it. Pure; transitions.ts changes it. */
+
 import type { Json } from '@synod/runtime/protocol'
+import type { StepState } from '../../../node/admin/saga-messages.ts'
 import type { WorkflowState } from '../workflows/state.ts'
 import type { RecordedTransaction } from './step-transactions.ts'
 
@@ -60,21 +62,6 @@ export interface StepSpec {
   /** [SG5] It is added to no step list. */
   readonly retired?: boolean | undefined
 }
-
-/**
- * `inDoubt`: a call that has started, and may have happened. `omitted`: its `when` returned false. `skipped`: an operator
- * waived its compensation.
- */
-export type StepState =
-  | 'pending'
-  | 'waiting'
-  | 'inDoubt'
-  | 'done'
-  | 'omitted'
-  | 'timedOut'
-  | 'rejected'
-  | 'compensated'
-  | 'skipped'
 
 export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error' | 'replay'
 

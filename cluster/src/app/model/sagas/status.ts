@@ -1,5 +1,7 @@
 /** [SG15] A saga as applications and operators see it. */
+
 import type { Json } from '@synod/runtime/protocol'
+import type { StepStatus } from '../../../node/admin/saga-messages.ts'
 import { copyValue } from '../values/value.ts'
 import { lacksArgs } from '../workflows/moved-args.ts'
 import { type HistoryEntry, isCompleted, type Operation } from '../workflows/state.ts'
@@ -14,7 +16,6 @@ import {
   type SagaFailure,
   type SagaState,
   type StepRecord,
-  type StepState,
   sagaLimits,
   sagaState,
 } from './journal.ts'
@@ -22,37 +23,7 @@ import type { StoredJournal } from './journal-format.ts'
 import { type RunPhase, runPhase } from './phase.ts'
 import { unconfirmedStep } from './restart.ts'
 
-/** The progress of one saga step. */
-export interface StepStatus {
-  /** The name of the step. */
-  readonly name: string
-  /** How far the step has progressed. */
-  readonly state: StepState
-  /** The failed attempts of the step and of its compensation. */
-  readonly failedAttempts: number
-  /** Whether the step needs an operator. */
-  readonly isParked: boolean
-  /** The signal of a `wait` step. */
-  readonly signal?: string
-  /** The date of the step in Unix milliseconds, once it is known. */
-  readonly at?: number
-  /** The stored result, if any. */
-  readonly result?: Json
-  /** The last error while the step is retried or parked, or why its result was not stored. */
-  readonly error?: string
-  /** In the history of a workflow: the stack of that error. */
-  readonly stack?: string
-  /** What the step does. `workflow` is the function of a workflow. */
-  readonly kind?: 'change' | 'call' | 'wait' | 'child' | 'workflow'
-  /** Up to four of its latest attempts, or its wait, in Unix milliseconds. */
-  readonly attempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
-  /** The same for its compensation. */
-  readonly undoAttempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
-  /** Its queue, and when it arrived there. */
-  readonly queue?: { readonly name: string; readonly since?: number }
-  /** The run that it has started. */
-  readonly child?: { readonly type: string; readonly key: string }
-}
+export type { StepStatus }
 
 /** The progress of a saga. */
 export interface SagaStatus {
