@@ -79,7 +79,9 @@ export function dataGroups({ groups, phases }: ShardMap): readonly GroupConfig[]
 export interface NodeAddress {
   readonly host: string
   readonly port: number
+  /** If the node shares its server with others: where its paths begin, for example `/_synod`. */
   readonly path?: string
+  /** Whether its server speaks TLS. */
   readonly isSecure?: boolean
 }
 export interface MapNode {

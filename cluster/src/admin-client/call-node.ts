@@ -2,7 +2,7 @@
 
 import { Failure } from '../process/failure.ts'
 import { stoppedNodes } from './ask-nodes.ts'
-import { type AdminCall, answerOf, type FoundCluster, request, wasNotSent } from './find-cluster.ts'
+import { type AdminCall, answerOf, bodyOf, type FoundCluster, request, wasNotSent } from './find-cluster.ts'
 
 export interface Called {
   readonly status: number
@@ -39,10 +39,4 @@ export async function callAny(
     return { status: response.status, body: await answerOf(response, `${url}${path}`) }
   }
   throw last
-}
-
-/** JSON, or text. */
-export async function bodyOf(response: Response): Promise<unknown> {
-  const text = await response.text()
-  return /\bjson\b/.test(response.headers.get('content-type') ?? '') && text !== '' ? JSON.parse(text) : text
 }

@@ -232,11 +232,11 @@ const wrongUsage: readonly unknown[] = ['urn:synod:problem:bad-request', 'urn:sy
  * `earlierEffect` replaces "no changes were applied" if an earlier request of the same command may have had an effect.
  */
 export async function answerOf(response: Response, url: string, earlierEffect?: string): Promise<unknown> {
-  const text = await response.text()
-  const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
-  const body: unknown = isJson && text !== '' ? JSON.parse(text) : text
+  const body = await bodyOf(response)
   if (response.ok) return body
-  const { detail, type, trace, reason } = (isJson ? body : {}) as Readonly<Record<string, unknown>>
+  const { detail, type, trace, reason } = (typeof body === 'string' ? {} : body) as Readonly<
+    Record<string, unknown>
+  >
   const code = wrongUsage.includes(type) ? exitCode.usage : exitCode.failed
   if (typeof detail !== 'string') throw new Failure(`${url} returned HTTP ${response.status}`, code)
   const usual = remedies[String(type)] ?? ''
@@ -256,4 +256,10 @@ export async function answerOf(response: Response, url: string, earlierEffect?: 
 
 export async function getJson(url: string, token: string | undefined, timeoutMs?: number): Promise<unknown> {
   return answerOf(await request(url, { token, ...(timeoutMs === undefined ? {} : { timeoutMs }) }), url)
+}
+
+/** JSON, or text. */
+export async function bodyOf(response: Response): Promise<unknown> {
+  const text = await response.text()
+  return /\bjson\b/.test(response.headers.get('content-type') ?? '') && text !== '' ? JSON.parse(text) : text
 }

@@ -9,7 +9,7 @@ export {
   listIndexes,
   readActor,
 } from '../admin-client/actors.ts'
-export { answered, askAll, askAny, askOne, type NodeAnswer } from '../admin-client/ask-nodes.ts'
+export { answered, askAll, askAny } from '../admin-client/ask-nodes.ts'
 export { callAny } from '../admin-client/call-node.ts'
 export type { FoundCluster } from '../admin-client/find-cluster.ts'
 export { dataOption } from '../admin-client/paths.ts'
@@ -20,7 +20,7 @@ export {
   type QueueDrain,
   startQueueDrain,
 } from '../admin-client/queues.ts'
-export { type Recorded, RecordedCluster } from '../admin-client/recorded.ts'
+export { RecordedCluster } from '../admin-client/recorded.ts'
 export { savedBlocks } from '../admin-client/recorded-file.ts'
 export { recordedName } from '../admin-client/request-id.ts'
 export {
@@ -39,19 +39,12 @@ export { keyspacesOf } from '../config/stored-layout.ts'
 export type { GroupRow } from '../node/admin/admin.ts'
 export {
   applicableCommands,
-  type HistoryPage,
-  type HistoryQuery,
   historyLimits,
   listLimits,
   type QueueLimits,
-  type QueueList,
   type QueueStatus,
   queueCommands,
-  type RunCounts,
   type RunKind,
-  type RunList,
-  type RunQuery,
-  type RunSummary,
   runKind,
   runStateFilters,
   type SagaCommandName,
@@ -66,7 +59,6 @@ export type { ActorSummary } from '../node/routes/actor-messages.ts'
 export type { Balance } from '../node/shards/balance.ts'
 export { Failure } from '../process/failure.ts'
 export type { FoundRequest, FoundRequests } from '../recording/find-requests.ts'
-export { summarize } from './commands/groups.ts'
 export { type Followed, follow, isRead } from './follow-request.ts'
 export { outcomeOf, titleOf } from './format/request.ts'
 export { linesOf, type TraceLine } from './format/trace-lines.ts'

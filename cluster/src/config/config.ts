@@ -1,6 +1,8 @@
 /** Combines files, flags and defaults into one object, in the form that the rest of the package uses. */
+
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import type { NodeAddress } from '@synod/actors'
 import type { z } from 'zod'
 import { decodeText } from '../process/text-input.ts'
 import { type BackupEncryption, locationFrom, locationProblem } from './backup.ts'
@@ -89,14 +91,8 @@ export interface ClusterConfig extends Settings {
   /** One line about settings that should be deleted, or that were kept from the last start. */
   readonly advice: string | undefined
 }
-export interface Member {
+export interface Member extends NodeAddress {
   readonly id: string
-  readonly host: string
-  readonly port: number
-  /** If the node shares its server with others: where its paths begin, for example `/_synod`. */
-  readonly path?: string
-  /** Whether its server speaks TLS. */
-  readonly isSecure?: boolean
 }
 export interface NodeConfig extends Settings {
   readonly cluster: string

@@ -10,7 +10,6 @@ export { faultText } from '../recording/event-log/fault-text.ts'
 export { displayedState, matchesState } from '../text/run-state.ts'
 export { faultLine } from './fault-line.ts'
 export { blocks } from './faults.ts'
-export { undoOf } from './health/remedies.ts'
 export { isSlow } from './health/slow.ts'
 export { isAside, isDown, takesPart } from './majority.ts'
 export type {

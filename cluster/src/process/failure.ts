@@ -1,5 +1,5 @@
 /** Explains to users why a process cannot start, so that they can act on it. */
-import { accessSync, constants, mkdirSync, statSync } from 'node:fs'
+import { accessSync, closeSync, constants, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { types } from 'node:util'
 
@@ -69,6 +69,13 @@ const whyNoFolder: Readonly<Record<string, string>> = {
   EEXIST: 'a component of the path is not a folder',
   // The folder above exists, so this is a file system where users cannot create folders (`/proc`).
   ENOENT: 'no folder can be created there',
+}
+
+/** Returns an absolute path. Throws the system's error if the file cannot be written, before a command spends minutes. */
+export function writableFile(path: string): string {
+  const file = resolve(path)
+  closeSync(openSync(file, 'a'))
+  return file
 }
 
 /** Throws `Failure` if the data folder cannot be created or written to. */

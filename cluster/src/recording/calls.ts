@@ -1,6 +1,5 @@
 /** Messages that ask, paired with their answers. */
 
-import { getOrCreate } from '@synod/runtime/lookup'
 import type { Message } from './messages.ts'
 import { groupOf, isQuorumReplica, isRequester, nodeOf } from './names.ts'
 
@@ -46,7 +45,7 @@ export function callsOf(deliveries: readonly Message[]): readonly RecordedCall[]
   const messages = [...Map.groupBy(deliveries, one => one.sent ?? one).values()].flatMap(
     ([first]) => first ?? [],
   )
-  const waiting = byKey(
+  const waiting = Map.groupBy(
     messages.filter(({ type, lost }) => anyAnswer.has(type) && lost === undefined),
     ({ from, to }) => `${from} ${to}`,
   )
@@ -56,7 +55,7 @@ export function callsOf(deliveries: readonly Message[]): readonly RecordedCall[]
     return answers[type] !== undefined && !isRequester(to) && groupOf(from) !== groupOf(to)
   })
   // A group has one leader, so a call to another member is a retry. A quorum is asked all at once.
-  const series = byKey(
+  const series = Map.groupBy(
     asked,
     ({ from, to, type }) => `${from} ${isQuorumReplica(to) ? to : groupOf(to)} ${type}`,
   )
@@ -133,13 +132,4 @@ function takeAnswer(
     mayAnswer(one, asked)
   const at = list.findIndex(fits)
   return at < 0 ? undefined : list.splice(at, 1)[0]
-}
-
-function byKey(messages: readonly Message[], keyOf: (message: Message) => string): Map<string, Message[]> {
-  const lists = new Map<string, Message[]>()
-  for (const message of messages) {
-    const key = keyOf(message)
-    getOrCreate(lists, key, () => []).push(message)
-  }
-  return lists
 }

@@ -2,14 +2,14 @@
 
 export { preciseDuration } from '../text/format.ts'
 export type { Change } from './changes.ts'
-export type { Choice, Disk } from './choices.ts'
+export type { Choice } from './choices.ts'
 export type { Clocks } from './clock-alignment.ts'
 export { EventLogCache } from './event-log/cache.ts'
 export {
   type Downtime,
   downtimeKindOf,
 } from './event-log/downtime.ts'
-export { type ClusterEvent, clusterEvents } from './event-log/events.ts'
+export type { ClusterEvent } from './event-log/events.ts'
 export type { Fault } from './event-log/faults.ts'
 export {
   type ClusterHistory,
@@ -25,7 +25,7 @@ export {
   StatsRing,
 } from './event-log/seconds.ts'
 export { isView, termLabel } from './event-log/term-label.ts'
-export { explain, sumsOf } from './explain.ts'
+export { sumsOf } from './explain.ts'
 export {
   dashboardClient,
   idOfRequest,
@@ -41,7 +41,7 @@ export { isFailedStep, type Origin, titleByOrigin } from './origin.ts'
 export type { ReplicaVotes } from './quorums.ts'
 export { Recording } from './recording.ts'
 export { isServerError, requestSpan } from './request-span.ts'
-export { type Attributes, labelOf, type Span, type SpanEvent } from './span.ts'
+export { type Attributes, labelOf, type Span } from './span.ts'
 export { momentAt, outlineOf, placeOf, type Stretch, stretchesOf } from './stretches.ts'
 export {
   type ChosenSlot,
@@ -53,13 +53,6 @@ export {
   timeSliceOf,
 } from './time-slice.ts'
 export { assemble, spansOf, type Trace } from './trace/assemble.ts'
-export { type CriticalPath, criticalPathOf, type Segment, type Spent } from './trace/critical-path.ts'
-export type { Line } from './trace/narrative.ts'
+export type { Segment } from './trace/critical-path.ts'
 export type { Phase } from './trace/phases.ts'
-export {
-  type Root,
-  requestRecordsOf,
-  rootsOf,
-  type Slot,
-} from './trace/request-records.ts'
-export { missingPart, type Wait } from './trace/waits.ts'
+export { requestRecordsOf, rootsOf } from './trace/request-records.ts'

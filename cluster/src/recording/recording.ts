@@ -105,8 +105,8 @@ export class Recording {
   /** Both ends are inclusive. */
   notesWithin(fromMs: number, toMs: number): readonly Noted[] {
     return this.notes.slice(
-      firstIndex(this.notes, note => this.at(note) >= fromMs),
-      firstIndex(this.notes, note => this.at(note) > toMs),
+      partitionPoint(this.notes.length, index => this.at(this.notes[index] as Noted) < fromMs),
+      partitionPoint(this.notes.length, index => this.at(this.notes[index] as Noted) <= toMs),
     )
   }
 
@@ -294,10 +294,5 @@ export function position(first: number, index: number): number {
 
 /** The index of the first commit that begins at a moment or later. */
 function firstFrom(commits: readonly Committed[], atMs: number): number {
-  return firstIndex(commits, commit => commit.atMs >= atMs)
-}
-
-/** Binary search: the items that match follow all that do not. */
-function firstIndex<Item>(items: readonly Item[], matches: (item: Item) => boolean): number {
-  return partitionPoint(items.length, at => !matches(items[at] as Item))
+  return partitionPoint(commits.length, index => (commits[index] as Committed).atMs < atMs)
 }

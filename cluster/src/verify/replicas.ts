@@ -13,16 +13,15 @@ const check = 'replicas'
 
 export function checkReplicas(groups: readonly GroupView[]): Finding {
   const views = groups.map(withReadReplicas)
+  return compare(views, [...silence(views), ...views.flatMap(doubtsOf)], 'equal logs and states')
+}
+
+function compare(views: readonly GroupView[], doubts: readonly string[], result: string): Finding {
   const different = findDifferences(views)
   if (different !== undefined) return different
-  const doubts = [...silence(views), ...views.flatMap(doubtsOf)]
   if (doubts.length > 0) return { check, verdict: 'unknown', detail: doubts.join('; ') }
   const members = views.reduce((sum, { audits }) => sum + audits.length, 0)
-  return {
-    check,
-    verdict: 'ok',
-    detail: `${views.length} groups, ${members} replicas: equal logs and states`,
-  }
+  return { check, verdict: 'ok', detail: `${views.length} groups, ${members} replicas: ${result}` }
 }
 
 function withReadReplicas({ readReplicas, ...view }: GroupView): GroupView {
@@ -61,17 +60,8 @@ async function auditAtCommonSlot(
 
 /** [VF9] The fallback for a busy cluster whose states cannot be compared. */
 export function checkLogs(views: readonly GroupView[]): Finding {
-  const different = findDifferences(views)
-  if (different !== undefined) return different
-  const doubts = silence(views)
-  if (doubts.length > 0) return { check, verdict: 'unknown', detail: doubts.join('; ') }
-  const members = views.reduce((sum, { audits }) => sum + audits.length, 0)
-  return {
-    check,
-    verdict: 'ok',
-    detail: `${views.length} groups, ${members} replicas: equal logs`,
-    logsOnly: true,
-  }
+  const finding = compare(views, silence(views), 'equal logs')
+  return finding.verdict === 'ok' ? { ...finding, logsOnly: true } : finding
 }
 
 /** [VF14] Names every group, because a node can be wrong in one and hold the only correct copy of another. */

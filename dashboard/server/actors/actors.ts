@@ -8,7 +8,8 @@ import { SharedPoll } from '../cluster/shared-poll.ts'
 import { createYielder } from '../traces/yield.ts'
 import { type ActorWork, type Message, NodeWork } from './node-work.ts'
 
-export interface ActorSeen extends ActorRow {
+export interface ActorSeen extends Omit<ActorRow, 'id'> {
+  readonly id: string
   readonly node: string
   readonly perSecond: number
   readonly longestWaitMs: number

@@ -28,6 +28,7 @@ function seenIn(address: string, work: ActorWork): ActorSeen {
     status: 'running',
     mailbox: 0,
     restarts: 0,
+    lastError: undefined,
     handled,
     perSecond: handled,
     ...timesOf(work),

@@ -1,5 +1,11 @@
+import { decodeJournal, sagaStatusOf } from '@synod/cluster/edge'
 import { expect, test } from 'vitest'
-import { sagaIn } from './saga.ts'
+import { runSummaryIn, type SagaView, sagaView } from './saga.ts'
+
+function sagaIn(type: string, key: string, state: object): SagaView | undefined {
+  const journal = decodeJournal(state)
+  return journal && sagaView(sagaStatusOf(type, key, journal))
+}
 
 const legacy = {
   args: { dish: 'pizza' },
@@ -23,6 +29,7 @@ test('a journal in the old format shows its steps and its last error', () => {
     ],
     commands: ['retry', 'cancel'],
   })
+  expect(runSummaryIn('orders', '7', { ...legacy, trouble })).toBe('retrying at card: timeout')
   const reason = { step: 'card', message: 'declined' }
   expect(sagaIn('orders', '7', { ...legacy, next: '', reason })).toMatchObject({
     summary: 'failed: declined',
@@ -41,19 +48,16 @@ test('[DB15] a parked compensation can be retried or skipped', () => {
   })
 })
 
-test('a once record shows its result in both formats, or that it has expired', () => {
+test('a once record is completed in both formats, and shows that its result has expired', () => {
   for (const state of [
     { ...legacy, next: '', done: [{ step: '', result: 5 }] },
     { isExpired: false, result: 5 },
   ]) {
-    expect(sagaIn('synod.once', 'a', state)).toMatchObject({
-      steps: [{ name: 'transaction', result: '5' }],
-      commands: [],
-    })
+    expect(runSummaryIn('synod.once', 'a', state)).toBe('completed')
   }
-  expect(sagaIn('synod.once', 'a', { isExpired: true })?.summary).toContain('expired')
+  expect(runSummaryIn('synod.once', 'a', { isExpired: true })).toContain('expired')
 })
 
 test.each([null, 5, { isExpired: true }, { $saga: 'text' }])('the state %j is not a saga', state => {
-  expect(sagaIn('rooms', 'a', state)).toBeUndefined()
+  expect(runSummaryIn('rooms', 'a', state)).toBeUndefined()
 })

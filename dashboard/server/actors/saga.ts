@@ -22,21 +22,23 @@ export interface SagaView extends Omit<SagaDetails, 'steps' | 'args' | 'unusedSi
   /** Like `parked at charge: connection refused`. */
   readonly summary: string
   readonly steps: readonly SagaStep[]
-  /** Missing once they have expired, and for a `once` record. */
+  /** Missing once they have expired. */
   readonly args?: string
   readonly unusedSignals?: string
   /** The signals that its steps wait for. Missing if it cannot receive any. */
   readonly signals?: readonly string[]
-  readonly isOnce?: true
   readonly commands: readonly SagaCommandName[]
 }
 
-/** Undefined if the state is that of an ordinary actor. */
-export function sagaIn(type: string, key: string, state: unknown): SagaView | undefined {
+/** The summary of a journal or a `once` record. Undefined if the state is that of an ordinary actor. */
+export function runSummaryIn(type: string, key: string, state: unknown): string | undefined {
   if (typeof state !== 'object' || state === null) return undefined
-  if (type === onceType) return onceView(key, state)
+  if (type === onceType) {
+    const record = decodeOnce(state)
+    return record && (record.isExpired ? 'completed; the result has expired' : 'completed')
+  }
   const journal = decodeJournal(state)
-  return Array.isArray(journal?.steps) ? sagaView(sagaStatusOf(type, key, journal)) : undefined
+  return Array.isArray(journal?.steps) ? sagaView(sagaStatusOf(type, key, journal)).summary : undefined
 }
 
 export function sagaView(details: SagaDetails): SagaView {
@@ -64,22 +66,4 @@ export function sagaView(details: SagaDetails): SagaView {
 
 export function stepView({ result, ...step }: StepStatus): SagaStep {
   return { ...step, ...(result !== undefined && { result: JSON.stringify(result) }) }
-}
-
-function onceView(key: string, state: object): SagaView | undefined {
-  const record = decodeOnce(state)
-  if (record === undefined) return undefined
-  const { result, isExpired } = record
-  const step: StepStatus = {
-    name: 'transaction',
-    state: 'done',
-    failedAttempts: 0,
-    isParked: false,
-    ...(result !== undefined && { result }),
-  }
-  const view: SagaView = {
-    ...sagaView({ type: onceType, key, state: 'completed', steps: [step] }),
-    isOnce: true,
-  }
-  return isExpired ? { ...view, summary: 'completed; the result has expired' } : view
 }

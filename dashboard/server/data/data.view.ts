@@ -16,7 +16,7 @@ import {
   shellWord,
 } from '@synod/cluster/cli'
 import { z } from 'zod'
-import { sagaIn } from '../actors/saga.ts'
+import { runSummaryIn } from '../actors/saga.ts'
 import { unreadable } from '../actors/sagas.view.ts'
 import { pollHeaders } from '../cluster/ask-node.ts'
 import { view } from '../views/view.ts'
@@ -97,7 +97,7 @@ export const keys = view({
       value: state,
       hasTags: !isLiteral,
       collections,
-      summary: sagaIn(name, key, state)?.summary,
+      summary: runSummaryIn(name, key, state),
     }))
     return { ...fieldTable(rows), next }
   },
@@ -181,7 +181,7 @@ export const storedActor = view({
         })),
         pendingSagas: pendingSagas.slice(0, maxRows.scheduled),
         omitted: excess(timers) + excess(pendingSagas),
-        sagaSummary: sagaIn(query.type, query.key, state)?.summary,
+        sagaSummary: runSummaryIn(query.type, query.key, state),
         shellName: `${query.type} ${shellWord(query.key)}`,
       },
     }

@@ -152,10 +152,8 @@ export interface TurnRecorder {
     endedMs?: number,
     isBackground?: boolean,
   ): void
-  /** The turn is over. */
-  flush(): void
-  /** Called instead, if it exists. Must call `answer`, which hands on the answers of the turn. */
-  flushAfter?(answer: () => void): void
+  /** The turn is over. Must call `answer`, which hands on the answers of the turn. */
+  flushAfter(answer: () => void): void
 }
 
 export interface KernelPorts {

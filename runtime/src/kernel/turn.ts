@@ -180,11 +180,7 @@ export function release(core: Core, report: TurnReport): void {
   core.delivery.leaving = 0
   core.delivery.transmit(ports, false)
   if (core.stateEffects.length > 0) performStateEffects(core)
-  const { recorder } = ports
-  if (recorder?.flushAfter !== undefined) recorder.flushAfter(() => core.requests.release())
-  else {
-    recorder?.flush()
-    core.requests.release()
-  }
+  if (ports.recorder === undefined) core.requests.release()
+  else ports.recorder.flushAfter(() => core.requests.release())
   core.dueMs = Math.max(core.now.monotonicMs, nextTurnAt(core))
 }

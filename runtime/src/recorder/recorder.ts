@@ -215,7 +215,7 @@ export class Recorder implements TurnRecorder {
   }
 
   /** [RC3] Ends a turn. */
-  flushAfter?(answer: () => void): void {
+  flushAfter(answer: () => void): void {
     this.#rest()
     answer()
     if (this.#isNoticeable) this.#soon(() => this.flush())

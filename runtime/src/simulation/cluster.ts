@@ -100,9 +100,6 @@ export abstract class Cluster {
   setLevel(node: string, level: number): void {
     this.host(node).level = level
   }
-  levelOf(node: string): number {
-    return this.host(node).level
-  }
 
   /** Every turn takes this much longer; 0 ends it. */
   slowNode(node: string, ms: number): void {

@@ -208,10 +208,4 @@ export class IndexRepair {
   revalidate(): void {
     this.#index.revalidation = firstPass
   }
-
-  rebuild(): void {
-    this.#index.backfill = firstPass
-    this.#index.revalidation = undefined
-    saveCatalog(this.#store)
-  }
 }

@@ -1,7 +1,6 @@
 /** `cluster quorum`: measures which votes for reads and writes suit a workload, and says why. */
-import { closeSync, openSync, writeFileSync } from 'node:fs'
-import { resolve } from 'node:path'
-import { exitCode, Failure } from '../../process/failure.ts'
+import { writeFileSync } from 'node:fs'
+import { exitCode, Failure, writableFile } from '../../process/failure.ts'
 import {
   type Answers,
   type Condition,
@@ -57,7 +56,7 @@ export const quorum: CommandDefinition = {
 async function act(options: Options): Promise<void> {
   const { nodes, reads, users, seconds, port, json } = options
   if (nodes === 4) throw new Failure('--nodes must be 3 or 5', exitCode.usage)
-  const file = options.save === undefined ? undefined : writable(options.save)
+  const file = options.save === undefined ? undefined : writableFile(options.save)
   const stop = new AbortController()
   const forget = onEnd(() => stop.abort())
   try {
@@ -74,13 +73,6 @@ async function act(options: Options): Promise<void> {
   } finally {
     forget()
   }
-}
-
-/** Returns an absolute path. Throws the system's error if the file cannot be written, before minutes are spent. */
-function writable(path: string): string {
-  const file = resolve(path)
-  closeSync(openSync(file, 'a'))
-  return file
 }
 
 function tell(tried: readonly Tried[], { why, instead }: Recommendation): void {

@@ -1,10 +1,11 @@
 /** `pnpm sim`: runs simulated histories of the protocols. The suites live in the test package of this repository. */
+
 import { spawn } from 'node:child_process'
-import { closeSync, existsSync, openSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { suggestion } from '../../config/suggestions.ts'
-import { exitCode, Failure } from '../../process/failure.ts'
+import { exitCode, Failure, writableFile } from '../../process/failure.ts'
 import { within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 
@@ -101,15 +102,13 @@ async function act(options: Options): Promise<void> {
   const named = Object.entries({
     model: search,
     ...others,
-    trace: writable(others.trace),
-    record: writable(others.record),
+    trace: others.trace === undefined ? undefined : writableFile(others.trace),
+    record: others.record === undefined ? undefined : writableFile(others.record),
   })
   const args = named.flatMap(([name, value]) => argument(name, value))
   const child = spawn(process.execPath, [runner, ...args], { stdio: 'inherit' })
-  process.exitCode = await new Promise<number>((resolve, reject) => {
-    child.once('error', reject)
-    child.once('exit', code => resolve(code ?? exitCode.failed))
-  })
+  const [code] = await once(child, 'exit')
+  process.exitCode = code ?? exitCode.failed
 }
 
 function argument(name: string, value: string | number | boolean | undefined): string[] {
@@ -119,16 +118,6 @@ function argument(name: string, value: string | number | boolean | undefined): s
 }
 
 const flag = (name: string) => `--${name.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`
-
-/**
- * Returns an absolute path. Throws the system's error if the file cannot be written, before anything is simulated.
- */
-function writable(path: string | undefined): string | undefined {
-  if (path === undefined) return undefined
-  const file = resolve(path)
-  closeSync(openSync(file, 'a'))
-  return file
-}
 
 const ofSearch = ['depth', 'states'] as const
 const ofSuites = [

@@ -12,7 +12,7 @@ import { plainListTransaction, plainRegisterOperation } from './plain-history.ts
 export type Value = null | boolean | number | string | readonly Value[] | { readonly [key: string]: Value }
 export type OperationOutcome = 'ok' | 'fail' | 'unknown'
 
-interface Timed {
+export interface Timed {
   readonly client: string
   readonly call: number
   /** Absent if the client never got an answer. */

@@ -2,16 +2,9 @@
  * Reads the lines of `load --history` without the schema, which takes ten times as long per line. Lines of any other
  * form are left to the schema, which knows the whole format and explains errors.
  */
-import type { ListStep, ListTransaction, OperationOutcome, RegisterOperation, Value } from './history.ts'
+import type { ListStep, ListTransaction, RegisterOperation, Timed, Value } from './history.ts'
 
 type Json = Readonly<Record<string, unknown>>
-
-interface Plain {
-  readonly client: string
-  readonly call: number
-  readonly return: number | undefined
-  readonly outcome: OperationOutcome
-}
 
 /** Undefined: use the schema. */
 export function plainRegisterOperation(line: unknown): RegisterOperation | undefined {
@@ -43,7 +36,7 @@ function isObject(line: unknown): line is Json {
   return typeof line === 'object' && line !== null
 }
 
-function plainTimed(line: Json): Plain | undefined {
+function plainTimed(line: Json): Timed | undefined {
   const { client, call, outcome } = line
   const end = line.return
   if (typeof client !== 'string' || !isTime(call) || !(end === undefined || isTime(end))) return undefined

@@ -44,12 +44,8 @@ const endTexts = {
 }
 
 function effectLines<Ghost>({ outcome }: Move<Ghost>, format: Formatter): string[] {
-  const sent = new Map<string, string[]>()
-  for (const { to, message } of outcome?.sent ?? []) {
-    const text = format(message)
-    sent.set(text, [...(sent.get(text) ?? []), to])
-  }
-  return [...sent].map(([text, to]) => `       sends ${text} to ${to.join(', ')}`)
+  const sent = Map.groupBy(outcome?.sent ?? [], ({ message }) => format(message))
+  return [...sent].map(([text, copies]) => `       sends ${text} to ${copies.map(({ to }) => to).join(', ')}`)
 }
 
 /** `prepare {"ballot":{"round":1,"by":"n1.1-a"},"from":1}` */
