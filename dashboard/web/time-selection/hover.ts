@@ -1,21 +1,13 @@
 /** The hovered time. Each chart with a time axis shows it as a cursor. */
-import { useSyncExternalStore } from 'react'
 
-let hovered: number | undefined
-const listeners = new Set<() => void>()
+import { useSyncExternalStore } from 'react'
+import { SharedValue } from '../hooks/shared-value.ts'
+
+const hovered = new SharedValue<number>()
 
 /** Unix milliseconds; undefined when the pointer leaves. */
-export function hoverTime(atMs: number | undefined): void {
-  if (atMs === hovered) return
-  hovered = atMs
-  for (const listener of listeners) listener()
-}
+export const hoverTime = hovered.set
 
 export function useHoveredTime(): number | undefined {
-  return useSyncExternalStore(listen, () => hovered)
-}
-
-function listen(listener: () => void): () => void {
-  listeners.add(listener)
-  return () => listeners.delete(listener)
+  return useSyncExternalStore(hovered.subscribe, hovered.get)
 }
