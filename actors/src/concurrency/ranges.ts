@@ -87,8 +87,7 @@ export class RangeLocks {
 
   add(lock: string): void {
     const range = lockedRange(lock)
-    const indexes = this.#bounds.get(range.scope) ?? new Map<number, Bounds[]>()
-    this.#bounds.set(range.scope, indexes)
+    const indexes = getOrCreate(this.#bounds, range.scope, () => new Map<number, Bounds[]>())
     getOrCreate(indexes, range.index, () => []).push(range)
   }
 

@@ -3,6 +3,7 @@
  * of entries and their names. Reads fill it in (segment-reads.ts), and every write keeps it exact. It describes the
  * current entries, wherever they are stored, so a checkpoint does not affect it.
  */
+import { partitionPoint } from '@synod/runtime/protocol'
 import type { RowCache } from './cache.ts'
 import { positionIn } from './sorted-keys.ts'
 import { detachedName } from './stored-value.ts'
@@ -62,15 +63,11 @@ export function newSegment(from: string, count: number | undefined): Segment {
 
 /** The position of the last segment that starts at or below `name`. With `isBelow`, it must start below it. */
 export function segmentAt({ all }: Segments, name: string, isBelow = false): number {
-  let low = 1
-  let high = all.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    const { from } = all[middle] as Segment
-    if (isBelow ? from < name : from <= name) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  // The first segment has no lower bound.
+  return partitionPoint(all.length - 1, at => {
+    const { from } = all[at + 1] as Segment
+    return isBelow ? from < name : from <= name
+  })
 }
 
 export function endOfSegment({ all, end }: Segments, at: number): string {

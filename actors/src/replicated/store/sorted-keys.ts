@@ -1,3 +1,5 @@
+import { partitionPoint } from '@synod/runtime/protocol'
+
 /**
  * Keys in order (UTF-16 code units), so that scans need not sort everything each time. They lie in blocks of at most
  * 512 keys, so that an insertion shifts only one small array. Plain data, which survives `structuredClone`.
@@ -93,28 +95,17 @@ export function keyBefore({ blocks }: SortedKeys, key: string | undefined): stri
 
 /** The last block whose first key is not above `key`, or -1 if there is none. */
 function blockOf(blocks: readonly string[][], key: string): number {
-  let low = 0
-  let high = blocks.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    const first = blocks[middle]?.[0]
-    if (first !== undefined && first <= key) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  return (
+    partitionPoint(blocks.length, at => {
+      const first = blocks[at]?.[0]
+      return first !== undefined && first <= key
+    }) - 1
+  )
 }
 
 /** The position of `key`, or the position where it would be inserted. */
 export function positionIn(block: readonly string[], key: string): number {
-  let low = 0
-  let high = block.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    const there = block[middle]
-    if (there !== undefined && there < key) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(block.length, at => (block[at] as string) < key)
 }
 
 function positionAfter(block: readonly string[], key: string): number {

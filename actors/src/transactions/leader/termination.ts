@@ -23,8 +23,7 @@ export function inquireAll(turn: Turn): void {
     share.inquireAt = state.nowMs + tuning.inDoubtMs * (1 + out.random() / 4)
     share.inquired = true
     const { coordinator, tx, attempt } = share.prepare
-    const attempts = doubts.get(coordinator) ?? []
-    doubts.set(coordinator, attempts)
+    const attempts = getOrCreate(doubts, coordinator, () => [])
     attempts.push({ tx, attempt })
   }
   for (const [coordinator, attempts] of doubts) {
