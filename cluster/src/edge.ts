@@ -8,6 +8,7 @@ export {
   readBlocks,
   selectTraces,
 } from '@synod/runtime/host'
+export { getOrCreate } from '@synod/runtime/lookup'
 export { restrictFolder, restrictToOwner } from '@synod/runtime/private-files'
 export { sendRequest, tokenOf } from './admin-client/find-cluster.ts'
 export { addRoutes, clientNodes, nextHop, setEntryPoints } from './admin-client/node-routes.ts'

@@ -35,7 +35,7 @@ export function isErrorOfClass(value: unknown, type: ErrorClass): boolean {
 }
 
 /** Also recognizes the errors of another realm. Under Jest, those include all errors of Node.js itself. */
-function isError(value: unknown): value is Error {
+export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
 }
 

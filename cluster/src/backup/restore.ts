@@ -1,7 +1,7 @@
 /** Writes the stores from which the nodes of a new cluster start (SPEC.md, BU5 and BU40). */
 
 import { randomUUID } from 'node:crypto'
-import { closeSync, constants, existsSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
+import { constants, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { copyFile, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import {
@@ -16,7 +16,7 @@ import {
   restoredRow,
   type ShardMap,
 } from '@synod/actors'
-import { syncDescriptor } from '@synod/runtime/fsync'
+import { syncDescriptor, withDescriptor } from '@synod/runtime/fsync'
 import {
   newestClusterVersion,
   oldestClusterVersion,
@@ -230,12 +230,7 @@ function installGroup(
   } finally {
     file.close()
   }
-  const descriptor = openSync(path, 'r+')
-  try {
-    syncDescriptor(descriptor)
-  } finally {
-    closeSync(descriptor)
-  }
+  withDescriptor(path, 'r+', syncDescriptor)
   const installed = stateFilePath(data, actor, firstFileName)
   mkdirSync(dirname(installed), { recursive: true, mode: 0o700 })
   renameSync(path, installed)

@@ -19,7 +19,7 @@ export type {
   Remedy,
 } from './overview.ts'
 export * from './overview.ts'
-export { linesAfterMs, linesBeforeMs, orderOfRecorded, overviewAt } from './past.ts'
+export { linesAfterMs, linesBeforeMs, mapValues, orderOfRecorded, overviewAt } from './past.ts'
 export { readReplicaText } from './read-replicas.ts'
 export { canRead, canWrite, sumOfVotes } from './replica-sets.ts'
 export { hasShop, isApplication } from './services.ts'

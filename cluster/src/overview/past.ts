@@ -55,10 +55,10 @@ export function overviewAt({ present: now, ...others }: Recorded, atMs: number):
   }
   const overview = overviewOf({ atMs, nodes, launcher })
   // The remedy for a past problem is of no use now.
-  const faults = mapped(overview.faults, ({ undo, ...fault }) => fault)
+  const faults = mapValues(overview.faults, ({ undo, ...fault }) => fault)
   return {
     ...overview,
-    groups: mapped(overview.groups, ({ chosen, ...group }) => group),
+    groups: mapValues(overview.groups, ({ chosen, ...group }) => group),
     faults,
     verdict: healthStatusOf({ ...overview, faults }),
     unknown,
@@ -67,7 +67,7 @@ export function overviewAt({ present: now, ...others }: Recorded, atMs: number):
 
 /** With the nodes and the members of groups that the cluster had then. */
 function membersAt(present: Overview, past: ClusterHistory, atMs: number): Overview {
-  const groups = mapped(present.groups, (view, group) => {
+  const groups = mapValues(present.groups, (view, group) => {
     const changes = past.members.filter(change => change.group === group)
     const members = changes.findLast(change => change.atMs <= atMs)?.members ?? changes[0]?.former
     return { ...view, members: members ?? view.members }
@@ -159,7 +159,7 @@ function leftAt({ nodes, groups }: Overview): NodeStatusReport['nodes'] {
 /** Only their votes are known of the past. */
 function setsIn({ replicaSets = {} }: Overview): NonNullable<NodeStatusReport['replicaSets']> {
   return Object.entries(replicaSets).map(([set, { members, place: _, ...needed }]) => {
-    return { set, votes: mapped(members, ({ votes }) => votes), ...needed }
+    return { set, votes: mapValues(members, ({ votes }) => votes), ...needed }
   })
 }
 
@@ -232,7 +232,7 @@ function slowIn(lines: readonly EventLogNote[], atMs: number): Pick<NodeStatusRe
   return first === undefined ? {} : { slowForMs: Math.max(0, Math.round(atMs - first.atMs + 1_000)) }
 }
 
-function mapped<From, To>(
+export function mapValues<From, To>(
   record: Readonly<Record<string, From>>,
   map: (entry: From, name: string) => To,
 ): Record<string, To> {

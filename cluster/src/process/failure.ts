@@ -1,7 +1,8 @@
 /** Explains to users why a process cannot start, so that they can act on it. */
+
 import { accessSync, closeSync, constants, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { types } from 'node:util'
+import { errorMessage, isError } from '@synod/runtime/errors'
 
 /** `stopped`: 128 + SIGINT. */
 export const exitCode = { fine: 0, failed: 1, usage: 2, problemsFound: 4, fatal: 70, stopped: 130 } as const
@@ -28,11 +29,6 @@ export class PortTaken extends Failure {
     super(message)
     this.port = port
   }
-}
-
-/** Under Jest, the errors of Node.js belong to another realm. */
-function isError(value: unknown): value is Error {
-  return value instanceof Error || types.isNativeError(value)
 }
 
 export function codeOf(error: unknown): string {
@@ -92,7 +88,7 @@ export function tryWritableFolder(path: string, mode: number): string | undefine
     accessSync(path, constants.W_OK | constants.X_OK)
     return undefined
   } catch (error) {
-    return whyNoFolder[codeOf(error)] ?? (isError(error) ? error.message : String(error))
+    return whyNoFolder[codeOf(error)] ?? errorMessage(error)
   }
 }
 

@@ -22,19 +22,12 @@ export interface RequestQuery {
 }
 
 /** A request as lists show it. */
-export interface FoundRequest {
-  readonly traceId: string
-  readonly spanId: string
+export interface FoundRequest
+  extends Pick<Requested, 'traceId' | 'spanId' | 'route' | 'path' | 'status' | 'client' | 'tookMs'> {
   readonly node: string
-  readonly route: string
-  readonly path: string
-  /** Of HTTP; 0 on the client socket. */
-  readonly status: number
   /** `ok`, or the type of the problem. */
   readonly outcome: string
-  readonly client: string
   readonly atMs: number
-  readonly tookMs: number
   readonly transaction?: string
   /** Absent for the requests of other clients than an application's, and in old recordings. */
   readonly origin?: Origin

@@ -1,7 +1,9 @@
 /** A time slice: the messages between nodes, the disk commits and the chosen slots of a short period. */
+
 import type { Committed, Handled, Lost, RecordingEntry, Sent } from '@synod/runtime/host'
 import { ClockAlignment, type Clocks, type MessageDelay } from './clock-alignment.ts'
 import { coalesceChoices, coalesceFsyncs } from './coalesce.ts'
+import type { Passage } from './messages.ts'
 import { actorTypeOf, groupOf, isAsker, nodeOf } from './names.ts'
 import { type Quorum, Quorums, type ReplicaVotes } from './quorums.ts'
 import { position } from './recording.ts'
@@ -23,18 +25,9 @@ export interface TimeSliceQuery {
   readonly kindOf: (message: Pick<Sent, 'from' | 'to' | 'type'>) => MessageKind
 }
 
-export interface SliceMessage {
+export interface SliceMessage extends Omit<Passage, 'isCritical'> {
   readonly kind: MessageKind
-  readonly type: string
-  readonly from: string
-  readonly to: string
-  readonly slot?: number
   readonly term?: string
-  readonly sentMs: number
-  /** Absent if the message was lost, or its arrival is not recorded. */
-  readonly arrivedMs?: number
-  /** Why it was lost. */
-  readonly lost?: string
 }
 
 export interface Fsync {

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { partsOf } from '@synod/actors'
 import { orderAny } from '../admin-client/ask-nodes.ts'
-import { answerOf, getJson, type NodeAt, request, bodyOf } from '../admin-client/find-cluster.ts'
+import { answerOf, bodyOf, getJson, type NodeAt, request } from '../admin-client/find-cluster.ts'
 import { joinNode } from '../admin-client/join-node.ts'
 import { moveShard, presentMap } from '../admin-client/move-shard.ts'
 import { addRoutes } from '../admin-client/node-routes.ts'

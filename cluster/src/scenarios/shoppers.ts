@@ -61,18 +61,9 @@ export class Shoppers implements Workload {
     const shopper = this.#user(user)
     const open = this.#undecided.pop()
     if (open !== undefined) return this.#checkout(shopper, open)
-    const created = await shopper.post(`/orders/create/${this.#prefix}${user}`, 'created')
-    if (created.step.outcome !== 'ok') return created.step
-    const order = (JSON.parse(created.body) as { order_id: string }).order_id
-    for (let line = 0; line < unitsPerOrder; line++) {
-      const { step } = await shopper.post(
-        `/orders/addItem/${order}/${this.#prefix}${below(items)}/1`,
-        'added',
-      )
-      // The item may have been added, so the order is abandoned. Unpaid orders reserve nothing.
-      if (step.outcome !== 'ok') return step
-    }
-    return this.#checkout(shopper, order)
+    const goods = Array.from({ length: unitsPerOrder }, () => `${this.#prefix}${below(items)}`)
+    const order = await shopper.createOrder(`${this.#prefix}${user}`, goods)
+    return typeof order === 'string' ? this.#checkout(shopper, order) : order
   }
 
   /** Resolves when each checkout has a definite outcome. `probe` throws if the cluster has stopped. */

@@ -50,6 +50,19 @@ export class ShopUser {
     return { step: { outcome: 'unavailable', reason: 'no node answers' }, body: why }
   }
 
+  /** Creates an order with one unit of each item. Resolves to its ID, or to the step that has failed. */
+  async createOrder(customer: string, items: readonly string[]): Promise<string | WorkloadStep> {
+    const created = await this.post(`/orders/create/${customer}`, 'created')
+    if (created.step.outcome !== 'ok') return created.step
+    const order = (JSON.parse(created.body) as { order_id: string }).order_id
+    for (const item of items) {
+      const { step } = await this.post(`/orders/addItem/${order}/${item}/1`, 'added')
+      // The item may have been added, so the order is abandoned. Unpaid orders reserve nothing.
+      if (step.outcome !== 'ok') return step
+    }
+    return order
+  }
+
   close(): void {
     for (const connection of this.#connections) connection.close()
   }

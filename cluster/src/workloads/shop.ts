@@ -88,16 +88,9 @@ export class Shop implements Workload {
   async #createAndPay(shopper: ShopUser): Promise<WorkloadStep> {
     const again = this.#open.pop()
     if (again !== undefined) return this.#checkout(shopper, again)
-    const created = await shopper.post(`/orders/create/${this.#id(below(this.#customers))}`, 'created')
-    if (created.step.outcome !== 'ok') return created.step
-    const order = (JSON.parse(created.body) as { order_id: string }).order_id
-    for (let line = 0; line < unitsPerOrder; line++) {
-      const { step } = await shopper.post(
-        `/orders/addItem/${order}/${this.#id(below(this.#items))}/1`,
-        'added',
-      )
-      if (step.outcome !== 'ok') return step
-    }
+    const items = Array.from({ length: unitsPerOrder }, () => this.#id(below(this.#items)))
+    const order = await shopper.createOrder(this.#id(below(this.#customers)), items)
+    if (typeof order !== 'string') return order
     const began = performance.now()
     const step = await this.#checkout(shopper, order)
     return { ...step, ms: performance.now() - began }

@@ -2,6 +2,7 @@
  * The view `past`: the history of leadership, downtime, faults, metrics and events, from the event logs. A live page
  * passes its window width (`win`), others a range. All times are Unix milliseconds.
  */
+import { mapValues } from '@synod/cluster/overview'
 import { type Downtime, type Fault, isView, type Leadership } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { availabilityOf } from '../availability/availability.ts'
@@ -125,11 +126,4 @@ function byId<Entry extends { readonly fromMs: number }>(
   name: (entry: Entry) => string,
 ): Record<string, Entry> {
   return Object.fromEntries(entries.map(entry => [`${name(entry)} ${Math.round(entry.fromMs)}`, entry]))
-}
-
-function mapValues<From, To>(
-  record: Readonly<Record<string, From>>,
-  map: (entry: From) => To,
-): Record<string, To> {
-  return Object.fromEntries(Object.entries(record).map(([id, entry]) => [id, map(entry)]))
 }

@@ -1,4 +1,5 @@
 /** Sorts the spans of an OTLP message by trace, and takes over only fields that are known, within the limits. */
+import { getOrCreate } from '@synod/cluster/edge'
 import { attributesOf, countOf, fieldsOf, idOf, int64Of, listOf, textOf } from './clean-value.ts'
 import { limits } from './limits.ts'
 import {
@@ -73,11 +74,8 @@ function countSpans(traces: Parts): number {
 }
 
 function put(parts: Map<string, Part>, span: OtlpSpan, scope: unknown): void {
-  const part: Part = parts.get(span.traceId) ?? new Map()
-  parts.set(span.traceId, part)
-  const spans = part.get(scope)
-  if (spans === undefined) part.set(scope, [span])
-  else spans.push(span)
+  const part = getOrCreate(parts, span.traceId, () => new Map())
+  getOrCreate(part, scope, () => []).push(span)
 }
 
 function addParts(
@@ -89,9 +87,7 @@ function addParts(
   const about = { resource: attributesOf(fieldsOf(resource)), ...schema(schemaUrl) }
   for (const [traceId, part] of parts) {
     const scopeSpans = [...part].map(([scope, spans]) => cleanScope(scope, spans))
-    const trace = traces.get(traceId)
-    if (trace === undefined) traces.set(traceId, [{ ...about, scopeSpans }])
-    else trace.push({ ...about, scopeSpans })
+    getOrCreate(traces, traceId, () => []).push({ ...about, scopeSpans })
   }
 }
 

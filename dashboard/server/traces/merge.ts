@@ -1,4 +1,5 @@
 /** Makes one trace of the parts that arrived in different requests. */
+import { getOrCreate } from '@synod/cluster/edge'
 import type { OtlpSpan, ResourceSpans, ScopeSpans } from './otlp/otlp.ts'
 
 interface MergedResource {
@@ -15,7 +16,7 @@ export function merge(parts: readonly ResourceSpans[]): ResourceSpans[] {
   for (const span of spansOf(parts)) last.set(identity(span), span)
   const resources = new Map<string, MergedResource>()
   for (const part of parts) {
-    const { scopes } = entry(resources, JSON.stringify([part.resource, part.schemaUrl]), () => ({
+    const { scopes } = getOrCreate(resources, JSON.stringify([part.resource, part.schemaUrl]), () => ({
       about: part,
       scopes: new Map(),
     }))
@@ -23,7 +24,7 @@ export function merge(parts: readonly ResourceSpans[]): ResourceSpans[] {
       const spans = scope.spans.filter(span => last.get(identity(span)) === span)
       if (spans.length === 0) continue
       const name = JSON.stringify([scope.scope, scope.schemaUrl])
-      entry(scopes, name, () => ({ about: scope, spans: [] })).spans.push(...spans)
+      getOrCreate(scopes, name, () => ({ about: scope, spans: [] })).spans.push(...spans)
     }
   }
   return [...resources.values()]
@@ -40,10 +41,4 @@ function spansOf(parts: readonly ResourceSpans[]): OtlpSpan[] {
 
 function identity(span: OtlpSpan): string {
   return `${span.spanId}/${span.kind}`
-}
-
-function entry<Value>(map: Map<string, Value>, key: string, create: () => Value): Value {
-  const found = map.get(key) ?? create()
-  map.set(key, found)
-  return found
 }

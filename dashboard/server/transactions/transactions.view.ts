@@ -8,9 +8,6 @@ import { endedUntil, readTransactions, type TransactionsNow } from './read.ts'
 import { endedRow, openRows, type TransactionRow } from './rows.ts'
 import { type Promised, promisedIn, type Queue, queuesOf, waitersIn } from './waits.ts'
 
-export type { GroupPhase, TransactionRow } from './rows.ts'
-export type { Promised, Queue } from './waits.ts'
-
 export interface TransactionsView {
   readonly atMs: number
   /** By transaction; ended ones by the span of their request. */

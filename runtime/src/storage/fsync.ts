@@ -36,10 +36,21 @@ export function syncData(descriptor: number, callback: (error: Error | null) => 
 
 /** Writes and flushes a file that only its owner can read. */
 export function writeAndSync(path: string, content: string | Uint8Array): void {
-  const descriptor = openSync(path, 'w', 0o600)
-  try {
+  withDescriptor(path, 'w', descriptor => {
     writeFileSync(descriptor, content)
     syncDescriptor(descriptor)
+  })
+}
+
+/** Opens a file for one synchronous use. If it creates the file, only the owner can read it. */
+export function withDescriptor<Result>(
+  path: string,
+  flags: string,
+  use: (descriptor: number) => Result,
+): Result {
+  const descriptor = openSync(path, flags, 0o600)
+  try {
+    return use(descriptor)
   } finally {
     closeSync(descriptor)
   }

@@ -32,14 +32,8 @@ export type RecordedWrite =
   | { readonly save: string; readonly value: unknown }
   | { readonly erase: string | KeyRange }
 
-interface Recording<Message> {
-  sent: { to: Address; message: Message }[]
-  replies: { request: Request; result: unknown }[]
-  writes: RecordedWrite[]
-  timers: { name: string; delayMs: number }[]
-  cancelled: string[]
-  state?: StateEffect[]
-  notes: { name: string; attributes: Readonly<Record<string, Json>> }[]
+type Recording<Message> = {
+  -readonly [Name in keyof Effects<Message>]: NonNullable<Effects<Message>[Name]>[number][]
 }
 
 function blank<Message>(): Recording<Message> {
@@ -65,7 +59,7 @@ export class TestRows implements Rows {
   }
 
   keys(range?: KeyRange): string[] {
-    const keys = [...this.#values.keys()].sort(byCodeUnits)
+    const keys = [...this.#values.keys()].sort()
     return range === undefined ? keys : keys.filter(key => key >= range.from && key < range.to)
   }
 
@@ -81,10 +75,6 @@ export class TestRows implements Rows {
   toObject(): Record<string, unknown> {
     return Object.fromEntries(this.entries())
   }
-}
-
-function byCodeUnits(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
 }
 
 /** Records all effects. `take` hands them over and starts a new record. Values passed in are frozen. */

@@ -1,6 +1,6 @@
 /** [BA5 to BA7] The storage of one Better Auth transaction. It buffers the writes, and checks their conditions again at the commit. */
 import { inspect } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
+import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import type { Where } from 'better-auth'
 import type { App } from '../application/application.ts'
 import { RecordExists } from '../model/actors/records.ts'
@@ -146,8 +146,7 @@ export class BufferedStorage implements Storage {
   }
 
   #changedIn({ actor: { type } }: Table): Map<unknown, Row | undefined> {
-    const changed = this.#changed.get(type) ?? new Map<unknown, Row | undefined>()
-    this.#changed.set(type, changed)
+    const changed = getOrCreate(this.#changed, type, () => new Map<unknown, Row | undefined>())
     return changed
   }
 

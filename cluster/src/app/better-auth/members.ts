@@ -1,5 +1,5 @@
 /** [BA17] Reads a membership of the organization plugin in a query or a transaction, where Better Auth cannot be called. */
-import { usageError } from '@synod/runtime/protocol'
+import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import type { BetterAuthOptions } from 'better-auth'
 import type { QueryDatabase } from '../model/reads.ts'
 import type { Conditions } from './conditions.ts'
@@ -30,8 +30,7 @@ export async function findMember(
   options: BetterAuthOptions,
   { organizationId, userId }: { readonly organizationId: string; readonly userId: string },
 ): Promise<Membership | undefined> {
-  const tables = tablesByOptions.get(options) ?? [...tablesOf(options).values()]
-  tablesByOptions.set(options, tables)
+  const tables = getOrCreate(tablesByOptions, options, () => [...tablesOf(options).values()])
   const [members, organizations] = ['member', 'organization'].map(model =>
     tables.find(({ name }) => name === model),
   )

@@ -1,6 +1,6 @@
 /** Exposes the queries and mutations of an application to browsers. */
 import type { IncomingHttpHeaders, Server } from 'node:http'
-import { usageError } from '@synod/runtime/protocol'
+import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import { clientOver } from '../../browser/client.ts'
 import type { LiveClient, SessionOptions } from '../../browser/types.ts'
 import { detached } from '../../client/tracing.ts'
@@ -63,8 +63,7 @@ export function serve<Api, Caller extends LiveCaller>(
   const connect = (): { readonly endpoint: Endpoint; readonly link: Link } => {
     if (isClosed) throw usageError('the endpoint is closed')
     const { application: app, link } = host.liveLink()
-    const endpoint = endpoints.get(app) ?? detached(() => new Endpoint(app, api, authenticate))
-    endpoints.set(app, endpoint)
+    const endpoint = getOrCreate(endpoints, app, () => detached(() => new Endpoint(app, api, authenticate)))
     return { endpoint, link }
   }
   const close = (): void => {

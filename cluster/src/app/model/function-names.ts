@@ -5,8 +5,6 @@ import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import { type OptionCheck, optionCheck } from '../../config/unknown-options.ts'
 import type { FunctionKind } from '../../recording/origin.ts'
 
-export type { FunctionKind }
-
 /** A process has one object for each kind and name, so it can be the key of a `Map`. */
 export interface FunctionName {
   readonly kind: FunctionKind

@@ -1,4 +1,5 @@
 /** `synod app`: lists, finds, reads and calls the actors of an application (../../app/inspection/SPEC.md). */
+
 import { randomUUID } from 'node:crypto'
 import type { Json } from '@synod/runtime/protocol'
 import { type Command, InvalidArgumentError, Option } from 'commander'
@@ -10,12 +11,7 @@ import {
   listEntries,
   readActor,
 } from '../../admin-client/actors.ts'
-import {
-  type FoundCluster,
-  findCluster,
-  type WhereOptions,
-  whereOptions,
-} from '../../admin-client/find-cluster.ts'
+import { type FoundCluster, findCluster, type WhereOptions } from '../../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import { type ActorDetails, type CallResult, pageLimits } from '../../node/routes/actor-messages.ts'
@@ -25,6 +21,7 @@ import { within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { actorListText, actorText, entriesText, typesText } from '../format/actor-lines.ts'
 import { print, printError, printJson, shellWord } from '../output.ts'
+import { clusterSubcommand } from '../query-command.ts'
 import { findByIndex } from './app-find.ts'
 import { addMigrationCommands } from './app-migration.ts'
 import { jsonOf } from './kv.ts'
@@ -61,10 +58,7 @@ export const app: CommandDefinition = {
     'app enforce users email --module actors.js --url 3001/_synod',
   ],
   define(command) {
-    const add = (usage: string, summary: string): Command => {
-      const own = command.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-      return whereOptions(own).option('--json', 'print JSON')
-    }
+    const add = (usage: string, summary: string): Command => clusterSubcommand(command, usage, summary)
     const limit = [
       '--limit <n>',
       `page size (default: ${pageLimits.default})`,

@@ -1,18 +1,14 @@
 /** Sends the orders of `cluster fault` to the launcher, and shows what is broken afterwards. */
+
 import type { Command } from 'commander'
 import { nodeNamed } from '../../admin-client/ask-nodes.ts'
-import {
-  answerOf,
-  findCluster,
-  request,
-  type WhereOptions,
-  whereOptions,
-} from '../../admin-client/find-cluster.ts'
+import { answerOf, findCluster, request, type WhereOptions } from '../../admin-client/find-cluster.ts'
 import type { FaultOrderInput } from '../../launcher/faults/fault-requests.ts'
 import type { ActiveFault } from '../../launcher/faults/faults.ts'
 import { effectRequestTimeoutMs } from '../../launcher/faults/timeout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { print, printJson } from '../output.ts'
+import { clusterSubcommand } from '../query-command.ts'
 
 export type Options = WhereOptions & { readonly json?: true; readonly wait?: boolean }
 
@@ -25,8 +21,7 @@ export function addFault<Own extends Options>(
   summary: string,
   order: (args: readonly string[], options: Own) => FaultOrderInput,
 ): Command {
-  const own = command.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-  whereOptions(own).option('--json', 'print JSON')
+  const own = clusterSubcommand(command, usage, summary)
   return own.action(async () => {
     const options = own.opts<Own>()
     const ordered = order(own.processedArgs as string[], options)
@@ -41,8 +36,7 @@ export function addOther(
   method: string,
   done?: string,
 ): Command {
-  const own = command.command(name).description(summary).helpOption('-h, --help', 'show this help')
-  whereOptions(own).option('--json', 'print JSON')
+  const own = clusterSubcommand(command, name, summary)
   return own.action(async (options: Options) => show(await call(options, method), options, done))
 }
 

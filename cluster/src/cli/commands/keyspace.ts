@@ -1,12 +1,14 @@
 /** `cluster keyspace`: keyspaces begin and end while the cluster serves. */
+
 import type { ShardMap } from '@synod/actors'
 import type { Command } from 'commander'
 import { askAny, orderAny } from '../../admin-client/ask-nodes.ts'
-import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
+import { findCluster, type WhereOptions } from '../../admin-client/find-cluster.ts'
 import { keyspacesOf, settingsOf } from '../../config/stored-layout.ts'
 import type { KeyspaceEnd, KeyspaceNow, KeyspaceOrder } from '../../node/keyspaces/keyspaces.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print, printJson, table } from '../output.ts'
+import { clusterSubcommand } from '../query-command.ts'
 
 interface Options extends WhereOptions {
   readonly groups?: string
@@ -38,8 +40,7 @@ export const keyspace: CommandDefinition = {
 type Action = (name: string, options: Options) => Promise<void>
 
 function part(command: Command, usage: string, summary: string, action: Action): Command {
-  const own = command.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-  whereOptions(own).option('--json', 'print JSON')
+  const own = clusterSubcommand(command, usage, summary)
   return own.action(() => action(String(own.processedArgs[0]), own.opts<Options>()))
 }
 

@@ -1,6 +1,6 @@
 /** `synod queue`: inspects and operates the queues of an application. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { findCluster, whereOptions } from '../../admin-client/find-cluster.ts'
+import { findCluster } from '../../admin-client/find-cluster.ts'
 import {
   commandQueue,
   listQueues,
@@ -18,7 +18,7 @@ import { past, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { limitsText, queueTable } from '../format/saga-lines.ts'
 import { print, printable, printJson, table } from '../output.ts'
-import type { QueryCommandOptions } from '../query-command.ts'
+import { clusterSubcommand, type QueryCommandOptions } from '../query-command.ts'
 
 interface Options extends QueryCommandOptions, Pick<QueueLimits, 'concurrency' | 'rate'> {
   readonly perKey?: number
@@ -93,8 +93,7 @@ function subcommand(
   summary: string,
   action: (options: Options, name: string) => Promise<void>,
 ): Command {
-  const command = parent.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-  whereOptions(command).option('--json', 'print JSON')
+  const command = clusterSubcommand(parent, usage, summary)
   return command.action(() => action(command.opts<Options>(), command.processedArgs[0]))
 }
 

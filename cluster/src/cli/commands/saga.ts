@@ -1,7 +1,7 @@
 /** `cluster saga`: inspects and controls the sagas, workflows and queues of an application. */
 import type { Json } from '@synod/runtime/protocol'
 import { type Command, Option } from 'commander'
-import { findCluster, sameCluster, whereOptions } from '../../admin-client/find-cluster.ts'
+import { findCluster, sameCluster } from '../../admin-client/find-cluster.ts'
 import {
   commandSaga,
   deleteSaga,
@@ -33,7 +33,7 @@ import { timeOrAge, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { detailLines, runTable, stackText, stepTable, unfinishedTable } from '../format/saga-lines.ts'
 import { print, printable, printJson, shellWord } from '../output.ts'
-import type { QueryCommandOptions } from '../query-command.ts'
+import { clusterSubcommand, type QueryCommandOptions } from '../query-command.ts'
 import { printQueues } from './queue.ts'
 
 const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'] as const
@@ -178,8 +178,7 @@ export const saga: CommandDefinition = {
 }
 
 function subcommand<Own>(parent: Command, usage: string, summary: string, action: Action<Own>): Command {
-  const command = parent.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-  whereOptions(command).option('--json', 'print JSON')
+  const command = clusterSubcommand(parent, usage, summary)
   return command.action(async () => {
     const [type = '', key = ''] = command.processedArgs as string[]
     try {

@@ -1,13 +1,9 @@
 /** `synod token`: prints a built-in token, and manages named tokens. */
+
 import { resolve } from 'node:path'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import { answered, askAll, askAny, orderAny } from '../../admin-client/ask-nodes.ts'
-import {
-  type FoundCluster,
-  findCluster,
-  type WhereOptions,
-  whereOptions,
-} from '../../admin-client/find-cluster.ts'
+import { type FoundCluster, findCluster, type WhereOptions } from '../../admin-client/find-cluster.ts'
 import { viewerToken } from '../../node/http/auth/access.ts'
 import { generateToken, hashToken, tokenFormat } from '../../node/http/auth/token-verifier.ts'
 import type {
@@ -20,6 +16,7 @@ import type {
 import { exitCode, Failure } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print, printError, printJson, table } from '../output.ts'
+import { clusterSubcommand } from '../query-command.ts'
 import { type TokenOptions, tokenFor, tokenOptions } from './link.ts'
 
 interface Options extends WhereOptions, Pick<TokenRequest, 'role' | 'read' | 'write'> {
@@ -47,7 +44,7 @@ export const token: CommandDefinition = {
       const admin = tokenFor(options)
       print(options.role === 'operator' ? admin : viewerToken(admin))
     })
-    subcommand(command, 'create <name>', 'create a named token, and print it once')
+    clusterSubcommand(command, 'create <name>', 'create a named token, and print it once')
       .option('--read <keyspaces>', "comma-separated keyspaces that it may read, or '*'", names)
       .option('--write <keyspaces>', "comma-separated keyspaces that it may read and write, or '*'", names)
       .addOption(
@@ -58,17 +55,14 @@ export const token: CommandDefinition = {
       .option('--expires <time>', 'lifetime, such as 30m, 12h or 90d (default: unlimited)', lifetime)
       .option('--from-file <file>', 'register the token in this file instead of generating one')
       .action(create)
-    subcommand(command, 'list', 'list named tokens and their permissions').action(list)
-    subcommand(command, 'revoke <name>', 'revoke a named token, and close its connections').action(revoke)
-    subcommand(command, 'enable [names...]', 'enable named tokens that were restored from a backup')
+    clusterSubcommand(command, 'list', 'list named tokens and their permissions').action(list)
+    clusterSubcommand(command, 'revoke <name>', 'revoke a named token, and close its connections').action(
+      revoke,
+    )
+    clusterSubcommand(command, 'enable [names...]', 'enable named tokens that were restored from a backup')
       .option('--all', 'enable all of them, including any that were revoked after the backup')
       .action(enable)
   },
-}
-
-function subcommand(command: Command, usage: string, summary: string): Command {
-  const own = command.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-  return whereOptions(own).option('--json', 'print JSON')
 }
 
 function names(text: string, earlier: string[] = []): string[] {

@@ -1,6 +1,8 @@
 /** [XP13, XP14] A SQLite copy of the data: a new one in a temporary file, or one that was kept. */
+
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { withDescriptor } from '@synod/runtime/fsync'
 import Database from 'better-sqlite3'
 import { temporaryFolder } from '../../backup/scratch.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
@@ -33,12 +35,7 @@ export interface Result {
 export function fileKind(path: string): 'export' | 'database' | 'other' {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return 'other'
   const header = Buffer.alloc(applicationIdOffset + 4)
-  const descriptor = openSync(path, 'r')
-  try {
-    readSync(descriptor, header)
-  } finally {
-    closeSync(descriptor)
-  }
+  withDescriptor(path, 'r', descriptor => readSync(descriptor, header))
   if (header.toString('latin1', 0, magic.length) !== magic) return 'other'
   return header.readUInt32BE(applicationIdOffset) === applicationId ? 'export' : 'database'
 }

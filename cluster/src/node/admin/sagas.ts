@@ -130,41 +130,29 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
     if (page.steps.length === 0) await status(query)
     return c.json<object>(page)
   })
+  // Logged first: the command may take effect even if this process never learns its outcome.
+  const logRequest = async (command: string, id: SagaId, fields: object = {}): Promise<SagaDetails> => {
+    const run = await status(id)
+    const message = `an operator requested ${runKind(run)} ${command}`
+    log('info', message, { saga: id.type, key: id.key, state: run.state, ...fields })
+    return run
+  }
   app.post('/signal', async c => {
     const body = parse(signalSchema, await jsonBody(c))
     // Unlike `tx.signal`, this requires the run: a signal for a mistyped key would be buffered.
-    const run = await status(body)
-    log('info', `an operator requested ${runKind(run)} signal`, {
-      saga: body.type,
-      key: body.key,
-      state: run.state,
-      signal: body.name,
-    })
+    await logRequest('signal', body, { signal: body.name })
     return c.json<SignalResult>({ outcome: await admin().signal(body) })
   })
   app.post('/delete', async c => {
     const id = parse(idSchema, await jsonBody(c))
-    const run = await status(id)
-    log('info', `an operator requested ${runKind(run)} delete`, {
-      saga: id.type,
-      key: id.key,
-      state: run.state,
-    })
+    await logRequest('delete', id)
     return c.json({ ...id, isDeleted: await admin().delete(id) })
   })
   for (const command of sagaCommands) {
     app.post(`/${command}`, async c => {
       const body = parse(commandSchemas[command], await jsonBody(c))
-      const { state, isJob, workflow } = await status(body)
-      // Logged first: the command may take effect even if this process never learns its outcome.
-      log('info', `an operator requested ${runKind({ isJob, workflow })} ${command}`, {
-        saga: body.type,
-        key: body.key,
-        state,
-        reason: body.reason,
-        force: body.force,
-        from: body.from,
-      })
+      const { reason, force, from } = body
+      const { isJob } = await logRequest(command, body, { reason, force, from })
       return c.json<object>({ ...(await admin().execute(command, body)), isJob })
     })
   }

@@ -4,7 +4,7 @@
  */
 import { type GroupFigures, readReplicasIn, replicaNow, replicaType, type ShardMap } from '@synod/actors'
 import type { LinkStatus, RunningNode } from '@synod/runtime/host'
-import { actorId } from '@synod/runtime/protocol'
+import { actorId, getOrCreate } from '@synod/runtime/protocol'
 import type { BackupStatus } from '../../backup/scheduled/scheduler.ts'
 import { release } from '../../config/release.ts'
 import { longDelays } from './health-rules.ts'
@@ -157,8 +157,7 @@ export class StatusReporter {
 
   #link({ peer, reachable, rttMs }: LinkStatus): LinkStatusReport {
     const silentForMs = this.#forMs(`link ${peer}`, !reachable)
-    const usual = this.#roundTrips.get(peer) ?? new UsualRoundTrip()
-    this.#roundTrips.set(peer, usual)
+    const usual = getOrCreate(this.#roundTrips, peer, () => new UsualRoundTrip())
     const isSlow = reachable && rttMs !== undefined && usual.isSlow(rttMs, performance.now())
     const slowForMs = this.#forMs(`round trip ${peer}`, isSlow)
     return {
@@ -183,8 +182,7 @@ export class StatusReporter {
       return undefined
     }
     const nowMs = performance.now()
-    const sinceMs = this.#since.get(condition) ?? nowMs
-    this.#since.set(condition, sinceMs)
+    const sinceMs = getOrCreate(this.#since, condition, () => nowMs)
     return Math.round(nowMs - sinceMs)
   }
 }

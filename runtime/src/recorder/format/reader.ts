@@ -32,8 +32,6 @@ export class BlockReader implements Block {
   readonly about: Readonly<Record<string, Json>>
   /** The length of the block. */
   readonly bytes: number
-  /** The number of records, with those that only the reader needs. */
-  readonly records: number
   /** Where the next records will be: for `after` (RC13). */
   readonly end: Position
   readonly #view: DataView
@@ -68,8 +66,7 @@ export class BlockReader implements Block {
     this.end = { sequence: this.sequence, words: left + this.#words, beganAt: Math.floor(wallMs) }
     const start = left > 0 && last?.sequence === this.sequence ? last : undefined
     this.#texts = start === undefined ? new Map([[0, '']]) : start.#texts
-    const { about, records } = this.#readTexts()
-    this.records = records
+    const about = this.#readTexts()
     this.about = about ?? start?.about ?? {}
     this.node = String(this.about.node ?? '')
     this.process = String(this.about.process ?? '')
@@ -154,13 +151,11 @@ export class BlockReader implements Block {
 
   #readTexts() {
     let about: Readonly<Record<string, Json>> | undefined
-    let records = 0
     for (const [at, kind, , end] of this.#records()) {
-      records++
       if (kind === kinds.text) this.#texts.set(this.#word(at + 1), this.#string(at + 2, end))
       else if (kind === kinds.block) about = this.#json(at + 1, end)
     }
-    return { about, records }
+    return about
   }
 
   #entry(common: Common, kind: number, flag: number, end: number): RecordingEntry | undefined {

@@ -3,7 +3,6 @@
 import {
   accessSync,
   close,
-  closeSync,
   existsSync,
   mkdirSync,
   openSync,
@@ -17,7 +16,7 @@ import { dirname, join, resolve } from 'node:path'
 import Sqlite from 'better-sqlite3'
 import type { ActorId } from '../../address.ts'
 import { hasFreeDescriptors, withSpareDescriptors } from '../../storage/descriptors.ts'
-import { writeAndSync } from '../../storage/fsync.ts'
+import { withDescriptor, writeAndSync } from '../../storage/fsync.ts'
 import { restrictToOwner } from '../../storage/private-files.ts'
 import { syncFolder, syncFolders } from '../../storage/sync-folders.ts'
 import { holeOf, rewriteWal } from '../../storage/wal/rewrite.ts'
@@ -161,12 +160,7 @@ function headPageIn(firstPages: Buffer): Buffer {
 /** The header and the head table, without the changes in the write-ahead log. */
 function readFirstPages(path: string): Buffer {
   const pages = Buffer.alloc(3 * pageBytes)
-  const descriptor = openSync(path, 'r')
-  try {
-    readSync(descriptor, pages)
-  } finally {
-    closeSync(descriptor)
-  }
+  withDescriptor(path, 'r', descriptor => readSync(descriptor, pages))
   return pages
 }
 

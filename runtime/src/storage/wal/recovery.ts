@@ -1,8 +1,10 @@
 /** [ST50 to ST53] Examines the write-ahead log of `node.db` before SQLite applies or discards it. */
-import { closeSync, existsSync, openSync, renameSync, rmSync, statSync } from 'node:fs'
+
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import Database from 'better-sqlite3'
 import { lockWait_ms } from '../directory-lock.ts'
+import { withDescriptor } from '../fsync.ts'
 import { isSqliteError } from '../sqlite/error.ts'
 import type { Identity } from '../storage.ts'
 import { syncFolder } from '../sync-folders.ts'
@@ -74,12 +76,7 @@ export function recoverWal(file: string): WalRecovery {
 
 /** A backup is not in WAL mode (bytes 18 and 19 of its header). SQLite would still apply any log beside it. */
 function isUnopenedBackup(file: string): boolean {
-  const descriptor = openSync(file, 'r')
-  try {
-    return readHeader(descriptor).readUInt16BE(18) === 0x0101
-  } finally {
-    closeSync(descriptor)
-  }
+  return withDescriptor(file, 'r', descriptor => readHeader(descriptor).readUInt16BE(18) === 0x0101)
 }
 
 /** False if the store has reached `turn` without it. Another program has then applied the log, and may have gone on. */

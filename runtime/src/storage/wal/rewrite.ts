@@ -16,7 +16,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
-import { syncDescriptor, writeAndSync } from '../fsync.ts'
+import { syncDescriptor, withDescriptor, writeAndSync } from '../fsync.ts'
 import { syncFolders } from '../sync-folders.ts'
 import { Frames, frameHeaderBytes, headerBytes, readHeader } from './format.ts'
 
@@ -39,8 +39,7 @@ export function rewriteWal(file: string): boolean {
   const log = `${file}-wal`
   rmSync(`${log}.copy`, { force: true })
   if (!existsSync(log)) return false
-  const descriptor = openSync(log, 'r+')
-  try {
+  return withDescriptor(log, 'r+', descriptor => {
     const { committedBytes, hasHole } = scan(descriptor)
     if (hasHole) recordHole(file)
     // Windows cannot replace a file that SQLite has open.
@@ -48,9 +47,7 @@ export function rewriteWal(file: string): boolean {
       committedBytes > 0 && process.platform !== 'win32' && replace(log, descriptor, committedBytes)
     if (!isReplaced && fstatSync(descriptor).size > 0) copyPrefix(descriptor, descriptor, committedBytes)
     return committedBytes > 0
-  } finally {
-    closeSync(descriptor)
-  }
+  })
 }
 
 /** False if the disk has no space for the copy. */
@@ -88,12 +85,7 @@ function copyPrefix(from: number, to: number, bytes: number): void {
 
 /** Whether the log has corruption that neither a crash nor a copy of a running node explains. */
 export function isCorruptWal(path: string): boolean {
-  const log = openSync(path, 'r')
-  try {
-    return !new Frames(readHeader(log)).isLog || scan(log).hasHole
-  } finally {
-    closeSync(log)
-  }
+  return withDescriptor(path, 'r', log => !new Frames(readHeader(log)).isLog || scan(log).hasHole)
 }
 
 function scan(log: number): { readonly committedBytes: number; readonly hasHole: boolean } {
