@@ -134,7 +134,7 @@ export interface Seat {
  * The outbox of a leader side. A leader side is volatile, so it saves no rows, but proposes commands and asks for read
  * points.
  */
-export interface LeaderOutbox<Command> extends Omit<Outbox, 'save' | 'erase'> {
+export interface LeaderOutbox<Command> extends Omit<Outbox, 'save' | 'erase' | 'state'> {
   /** The group's current clock. A command proposed now is applied at this time, or later. */
   readonly timeMs: number
   /**

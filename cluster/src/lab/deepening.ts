@@ -96,6 +96,7 @@ function preview(type: AnyActorType, state: unknown, event: Timeout, out: Outbox
   type.receive(result.state, event, {
     reply: ignore,
     save: ignore,
+    state: ignore,
     erase: ignore,
     note: ignore,
     random: () => out.random(),
