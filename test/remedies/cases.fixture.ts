@@ -420,19 +420,13 @@ export const exemptions: Readonly<Record<string, readonly string[]>> = {
     'there is no store here',
     ' are allowed',
   ],
-  'names only the cause': [
-    'has never joined',
-    'the data folder cannot be created',
-    'the backup failed',
-    'SQLite did not accept',
-  ],
+  'names only the cause': ['has never joined', 'the data folder cannot be created', 'SQLite did not accept'],
   'concerns the configuration or the build': [
     'would share the groups of',
     'configure the same replication',
     'has other keyspaces',
     'mark it as external',
   ],
-  'needs gigabytes of concurrent writes': ['its snapshots were closed repeatedly'],
   'needs an overwrite between two reads of one command (DF12)': ['changed while it was read'],
   'needs a bucket; processes/bucket-head.test.ts executes it': [
     'during the restore; nothing was changed: start again',
