@@ -2,7 +2,7 @@
  * The state machine of a shard, which every data group replicates. This file applies its commands; its leader side
  * (leader/) exchanges the messages.
  */
-import { unreachable } from '@synod/runtime/protocol'
+import { getOrCreate, unreachable } from '@synod/runtime/protocol'
 import type { ApplyContext, ReadonlyStore, StateMachine, Store } from '../replicated/state-machine.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
 import type { OutgoingShard } from '../sharding/shard-map.ts'
@@ -58,12 +58,10 @@ function indexes(store: ReadonlyStore): readonly IndexDefinition[] {
   const size = needsSizeIndex(store) ? 'large' : 'small'
   const outgoing = assignmentOf(store)?.outgoing
   if (outgoing === undefined) return atRest[size]
-  let lists = duringMove.get(outgoing)
-  if (lists === undefined) {
+  const lists = getOrCreate(duringMove, outgoing, () => {
     const small = placementIndexes(outgoing)
-    lists = { small, large: [...small, sizeIndex] }
-    duringMove.set(outgoing, lists)
-  }
+    return { small, large: [...small, sizeIndex] }
+  })
   return lists[size]
 }
 

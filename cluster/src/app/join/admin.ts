@@ -1,4 +1,5 @@
 /** Connects an application to the admin routes and the metrics of its node. */
+import { sum } from '@synod/runtime/protocol'
 import { DefiniteError, IndefiniteError, Refused } from '../../client/errors.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
@@ -255,10 +256,6 @@ function matching(
     parked: sum(classes.map(one => (one.state === 'parked' ? one.count : 0))),
     stuck,
   }
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0)
 }
 
 function stuckSaga({ type, key, state, phase, waitingFor, stalledMs }: SagaSummary): StuckSaga {

@@ -4,6 +4,7 @@
  * rejects the rest. A request counts until its response, so the bottleneck may be the CPU, the disk or a remote leader.
  */
 
+import { sum } from '@synod/runtime/protocol'
 import { ClientMemory } from '../backpressure/memory.ts'
 import { type Latencies, outcomeOfAnswer } from '../metrics/latencies.ts'
 import { counter, gauge, type Metric } from '../metrics/metric.ts'
@@ -268,12 +269,6 @@ export class Admission {
     this.#baseLatencyMs = this.#means.reduce((least, { ms }) => Math.min(least, ms), Number.POSITIVE_INFINITY)
     if (this.#means.length === 0) this.#baseLatencyMs = 0
   }
-}
-
-function sum(numbers: readonly number[]): number {
-  let total = 0
-  for (const number of numbers) total += number
-  return total
 }
 
 interface AdmittingOptions {

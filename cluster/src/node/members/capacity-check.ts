@@ -1,6 +1,6 @@
 /** [ME10] Checks that the remaining nodes have the capacity for the groups of a node to be decommissioned. */
 import type { ShardMap } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { type NodeId, sum } from '@synod/runtime/protocol'
 import { listed } from '../../text/format.ts'
 import { inMb } from '../capacity/messages.ts'
 import { capacityOf } from '../capacity/policy.ts'
@@ -64,5 +64,3 @@ async function reportsOf(
   })
   return (await Promise.all(requests)).flat()
 }
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((one, other) => one + other, 0)

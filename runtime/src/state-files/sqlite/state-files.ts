@@ -1,4 +1,5 @@
 /** The state files in a node's data folder: which actor owns them, their memory budgets, and the scrub's pace. */
+
 import { resolve } from 'node:path'
 import type { ActorId } from '../../address.ts'
 import type { Activities } from '../../budget/activities.ts'
@@ -6,6 +7,7 @@ import { activitiesOf } from '../../budget/budget.ts'
 import { withBallast } from '../../storage/ballast.ts'
 import { DiskFull } from '../../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../../storage/storage.ts'
+import { sum } from '../../sum.ts'
 import type { DamageScan } from '../damage-scan.ts'
 import type { HostedStateFiles, StateBatch } from '../state-files.ts'
 import { scanStateFile } from './damage-scan.ts'
@@ -262,8 +264,4 @@ class ActorFiles implements HostedStateFiles {
     if (this.#directory.readOnly) throw new StorageError(`${path}: the store was opened read-only`)
     return path
   }
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0)
 }

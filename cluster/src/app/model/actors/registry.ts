@@ -3,7 +3,7 @@
  * The latest definition then decides all that is stored, and an earlier one contributes only the methods that its callers run.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
+import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import { SynodError } from '../../../client/errors.ts'
 import { collectionsOf } from '../collections/fields.ts'
 import { runName } from '../function-names.ts'
@@ -131,18 +131,16 @@ interface Layout {
 const layouts = new WeakMap<Actor['definition'], Layout>()
 
 function layoutOf(actor: Actor): Layout {
-  const known = layouts.get(actor.definition)
-  if (known !== undefined) return known
-  const { version = 1, state, index = {}, indexIds, indexVersions } = actor.definition
-  const declarationOf = (name: string): string => {
-    const { fields, isUnique, isMultiEntry } = declaredIndex(actor, name)
-    return JSON.stringify([fields, isUnique, isMultiEntry, indexIds?.[name], indexVersions?.[name] ?? 1])
-  }
-  const indexes = new Map(Object.keys(index).map(name => [name, declarationOf(name)]))
-  const parts = [[...indexes], countersOf(actor), collectionsOf(actor)].map(part => part.toSorted())
-  const layout = { signature: JSON.stringify([version, parts]), indexes, fields: Object.keys(state()) }
-  layouts.set(actor.definition, layout)
-  return layout
+  return getOrCreate(layouts, actor.definition, () => {
+    const { version = 1, state, index = {}, indexIds, indexVersions } = actor.definition
+    const declarationOf = (name: string): string => {
+      const { fields, isUnique, isMultiEntry } = declaredIndex(actor, name)
+      return JSON.stringify([fields, isUnique, isMultiEntry, indexIds?.[name], indexVersions?.[name] ?? 1])
+    }
+    const indexes = new Map(Object.keys(index).map(name => [name, declarationOf(name)]))
+    const parts = [[...indexes], countersOf(actor), collectionsOf(actor)].map(part => part.toSorted())
+    return { signature: JSON.stringify([version, parts]), indexes, fields: Object.keys(state()) }
+  })
 }
 
 /** [AP111] The definition whose method a call runs: that of the caller, if it fits the data of the latest one. */

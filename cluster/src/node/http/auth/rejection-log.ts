@@ -7,7 +7,7 @@ import { counter, type Metric } from '../../metrics/metric.ts'
 const reasons = ['missing', 'invalid', 'expired', 'disabled', 'forbidden', 'origin'] as const
 export type RejectionReason = (typeof reasons)[number]
 
-interface Response {
+export interface RejectedResponse {
   readonly status: number
   readonly detail?: string | undefined
   /** Default: `invalid` for 401, and `forbidden` for 403. */
@@ -48,7 +48,7 @@ export class RejectionLog {
   }
 
   /** Ignores other statuses than 401 and 403. */
-  record(request: IncomingMessage, response: Response): void {
+  record(request: IncomingMessage, response: RejectedResponse): void {
     const { status } = response
     if (status !== 401 && status !== 403) return
     const principal = principalOf(request)

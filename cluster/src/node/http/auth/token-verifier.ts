@@ -4,7 +4,7 @@ import { hash, randomBytes } from 'node:crypto'
 import type { Writable } from 'node:stream'
 import type { DisabledToken, TokenRecord, TokenTable } from '@synod/actors'
 import type { Principal } from '../../gateway/principal.ts'
-import type { RejectionReason } from './rejection-log.ts'
+import type { RejectedResponse } from './rejection-log.ts'
 
 export const tokenPrefix = 'synod_'
 export const tokenFormat = /^synod_[\w-]{32,200}$/
@@ -14,12 +14,9 @@ export const generateToken = (): string => `${tokenPrefix}${randomBytes(32).toSt
 /** Tokens are random, so the hash needs neither a salt nor stretching. */
 export const hashToken = (token: string): string => hash('sha256', token)
 
-export interface Rejection {
+export interface Rejection extends RejectedResponse {
   readonly status: 401 | 403 | 503
   readonly detail: string
-  readonly reason?: RejectionReason
-  /** Of a token that is known, but not valid. */
-  readonly tokenName?: string | undefined
 }
 
 const checkIntervalMs = 200
