@@ -34,7 +34,15 @@ export interface Member {
 const claim: Claim = { incarnation: '999999999999999-z', turn: 1 }
 
 export function partyOf({ cluster, secret, node }: Member): Party {
+  // The node sends its terms first, and accepts its own.
+  const agreement = {
+    terms: '',
+    differs(_peer: NodeId, theirs: string): undefined {
+      agreement.terms = theirs
+    },
+  }
   return {
+    agreement,
     cluster,
     secret,
     node,
@@ -111,8 +119,10 @@ export async function recordMesh(
     }))
     recorded.push(encodeEnvelopes(claim, reversed))
   })
+  const closed = link.closed.then(({ code, reason }) => `the link was closed with ${code}: ${reason}`)
   while (recorded.length < count) {
-    await provoke()
+    const failure = await Promise.race([closed, provoke().then(() => undefined)])
+    if (failure !== undefined) throw new Error(failure)
     link.send(encodePing(claim, 0))
   }
   link.destroy()
