@@ -72,12 +72,6 @@ export interface FindingPorts {
   hasEnded(): boolean
 }
 
-const findings: Readonly<Record<IndexFinding, string>> = {
-  difference: 'gives other values than its stored entries, which this process corrects',
-  duplicate: 'gives the same value for two actors',
-  write: 'gives other values in this process than in one that has written an actor',
-}
-
 /** [OQ10, UQ15, UQ16] The replica corrects its entries itself. */
 export function onIndexFinding(
   { constraints, environment, warn, hasEnded }: FindingPorts,
@@ -85,20 +79,28 @@ export function onIndexFinding(
   finding: IndexFinding,
 ): void {
   const { isUnique } = declaredIndex(actor, index)
-  warn(
-    'SYNOD_INDEX_CHANGED',
-    `the index ${index} of ${actor.type} ${findings[finding]}. ` +
-      `When its results change, raise indexVersions.${index}, so that processes with the old and the new code can tell` +
-      (isUnique
-        ? `. Its constraint is pending: run synod app enforce ${actor.type} ${index} --module FILE`
-        : ''),
-  )
+  const other =
+    finding === 'difference'
+      ? 'its stored entries, which this process corrects'
+      : 'in a process that has written it'
+  const report = (): void =>
+    warn(
+      'SYNOD_INDEX_CHANGED',
+      `the index ${index} of ${actor.type} gives other values than ${other}. ` +
+        `When its results change, raise indexVersions.${index}, so that processes with the old and the new code can tell` +
+        (isUnique
+          ? `. Its constraint is pending: run synod app enforce ${actor.type} ${index} --module FILE`
+          : ''),
+    )
+  // A constraint that has never been enforced may have duplicates without any edit.
+  if (finding !== 'duplicate') report()
   if (!isUnique) return
+  const suspend = async (): Promise<void> => {
+    const caller = { dueAt: environment.nowMs() + attemptTimeoutMs }
+    if (await constraints.suspend(actor, index, finding === 'write', caller)) report()
+  }
   void runStartupCheck(
-    () =>
-      constraints.suspend(actor, index, finding === 'write', {
-        dueAt: environment.nowMs() + attemptTimeoutMs,
-      }),
+    suspend,
     warn,
     hasEnded,
     environment,

@@ -151,7 +151,7 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
         await writer.get(Old, 'c').create({ name: 'ANN' })
         await environment.sleep(1_000)
         expect(await app.constraints.list()).toMatchObject([{ state: 'pending', rejectsOtherWriters: true }])
-        expect(logs.join()).toContain('than in one that has written an actor')
+        expect(logs.join()).toContain('than in a process that has written it')
       })
     },
   )
@@ -170,6 +170,10 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
       await a.create({ tags: ['A'.repeat(900)] })
       await b.create({ tags: numbered('B'.repeat(100), 200) })
       await Promise.all(numbered('C', 20).map(tag => a.update({ tags: [tag, 'D'] })))
+      await client.transaction(async tx => {
+        await tx.get(Tagged, 'a').update({ tags: ['e'] })
+        await tx.get(Tagged, 'first').update({ tags: ['d'] })
+      })
       await b.delete()
       await environment.sleep(1_000)
       expect(await stateOf(members[0])).toBe('enforced')
@@ -193,6 +197,45 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
       for (const [at, member] of members.entries()) await member.get(New, `m${at}`).create({ name: `M${at}` })
       expect(await stateOf(app)).toBe('enforced')
     })
+  })
+})
+
+test.each([
+  ['another index has the value', { search: ({ name }: { name: string }) => name.toLowerCase() }, []],
+  ['its labels are omitted', {}, numbered('user@example.com', 300)],
+])('[UQ16] a write with the other function is noticed although %s', (_, others, more) => {
+  const define = (fold: (name: string) => string) =>
+    actor({
+      type: 'users',
+      state: () => ({ name: '', aliases: [] as string[] }),
+      index: {
+        name: unique(each(({ name, aliases }) => [name, ...aliases].map(one => fold(one)))),
+        ...others,
+      },
+    })
+  const [Old, New] = [define(String), define(name => name.toLowerCase())]
+  return deploy({ actors: [New] }, async ({ members: [app], connect, environment }) => {
+    await app.get(New, 'a').create({ name: 'ann' })
+    await app.wiring.checkIndexes()
+    await connect({ actors: [Old] })
+      .get(Old, 'b')
+      .create({ name: 'ANN', aliases: more })
+    await environment.sleep(1_000)
+    expect(await stateOf(app)).toBe('pending')
+  })
+})
+
+test('[UQ16] a duplicate is noticed although both functions agree on the written row', () => {
+  const [Old, New] = [uniqueUsers(exact), uniqueUsers(lower)]
+  return deploy({ actors: [Old] }, async ({ members: [app, old], environment }) => {
+    await old.get(Old, 'a').create({ name: 'Ann' })
+    await start(app, New)
+    await app.wiring.checkIndexes()
+    await environment.sleep(1_000)
+    expect(await app.constraints.enforce(New, 'name')).toMatchObject({ state: 'enforced' })
+    await old.get(Old, 'b').create({ name: 'ann' })
+    await environment.sleep(1_000)
+    expect(await stateOf(app)).toBe('pending')
   })
 })
 

@@ -101,8 +101,7 @@ export class Indexes {
     this.#feed = feed
     this.#environment = environment
     this.#pacer = pacer
-    this.#writes = new WriteComparisons(environment, index => this.onFinding?.(index, 'write'))
-    feed.onWrite = write => this.#writes.compare(write)
+    this.#writes = new WriteComparisons(feed, environment, index => this.onFinding?.(index, 'write'))
   }
 
   /**

@@ -172,16 +172,19 @@ export class ConstraintRecord {
 
   /**
    * [UQ15] Returns an enforced constraint to pending. Other writers stay rejected. With `endsCheck`, a running `enforce` fails,
-   * because its scan may have passed the cause.
+   * because its scan may have passed the cause. Resolves to whether it has changed the record.
    */
-  async suspend(actor: Actor, index: string, endsCheck: boolean, caller: Caller): Promise<void> {
+  async suspend(actor: Actor, index: string, endsCheck: boolean, caller: Caller): Promise<boolean> {
+    let hasChanged = false
     await this.update(caller, entries => {
       const entry = entryIn(entries, actor, index)
       if (!isRecorded(entry, actor)) return entries
-      if (entry.state !== 'enforced' && !(endsCheck && entry.checkId !== undefined)) return entries
+      hasChanged = entry.state === 'enforced' || (endsCheck && entry.checkId !== undefined)
+      if (!hasChanged) return entries
       const state = { ...entry, state: 'pending', checkId: undefined } as const
       return withEntry(entries, actor, index, state, this.newPeriod())
     })
+    return hasChanged
   }
 
   async #declare(actor: Actor, caller: Caller): Promise<void> {

@@ -142,14 +142,15 @@ function addEntryLabels(
   }
 }
 
-/** [UQ16] Whether the labels state that their writer has checked this unique index, but lack an entry that `write` adds to it. */
-export function hasCheckedOtherValues(labels: IndexLabels, write: RowWrite, name: string): boolean {
-  const change = write.entryChanges.find(({ index }) => index === name)
-  if (!change?.isKnown || !labels.includes(checkLabels(write.actor, name).general)) return false
-  const [added, removed] = [change.added.map(truncated), change.removed.map(truncated)]
-  if (added.every(entry => labels.includes(entry))) return false
-  // The writer omits entries that do not fit.
-  return lengthOf([...labels, 0, ...added, ...removed]) <= transactionLimits.labelsLength
+/** [UQ16] Whether a writer has listed its entries of this index, and lacks one of these. */
+export function lacksEntries(
+  labels: IndexLabels,
+  actor: Actor,
+  name: string,
+  entries: readonly string[],
+): boolean {
+  const listed = entriesIn(labels, indexIds(actor).get(name) as number)
+  return listed !== undefined && missingIn(listed, entries.map(truncated)).length > 0
 }
 
 /**
