@@ -21,12 +21,14 @@ export interface CallLogPorts {
   readonly dashboard: Pick<DashboardAddress, 'url'>
 }
 
-export class CallLog {
-  readonly #ports: CallLogPorts
-  readonly #sampler = new CallSampler()
+/** Times the calls of a member or a client, and passes them to `edge`. */
+export class CallTimer {
+  readonly #ports: Pick<CallLogPorts, 'edge' | 'latencies'>
+  readonly #client: string
 
-  constructor(ports: CallLogPorts) {
+  constructor(ports: Pick<CallLogPorts, 'edge' | 'latencies'>, client: string) {
     this.#ports = ports
+    this.#client = client
   }
 
   /** `name`: of the call, like `seats.hold`. `key`: of the actor. `label`: what caused it (../../recording/origin.ts). */
@@ -38,8 +40,8 @@ export class CallLog {
     meter?: CallMeter,
     label?: string,
   ): Promise<Result> {
-    const { edge, latencies, dashboard } = this.#ports
-    const open = edge.begin(name, 'application', callerTrace(span))
+    const { edge, latencies } = this.#ports
+    const open = edge.begin(name, this.#client, callerTrace(span))
     open.path = key
     open.label = label
     let outcome: RequestOutcome = 'ok'
@@ -51,8 +53,7 @@ export class CallLog {
       meter?.fail(error)
       outcome = outcomeOf(error)
       open.outcome = recordedOutcome(outcome)
-      open.isNotable = this.#isFailedRun(open)
-      throw traced(error, { trace: hexOf(open.trace), url: this.#ports.url(), statusPage: dashboard.url })
+      throw this.onFailure(error, open)
     } finally {
       edge.end(open)
       latencies.record(name, outcome, open.endedMs - open.beganMs)
@@ -60,10 +61,43 @@ export class CallLog {
     }
   }
 
-  /** [FN6] Records a run of a live query, which has ended, if the sampler selects it. */
+  /** [FN6] Records a run of a live query, which has ended. */
   sample(label: string, tookMs: number, outcome: RequestOutcome, span?: CallSpan): void {
+    const open = this.#ports.edge.begin(label, 'application', callerTrace(span))
+    open.beganMs -= tookMs
+    open.label = label
+    open.outcome = recordedOutcome(outcome)
+    this.#ports.edge.end(open)
+  }
+
+  /** Returns the error for the caller. */
+  protected onFailure(error: unknown, _open: OpenRequest): unknown {
+    return error
+  }
+}
+
+/** A member has a recording, so it samples the runs of live queries, and names the trace in errors. */
+export class CallLog extends CallTimer {
+  readonly #ports: CallLogPorts
+  readonly #sampler = new CallSampler()
+
+  constructor(ports: CallLogPorts) {
+    super(ports, 'application')
+    this.#ports = ports
+  }
+
+  override sample(label: string, tookMs: number, outcome: RequestOutcome, span?: CallSpan): void {
     if (this.#sampler.admits(label, performance.now(), tookMs, outcome !== 'ok'))
-      recordEnded(this.#ports.edge, label, tookMs, outcome, span)
+      super.sample(label, tookMs, outcome, span)
+  }
+
+  protected override onFailure(error: unknown, open: OpenRequest): unknown {
+    open.isNotable = this.#isFailedRun(open)
+    return traced(error, {
+      trace: hexOf(open.trace),
+      url: this.#ports.url(),
+      statusPage: this.#ports.dashboard.url,
+    })
   }
 
   /** [FN6] Records a call that a client has reported. */
@@ -84,21 +118,7 @@ export class CallLog {
   }
 }
 
-export function recordEnded(
-  edge: RequestRecorder,
-  label: string,
-  tookMs: number,
-  outcome: RequestOutcome,
-  span: CallSpan | undefined,
-): void {
-  const open = edge.begin(label, 'application', callerTrace(span))
-  open.beganMs -= tookMs
-  open.label = label
-  open.outcome = recordedOutcome(outcome)
-  edge.end(open)
-}
-
-export function recordedOutcome(outcome: RequestOutcome): string {
+function recordedOutcome(outcome: RequestOutcome): string {
   return outcome === 'unknown' ? 'outcome-unknown' : outcome
 }
 

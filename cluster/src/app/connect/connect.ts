@@ -19,7 +19,7 @@ import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { callReporter } from './call-reports.ts'
 import { MemberPool } from './member-pool.ts'
-import { CallTimer, clientMetrics, reportCounts } from './metrics.ts'
+import { ClientCalls, clientMetrics, reportCounts } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
 import { type ClientCode, type ClientSettings, type OpenClient, shareClient } from './shared-clients.ts'
 import { SocketLink } from './socket-link.ts'
@@ -131,7 +131,7 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const warn = warningsTo(toLogger, () => logger !== undefined)
-    const calls = new CallTimer(environment, callReporter(pool))
+    const calls = new ClientCalls(environment, callReporter(pool))
     let reported: Promise<void> | undefined
     const app = new Application({
       ...clientPorts(pool, info, environment),
