@@ -29,7 +29,7 @@ import {
 } from '../model/workflows/state.ts'
 import { applyAction, isCancelling, isStopping, operationNamed } from '../model/workflows/transitions.ts'
 import { storedBytes } from './context.ts'
-import { exceedsLimits, type LostSignal, lostSignalError, lostSignalsCode } from './lost-signals.ts'
+import { exceedsLimits, type LostSignal, lostSignalError } from './lost-signals.ts'
 import type { Pending, Replay, Run } from './replay.ts'
 
 /** What an operation has come to. */
@@ -139,12 +139,7 @@ export class Batch {
 
   /** [WF26] The signals that the run has kept for the case that it needs them. */
   get lostSignals(): LostSignal[] {
-    const { lostSignals = [] } = this.view.workflow
-    return this.#mayLoseSignals ? [] : lostSignals.flatMap(id => this.#replay.lostSignals.get(id) ?? [])
-  }
-
-  get #mayLoseSignals(): boolean {
-    return this.view.workflow.confirmed?.includes(lostSignalsCode) === true
+    return this.view.workflow.lostSignals?.flatMap(id => this.#replay.lostSignals.get(id) ?? []) ?? []
   }
 
   get #isEnding(): boolean {
@@ -247,12 +242,9 @@ export class Batch {
     const replay = this.#replay
     const entry = this.#entryFor(operation, { state: 'done', result: operation.result })
     await replay.deliver(entry)
-    const lost = this.#mayLoseSignals ? undefined : replay.lostSignals.get(entry.name)
+    const lost = replay.lostSignals.get(entry.name)
     const kept = lost === undefined ? [] : [...this.lostSignals, lost]
-    if (
-      lost !== undefined &&
-      (lost.continuedIn === 'callback' || replay.needsSignal(lost) || exceedsLimits(kept))
-    ) {
+    if (lost !== undefined && (lost.isInCallback || replay.needsSignal(lost) || exceedsLimits(kept))) {
       replay.problem ??= lostSignalError(entry)
       return
     }
@@ -267,8 +259,7 @@ export class Batch {
     const needed = lostSignals.filter(one => this.#replay.needsSignal(one))
     if (needed.length === 0 || !this.isForward) return
     const taken = needed.find(({ isWithdrawn }) => !isWithdrawn)
-    if (taken !== undefined)
-      this.#replay.problem = lostSignalError(taken.entry, taken.continuedIn === 'helper')
+    if (taken !== undefined) this.#replay.problem = lostSignalError(taken.entry, true)
     else
       this.add({
         type: 'keepSignals',

@@ -38,7 +38,9 @@ const plain: Race = (ctx, receiver, ms) => Promise.race([receiver(ctx), ctx.slee
 const declared: Race = (ctx, receiver, ms) => ctx.race([() => receiver(ctx), () => ctx.sleep(ms)])
 
 async function expectParked(cluster: Cluster): Promise<void> {
-  expect((await cluster.settles('parked')).waitingFor).toMatch(/event#1 has lost a race.*ctx\.race/)
+  expect((await cluster.settles('parked')).waitingFor).toMatch(
+    /event#1 has lost a race.*ctx\.race.*call each helper inside a function.*use skip/,
+  )
 }
 
 test.each(Object.entries(receivers).flatMap(([name, one]) => [0, 5_000].map(ms => [name, ms, one] as const)))(
@@ -352,6 +354,25 @@ test.each<[string, Program]>([
       const first = ctx.receive('event')
       await Promise.race([other, ctx.sleep(200)])
       return [await first, await ctx.receive('event')]
+    },
+  ],
+  [
+    'a listener that ctx.race has left running ends with its signal',
+    async ctx => {
+      const values: unknown[] = []
+      const listener = (async () => values.push(await ctx.receive('event')))()
+      await ctx.race([() => listener, ctx.sleep(200)])
+      await ctx.sleep(3_000)
+      return [...values, await ctx.receive('event')]
+    },
+  ],
+  [
+    'the function and a loser await the same receive',
+    async ctx => {
+      const event = ctx.receive('event')
+      const loser = () => (async () => [await event, await ctx.sleep(60_000)])()
+      void ctx.sleep(10).then(() => plain(ctx, loser, 200))
+      return [await event, await ctx.receive('event')]
     },
   ],
 ])('[WF26] a run does not park if %s', (_, program) =>

@@ -11,6 +11,7 @@ import {
   workflowLimits,
 } from '../model/workflows/state.ts'
 import { storedBytes } from './context.ts'
+import type { LossTest } from './promise-graph.ts'
 
 /** What `skip` confirms: that losers may consume signals in this run. */
 export const lostSignalsCode = 'Promise.race'
@@ -19,11 +20,9 @@ export interface LostSignal {
   readonly entry: HistoryEntry
   /** The code has changed since the entry was recorded, and `ctx.race` now withdraws its `receive`. */
   readonly isWithdrawn: boolean
-  /**
-   * Whether the loser has requested an operation because of it. A `callback` must not continue. A `helper` is an async function, which
-   * does, because the workflow may await it later.
-   */
-  readonly continuedIn: 'callback' | 'helper' | undefined
+  readonly isLost: LossTest
+  /** A callback of the loser would start an operation because of it. Only an async function may continue. */
+  readonly isInCallback: boolean
 }
 
 /** Whether the journal could not take all of them back. */
@@ -36,11 +35,11 @@ export function exceedsLimits(signals: readonly LostSignal[]): boolean {
 
 export function lostSignalError({ name, received }: Operation, isUsed = false): StoredError {
   const harm = isUsed
-    ? `has consumed the signal ${received} and continued, so a later receive or continueAs would miss it`
+    ? `has consumed the signal ${received}, so a later receive or continueAs would miss it`
     : `would still consume the signal ${received}`
   return {
     name: confirmableError,
     code: lostSignalsCode,
-    message: `${name} has lost a race, but ${harm}. The signal is kept. To deliver it${isUsed ? ' again' : ''}, use ctx.race instead of Promise.race or Promise.any, and pass a helper as a function, as in () => helper(ctx). To let losers consume signals in this run, use skip`,
+    message: `${name} has lost a race, but ${harm}. The signal is kept. To deliver it${isUsed ? ' again' : ''}, use ctx.race instead of Promise.race or Promise.any, and call each helper inside a function, as in () => helper(ctx). A helper that was called before the race still consumes the signal. To let losers consume signals in this run, use skip`,
   }
 }

@@ -9,6 +9,7 @@ import { currentWorkflow } from '../calls/nested-calls.ts'
 import { failedStepsIn } from '../model/sagas/errors.ts'
 import { type Combinator, callingCombinator } from './combinators.ts'
 import { disconnect, type LoopGuard } from './loop-guard.ts'
+import { assignOwners, type Creation, isAbandoned } from './promise-flow.ts'
 
 type AnyPromise = Promise<unknown>
 
@@ -23,7 +24,7 @@ export interface Branch {
   state: 'racing' | 'lost' | 'released'
 }
 
-interface PromiseNode {
+export interface PromiseNode {
   /** The numbers of the activations in which it was created and resolved. */
   readonly createdIn: number
   resolvedIn?: number
@@ -57,27 +58,31 @@ interface PromiseNode {
   isCallback?: true
   /** The callbacks between it and its operations are successors. */
   isTraced?: true
-  /** It holds or awaits the outcomes of losers. These run when it gets a subscriber. */
-  claims?: (() => void)[] | undefined
-  /** The latest pending promise without a parent, such as that of an async function, that the code had not yet subscribed to. */
-  scope?: PromiseNode | undefined
-  /** The `scope` of its latest subscriber, or the result of that combinator. */
-  awaitedIn?: PromiseNode | undefined
-  /** The number of the microtask in which it got that subscriber. */
-  subscribedIn?: number | undefined
-  /** Its position among the promises without a parent. */
-  order?: number
+  subscribers?: PromiseNode[]
+  /** It is the subscription of this combinator, or of this promise that adopts another. */
+  target?: PromiseNode | undefined
+  /** They stand in for subscribers: the functions that may have created it, the one that seems to have, and what its job has settled. */
+  owners?: PromiseNode[]
+  callers?: PromiseNode[]
+  settles?: PromiseNode
+  /** False if its next job would adopt another promise, and true after that job. */
+  isAdopting?: boolean
+  /** It is the subscription of `ctx.race` to a function. */
+  isFunction?: boolean
   error?: unknown
   /** The operations whose errors have rejected it. */
   failedSteps?: readonly string[]
 }
 
-/** Promises that hold or await the outcome of a `receive` that has lost a race. */
-export type Losers = readonly PromiseNode[]
+/** The races that count: those decided `before` the latest activation, those decided by `now`, or also those begun since and `undecided`. */
+type Races = 'before' | 'now' | 'undecided'
+export type LossTest = (races: Races) => boolean
 
 export class PromiseGraph {
   /** The IDs of the withdrawn waits that may have resumed. */
   readonly woken = new Set<string>()
+  /** Whether a callback that leads to a race has requested an operation in the latest activation. */
+  hasCallbackRequested = false
   readonly #guard: LoopGuard
   readonly #nodes = new WeakMap<AnyPromise, PromiseNode>()
   /** The errors that nothing has subscribed to, with the length of the history when each occurred. */
@@ -86,18 +91,14 @@ export class PromiseGraph {
   readonly #joinedFailures = new Map<PromiseNode, Set<string>>()
   /** The rejected promises that a combinator awaits, with the length of the history at each rejection. */
   readonly #rejectedBranches = new Map<PromiseNode, number>()
+  /** The promises of the running microtask, and those without a parent. A combinator creates its result just before it subscribes. */
+  readonly #job: { readonly created: Creation[]; roots: PromiseNode[] } = { created: [], roots: [] }
   #resolved: AnyPromise[] = []
-  /** The promises that have been resolved since `watchLosers`. */
-  #watched: PromiseNode[] | undefined
-  /** `awaitedIn` is that of the parent before this subscription. */
-  #latest: ({ promise: AnyPromise } & Record<'parent' | 'awaitedIn', PromiseNode | undefined>) | undefined
-  /** By subscriber: the promises whose `claims` run when the function blocks. */
-  readonly #claimed = new Map<PromiseNode, PromiseNode>()
+  #latest: { readonly promise: AnyPromise; readonly parent: PromiseNode | undefined } | undefined
   /** The branch whose function `ctx.race` is calling. */
   #entered: Branch | undefined
   /** The number of promises in this activation. */
   #created = 0
-  #roots = 0
   #activation = 0
   #position = 0
 
@@ -108,14 +109,13 @@ export class PromiseGraph {
   /** Call it from a microtask, after `untilIdle`. Resolves when the function has blocked. */
   async activate(position: number, resume: () => void): Promise<void> {
     this.#position = position
-    this.#watched = undefined
+    this.hasCallbackRequested = false
     this.#guard.counts = {}
     this.#created = 0
     const blocked = untilBlocked()
     resume()
+    this.onJobEnded()
     await blocked
-    for (const { claims = [] } of this.#claimed.values()) for (const claim of claims.splice(0)) claim()
-    this.#claimed.clear()
     this.#activation += 1
   }
 
@@ -165,9 +165,8 @@ export class PromiseGraph {
    * If so, `watcher` is added to `woken` as soon as that may have changed.
    */
   hasLostRace(promise: AnyPromise, isDeclared = false, watcher?: string): boolean {
-    const node = this.#nodeOf(promise)
     const seen: PromiseNode[] = []
-    const isLost = hasLost(node, race => race.isDeclared ?? !isDeclared, seen)
+    const isLost = hasLost(this.#nodeOf(promise), race => race.isDeclared ?? !isDeclared, seen)
     if (isLost && watcher !== undefined)
       for (const one of seen) one.watchers = (one.watchers ?? new Set()).add(watcher)
     return isLost
@@ -179,41 +178,16 @@ export class PromiseGraph {
     node.watchers = undefined
   }
 
-  /**
-   * The async function that awaits this operation, directly or through others, if it has lost `Promise.race`. V8 does not link an `await`
-   * to the promise of its function, so a callback that is attached between the call of that function and its race also counts.
-   */
-  loserAwaiting(operation: AnyPromise): Losers | undefined {
-    const scopes = new Set([this.#nodeOf(operation).awaitedIn])
-    for (const scope of scopes) {
-      if (scope === undefined) break
-      if (scope.resolvedIn === undefined && hasLost(scope, race => !race.isDeclared)) return [scope]
-      scopes.add(scope.awaitedIn)
+  /** [WF26] Tests whether an outcome reaches only the losers of races. A function of `ctx.race` counts only if `isWithdrawn`. */
+  lossOf(promise: AnyPromise, isWithdrawn = false, owners: 'some' | 'every' = 'some'): LossTest {
+    const since = this.#activation - 1
+    const isLoser = (races: Races, { target, settles, isFunction }: PromiseNode): boolean => {
+      if (target?.combinator !== 'race' && target?.combinator !== 'any') return false
+      if (settles === target || (isFunction && !isWithdrawn)) return false
+      if (target.resolvedIn === undefined) return races === 'undecided' && target.createdIn >= since
+      return races !== 'before' || target.resolvedIn < since
     }
-    return undefined
-  }
-
-  /** Call it in an activation, before the function resumes with the outcome of this promise. */
-  watchLosers(promise: AnyPromise): void {
-    // If other code has resumed a withdrawn wait, it uses the outcome, although that also completes the loser.
-    if (!this.#hasLostConsumer(promise) || this.hasLostRace(promise, true)) this.#watched = []
-  }
-
-  /** Call it after that activation. Undefined if it has completed nothing that had already lost a race. `isContinuing`: a callback of a loser has not finished. */
-  takeResolvedLosers(): { readonly losers: Losers; readonly isContinuing: boolean } | undefined {
-    const resolved = this.#watched ?? []
-    this.#watched = undefined
-    const isEarlier = ({ resolvedIn = 0 }: PromiseNode): boolean => resolvedIn < this.#activation - 1
-    const losers = resolved.filter(node => hasLost(node, isEarlier))
-    if (losers.length === 0) return undefined
-    const isPendingCallback = (next: PromiseNode) => next.isCallback && next.resolvedIn === undefined
-    return { losers: resolved, isContinuing: losers.some(one => one.successors?.some(isPendingCallback)) }
-  }
-
-  /** Whether a branch that has lost a race still awaits the promise. */
-  #hasLostConsumer(promise: AnyPromise): boolean {
-    const { lostConsumers, branchConsumers = [] } = this.#nodeOf(promise)
-    return lostConsumers !== undefined || [...branchConsumers].some(({ branch }) => isWithdrawn(branch, []))
+    return races => isAbandoned(this.#nodeOf(promise), node => isLoser(races, node), owners)
   }
 
   /** Whether the promise may have lost a race before the function awaited or raced it again. */
@@ -236,16 +210,18 @@ export class PromiseGraph {
       disconnect(promise)
       if (input?.isOwn) disconnect(parent as AnyPromise)
     }
-    this.#enterScope(node, input)
+    const { created, roots } = this.#job
+    while (created.at(-1)?.node.resolvedIn !== undefined) created.pop()
+    created.push({ node, input })
     while (roots.at(-1)?.resolvedIn !== undefined) roots.pop()
     const root = input && this.#mayBeCombined(parent, input) ? roots.at(-1) : undefined
     const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
-    this.#latest = { promise, parent: combinator ? undefined : input, awaitedIn: input?.awaitedIn }
-    if (input === undefined) return void roots.push(node)
-    input.awaitedIn = combinator ? root : node.scope
+    this.#latest = { promise, parent: combinator ? undefined : input }
+    if (input === undefined) return void roots.push(Object.assign(node, { isAdopting: false }))
+    const job = running && this.#nodes.get(running)
+    node.target = combinator ? root : job?.isAdopting === undefined ? undefined : job
     this.#unhandled.delete(input)
     this.#wake(input)
-    if (input.claims?.length) this.#claimed.set(node, input)
     if (input.successors?.slice(-1).some(isDeadEnd)) input.hasLostBefore = true
     const derived = root && combinator ? Object.assign(root, { combinator }) : node
     if (derived.sources === undefined) derived.sources = [input]
@@ -256,26 +232,21 @@ export class PromiseGraph {
     input.consumers += 1
     if (branch !== undefined) addBranchConsumer(input, node)
     // If a callback returns a promise, the last job of its `then` subscribes to that one.
-    const job = running && this.#nodes.get(running)
     if (job !== undefined) job.adoption = node
   }
 
-  /** A call of an async function has returned at the latest when its promise gets a subscriber. */
-  #enterScope(node: PromiseNode, input: PromiseNode | undefined): void {
-    let scope = (latestScope ?? (running && this.#nodes.get(running)))?.scope
-    const isReturned =
-      input?.order !== undefined && input.sources === undefined && input.createdIn === this.#activation
-    if (isReturned && (scope?.order ?? 0) >= (input.order as number)) {
-      scope = input.scope
-      latestScope = { scope }
+  onJobEnded(): void {
+    const job = running && this.#nodes.get(running)
+    // A subscription cannot settle in the microtask that makes it, so these wrap constants.
+    const pending = this.#job.created.splice(0).filter(({ node }) => node.resolvedIn === undefined)
+    for (const { node, input } of pending) {
+      // A result that a loop awaits again must not accumulate subscribers.
+      if (input?.resolvedIn !== undefined) input.subscribers?.splice(batchSize)
+      if (input && !input.subscribers?.push(node)) input.subscribers = [node]
     }
-    if (input !== undefined) input.subscribedIn = microtasks
-    while (scope && ((scope.resolvedIn ?? scope.sources) !== undefined || scope.subscribedIn === microtasks))
-      scope = scope.scope
-    if (scope !== undefined) node.scope = scope
-    if (input !== undefined) return
-    node.order = ++this.#roots
-    latestScope = { scope: node }
+    this.#job.roots = []
+    assignOwners(job, pending)
+    if (job !== undefined) job.isAdopting = job.isAdopting !== undefined
   }
 
   /** Saves stack traces. A combinator creates its result after its inputs, except for those that wrap a constant. */
@@ -286,6 +257,7 @@ export class PromiseGraph {
 
   onRequested(operation: AnyPromise): void {
     this.#nodeOf(operation).sources = []
+    if (running && this.#nodes.get(running)?.isCallback) this.hasCallbackRequested = true
   }
 
   /** Makes the callbacks between a promise and its operations withdrawable. False if it has another source, such as an async function. */
@@ -312,7 +284,8 @@ export class PromiseGraph {
   onRaced(promise: AnyPromise, subscription: AnyPromise, result: AnyPromise): void {
     const input = this.#nodeOf(promise)
     const race = Object.assign(this.#nodeOf(result), { combinator: 'race', isDeclared: true, sources: [] })
-    removeConsumer(input, this.#nodeOf(subscription))
+    const node = Object.assign(this.#nodeOf(subscription), { target: race, isFunction: !input.sources })
+    removeConsumer(input, node)
     if (!input.isFulfilled) this.#link(input, race)
   }
 
@@ -342,7 +315,7 @@ export class PromiseGraph {
 
   onResolved(promise: AnyPromise): void {
     const node = this.#nodeOf(promise)
-    if (this.#watched !== undefined && this.#watched.length < batchSize) this.#watched.push(node)
+    if (running && node.owners && running !== promise) this.#nodeOf(running).settles ??= node
     this.#wake(node)
     node.adoption &&= undefined
     if (node.resolvedIn !== undefined) return
@@ -352,11 +325,8 @@ export class PromiseGraph {
     if (promise !== this.#latest?.promise) return
     // It wraps a constant. For `await 1`, V8 reports the enclosing function's promise as its parent, which is no consumer.
     node.sources = []
-    const { parent, awaitedIn } = this.#latest
-    if (parent === undefined || parent.resolvedIn !== undefined) return
-    removeConsumer(parent, node)
-    this.#claimed.delete(node)
-    latestScope = { scope: Object.assign(parent, { awaitedIn, subscribedIn: undefined }) }
+    const { parent } = this.#latest
+    if (parent !== undefined && parent.resolvedIn === undefined) removeConsumer(parent, node)
   }
 
   /** The function may await a rejected promise much later. Until then, the rejection must not end the process. */
@@ -412,15 +382,6 @@ export class PromiseGraph {
   }
 }
 
-/** `claim` runs when the function subscribes to one of the promises again. */
-export function onClaim(losers: Losers, claim: () => void): void {
-  const nodes = new Set(losers)
-  for (const node of nodes) {
-    node.claims = [...(node.claims ?? []), claim]
-    for (const next of node.successors ?? []) if (!isDeadEnd(next)) nodes.add(next)
-  }
-}
-
 function isDeadEnd({ combinator, resolvedIn }: PromiseNode): boolean {
   return (combinator === 'race' || combinator === 'any') && resolvedIn !== undefined
 }
@@ -451,22 +412,19 @@ function removeConsumer(input: PromiseNode, consumer: PromiseNode): void {
 /** The promises that `hasLost` is examining. A branch may subscribe to its own result, which forms a cycle. */
 const examined = new Set<PromiseNode>()
 
-/**
- * Whether all paths from a promise end in decided races that `counts` accepts. With `seen`, they may also end in branches
- * that have lost, and it collects the promises on which the answer depends.
- */
-function hasLost(start: PromiseNode, counts: (race: PromiseNode) => boolean, seen?: PromiseNode[]): boolean {
+/** Whether all paths from a promise end in lost branches, or in decided races that `counts` accepts. `seen` collects what it reads. */
+function hasLost(start: PromiseNode, counts: (race: PromiseNode) => boolean, seen: PromiseNode[]): boolean {
   let node = start
   // A chain of callbacks can be longer than the call stack.
   while (node.consumers === 0 && node.successors?.length === 1 && node.successors[0]?.isCallback) {
-    seen?.push(node)
+    seen.push(node)
     node = node.successors[0]
   }
   const { consumers, successors, branchConsumers, lostConsumers = 0 } = node
   if (consumers > lostConsumers + (branchConsumers?.size ?? 0)) return false
   if (examined.has(node)) return true
-  seen?.push(node)
-  const isInLoser = ({ branch }: PromiseNode): boolean => seen !== undefined && isWithdrawn(branch, seen)
+  seen.push(node)
+  const isInLoser = ({ branch }: PromiseNode): boolean => isWithdrawn(branch, seen)
   examined.add(node)
   try {
     if (consumers === 0 && successors === undefined) return isInLoser(node)
@@ -494,15 +452,8 @@ function isWithdrawn(branch: Branch | undefined, seen: PromiseNode[]): boolean {
 /** The activations of one tick share the hooks. */
 let tick: { readonly graphs: Set<PromiseGraph>; readonly drained: Promise<void> } | undefined
 
-/** The promises without a parent that the running microtask has created. A combinator creates its result just before it subscribes. */
-let roots: PromiseNode[] = []
-
-/** The `scope` of the next promise, if the running microtask has changed it. */
-let latestScope: Pick<PromiseNode, 'scope'> | undefined
-
 /** The promise whose callback or `await` is running. */
 let running: AnyPromise | undefined
-let microtasks = 0
 
 function currentGraph(): PromiseGraph | undefined {
   const graph = (currentWorkflow() as { readonly promises: PromiseGraph } | undefined)?.promises
@@ -530,19 +481,15 @@ function untilBlocked(): Promise<void> {
     init: onInit,
     before: promise => {
       running = promise
-      microtasks += 1
-      latestScope = undefined
-      if (roots.length > 0) roots = []
     },
     after: () => {
+      currentGraph()?.onJobEnded()
       running = undefined
     },
     settled: promise => currentGraph()?.onResolved(promise),
   })
   const finish = (): void => {
     tick = undefined
-    roots = []
-    latestScope = undefined
     stop()
     for (const graph of graphs) graph.observeOutcomes()
     resolve()

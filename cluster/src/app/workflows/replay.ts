@@ -33,9 +33,9 @@ import { contextFor, type Request, requirePayload } from './context.ts'
 import { EarlierRuns, hasSucceeded } from './earlier-runs.ts'
 import { FailureTracker, type Reaction } from './failure-tracker.ts'
 import { LoopGuard } from './loop-guard.ts'
-import type { LostSignal } from './lost-signals.ts'
+import { type LostSignal, lostSignalsCode } from './lost-signals.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
-import { type Branch, type Losers, onClaim, PromiseGraph, untilIdle } from './promise-graph.ts'
+import { type Branch, PromiseGraph, untilIdle } from './promise-graph.ts'
 import { isStopped, race } from './race.ts'
 import { ResultOrder } from './result-order.ts'
 
@@ -369,15 +369,8 @@ export class Replay {
   }
 
   #forget(name: string): void {
-    for (const requests of [
-      this.pending,
-      this.changes,
-      this.sleeps,
-      this.receives,
-      this.decisions,
-      this.#withdrawn,
-    ])
-      requests.delete(name)
+    const maps = [this.pending, this.changes, this.sleeps, this.receives, this.decisions, this.#withdrawn]
+    for (const requests of maps) requests.delete(name)
   }
 
   /** A sleep that starts again would otherwise hold back all later results until it ends. */
@@ -401,10 +394,8 @@ export class Replay {
     this.#matcher?.onShown(entry)
     this.#handles = thrown === undefined ? request.handles : name
     const isWithdrawn = received !== undefined && this.#isWithdrawn(request)
-    const helper = received === undefined ? undefined : this.promises.loserAwaiting(request.settle.promise)
     const exit = this.#exit
     await this.#activate(() => {
-      if (received !== undefined) this.promises.watchLosers(request.settle.promise)
       const value = copyValue(result)
       const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
       if (error) this.#cleanup?.onError(error)
@@ -414,33 +405,33 @@ export class Replay {
           request.kind === 'wait' && request.isNamed && received ? { name: received, value } : value,
         )
     })
-    if (received !== undefined && this.#exit === exit) this.#noteLostSignal(entry, isWithdrawn, helper)
+    if (received !== undefined && this.#exit === exit) this.#noteLostSignal(entry, request, isWithdrawn)
     if (this.#cleanup?.deferred.delete(name)) await this.#interrupt(this.#cleanup, this.#latestRequests)
   }
 
-  /** [WF26] Call it after the function has seen the signal. `helper` is the losing async function that has awaited it. */
-  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean, helper: Losers | undefined): void {
-    const resolved = this.promises.takeResolvedLosers()
-    const hasRequests = this.#latestRequests.length > 0
-    // If all losers have ended, the requests come from other code, which the signal has also reached.
-    if (hasRequests && resolved?.isContinuing === false) return
-    const losers = resolved?.losers ?? helper
-    if (losers === undefined && !isWithdrawn) return
-    const continuedIn = hasRequests ? (resolved === undefined ? 'helper' : 'callback') : undefined
-    this.lostSignals.set(entry.name, { entry, isWithdrawn, continuedIn })
-    onClaim(losers ?? [], () => this.lostSignals.delete(entry.name))
+  /** [WF26] Call it after the function has seen the signal. */
+  #noteLostSignal(entry: HistoryEntry, { settle }: Pending, isWithdrawn: boolean): void {
+    const { promises, lostSignals } = this
+    const isLost = promises.lossOf(settle.promise, isWithdrawn)
+    // A request of other code shows that a loser has passed the signal on.
+    const isOfLoser = (one: Pending): boolean => promises.lossOf(one.settle.promise, isWithdrawn)('now')
+    if (this.#confirmed?.includes(lostSignalsCode) || !isLost('before')) return
+    if (!this.#latestRequests.every(isOfLoser)) return
+    lostSignals.set(entry.name, { entry, isWithdrawn, isLost, isInCallback: promises.hasCallbackRequested })
+    // The journal lists only the latest ones.
+    const [oldest = ''] = lostSignals.keys()
+    if (lostSignals.size > workflowLimits.lostReceives + 1) lostSignals.delete(oldest)
   }
 
   /** [WF26] Whether the signal would reach code that has lost no race. After `continueAs`, any `receive` may need it. */
-  needsSignal({ entry: { received: name } }: LostSignal): boolean {
+  needsSignal({ entry: { received: name }, isLost }: LostSignal): boolean {
     const ending = this.ending ?? this.deferredEnding
     if (ending !== undefined) return ending.type === 'continue'
-    return [...this.receives.values()].some(
-      ({ accepts, settle: { promise } }) =>
-        accepts?.some(one => one === name) &&
-        !this.promises.hasLostRace(promise) &&
-        this.promises.loserAwaiting(promise) === undefined,
-    )
+    const isLive = ({ accepts, settle: { promise } }: Pending<'wait'>): boolean =>
+      accepts?.some(one => one === name) === true &&
+      !this.promises.hasLostRace(promise) &&
+      !this.promises.lossOf(promise, false, 'every')('now')
+    return [...this.receives.values()].some(isLive) && isLost('now')
   }
 
   /** Whether the operation continues through a cancellation, and through an error in another branch (WF23). */
@@ -604,6 +595,7 @@ export class Replay {
     this.#latestRequests = []
     await this.promises.activate(this.position, () => asWorkflow(this, resume))
     this.#isActive = false
+    for (const [name, { isLost }] of this.lostSignals) if (!isLost('undecided')) this.lostSignals.delete(name)
     this.#restoreWoken()
     this.#decide()
     const exit = this.#exit
