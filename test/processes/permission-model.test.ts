@@ -35,7 +35,7 @@ const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), index, on
 if (serves) {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
-  Object.assign(options, { server, url: 'http://127.0.0.1:' + server.address().port, secret: 'x'.repeat(32) })
+  Object.assign(options, { server, secret: 'x'.repeat(32) })
 }
 const app = await join({ actors: [Counter], data: 'data', deadlineMs: 120_000, ...options })
 console.log(await app.get(Counter, 'a').add())
