@@ -26,6 +26,12 @@ const receivers: Record<string, Program> = {
   'a nested race': ctx => ctx.race([ctx.receive('event'), ctx.sleep(600_000)]),
   'a receive that a callback returns': ctx => ctx.sleep(1).then(() => ctx.receive('event')),
   'an async function': helper,
+  'a receive with a catch': ctx => ctx.receive('event').catch(identity),
+  'a receive beside an unused catch': ctx => {
+    const promise = ctx.receive('event')
+    promise.catch(identity)
+    return promise
+  },
 }
 
 const recording: Program = async ctx => {
@@ -65,6 +71,26 @@ test.each(Object.entries(receivers).flatMap(([name, one]) => [0, 5_000].map(ms =
       },
       { verifiesReplay: true },
     ),
+)
+
+test.each([false, true])(
+  '[WF26] ctx.race withdraws a receive that has a catch, until its result is awaited: %s',
+  isAwaited =>
+    withCluster(async cluster => {
+      cluster.deploy(
+        flow(async ctx => {
+          const answer = ctx.receive('event')
+          const caught = answer.catch(identity)
+          await ctx.race([answer, ctx.sleep(200)])
+          await ctx.sleep(5_000)
+          return isAwaited ? await caught : await ctx.receive('event', { timeoutMs: 500 })
+        }),
+      )
+      await cluster.start()
+      await cluster.sleep(2_000)
+      await cluster.signal('event', 'yes')
+      expect(await cluster.run()).toBe('yes')
+    }),
 )
 
 test('[WF26] a loser of Promise.any starts no step because of a signal, until skip confirms that', () =>

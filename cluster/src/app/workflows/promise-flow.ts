@@ -53,6 +53,11 @@ function ownersWithin(job: Node, inputs: ReadonlySet<Node | undefined>): Node[] 
   return job.subscribers ? [job] : active.toSpliced(limits.owners / 2, active.length - limits.owners)
 }
 
+/** The handler of a `catch` never sees a signal, so the signal ends there unless the result has a subscriber. */
+export function isUnusedCatch({ isCatch, subscribers }: Node): boolean {
+  return isCatch === true && subscribers === undefined
+}
+
 /** Whether all paths from a promise end in losers. `quantifier`: how many of several possible owners must have lost. */
 export function isAbandoned(
   start: Node,
@@ -65,6 +70,7 @@ export function isAbandoned(
   const nodes = new Set([start])
   let hasLoser = false
   for (const node of nodes) {
+    if (isUnusedCatch(node)) continue
     const { target, subscribers = target && [target], settles = node } = node
     const owners = [...new Set(node.owners).add(settles)].filter(one => one !== node)
     const isLost = (owner: Node): boolean => isAbandoned(owner, isLoser, quantifier, known)

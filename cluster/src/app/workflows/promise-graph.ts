@@ -9,7 +9,7 @@ import { currentWorkflow } from '../calls/nested-calls.ts'
 import { failedStepsIn } from '../model/sagas/errors.ts'
 import { type Combinator, callingCombinator } from './combinators.ts'
 import { disconnect, type LoopGuard } from './loop-guard.ts'
-import { assignOwners, type Creation, isAbandoned } from './promise-flow.ts'
+import { assignOwners, type Creation, isAbandoned, isUnusedCatch } from './promise-flow.ts'
 
 type AnyPromise = Promise<unknown>
 
@@ -44,6 +44,8 @@ export interface PromiseNode {
   adoption?: PromiseNode | undefined
   /** The IDs of the withdrawn waits that may resume when it gets a subscriber or settles. */
   watchers?: Set<string> | undefined
+  /** It is the result of calling `catch` on a `receive`. */
+  isCatch?: true
   hasLostBefore?: true
   isFulfilled?: true
   /** Whether the workflow's function has created it. Others may be shared with the rest of the process. */
@@ -255,6 +257,16 @@ export class PromiseGraph {
     return promise === this.#latest?.promise ? resolvedIn !== undefined && !isLoop : !(isFulfilled && isLoop)
   }
 
+  /** The hooks report the same for `catch` and `then`, so the promise of a `receive` records the difference itself. */
+  recordCatches(promise: AnyPromise): void {
+    const value = (onRejected: () => unknown): AnyPromise => {
+      const result = promise.then(undefined, onRejected)
+      this.#nodeOf(result).isCatch = true
+      return result
+    }
+    Object.defineProperty(promise, 'catch', { value })
+  }
+
   onRequested(operation: AnyPromise): void {
     this.#nodeOf(operation).sources = []
     if (running && this.#nodes.get(running)?.isCallback) this.hasCallbackRequested = true
@@ -421,15 +433,17 @@ function hasLost(start: PromiseNode, counts: (race: PromiseNode) => boolean, see
     node = node.successors[0]
   }
   const { consumers, successors, branchConsumers, lostConsumers = 0 } = node
-  if (consumers > lostConsumers + (branchConsumers?.size ?? 0)) return false
+  const unused = node.subscribers?.filter(isUnusedCatch) ?? []
+  const outside = unused.filter(one => one.branch === undefined).length
+  if (consumers > lostConsumers + (branchConsumers?.size ?? 0) + outside) return false
   if (examined.has(node)) return true
-  seen.push(node)
+  seen.push(node, ...unused)
   const isInLoser = ({ branch }: PromiseNode): boolean => isWithdrawn(branch, seen)
   examined.add(node)
   try {
-    if (consumers === 0 && successors === undefined) return isInLoser(node)
+    if (consumers === unused.length && successors === undefined) return isInLoser(node)
     for (const next of branchConsumers ?? [])
-      if (!isInLoser(next) || !hasLost(next, counts, seen)) return false
+      if (!isUnusedCatch(next) && !(isInLoser(next) && hasLost(next, counts, seen))) return false
     return (successors ?? []).every(next =>
       isDeadEnd(next) ? counts(next) || isInLoser(next) : hasLost(next, counts, seen),
     )

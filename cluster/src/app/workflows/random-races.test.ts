@@ -51,6 +51,7 @@ const wrappers = {
     void idle(ctx)
     return await inner()
   },
+  caught: (_, inner) => inner().catch(identity),
   mapped: (_, inner) => inner().then(identity),
   finalized: (_, inner) => inner().finally(Math.random),
   inCallback: (ctx, inner) => step(ctx).then(inner),

@@ -256,6 +256,7 @@ export class Replay {
       handles: this.#handles,
     }
     this.promises.onRequested(pending.settle.promise)
+    if (request.kind === 'wait' && request.accepts) this.promises.recordCatches(pending.settle.promise)
     const hasLost = request.cancellable !== false && isStopped(pending.branch)
     if (hasLost) this.#onLost(pending)
     else this.#unsettled.set(name, pending)
