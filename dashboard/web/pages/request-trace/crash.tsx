@@ -1,10 +1,10 @@
 /** The outcome of a coordinator crash at each crash point. A click injects that crash into a new order. */
+
 import type { ReactNode } from 'react'
 import type { CrashPoint } from '../../../shared/request-trace/crash-points.ts'
-import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Figure, gutter } from '../../marks/figure.tsx'
 import { fitting } from '../../marks/labels.ts'
-import type { TimeScale } from '../../marks/time-scale.ts'
+import type { PartProps } from './part-props.ts'
 import { useRunAgain } from './run-again.tsx'
 import { withUnit } from './times.ts'
 
@@ -14,13 +14,7 @@ const styles = {
   committed: 'bg-wash text-ink2',
 } as const
 
-export function Crash({
-  trace,
-  scale,
-}: {
-  readonly trace: RequestTrace
-  readonly scale: TimeScale
-}): ReactNode {
+export function Crash({ trace, scale }: PartProps): ReactNode {
   const { crash } = trace
   const { node: leader, why, runAgain } = useRunAgain(trace)
   if (crash === undefined) return null

@@ -1,20 +1,18 @@
 /** The lanes of a request trace: thick and coloured where a node led the group. */
+
 import type { ReactNode } from 'react'
 import type { Lane } from '../../../shared/request-trace/marks.ts'
-import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Arrow, Cross } from '../../marks/arrow.tsx'
 import type { PlacedLanes } from '../../marks/lanes.ts'
-import type { TimeScale } from '../../marks/time-scale.ts'
 import { useTimeline } from '../../timeline/context.tsx'
 import { hatch } from '../../timeline/hatch.tsx'
 import { downtimeIn, leadershipIn } from './leadership.ts'
 import { clientLength } from './message-labels.ts'
 import { OfGroup, useColours } from './of-group.tsx'
+import type { PartProps } from './part-props.ts'
 
-interface Props {
-  readonly trace: RequestTrace
+interface Props extends PartProps {
   readonly placed: PlacedLanes
-  readonly scale: TimeScale
 }
 
 export function Lanes({ trace, placed, scale }: Props): ReactNode {

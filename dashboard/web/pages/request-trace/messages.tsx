@@ -1,22 +1,20 @@
 /** The messages, fsyncs and chosen slots of a request trace, on a lane for each node and group. */
+
 import { type ReactNode, useMemo } from 'react'
 import type { MessageMark } from '../../../shared/request-trace/marks.ts'
-import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Arrow } from '../../marks/arrow.tsx'
 import { Chosen, Fsync } from '../../marks/disk.tsx'
 import { Figure, Plot } from '../../marks/figure.tsx'
 import { LaneNames } from '../../marks/lane-names.tsx'
 import { type PlacedLanes, placeLanes } from '../../marks/lanes.ts'
-import type { TimeScale } from '../../marks/time-scale.ts'
 import type { HoveredMessage } from './hint.tsx'
 import { Lanes } from './lanes.tsx'
 import { labelsOf } from './message-labels.ts'
 import { OfGroup, useColours } from './of-group.tsx'
+import type { PartProps } from './part-props.ts'
 import { withUnit } from './times.ts'
 
-interface Props {
-  readonly trace: RequestTrace
-  readonly scale: TimeScale
+interface Props extends PartProps {
   readonly setHint: (hint: HoveredMessage | undefined) => void
 }
 

@@ -1,13 +1,14 @@
 /** The phases of each group. Outlined: working; dashed: holding locks; filled: committed; struck through: aborted. */
+
 import type { ReactNode } from 'react'
 import type { PhaseBar } from '../../../shared/request-trace/phase-bars.ts'
-import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { hoversGroup } from '../../components/hovered-group.ts'
 import { Figure, Plot } from '../../marks/figure.tsx'
 import { fitting, textWidth } from '../../marks/labels.ts'
 import type { TimeScale } from '../../marks/time-scale.ts'
 import { OfGroup, useColours } from './of-group.tsx'
 import { outcomeOf } from './outcome.ts'
+import type { PartProps } from './part-props.ts'
 import { fromColumn, withUnit } from './times.ts'
 
 const rowHeight = 34
@@ -17,13 +18,7 @@ const roleLabels: Readonly<Record<PhaseBar['role'], string>> = {
   'takes part': 'participant',
 }
 
-export function Phases({
-  trace,
-  scale,
-}: {
-  readonly trace: RequestTrace
-  readonly scale: TimeScale
-}): ReactNode {
+export function Phases({ trace, scale }: PartProps): ReactNode {
   const { phases } = trace
   const colourOf = useColours()
   const cursorX = scale.xOf(outcomeOf(trace)?.atMs ?? Number.POSITIVE_INFINITY)

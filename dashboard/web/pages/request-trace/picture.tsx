@@ -1,16 +1,18 @@
 /** The diagram of a request trace: all its parts on one time axis, with the commit point. */
+
 import { type PointerEvent, type ReactNode, useMemo, useState } from 'react'
 import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { useSize } from '../../hooks/size.ts'
 import { Axis } from '../../marks/axis.tsx'
 import { gutter } from '../../marks/figure.tsx'
-import { type TimeScale, timeScale } from '../../marks/time-scale.ts'
+import { timeScale } from '../../marks/time-scale.ts'
 import { hoverTime, useHoveredTime } from '../../time-selection/hover.ts'
 import { Wedge } from '../../timeline/wedge.tsx'
 import { Crash } from './crash.tsx'
 import { Hint, type HoveredMessage } from './hint.tsx'
 import { Messages } from './messages.tsx'
 import { outcomeOf } from './outcome.ts'
+import type { PartProps } from './part-props.ts'
 import { Phases } from './phases.tsx'
 import { Work } from './work.tsx'
 
@@ -96,7 +98,7 @@ export function timestampsOf({
   return [0, tookMs, ...all.filter(atMs => atMs > 0 && atMs < lastMs), lastMs]
 }
 
-function Cursors({ trace, scale }: { readonly trace: RequestTrace; readonly scale: TimeScale }): ReactNode {
+function Cursors({ trace, scale }: PartProps): ReactNode {
   const { beganAt, endMs } = trace
   const outcome = outcomeOf(trace)
   const hovered = useHoveredTime()

@@ -1,6 +1,6 @@
 /** The duration of each operation. Solid: self time; thin: waiting for other operations. */
+
 import type { ReactNode } from 'react'
-import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import type { TimedWork } from '../../../shared/request-trace/time-spent.ts'
 import { counted } from '../../components/numbers.ts'
 import { Figure, Plot } from '../../marks/figure.tsx'
@@ -8,18 +8,13 @@ import { textWidth } from '../../marks/labels.ts'
 import type { TimeScale } from '../../marks/time-scale.ts'
 import { OfGroup, useColours } from './of-group.tsx'
 import { outcomeOf } from './outcome.ts'
+import type { PartProps } from './part-props.ts'
 import { fromColumn, inMs, withUnit } from './times.ts'
 
 const rowHeight = 17
 const barHeight = 8
 
-export function Work({
-  trace,
-  scale,
-}: {
-  readonly trace: RequestTrace
-  readonly scale: TimeScale
-}): ReactNode {
+export function Work({ trace, scale }: PartProps): ReactNode {
   const { work, moreWork } = trace
   const colourOf = useColours()
   const cursorX = scale.xOf(outcomeOf(trace)?.atMs ?? Number.POSITIVE_INFINITY)
