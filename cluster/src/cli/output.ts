@@ -91,6 +91,16 @@ export function printJson(value: unknown): void {
   print(printable(String(JSON.stringify(value))))
 }
 
+/** Prints a table, or JSON for `--json`. */
+export function printRows<Row>(
+  rows: readonly Row[],
+  json: boolean | undefined,
+  columns: Column<Row>[],
+): void {
+  if (json === true) printJson(rows)
+  else print(table(rows, columns))
+}
+
 export type Cell = string | number | boolean | null | undefined
 export interface Column<Row> {
   readonly title: string

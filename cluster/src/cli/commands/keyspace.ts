@@ -7,7 +7,7 @@ import { findCluster, type WhereOptions } from '../../admin-client/find-cluster.
 import { keyspacesOf, settingsOf } from '../../config/stored-layout.ts'
 import type { KeyspaceEnd, KeyspaceNow, KeyspaceOrder } from '../../node/keyspaces/keyspaces.ts'
 import type { CommandDefinition } from '../command.ts'
-import { print, printJson, table } from '../output.ts'
+import { print, printJson, printRows } from '../output.ts'
 import { clusterSubcommand } from '../query-command.ts'
 
 interface Options extends WhereOptions {
@@ -56,20 +56,16 @@ async function add(name: string, { groups, json, ...where }: Options): Promise<v
 async function list(_name: string, { json, ...where }: Options): Promise<void> {
   const map = await askAny<ShardMap>(await findCluster(where), '/map')
   const rows = keyspacesOf(map).map(name => ({ name, ...settingsOf(map, name) }))
-  if (json === true) printJson(rows)
-  else
-    print(
-      table(rows, [
-        { title: 'keyspace', value: row => row.name },
-        { title: 'shards', right: true, value: row => row.shards },
-        {
-          title: 'groups',
-          value: ({ groups }) => (typeof groups === 'string' ? `shared with ${groups}` : groups),
-        },
-        { title: 'replicas', right: true, value: row => row.replicas },
-        { title: 'replication', value: row => row.replication },
-      ]),
-    )
+  printRows(rows, json, [
+    { title: 'keyspace', value: row => row.name },
+    { title: 'shards', right: true, value: row => row.shards },
+    {
+      title: 'groups',
+      value: ({ groups }) => (typeof groups === 'string' ? `shared with ${groups}` : groups),
+    },
+    { title: 'replicas', right: true, value: row => row.replicas },
+    { title: 'replication', value: row => row.replication },
+  ])
 }
 
 async function remove(name: string, { withData, json, ...where }: Options): Promise<void> {

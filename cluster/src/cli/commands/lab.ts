@@ -14,7 +14,7 @@ import { columnsOf, type Row, rowOf } from '../../lab/table.ts'
 import { type Harm, passes, Unfit } from '../../lab/verdict.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
-import { colour, endProgress, print, printJson, progress, table } from '../output.ts'
+import { colour, endProgress, print, printJson, printRows, progress, table } from '../output.ts'
 import { packageRoot } from '../pack.ts'
 
 interface Options {
@@ -127,17 +127,11 @@ function list({ json }: Options): void {
   const all = lessons.map(({ name, statement, question, protocols }) => {
     return { name, question: `${statement} ${question}`, protocols: Object.keys(protocols) }
   })
-  if (json === true) {
-    printJson(all)
-    return
-  }
-  print(
-    table(all, [
-      { title: 'lesson', value: ({ name }) => name },
-      { title: 'protocols', value: ({ protocols }) => protocols.join(', ') },
-      { title: 'question', value: ({ question }) => question },
-    ]),
-  )
+  printRows(all, json, [
+    { title: 'lesson', value: ({ name }) => name },
+    { title: 'protocols', value: ({ protocols }) => protocols.join(', ') },
+    { title: 'question', value: ({ question }) => question },
+  ])
   print(`\nRun a lesson: ${clusterLine('lab', lessonNames[0] ?? '')}`)
 }
 

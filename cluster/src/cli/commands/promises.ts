@@ -1,22 +1,18 @@
 /** `cluster promises`: the guarantees of each replication protocol, and of transactions. */
 import { guarantees as promiseTable } from '../../config/guarantees.ts'
 import type { CommandDefinition } from '../command.ts'
-import { print, printJson, table } from '../output.ts'
+import { printRows } from '../output.ts'
 
 export const promises: CommandDefinition = {
   examples: ['promises', 'promises --json'],
   define(command) {
     command.option('--json', 'print JSON').action(({ json }: { json?: true }) => {
       const rows = promiseTable()
-      if (json === true) printJson(rows)
-      else
-        print(
-          table(rows, [
-            { title: 'scope', value: row => row.about },
-            { title: 'status', value: row => row.status },
-            { title: 'guarantee', value: row => row.promise },
-          ]),
-        )
+      printRows(rows, json, [
+        { title: 'scope', value: row => row.about },
+        { title: 'status', value: row => row.status },
+        { title: 'guarantee', value: row => row.promise },
+      ])
     })
   },
 }

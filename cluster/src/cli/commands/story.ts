@@ -14,7 +14,7 @@ import { duration } from '../../text/format.ts'
 import { within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { onEnd } from '../on-end.ts'
-import { colour, endProgress, print, printJson, progress, table } from '../output.ts'
+import { colour, endProgress, print, printJson, printRows, progress } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly seconds?: number
@@ -42,17 +42,11 @@ export const story: CommandDefinition = {
 
 function list({ json }: Options): void {
   const all = scenarios.map(one => describeScenario(one))
-  if (json === true) {
-    printJson(all)
-    return
-  }
-  print(
-    table(all, [
-      { title: 'name', value: ({ name }) => name },
-      { title: 'scenario', value: ({ title }) => title },
-      { title: 'question', value: ({ question }) => question },
-    ]),
-  )
+  printRows(all, json, [
+    { title: 'name', value: ({ name }) => name },
+    { title: 'scenario', value: ({ title }) => title },
+    { title: 'question', value: ({ question }) => question },
+  ])
 }
 
 function storyNamed(name: string, { seconds }: Options): Scenario {
