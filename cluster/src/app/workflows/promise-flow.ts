@@ -11,7 +11,7 @@ const limits = { calls: 64, owners: 8, searches: 200 } as const
  * first `await`, unless it is a `then`. So the function may own the later ones too, until its promise gets a subscriber.
  */
 export function assignOwners(job: Node | undefined, created: readonly Creation[]): void {
-  const owners = job === undefined ? [] : ownersWithin(job, new Set(created.map(one => one.input)))
+  const owners = job === undefined ? [] : ownersWithin(job, created)
   const outer = { owners, promises: [] as Node[], hasAwaited: false }
   let calls: (typeof outer)[] = []
   for (const { node, input } of created) {
@@ -24,21 +24,25 @@ export function assignOwners(job: Node | undefined, created: readonly Creation[]
     const call = calls[at] ?? outer
     const isCall = input === undefined && node.sources === undefined
     // If no `await` follows, the enclosing call may have been `Promise.withResolvers`, which starts no functions.
-    Object.assign(node, { owners: [...(isCall ? outer : call).owners], callers: call.owners })
+    node.owners = (isCall ? outer : call).owners
+    if (isCall && call !== outer) node.callers = call.owners
     call.promises.push(node)
     if (isCall) calls.push({ owners: [node], promises: [], hasAwaited: false })
     if (calls.length > limits.calls) calls.splice(limits.calls / 2, 1)
     if (!input || node.target || node.subscribers) continue
-    const candidates = [call, ...calls.slice(at + 1)].flatMap(one => one.owners)
+    // A loop can retain 200,000 of these, and `concat` reserves no spare capacity.
+    const candidates = call.owners.concat(...calls.slice(at + 1).map(one => one.owners))
     for (const one of call.promises.splice(0)) one.owners = candidates
     call.hasAwaited = true
+    node.isAwait = true
   }
 }
 
 /** A job is not the code of a function that has returned a promise, or whose result the job subscribes to. */
-function ownersWithin(job: Node, inputs: ReadonlySet<Node | undefined>): Node[] {
+function ownersWithin(job: Node, created: readonly Creation[]): Node[] {
+  const inputs = new Set(created.map(one => one.input))
   // A promise without a parent has a job only to adopt another. It has then proved to be the result of a call.
-  if (!job.sources) job.owners = [...(job.callers ?? []), ...(job.owners ?? [])]
+  if (!job.sources) job.owners = (job.callers ?? []).concat(job.owners ?? [])
   const all = new Set(job.owners)
   const isRuledOut = (one: Node): boolean =>
     (one.isAdopting && !one.sources) ||
@@ -46,7 +50,8 @@ function ownersWithin(job: Node, inputs: ReadonlySet<Node | undefined>): Node[] 
   for (const one of all) if (isRuledOut(one)) for (const owner of one.owners ?? []) all.add(owner)
   const left = [...all].filter(one => !isRuledOut(one))
   // The promises that were created before this `await` share the array.
-  job.owners?.splice(0, Infinity, ...left)
+  if (job.isAwait) job.owners?.splice(0, Infinity, ...left)
+  else job.owners = left.slice()
   // Finished background tasks must not form a chain.
   const isActive = (one: Node): boolean => one.resolvedIn === undefined || one.subscribers !== undefined
   const active = left.some(isActive) ? left.filter(isActive) : left.flatMap(one => one.owners ?? [])

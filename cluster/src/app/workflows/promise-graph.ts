@@ -60,13 +60,14 @@ export interface PromiseNode {
   isCallback?: true
   /** The callbacks between it and its operations are successors. */
   isTraced?: true
-  subscribers?: PromiseNode[]
+  subscribers?: PromiseNode[] | undefined
   /** It is the subscription of this combinator, or of this promise that adopts another. */
   target?: PromiseNode | undefined
   /** They stand in for subscribers: the functions that may have created it, the one that seems to have, and what its job has settled. */
   owners?: PromiseNode[]
   callers?: PromiseNode[]
   settles?: PromiseNode
+  isAwait?: true
   /** False if its next job would adopt another promise, and true after that job. */
   isAdopting?: boolean
   /** It is the subscription of `ctx.race` to a function. */
@@ -221,7 +222,7 @@ export class PromiseGraph {
     this.#latest = { promise, parent: combinator ? undefined : input }
     if (input === undefined) return void roots.push(Object.assign(node, { isAdopting: false }))
     const job = running && this.#nodes.get(running)
-    node.target = combinator ? root : job?.isAdopting === undefined ? undefined : job
+    if (combinator || job?.isAdopting !== undefined) node.target = combinator ? root : job
     this.#unhandled.delete(input)
     this.#wake(input)
     if (input.successors?.slice(-1).some(isDeadEnd)) input.hasLostBefore = true
@@ -346,6 +347,9 @@ export class PromiseGraph {
     // A disconnected promise has no working `catch`.
     for (const promise of this.#resolved.splice(0)) {
       const node = this.#nodeOf(promise)
+      // In a loop, the owners of a short-lived promise stand in for its subscribers, which would fill the heap.
+      if (this.#created > batchSize && node.createdIn === this.#activation && node.owners)
+        node.subscribers &&= undefined
       const onFulfilled = (): void => {
         node.isFulfilled = true
         node.sources &&= []
