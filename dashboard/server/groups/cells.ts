@@ -19,17 +19,19 @@ export interface SlotHead {
   readonly ballot: string
 }
 
+export interface LogSlot {
+  readonly slot: number
+  readonly ballot: string
+  readonly chosen: boolean
+  readonly commands: readonly { readonly type?: string }[]
+}
+
 /** What a member tells about its log. */
-export interface MemberLog {
+export interface MemberLog<Slot extends LogSlot = LogSlot> {
   readonly node: string
   readonly applied: number
   readonly base: number
-  readonly slots: readonly {
-    readonly slot: number
-    readonly ballot: string
-    readonly chosen: boolean
-    readonly commands: readonly { readonly type?: string }[]
-  }[]
+  readonly slots: readonly Slot[]
 }
 
 export interface Grid {

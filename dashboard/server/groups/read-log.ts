@@ -1,22 +1,9 @@
 /** Reads the log of a group from all its members, without their values being chosen by all. */
 import { answered, askAll, type FoundCluster, type GroupRow } from '@synod/cluster/cli'
-import type { MemberLog } from './cells.ts'
+import type { LogSlot, MemberLog } from './cells.ts'
 import type { Command } from './command-lines.ts'
 
-interface GroupLog {
-  readonly base: number
-  readonly slots: readonly {
-    readonly slot: number
-    readonly ballot: string
-    readonly chosen: boolean
-    readonly wallMs: number
-    readonly commands: readonly Command[]
-  }[]
-}
-
-export interface ReadLog extends MemberLog {
-  readonly slots: GroupLog['slots']
-}
+export type ReadLog = MemberLog<{ readonly wallMs: number; readonly commands: readonly Command[] } & LogSlot>
 
 /** In the order of the nodes. Members that do not answer are missing. */
 export async function readLog(
@@ -27,7 +14,7 @@ export async function readLog(
   withValues: boolean,
 ): Promise<readonly ReadLog[]> {
   const [logs, rows] = await Promise.all([
-    askAll<GroupLog>(
+    askAll<Pick<ReadLog, 'base' | 'slots'>>(
       found,
       `/log/${encodeURIComponent(group)}?from=${first}&to=${last}&values=${withValues}`,
     ),
