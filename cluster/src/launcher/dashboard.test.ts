@@ -73,7 +73,7 @@ test('[DB1] a dashboard that is still starting after the wait gets no link', asy
 test('a start is refused if another process took the base port in the meantime', async () => {
   const lose = `
     const { listen } = JSON.parse((await import('node:fs')).readFileSync(process.argv[2], 'utf8'))
-    process.send({ type: 'refused', message: 'port ' + listen.port + ' is taken by another process' })`
+    process.send({ type: 'refused', message: 'port ' + listen.port + ' is taken by another process', takenPort: listen.port })`
   await expect(startWith(program(lose))).rejects.toThrow(/^port \d+ is taken by another process$/)
 })
 
