@@ -72,6 +72,11 @@ test('[LQ19, LQ23, LQ24, LQ26, LQ28] no render shows half a move, and the last t
   }
   const [writer, mover] = [await open(0), await open(1)]
   for (const card of 'abc') await mover.evaluate(`move('${card}')`)
+  // The first move of a card creates it, so the renders until then have fewer cards.
+  for (const page of [writer, mover]) {
+    await expect(page.getByRole('paragraph')).toHaveText('abc|')
+    await page.evaluate('renders.splice(0)')
+  }
   // The text is typed before this character, so a cursor that jumps to the end would show.
   await writer.getByRole('textbox').pressSequentially('.')
   await writer.keyboard.press('Home')
