@@ -117,7 +117,7 @@ test('[UQ4] an interrupted enforcement can be repeated, and one whose constraint
     expect(await app.constraints.list()).toEqual([{ ...pending, rejectsOtherWriters: true }])
     await expect(insert(old, ['b'])).rejects.toThrow(Refused)
     beforeScan(app, () => old.constraints.drop(Old, 'email'))
-    await expect(app.constraints.enforce(User, 'email')).rejects.toThrow(/dropped or redefined/)
+    await expect(app.constraints.enforce(User, 'email')).rejects.toThrow(/dropped, redefined or bypassed/)
     expect(await app.constraints.list()).toEqual([])
     expect(await app.constraints.enforce(User, 'email')).toMatchObject(enforced)
     await expect(app.constraints.enforce(User, 'name' as never)).rejects.toThrow(/no unique index name/)
