@@ -74,7 +74,7 @@ metadata:
     app.kubernetes.io/name: synod
     app.kubernetes.io/instance: "synod"
   annotations:
-    checksum/pod: "9d411dbf2f43e9ca4093ae881804f4fd0f77c25bec41edb8f493039221b98842"
+    checksum/pod: "8f9753e03b2c010f59815790c766c56e75d2b0bca8ac2c4e19262ed852ce9ee3"
     synod/rollout-policy: synod-rollout.default.synod
 spec:
   serviceName: synod
