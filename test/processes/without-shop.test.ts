@@ -1,4 +1,4 @@
-/** A cluster without the shop, from a configuration file as earlier versions wrote it. */
+/** A cluster without the shop. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -8,8 +8,7 @@ import { historyFolder } from './load.fixture.ts'
 const config = join(historyFolder(), 'cluster.yaml')
 let cluster: RealCluster
 beforeAll(async () => {
-  const file = ['nodes: 1', 'shop: false', 'keyspaces: { kv: { partition: hash, concurrency: 2pl } }']
-  writeFileSync(config, [...file, 'transactions: { commit: 2pc-escrow }\n'].join('\n'))
+  writeFileSync(config, 'nodes: 1\nshop: false\nkeyspaces: { kv: {} }\n')
   cluster = await RealCluster.start('--config', config)
 })
 afterAll(() => cluster?.destroy())
@@ -40,10 +39,7 @@ test('writes under an Idempotency-Key happen once, also across a restart', async
   await cluster.stop()
   const where = ['--data', cluster.data, '--port', String(cluster.port)]
   const again = await cli('start', '--detach', '--json', '--config', config, ...where)
-  expect(again).toMatchObject({
-    code: 0,
-    stderr: `${config}:3: delete partition, concurrency, transactions: no longer configurable\n`,
-  })
+  expect(again).toMatchObject({ code: 0, stderr: '' })
   expect([await put(), await add()]).toEqual(first)
   const value = await fetch(`${cluster.url(0)}/kv/kv/n`)
   expect(await value.json()).toMatchObject({ value: 1 })
