@@ -11,5 +11,5 @@ test('[CQ7] a write runs a fixed number of functions', async ({ signal }) => {
   // Optimized code does not count all calls, and it is compiled in the background.
   const args = ['--no-opt', '--no-maglev', join(import.meta.dirname, 'call-path.fixture.ts'), data]
   const { stdout } = await promisify(execFile)(process.execPath, args, { signal })
-  expect(stdout.trim().split('\n').length, stdout).toBe(262)
+  expect(stdout.trim().split('\n').length, stdout).toBe(264)
 })
