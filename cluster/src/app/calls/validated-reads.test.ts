@@ -11,13 +11,17 @@ const Stock = actor({
   state: () => ({ count: counter() }),
   on: {
     add: ({ count }) => count.add(1),
-    exact: ({ count }) => count.validatedValue,
+    exact: ({ count }) => count.value,
     next({ count }) {
       count.add(1)
-      return count.validatedValue
+      return count.value
+    },
+    addAndReport(stock) {
+      stock.count.add(1)
+      return { ...stock, estimate: stock.count.estimate }
     },
     requireSome({ count }) {
-      if (count.validatedValue === 0) throw new Error('none')
+      if (count.value === 0) throw new Error('none')
     },
   },
 })
@@ -79,6 +83,37 @@ describe.each<[string, (program: Program) => Promise<void>]>([
           .catch(() => tx.get(Stock, 'c').add())
       await interrupted(apps[0], restock, () => apps[1].get(Stock, 'b').add())
       expect(await apps[0].get(Stock, 'c').exact()).toBe(0)
+    }))
+
+  test('[VD1] a limit that a transaction reads in one method holds for its add in another', () =>
+    run(async ({ apps }) => {
+      const book = async (tx: Transaction): Promise<void> => {
+        if ((await tx.get(Stock, 'a').exact()) < 2) await tx.get(Stock, 'a').add()
+      }
+      await Promise.all(apps.flatMap((app, at) => [app.transaction(book), app.once(`${at}`, book)]))
+      expect(await apps[0].get(Stock, 'a').exact()).toBe(2)
+    }))
+
+  test('[VD4] transactions that add and report the counter do not conflict', () =>
+    run(async ({ apps, environment }) => {
+      await apps[0].get(Stock, 'a').add()
+      await environment.sleep(500)
+      let attempts = 0
+      const calls = [...apps, ...apps].flatMap(app => [
+        app.get(Stock, 'a').addAndReport(),
+        app.get(Stock, 'a').exact(),
+        app.transaction(tx =>
+          tx
+            .get(Stock, 'a')
+            .addAndReport()
+            .finally(() => attempts++),
+        ),
+      ])
+      await Promise.all(calls)
+      expect([attempts, await apps[0].get(Stock, 'a').exact()]).toEqual([
+        2 * apps.length,
+        4 * apps.length + 1,
+      ])
     }))
 
   test('[VD2] [TX46] a slow reader commits while calls and transactions keep adding', () =>

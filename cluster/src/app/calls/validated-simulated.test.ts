@@ -25,7 +25,7 @@ const Bits = actor({
   state: () => ({ bits: counter() }),
   on: {
     set: ({ bits }, item: number) => bits.add(2 ** item),
-    read: ({ bits }, validate: boolean) => (validate ? bits.validatedValue : bits.value),
+    read: ({ bits }, validate: boolean) => (validate ? bits.value : bits.estimate),
   },
 })
 const Item = actor({

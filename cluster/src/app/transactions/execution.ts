@@ -318,6 +318,7 @@ class Execution<Result> {
     backlogs.endAttempt()
     if (drafts.failure !== undefined) throw drafts.failure
     const changed = used.filter(draft => draft.isChanged)
+    if (changed.length > 0) for (const draft of used) draft.checkCounterReads()
     store.requireCapacity(changed)
     for (const draft of changed) {
       const declared = this.#parts.constraints.beforeWrite(draft, caller)

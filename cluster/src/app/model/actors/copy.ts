@@ -60,7 +60,7 @@ export function answerOf(answer: unknown, hasHandles: boolean): unknown {
 /** `copies`: of the objects that were met before. Objects may refer to each other. */
 function copyWithin(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value
-  if (value instanceof Counter) return value.value
+  if (value instanceof Counter) return value.estimate
   if (value instanceof Collection) return value.length
   if (isField(value)) return numberOf(value)
   const known = copies.get(value)

@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { collection } from '../collections/collection.ts'
 import { saga } from '../sagas/definition.ts'
@@ -46,7 +46,7 @@ describe.each<[string, (show: State) => object]>([
   ['structuredClone', show => structuredClone(show)],
   ['a recursive function', show => recursiveCopy(show) as object],
   ['a library', libraryCopy],
-])('a copy by %s', (_, copy) => {
+])('a copy by %s', (kind, copy) => {
   const expected = { title: 'a', tickets: 499, saved: null, log: 0 }
 
   test.each([false, true])('[VD7] has numbers in a result, with alwaysStore: %s', alwaysStore => {
@@ -56,7 +56,9 @@ describe.each<[string, (show: State) => object]>([
       return { list: [copy(show), show], map: new Map([[1, copy(show)]]) }
     })
     expect(result).toStrictEqual({ list: [expected, expected], map: new Map([[1, expected]]) })
+    const isDeep = kind === 'structuredClone' || kind === 'a recursive function'
     expect(draft.operations().filter(({ key }) => key.includes('#'))).toMatchObject([
+      ...(isDeep ? [{ op: 'check' }] : []),
       { op: 'add', amount: -1 },
     ])
   })
@@ -74,16 +76,59 @@ describe.each<[string, (show: State) => object]>([
     )
   })
 
-  test('[VD8] can be assigned back, in the same method or a later one', () => {
+  test('[VD8] can be assigned back until its counter changes', () => {
     const { call } = open({ state })
     call(show => {
-      const before = copy(show)
       show.tickets.add(-1)
-      Object.assign(show, before, { title: 'b', saved: before })
+      Object.assign(show, copy(show), { title: 'b', saved: copy(show) })
+    })
+    const restore = (): unknown => call(show => Object.assign(show, show.saved))
+    expect(restore()).toEqual({ title: 'a', tickets: 499, saved: null })
+    call(show => {
+      show.saved = copy(show)
     })
     call(show => show.tickets.add(-1))
-    expect(call(show => Object.assign(show, show.saved))).toEqual({ title: 'a', tickets: 498, saved: null })
+    expect(restore).toThrow('omit tickets from a copy')
   })
+})
+
+const overdraw = (show: State): void => {
+  try {
+    show.tickets.add(-501)
+  } catch {
+    show.title = 'waiting list'
+  }
+}
+
+test.each<[string, boolean, Body]>([
+  ['an add', true, ({ tickets }) => tickets.value > 0 && tickets.add(-1)],
+  ['a changed field', true, show => void Object.assign(show, { saved: show.tickets.value })],
+  ['an entry', true, show => show.log.append(show.tickets.value)],
+  ['a requested run', true, ({ tickets }, { run }) => run(Mail, `${tickets.value}`)],
+  ['a deletion', true, ({ tickets }, { deleteActor }) => tickets.value > 0 && deleteActor()],
+  ['a comparison', true, ({ tickets }) => Number(tickets) > 0 && tickets.add(-1)],
+  ['a caught OutOfBounds', true, overdraw],
+  ['an assigned number', true, show => void Object.assign(show, { title: 'b', tickets: 499 })],
+  ['validatedValue', true, ({ tickets }) => tickets.validatedValue],
+  ['an estimate', false, show => void Object.assign(show, { saved: show.tickets.estimate })],
+  ['a stored spread', false, show => void Object.assign(show, { saved: { ...show } })],
+  ['a call that only reads', false, ({ tickets }) => tickets.value],
+])('[VD1, VD4] with %s, the commit of a batch checks the counter: %s', (_, isChecked, body) => {
+  const { draft, call } = open({})
+  call(show => show.tickets.add(-1))
+  call(body)
+  expect(() => call(show => show.tickets.add(-501))).toThrow('below 0')
+  call(show => show.tickets.add(-1))
+  expect(draft.counterChecks).toHaveLength(Number(isChecked))
+})
+
+test('[VD1] the commit of a timer checks the value that it has read', () => {
+  const timers = { note: (show: State): void => void Object.assign(show, { saved: show.tickets.value }) }
+  const Show = actor({ type: 'shows', state, timers, on: {} } as never)
+  const row = { state: { title: 'a', saved: null }, timers: { note: 0 } }
+  const now = () => ({ earliestMs: 1, latestMs: 1, wallMs: 1 })
+  const draft = new Draft(Show, 'a', { row, version: 1, counters: { tickets: 7 } }, now)
+  expect(draft.operations()).toContainEqual(expect.objectContaining({ op: 'check', equals: 7 }))
 })
 
 test('[VD7] a copy that stays in its method neither reads a counter nor changes the actor', () => {
@@ -114,20 +159,16 @@ test('[VD7] data that resembles a counter is stored and returned unchanged', () 
   expect(call(show => show.saved)).toStrictEqual(saved)
 })
 
-test('[VD8] a caller can save a copy whose counter has changed since, but cannot set the counter', () => {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
+test('[VD8] another number is rejected, even if the arguments or the state contain it', () => {
   const on = {
     form: (show: State) => ({ ...show }),
-    sell: (show: State) => show.tickets.add(-1),
     save: (show: State, form: object) => Object.assign(show, form),
   }
   const { draft } = open({ state, on })
   const run = (name: string, args?: object) => draft.run({ name, args }) as object
-  const form = run('form')
-  run('sell')
-  expect(run('save', { ...form, title: 'b' })).toEqual({ title: 'b', tickets: 499, saved: null })
-  expect(String(warn.mock.calls)).toContain('SYNOD_COUNTER_ASSIGNED')
+  const form = { ...run('form'), saved: { tickets: 7 } }
+  expect(run('save', form)).toEqual({ title: 'a', tickets: 500, saved: { tickets: 7 } })
+  expect(() => run('save', { ...form, tickets: 600 })).toThrow('use tickets.add')
   expect(() => run('save', { tickets: 7 })).toThrow('use tickets.add')
 })
 

@@ -1,20 +1,12 @@
 /** [VD7 to VD9] Adds the counters to the state that a method sees, and removes them from the state that is stored. */
-import { type Json, usageError } from '@synod/runtime/protocol'
-import { warnOnce } from '../../../config/warnings.ts'
+import { usageError } from '@synod/runtime/protocol'
 import { collectionsOf } from '../collections/fields.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
-import { isField, withNumbers } from './field-values.ts'
-
-interface Binding {
-  readonly counter: Counter
-  /** The state before the method. */
-  readonly stored: Json | undefined
-  readonly args: unknown
-}
+import { isField, numberOf, withNumbers } from './field-values.ts'
 
 interface Accessor {
-  /** The non-enumerable property of a state that holds the binding. */
+  /** The non-enumerable property of a state that holds the counter. */
   readonly slot: symbol
   readonly descriptor: PropertyDescriptor
 }
@@ -27,17 +19,13 @@ function createAccessor(name: string): Accessor {
   const descriptor: PropertyDescriptor = {
     enumerable: true,
     configurable: true,
-    get(this: Record<symbol, Binding>): Counter | undefined {
-      return this[slot]?.counter
+    get(this: Record<symbol, Counter>): Counter | undefined {
+      return this[slot]
     },
-    set(this: Record<symbol, Binding>, value: unknown): void {
-      const binding = this[slot] as Binding
-      if (isCopy(value, name, binding)) return
-      if (!isReturnedCopy(value, name, this, binding.args))
-        throw usageError(`${name} is a counter, and cannot be assigned: use ${name}.add`)
-      warnOnce(
-        'SYNOD_COUNTER_ASSIGNED',
-        `a method assigned a copy of the state with another value of the counter ${name}. That value was ignored: only ${name}.add changes it.`,
+    set(this: Record<symbol, Counter>, value: unknown): void {
+      if (changesNothing(value, this[slot] as Counter)) return
+      throw usageError(
+        `${name} is a counter, and cannot be assigned another value: use ${name}.add, and omit ${name} from a copy of the state that you assign back`,
       )
     },
   }
@@ -45,14 +33,14 @@ function createAccessor(name: string): Accessor {
   return { slot, descriptor }
 }
 
-export function defineCounter(actor: Actor, state: object, name: string, binding: Binding): void {
+export function defineCounter(actor: Actor, state: object, name: string, counter: Counter): void {
   if (actor.definition.enumerableCounters === false) {
     // Copies omit this property, so it needs no setter for assigning them back.
-    Object.defineProperty(state, name, { value: binding.counter, configurable: true })
+    Object.defineProperty(state, name, { value: counter, configurable: true })
     return
   }
   const { slot, descriptor } = accessors.get(name) ?? createAccessor(name)
-  Object.defineProperty(state, slot, { value: binding })
+  Object.defineProperty(state, slot, { value: counter })
   Object.defineProperty(state, name, descriptor)
 }
 
@@ -66,25 +54,10 @@ export function descriptorForCopy(owner: object, name: string | symbol): Propert
   return isCounter ? { value: Reflect.get(owner, name), enumerable: true } : own
 }
 
-function isCopy(value: unknown, name: string, { counter, stored }: Binding): boolean {
-  if (typeof value !== 'number') return value === counter || (isField(value) && !(value instanceof Counter))
-  return counter.hasReported(value) || hasCopy(stored, name, value) || value === counter.value
-}
-
-/** Whether the arguments, or one of their fields, are a whole state with this value: the caller has read it earlier. */
-function isReturnedCopy(value: unknown, name: string, state: object, args: unknown): boolean {
-  const fields = Object.keys(state).filter(field => !isField(Reflect.get(state, field)))
-  const candidates: object[] = [args, ...Object.values(args ?? {})].map(Object)
-  return (
-    typeof value === 'number' &&
-    fields.length > 0 &&
-    candidates.some(copy => Reflect.get(copy, name) === value && fields.every(field => field in copy))
-  )
-}
-
-function hasCopy(stored: unknown, name: string, value: number): boolean {
-  if (typeof stored !== 'object' || stored === null) return false
-  return Reflect.get(stored, name) === value || Object.values(stored).some(part => hasCopy(part, name, value))
+/** An outdated copy cannot be told from an edit, so both are rejected (VD8). */
+function changesNothing(value: unknown, counter: Counter): boolean {
+  if (value instanceof Counter) return value === counter
+  return (isField(value) ? numberOf(value) : value) === counter.value
 }
 
 /** The part of a method's state that is stored in the actor's own row. */

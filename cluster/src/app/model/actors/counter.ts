@@ -38,8 +38,8 @@ export class Counter {
   #added = 0
   #isDoubtful = false
   #isWritten = false
+  #isRead = false
   #isValidated = false
-  #reported: Set<number> | undefined
 
   static {
     Object.defineProperty(Counter.prototype, brand, { value: true })
@@ -59,37 +59,37 @@ export class Counter {
   }
 
   /**
-   * The value when the actor was read, plus this method's additions. It may omit concurrent additions, and
-   * the commit does not validate it: enforce limits with bounds, or use `validatedValue`.
+   * The current value, including this method's additions. If the call or its transaction writes, and another call has changed
+   * the counter meanwhile, it runs again. Concurrent additions may have to wait for that retry.
    */
   get value(): number {
+    this.#isRead = true
+    return this.estimate
+  }
+
+  /**
+   * Like `value`, but never validated, so it causes no retry, and may omit concurrent additions. Use it to report the number,
+   * not to decide on it. Results, JSON and stored copies of the state contain this number.
+   */
+  get estimate(): number {
     this.#isDoubtful = true
     return this.#value + this.#added
   }
 
-  /**
-   * Like `value`, but serializable: if another call changes the counter before the commit, the method or its transaction
-   * runs again. Concurrent additions may have to wait for that retry.
-   */
+  /** Like `value`, but also validated in a call that writes nothing. */
   get validatedValue(): number {
     this.#isValidated = true
     return this.value
   }
 
-  /** Returns `value`. @internal */
+  /** Returns `estimate`. @internal */
   toJSON(): number {
-    this.#reported = (this.#reported ?? new Set<number>()).add(this.value)
-    return this.value
+    return this.estimate
   }
 
-  /** Returns `value`. @internal */
+  /** Returns `value`, because a comparison such as `left > 0` is a decision. @internal */
   [Symbol.toPrimitive](): number {
     return this.value
-  }
-
-  /** Whether `toJSON` has returned this number. @internal */
-  hasReported(value: number): boolean {
-    return this.#reported?.has(value) === true
   }
 
   /** Adds an integer, which may be negative. Throws `OutOfBounds` if the sum would leave the bounds. */
@@ -99,7 +99,8 @@ export class Counter {
     const { min, max } = this.bounds
     const sum = this.#value + this.#added + amount
     if (sum < min || sum > max) {
-      this.#isDoubtful = true
+      // The method may catch the error, and write something else instead.
+      void this.value
       throw new OutOfBounds(`${sum} is ${sum < min ? `below ${min}` : `above ${max}`}`)
     }
     this.#added += amount
@@ -111,6 +112,7 @@ export class Counter {
     const copy = new Counter(this.initial, this.bounds)
     copy.#value = value
     markField(copy, 'value')
+    markField(copy, 'estimate')
     return copy
   }
   /** The sum of everything added. @internal */
@@ -121,7 +123,11 @@ export class Counter {
   get isWritten(): boolean {
     return this.#isWritten
   }
-  /** Whether the commit must validate the value. @internal */
+  /** Whether the commit must validate the value if the call writes. @internal */
+  get isRead(): boolean {
+    return this.#isRead
+  }
+  /** Whether the commit must validate the value in any case. @internal */
   get isValidated(): boolean {
     return this.#isValidated
   }

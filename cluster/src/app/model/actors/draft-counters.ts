@@ -1,6 +1,6 @@
 /**
  * The counters of a draft. Each has its own row, which changes by `add` operations, so concurrent calls do not conflict.
- * The commit enforces the bounds, but checks the value that a method has read only if that was `validatedValue` (VD1).
+ * The commit enforces the bounds, and checks each `value` on which a write may depend (VD1).
  */
 import type { Operation } from '@synod/actors'
 import type { Counter } from './counter.ts'
@@ -26,6 +26,8 @@ export class DraftCounters {
   hasUncheckedRead = false
   /** By name: checks that the validated counters still have the values that were read. */
   readonly checks = new Map<string, Operation>()
+  /** The counters whose `value` any method or timer has read. */
+  readonly #read = new Set<string>()
   readonly #stored: StoredActor['counters']
   #sums = new Map<string, Sum>()
 
@@ -46,20 +48,31 @@ export class DraftCounters {
     return new Map(Array.from(this.#sums, ([name, sum]) => [name, sum.counter.from(totalOf(sum))]))
   }
 
-  /** Call it even if the method has thrown, because its error may depend on what it read. */
-  recordReads(counters: OpenCounters): void {
-    for (const [name, { key }] of this.#sums) {
-      const { isDoubtful, isValidated } = counters.get(name) as Counter
-      const value = this.#stored?.[name]
+  /**
+   * Call it even if the method has thrown, because its error may depend on what it read. A method that only reads adds no
+   * check, because the additions that share its commit would then conflict.
+   */
+  recordReads(counters: OpenCounters, hasWritten: boolean): void {
+    for (const [name, { isDoubtful, isRead, isValidated }] of counters) {
       this.hasUncheckedRead ||= isDoubtful
-      if (isValidated)
-        this.checks.set(name, {
-          op: 'check',
-          keyspace,
-          key,
-          ...(value === undefined ? { version: 0 } : { equals: value }),
-        })
+      if (isRead) this.#read.add(name)
+      if (isValidated || (isRead && hasWritten)) this.#check(name)
     }
+  }
+
+  /** For a transaction that writes: any of its writes may depend on any read. */
+  checkAllReads(): void {
+    for (const name of this.#read) this.#check(name)
+  }
+
+  #check(name: string): void {
+    const [{ key }, value] = [this.#sums.get(name) as Sum, this.#stored?.[name]]
+    this.checks.set(name, {
+      op: 'check',
+      keyspace,
+      key,
+      ...(value === undefined ? { version: 0 } : { equals: value }),
+    })
   }
 
   /** Counters change without the actor's row, so the commit must validate this result (AP121). */

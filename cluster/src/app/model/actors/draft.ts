@@ -76,7 +76,6 @@ interface Run {
 interface RunOptions {
   /** The parent of the sagas that it requests (WT20). */
   readonly span?: CallSpan | undefined
-  readonly args?: unknown
   readonly registry?: Method['registry']
   readonly isTimer?: boolean
   readonly appended?: AppendTotals
@@ -201,7 +200,7 @@ export class Draft {
     const given =
       schema === undefined ? own : copyOf(checkedArguments(schema, own, `the arguments of ${name}`))
     const before = this.#row
-    const copy = this.#atomically({ span, args, registry }, run => {
+    const copy = this.#atomically({ span, registry }, run => {
       const body = (): unknown => synchronous(method(run.state, given as never, run.context), 'method ', name)
       const onAssign = (): void => {
         run.isAssigned = true
@@ -256,24 +255,34 @@ export class Draft {
   }
 
   #atomically<Result>(options: RunOptions, change: (run: Run) => Result): Result {
-    const run = this.#open(options)
+    const [run, before] = [this.#open(options), this.#row]
+    let hasReturned = false
     try {
       const result = change(run)
       if (run.isDeleted) this.#delete(run)
       else this.#apply(run, options)
+      hasReturned = true
       return result
     } finally {
       run.collections?.close()
-      this.#counters?.recordReads(run.counters)
+      // Even a timer that throws decides which methods may commit (AP83).
+      this.#counters?.recordReads(
+        run.counters,
+        options.isTimer === true || (hasReturned && this.#hasWritten(run, before)),
+      )
     }
   }
 
-  #open({ appended, args, span, registry }: RunOptions): Run {
+  #hasWritten({ isDeleted, isAssigned, counters }: Run, before: Row | undefined): boolean {
+    if (isDeleted || isAssigned || [...counters.values()].some(one => one.isWritten)) return true
+    return this.#differ(this.#row, before)
+  }
+
+  #open({ appended, span, registry }: RunOptions): Run {
     const { actor, row } = this
     const state = copyValue(row?.state ?? this.#initialState) as object
     const counters = this.#counters?.open() ?? noCounters
-    for (const [name, counter] of counters)
-      defineCounter(actor, state, name, { counter, stored: row?.state, args })
+    for (const [name, counter] of counters) defineCounter(actor, state, name, counter)
     const collections = this.#collections && new MethodChanges(actor, state, row?.collections, appended)
     const agenda = new Agenda(row, this.now, actor.isInternal)
     const context: Context = {
@@ -372,6 +381,11 @@ export class Draft {
   /** Whether a result depends on the value of a counter, which the commit does not check. */
   get isDoubtful(): boolean {
     return this.#counters?.hasUncheckedRead === true
+  }
+
+  /** [VD1] Call it before `operations` if the draft is part of a transaction that writes. */
+  checkCounterReads(): void {
+    this.#counters?.checkAllReads()
   }
 
   get counterChecks(): readonly Operation[] {

@@ -11,12 +11,16 @@ const tag = 'synod.field'
 const maxDepth = 500
 
 /** Gives a counter or collection of a running method the own properties by which its clones are recognized. */
-export function markField(field: object, property: 'value' | 'length'): void {
+export function markField(field: object, property: keyof typeof accessors): void {
   ;(field as Record<string, unknown>)[tag] = undefined
   Object.defineProperty(field, property, accessors[property])
 }
 
-const accessors = { value: inherited('value'), length: inherited('length') } as const
+const accessors = {
+  value: inherited('value'),
+  estimate: inherited('estimate'),
+  length: inherited('length'),
+} as const
 
 function inherited(property: string): PropertyDescriptor {
   return {
@@ -33,7 +37,7 @@ export function isField(value: unknown): value is Readonly<Record<string, unknow
 }
 
 export function numberOf(field: Readonly<Record<string, unknown>>): unknown {
-  return 'value' in field ? field.value : field.length
+  return 'value' in field ? field.estimate : field.length
 }
 
 /** Replaces the counters and collections in a value that is to be stored. Returns `value` itself if it has none. */
