@@ -100,18 +100,15 @@ export class Application {
    */
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On> {
     checkKey(actor.type, key)
-    return refTo(
-      actor,
-      (method, argumentBytes = argumentBytesOf(method.args)) =>
-        withCallSite(() =>
-          this.#wiring.calls.run(
-            `${actor.type}.${method.name}`,
-            key,
-            caller => this.#wiring.actorCalls.call(this.#wiring.registry.require(actor), key, method, caller),
-            { argumentBytes, function: methodName(actor.type, method.name) },
-          ),
+    return refTo(actor, (method, argumentBytes = argumentBytesOf(method.args)) =>
+      withCallSite(() =>
+        this.#wiring.calls.run(
+          `${actor.type}.${method.name}`,
+          key,
+          caller => this.#wiring.actorCalls.call(this.#wiring.registry.require(actor), key, method, caller),
+          { argumentBytes, function: methodName(actor.type, method.name) },
         ),
-      this.#wiring.registry,
+      ),
     )
   }
 

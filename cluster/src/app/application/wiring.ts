@@ -264,7 +264,7 @@ export class Wiring {
           index,
           finding,
         )
-    this.actorCalls = new ActorCalls(store, groups, drops, {
+    this.actorCalls = new ActorCalls(store, groups, registry, drops, {
       lookUp: uniqueLookup(this.listPorts),
       beforeWrite: (draft, caller) => constraints.beforeWrite(draft, caller),
       obligationsOf: constraints.known.obligationsOf,

@@ -29,6 +29,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import { Draft, type Method } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { recordMethodOf } from '../model/actors/records.ts'
+import type { Registry } from '../model/actors/registry.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
 import {
   countersOf,
@@ -138,6 +139,7 @@ export class ActorCalls {
   readonly backlogs = new KnownBacklogs()
   readonly #store: Store
   readonly #groups: Groups
+  readonly #registry: Registry
   readonly #drops: DropRecorder
   readonly #unique: UniquePorts
   readonly #largeStates: LargeStateQueues
@@ -148,7 +150,8 @@ export class ActorCalls {
   /** [AP78] The methods, like `seats.hold`, whose last call to a remote group changed its actor. */
   readonly #remoteWriters = new Set<string>()
 
-  constructor(store: Store, groups: Groups, drops: DropRecorder, unique: UniquePorts) {
+  constructor(store: Store, groups: Groups, registry: Registry, drops: DropRecorder, unique: UniquePorts) {
+    this.#registry = registry
     this.#unique = unique
     this.#drops = drops
     this.#store = store
@@ -425,15 +428,17 @@ export class ActorCalls {
         undefined,
         undefined,
         obligations,
+        this.#registry,
       )
       return { draft, results: this.#runMethods(batch, draft, added), added }
     }
+    const { now, unique } = group
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
     const { draft, results } = gate.attempt(
       rowKey(actor.type, key),
       stored.row,
       shared =>
-        new Draft(actor, key, stored, group.now, group.unique, timerSpan, shared, timers, obligations),
+        new Draft(actor, key, stored, now, unique, timerSpan, shared, timers, obligations, this.#registry),
       draft => this.#runMethods(batch, draft, added),
     )
     // The timers commit even if a backlog holds the methods.

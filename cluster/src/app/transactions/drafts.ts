@@ -122,23 +122,19 @@ export class Drafts implements Transaction {
   get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
     const actor = this.#ports.registry.prefer(given)
     checkKey(actor.type, key)
-    return refTo(
-      given,
-      async method => {
-        const { backlogs, caller, pace } = this.#ports
-        try {
-          this.#requireOpen()
-          const draft = await this.#draftOf(actor, key)
-          this.#queries?.onRun(draft)
-          return backlogs.run(draft, method, caller.spans?.[0])
-        } finally {
-          // The pause follows the method, so methods still run in the order of their calls.
-          const pause = pace.pause()
-          if (pause !== undefined) await pause
-        }
-      },
-      this.#ports.registry,
-    )
+    return refTo(given, async method => {
+      const { backlogs, caller, pace } = this.#ports
+      try {
+        this.#requireOpen()
+        const draft = await this.#draftOf(actor, key)
+        this.#queries?.onRun(draft)
+        return backlogs.run(draft, method, caller.spans?.[0])
+      } finally {
+        // The pause follows the method, so methods still run in the order of their calls.
+        const pause = pace.pause()
+        if (pause !== undefined) await pause
+      }
+    })
   }
 
   get read(): Database['read'] {
@@ -434,7 +430,19 @@ export class Drafts implements Transaction {
     return this.#ports.backlogs.open(
       row,
       stored.row,
-      shared => new Draft(actor, key, stored, now, unique, undefined, shared, timers, obligations),
+      shared =>
+        new Draft(
+          actor,
+          key,
+          stored,
+          now,
+          unique,
+          undefined,
+          shared,
+          timers,
+          obligations,
+          this.#ports.registry,
+        ),
     )
   }
 

@@ -55,8 +55,6 @@ export interface Method {
   readonly args: unknown
   /** [AP111] The definition through which it was called. */
   readonly origin?: Actor
-  /** [AP90] Checks the definitions that it passes to `context.run`. */
-  readonly registry?: Pick<Registry, 'lookUp'> | undefined
 }
 
 /** A call that only waits for the backlog. It resolves to true if a commit of the missed runs was rejected. */
@@ -76,7 +74,6 @@ interface Run {
 interface RunOptions {
   /** The parent of the sagas that it requests (WT20). */
   readonly span?: CallSpan | undefined
-  readonly registry?: Method['registry']
   readonly isTimer?: boolean
   readonly appended?: AppendTotals
 }
@@ -102,6 +99,8 @@ export class Draft {
   readonly #counters: DraftCounters | undefined
   readonly #collections: CollectionWrites | undefined
   readonly #timerUniqueness: TimerUniqueness | undefined
+  /** [AP90] Checks the definitions that methods and timers pass to `context.run`. */
+  readonly #registry: Registry | undefined
   /** After the last method or timer that did not throw. */
   #row: Row | undefined
   /** With `alwaysStore`, an assignment stores the row and all counters, whatever their values (AP81). */
@@ -123,7 +122,9 @@ export class Draft {
     shared?: SharedPass,
     timerUniqueness?: TimerUniqueness,
     obligations?: Obligations,
+    registry?: Registry,
   ) {
+    this.#registry = registry
     this.obligations = obligations
     this.#timerUniqueness = timerUniqueness
     this.actor = actor
@@ -189,7 +190,7 @@ export class Draft {
     return failure ? this.timers.recover(failure, () => this.#call(method, span)) : this.#call(method, span)
   }
 
-  #call({ name, args, origin, registry }: Method, span: CallSpan | undefined): unknown {
+  #call({ name, args, origin }: Method, span: CallSpan | undefined): unknown {
     const { type, isInternal } = this.actor
     const definition = definitionForCall(this.actor, origin)
     const method = Object.hasOwn(definition.on, name) ? definition.on[name] : undefined
@@ -200,7 +201,7 @@ export class Draft {
     const given =
       schema === undefined ? own : copyOf(checkedArguments(schema, own, `the arguments of ${name}`))
     const before = this.#row
-    const copy = this.#atomically({ span, registry }, run => {
+    const copy = this.#atomically({ span }, run => {
       const body = (): unknown => synchronous(method(run.state, given as never, run.context), 'method ', name)
       const onAssign = (): void => {
         run.isAssigned = true
@@ -278,8 +279,9 @@ export class Draft {
     return this.#differ(this.#row, before)
   }
 
-  #open({ appended, span, registry }: RunOptions): Run {
+  #open({ appended, span }: RunOptions): Run {
     const { actor, row } = this
+    const registry = this.#registry
     const state = copyValue(row?.state ?? this.#initialState) as object
     const counters = this.#counters?.open() ?? noCounters
     for (const [name, counter] of counters) defineCounter(actor, state, name, counter)

@@ -8,7 +8,6 @@ import type { Method } from './draft.ts'
 export function refTo<On extends Methods>(
   actor: Actor<On>,
   call: (method: Method, argumentBytes?: number) => Promise<unknown>,
-  registry?: Method['registry'],
 ): Ref<On> {
   const copy = actor.isInternal ? copyTree : copyOf
   const ref: Record<string, unknown> = {}
@@ -17,10 +16,7 @@ export function refTo<On extends Methods>(
       if (surplus !== undefined) rejectOptions(`${actor.type}.${name}`, surplus)
       // The method runs later. Until then, the caller may change its objects.
       const json = actor.isInternal ? undefined : captureJson(args)
-      return call(
-        { name, args: json === undefined ? copy(args) : json.value, origin: actor, registry },
-        json?.bytes,
-      )
+      return call({ name, args: json === undefined ? copy(args) : json.value, origin: actor }, json?.bytes)
     }
   }
   return ref as Ref<On>

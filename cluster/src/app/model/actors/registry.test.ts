@@ -49,18 +49,26 @@ test('[AP90] every operation rejects an unregistered copy of a registered actor'
   })
 })
 
-test('[AP90] a method cannot start an unregistered copy of a registered job', () => {
+test('[AP90] a method or timer cannot start an unregistered copy of a registered job', () => {
   const [Mail, Other] = [job({ type, run: () => 1 }), job({ type, run: () => 2 })]
   const Sender = actor({
     type: 'senders',
     state: () => ({}),
-    on: { send: (_, isOther: boolean, { run }) => run(isOther ? Other : Mail, 'a') },
+    timers: { send: (_, { run }) => run(Other, 'b') },
+    on: {
+      send: (_, isOther: boolean, { run }) => run(isOther ? Other : Mail, 'a'),
+      arm: (_state, _, { timer }) => timer('send', 0),
+    },
   })
   return play([Sender], async ({ apps: [app] }) => {
     app.wiring.define([], [Mail])
     await expect(app.get(Sender, 'a').send(true)).rejects.toMatchObject(conflict)
     await expect(app.transaction(tx => tx.get(Sender, 'a').send(true))).rejects.toMatchObject(conflict)
     await app.get(Sender, 'a').send(false)
+    await app.get(Sender, 'a').arm()
+    await expect(app.get(Sender, 'a').send(false)).rejects.toMatchObject(conflict)
+    await expect(app.transaction(tx => tx.get(Sender, 'a').send(false))).rejects.toMatchObject(conflict)
+    expect(await app.sagas.status(Mail, 'b')).toBeUndefined()
   })
 })
 
