@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { Agenda } from './agenda.ts'
 import { checkCalendar } from './calendar.fixture.ts'
 import { advance, nextOccurrence, scheduleOf } from './cron.ts'
@@ -82,13 +82,55 @@ test.each([
   expect(checkCalendar(timeZone, year)).toBeGreaterThanOrEqual(2)
 })
 
-test('[WT14] an abbreviation is accepted with one warning that names its meaning', () => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-  for (const timeZone of ['BST', 'BST', 'nst', 'UTC', 'GMT', 'Europe/London', '+01:00'])
+test.each([
+  ['BST', 'Asia/Dhaka'],
+  ['nst', 'Pacific/Auckland'],
+  ['EST', 'America/Panama'],
+])('[WT14] rejects the abbreviation %s, and names its meaning', (timeZone, meaning) => {
+  expect(() => scheduleOf('t', { cron: '@daily', timeZone })).toThrow(`would select ${meaning}`)
+})
+
+test('[WT14] accepts unambiguous zones', () => {
+  for (const timeZone of ['UTC', 'GMT', 'CET', 'Europe/London', '+01:00'])
     expect(scheduleOf('t', { cron: '@daily', timeZone }).timeZone).toBe(timeZone)
-  expect(warn.mock.calls.flat()).toEqual([
-    expect.stringContaining("'BST' means Asia/Dhaka"),
-    expect.stringContaining("'nst' means Pacific/Auckland"),
-  ])
+})
+
+test.each([
+  ['0 10 * * ? *', '0 10 * * *', '01-01T10:00'],
+  ['cron(0 10 * * ? *)', '0 10 * * *', '01-01T10:00'],
+  ['0 8 1 * ? *', '0 8 1 * *', '01-01T08:00'],
+  ['0 18 ? * MON-FRI *', '0 18 * * MON-FRI', '01-01T18:00'],
+  ['0 9 ? * 2 *', '0 9 * * MON', '01-04T09:00'],
+  ['5/15 * * * ? *', '5-59/15 * * * *', '01-01T00:05'],
+  ['15 10 ? * 6L 2027', '0 15 10 * * FRIL 2027', '01-29T10:15'],
+  ['0 0 12 ? * 2-6', '0 12 * * MON-FRI', '01-01T12:00'],
+  ['0 0 12 ? * 1,7 *', '0 12 * * SUN,SAT', '01-02T12:00'],
+  ['0 0 12 ? * 2/2', '0 12 * * MON-SAT/2', '01-01T12:00'],
+  ['30 15 10 ? * 6#3', '30 15 10 * * FRI#3', '01-15T10:15:30'],
+  ['? * * * *', '0 * * * *', '01-01T01:00'],
+])('[WT26] rejects %s, and proposes %s', (cron, equivalent, first) => {
+  expect(() => scheduleOf('t', { cron })).toThrow(`use '${equivalent}'`)
+  expect(nextOccurrence(scheduleOf('t', { cron: equivalent }), ms('01-01T00:00'))).toBe(ms(first))
+})
+
+test.each([
+  ['0 10 * * * *', '01-01T00:10'],
+  ['0 9 * * 1', '01-04T09:00'],
+  ['0 0 9 * * 1', '01-04T09:00'],
+  ['0 9 ? * 1', '01-04T09:00'],
+  ['0 9 * * ?', '01-01T09:00'],
+  ['0 0 12 * * ?', '01-01T12:00'],
+  ['0 0 12 * * ? 2027', '01-01T12:00'],
+  ['0 0 12 ? * MON#2', '01-11T12:00'],
+  ['0 0 12 ? * 0,6', '01-02T12:00'],
+])('[WT26] accepts %s, which has one meaning', (cron, first) => {
+  expect(nextOccurrence(scheduleOf('t', { cron }), ms('01-01T00:00'))).toBe(ms(first))
+})
+
+test('[WT14, WT26] a stored schedule that would now be rejected still fires and advances', () => {
+  const schedule = { cron: '0 10 * * ? *', timeZone: 'BST', missed: 'once' } as const
+  const atMs = ms('01-01T00:10')
+  const agenda = new Agenda({ dates: { t: { atMs, schedule } } }, at(atMs))
+  expect(agenda.consume('t', advance(schedule, atMs, atMs))).toBe(atMs)
+  expect(agenda.scheduled.dates?.t?.atMs).toBe(ms('01-01T01:10'))
 })

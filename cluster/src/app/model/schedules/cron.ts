@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { Cron, CronDate, CronPattern } from 'croner'
-import { warnOnce } from '../../../config/warnings.ts'
+import { foreignCron } from './cron-dialects.ts'
 
 /** A recurring schedule for `context.timer`. */
 export interface CronSchedule {
@@ -58,30 +58,33 @@ export function scheduleOf(
   if (typeof timeZone !== 'string' || timeZone === '' || problemOf({ cron: '* * * * *', timeZone, missed })) {
     throw invalid('timeZone', timeZone, "use an IANA name such as 'Europe/Berlin'")
   }
+  const zone = zoneBehindAbbreviation(timeZone)
+  if (zone !== undefined) {
+    const cause = `this abbreviation is ambiguous, and would select ${zone}`
+    throw invalid('timeZone', timeZone, `${cause}. Use an IANA name such as 'Europe/London'`)
+  }
   const remedy = "use an expression such as '0 9 * * MON'"
   // Croner reads a string with a colon as a date.
   if (typeof cron !== 'string' || cron.length > maxExpressionLength || cron.includes(':')) {
     throw invalid('cron', cron, remedy)
   }
+  const foreign = foreignCron(cron)
+  if (foreign !== undefined)
+    throw invalid('cron', cron, `${foreign.difference}. For the same schedule, use '${foreign.equivalent}'`)
   const schedule = { cron, timeZone, missed }
   const problem = problemOf(schedule)
   if (problem !== undefined) throw invalid('cron', cron, `${remedy} (${problem})`)
-  warnOnAbbreviation(timeZone)
   return schedule
 }
 
-/** [WT14] */
-function warnOnAbbreviation(timeZone: string): void {
-  if (!/^[a-z]{2,3}t$/i.test(timeZone)) return
+/** [WT14] The zone that an abbreviation selects, unless that is UTC. Those of continental Europe are IANA names. */
+function zoneBehindAbbreviation(timeZone: string): string | undefined {
+  if (!/^(?![cemw]et$)[a-z]{2,3}t$/i.test(timeZone)) return undefined
   const name = zoneNames(
     [timeZone],
     () => new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone,
   )
-  if (name === 'UTC') return
-  warnOnce(
-    'SYNOD_AMBIGUOUS_TIME_ZONE',
-    `timeZone ${inspect(timeZone)} means ${name}. Abbreviations are ambiguous: use an IANA name such as 'Europe/London'`,
-  )
+  return name === 'UTC' ? undefined : name
 }
 
 function problemOf(schedule: Schedule): string | undefined {
