@@ -23,7 +23,7 @@ beforeAll(async () => {
     config,
     `keyspaces: { presence: { replication: registers } }\nbackup: { folder: ${backups}, momentsMs: 1000 }`,
   )
-  cluster = await RealCluster.start('--config', config)
+  cluster = await RealCluster.start('--config', config, '--real-backups')
 })
 afterAll(async () => {
   await cluster.destroy()

@@ -261,7 +261,7 @@ test('[HD13, HD16] start --fresh replaces the current timeline, and --drill does
   const settings = { cluster: 'app', nodes: 1, shop: false, keyspaces: { kv: { shards: 2, groups: 2 } } }
   writeFileSync(config, JSON.stringify({ ...settings, backup: platform.options.backup }))
   const exchange = async (value: number, ...flags: string[]): Promise<unknown> => {
-    const cluster = await RealCluster.start('--config', config, ...flags)
+    const cluster = await RealCluster.start('--config', config, '--real-backups', ...flags)
     onTestFinished(() => cluster.destroy())
     const url = `${cluster.url(0)}/kv/kv/key`
     const before = (await (await asOwner(url)).json()) as { value?: number }
@@ -284,12 +284,12 @@ test('[BU88, HD4] a stop stores a quorum keyspace, and reports what an outage le
     config,
     JSON.stringify({ cluster: 'app', nodes: 1, shop: false, keyspaces, backup: platform.options.backup }),
   )
-  const original = await RealCluster.start('--config', config)
+  const original = await RealCluster.start('--config', config, '--real-backups')
   onTestFinished(() => original.destroy())
   await platform.whenStored()
   await asOwner(`${original.url(0)}/kv/presence/key`, { method: 'PUT', body: '7' })
   expect(await original.cli('stop')).toMatchObject({ stderr: '' })
-  const restored = await RealCluster.start('--config', config, '--restore', platform.url)
+  const restored = await RealCluster.start('--config', config, '--real-backups', '--restore', platform.url)
   onTestFinished(() => restored.destroy())
   expect(await (await asOwner(`${restored.url(0)}/kv/presence/key`)).json()).toMatchObject({ value: 7 })
   minio.fault = () => 'reset'

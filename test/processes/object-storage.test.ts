@@ -425,7 +425,7 @@ test('[BU80, BU85] a cluster keeps writing while its bucket hangs, reports it, a
   const config = newPath()
   const backup = { folder, encryption, momentsMs: 1_000 }
   writeFileSync(config, JSON.stringify({ shop: false, keyspaces: { kv: { shards: 2, groups: 1 } }, backup }))
-  const cluster = await RealCluster.start('--config', config)
+  const cluster = await RealCluster.start('--config', config, '--real-backups')
   onTestFinished(() => cluster.destroy())
   const put = async (value: number): Promise<void> => {
     const response = await asOwner(`${cluster.url(value)}/kv/kv/key`, { method: 'PUT', body: String(value) })

@@ -30,7 +30,7 @@ async function follow(words: readonly string[]): Promise<void> {
   if (verb === 'start') {
     const port = String(await freeBasePort())
     running.add(data)
-    const config = data === 'restored' ? [] : ['--config', 'cluster.yaml']
+    const config = data === 'restored' ? [] : ['--config', 'cluster.yaml', '--real-backups']
     await run(...command, ...config, '--detach', '--port', port)
     if (data !== 'restored') return
     await run('verify', '--data', data)
@@ -73,7 +73,7 @@ test('the commands of the page do what it says', async () => {
     'start --restore shop.synod --data restored --nodes 5',
     'backup --list /backups',
     'stop',
-    'start --restore /backups --at 10:01 --data restored --config cluster.yaml',
+    'start --restore /backups --at 10:01 --data restored --config cluster.yaml --real-backups',
     'stop',
     'backup --from .synod/n3 last.synod',
     'verify last.synod',

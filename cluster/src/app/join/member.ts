@@ -13,7 +13,7 @@ import { mapOf } from '../../config/shard-map.ts'
 import type { TlsMaterial } from '../../config/tls-material.ts'
 import { optionCheck } from '../../config/unknown-options.ts'
 import type { Warn } from '../../config/warnings.ts'
-import { type HostedNode, startHost } from '../../node/host.ts'
+import { type HostedNode, type Parts, startHost } from '../../node/host.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { createNodeServer } from '../../node/http/server.ts'
 import { type Log, logTo } from '../../node/logging/log.ts'
@@ -43,6 +43,7 @@ import { MemberTls } from './member-tls.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined } from './open-applications.ts'
 import { publishToken } from './publish-token.ts'
+import { Rehearsal } from './rehearsal.ts'
 
 /** The options of `leave`. */
 export interface LeaveOptions {
@@ -119,6 +120,7 @@ export class Member {
   #server: Server | undefined
   #attachments: (() => void)[] = []
   #hosted: HostedNode | undefined
+  #rehearsal: Rehearsal | undefined
   #app: (Application & Joined) | undefined
   #ending: Promise<void> | undefined
   /** The number of checks that have started. A later one ends the retries of the earlier ones. */
@@ -176,7 +178,7 @@ export class Member {
     const failure = Promise.withResolvers<{ readonly error: unknown }>()
     let reportFatal = (error: unknown): void => failure.resolve({ error })
     const logging = { log: this.#log, output: this.#output }
-    const hosted = await startHost(this.#config, this.#nodeServer, logging, error => reportFatal(error), {
+    const given: Parts = {
       changes: group => listenerFor(this.#replicas, group),
       onPosition: (group, index) => wakeWaiters(this.#replicas, group, index),
       beside: [remoteServer((...request) => this.#app?.wiring.serve(...request))],
@@ -185,7 +187,10 @@ export class Member {
       mayHaveUnlistedPeers: this.#hasPeers,
       restore: restoreOf(options),
       ...launched?.parts(),
-    })
+    }
+    this.#rehearsal = Rehearsal.of(this.#config, launched !== undefined)
+    const [config, parts] = this.#rehearsal?.confine(this.#config, given, this.#log) ?? [this.#config, given]
+    const hosted = await startHost(config, this.#nodeServer, logging, error => reportFatal(error), parts)
     this.#hosted = hosted
     this.#resources.add(() => hosted.stop(stopReason))
     const started = Promise.withResolvers<void>()
@@ -344,7 +349,7 @@ export class Member {
       const { encryption } = backupOptionsOf(options)
       const target = locationOf('the target of backup', file)
       await running.whenReady
-      await backups.writeTo(target, encryption).catch(operationFailed)
+      await backups.writeTo(this.#rehearsal?.targetOf(target) ?? target, encryption).catch(operationFailed)
     }
     this.#lastBackup = this.#lastBackup.then(write, write)
     return this.#lastBackup

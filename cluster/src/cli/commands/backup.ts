@@ -76,7 +76,7 @@ function repeated(value: string, earlier: readonly string[] = []): readonly stri
 const applicationCluster = 'app'
 
 const configHint =
-  'Add --config with your configuration to keep its certificates, access token and backup schedule. For a test, also add --drill.'
+  'Add --config with your configuration to keep its certificates and access token. Unless this is a test, also add --real-backups.'
 
 interface Target {
   readonly file: string

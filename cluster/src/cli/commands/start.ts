@@ -26,7 +26,14 @@ import { clusterLine, isInstalled, quoted } from '../../config/command.ts'
 import { type ClusterConfig, loadClusterConfig } from '../../config/config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { isLoopback } from '../../config/endpoint.ts'
-import { launcherLog, readLayout, refuseStrangers, usualPort } from '../../launcher/data/data-folder.ts'
+import { redirected, redirectionNotice } from '../../config/rehearsal.ts'
+import {
+  backupFolder,
+  launcherLog,
+  readLayout,
+  refuseStrangers,
+  usualPort,
+} from '../../launcher/data/data-folder.ts'
 import { Replacement } from '../../launcher/data/replacement.ts'
 import { savedSettings } from '../../launcher/data/saved-settings.ts'
 import { noSpaceOn } from '../../launcher/disk.ts'
@@ -64,6 +71,7 @@ interface Options extends TlsOptions {
   readonly jaeger?: string
   readonly fresh?: true
   readonly begin?: true
+  readonly realBackups?: true
   readonly restore?: string
   readonly drill?: true
   readonly at?: number
@@ -107,6 +115,10 @@ export const start: CommandDefinition = {
       .option('--config <file>', 'cluster configuration file (YAML)')
       .option('--fresh', 'discard existing data; it is kept if the start fails')
       .option('--begin', beginHelp)
+      .option(
+        '--real-backups',
+        "use the configured backup folder or bucket, and the program's restore option (default: backups go into the data folder)",
+      )
       .option('--restore <path>', restoreHelp)
       .option('--drill', drillHelp)
       .option('--at <time>', atHelp, moment)
@@ -149,6 +161,7 @@ async function act(options: Options, remedy: string): Promise<void> {
   const how: StartOptions = {
     fresh: options.fresh === true,
     begin: options.begin === true,
+    realBackups: options.realBackups === true,
     ...(!options.dashboard && { dashboard: false }),
     restore: hasHead ? restore : await chosen(restore),
     ...(options.config === undefined && { inherit: { tls: options.tls !== false, requireToken: true } }),
@@ -239,7 +252,7 @@ function configOf(options: Options): ClusterConfig {
   }
   const loaded = loadClusterConfig(options.config, flags, process.cwd(), usualPort, savedSettings)
   const config = { ...loaded, tls: files ?? loaded.tls ?? (options.tls || undefined) }
-  const last = lastSecuritySettings(config.data)
+  const last = lastSettings(config.data)
   if (last.access?.requireToken && !config.requireToken) {
     printError(
       `warning: the last start required a token from local callers, but ${options.config} does not; add access: { requireToken: true } to keep that`,
@@ -254,8 +267,20 @@ function configOf(options: Options): ClusterConfig {
   new Replacement(config.data).recover()
   const layout = options.config === undefined && options.fresh !== true ? readLayout(config.data) : undefined
   const app = appOf(options, config)
-  if (layout === undefined) return { ...config, app }
-  return { ...config, app, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
+  const backup = options.realBackups ? config.backup : confinedBackup(config, last.backup?.folder)
+  if (layout === undefined) return { ...config, app, backup }
+  return { ...config, app, backup, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
+}
+
+/** [LA9] A deployment keeps the location of its last start, so that a forgotten flag cannot end its backups. */
+function confinedBackup(
+  { backup, data }: ClusterConfig,
+  lastFolder: string | undefined,
+): ClusterConfig['backup'] {
+  const own = backupFolder(data)
+  if (backup === undefined || backup.folder === lastFolder || backup.folder === own) return backup
+  printError(`warning: ${redirectionNotice(backup.folder, own)}`)
+  return redirected(backup, own)
 }
 
 /** The folder of a clone belongs to its shop, and not to the project from which the user runs the clone's command. */
@@ -263,7 +288,11 @@ function defaultData({ app }: Options): string {
   return app === undefined || isInstalled ? usualData(process.cwd()) : resolve('.synod')
 }
 
-function lastSecuritySettings(data: string): { tls?: unknown; access?: { requireToken?: boolean } } {
+function lastSettings(data: string): {
+  tls?: unknown
+  access?: { requireToken?: boolean }
+  backup?: { folder?: string }
+} {
   try {
     return savedSettings(data)
   } catch (error) {
@@ -290,7 +319,7 @@ function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): 
   const example =
     running.service !== undefined
       ? `curl ${running.service}`
-      : lastSecuritySettings(running.data).access?.requireToken
+      : lastSettings(running.data).access?.requireToken
         ? clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
         : `${curl} -X PUT ${first}/kv/kv/greeting -d '"hello"'`
   const nodes = running.nodes.map(

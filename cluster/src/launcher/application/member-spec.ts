@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import type { AppSettings, ClusterConfig } from '../../config/config.ts'
 import { joinEndpoint } from '../../config/endpoint.ts'
 import { baseUrl, nodePort, reachable, serviceUrl } from '../addresses.ts'
-import { type FolderLayout, nodeFolder } from '../data/data-folder.ts'
+import { backupFolder, type FolderLayout, nodeFolder } from '../data/data-folder.ts'
 import type { NodeSpec } from '../node-process.ts'
 import type { Secrets } from '../secrets.ts'
 import { MemberProgram, type MemberSettings, outputLog } from './program.ts'
@@ -20,6 +20,7 @@ export interface MemberContext {
   layout(): FolderLayout
   readonly secrets: Pick<Secrets, 'files'>
   readonly begin: boolean | undefined
+  readonly realBackups: boolean | undefined
   /** Receives each line of the program's output, after the member's name. */
   readonly output: ((line: string) => void) | undefined
   readonly report: ((line: string) => void) | undefined
@@ -46,7 +47,8 @@ export function memberSpec(id: string, context: MemberContext): NodeSpec {
   }
 }
 
-function settingsOf(id: string, { config, app, layout, secrets, begin }: MemberContext): MemberSettings {
+function settingsOf(id: string, context: MemberContext): MemberSettings {
+  const { config, app, layout, secrets, begin, realBackups } = context
   const { nodes, later } = layout()
   const host = reachable(config.host)
   const portOf = (node: string): number => nodePort(config, [...nodes, ...(later ?? [])].indexOf(node))
@@ -68,6 +70,7 @@ function settingsOf(id: string, { config, app, layout, secrets, begin }: MemberC
     listen: { host, port: portOf(id) },
     service: serviceUrl(config),
     hasFaults: config.faults,
+    backups: realBackups ? undefined : backupFolder(config.data),
     logFile: join(data, outputLog),
   }
 }

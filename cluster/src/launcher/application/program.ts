@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import type { Duplex, Readable } from 'node:stream'
+import { rehearsalVariable } from '../../config/rehearsal.ts'
 import type { FaultRequest } from '../../node/admin/faults.ts'
 import { LogOutput } from '../../node/logging/log-output.ts'
 import {
@@ -27,6 +28,8 @@ export interface MemberSettings {
   readonly listen: Greeting['listen']
   readonly service: string
   readonly hasFaults: boolean
+  /** [LA8] Undefined if the program may use its own backup options. */
+  readonly backups: string | undefined
   readonly logFile: string
 }
 
@@ -122,6 +125,7 @@ function environmentOf(settings: MemberSettings): NodeJS.ProcessEnv {
     PORT: String(settings.listen.port),
     HOST: settings.host,
     [launcherVariable]: String(process.pid),
+    [rehearsalVariable]: settings.backups,
   }
 }
 

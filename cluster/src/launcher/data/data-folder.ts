@@ -9,6 +9,7 @@
  *   secret         proves to nodes that they belong together (mode 0600)
  *   launcher.rec   the launcher's part of the cluster's story
  *   tls/           the local CA and its certificate (../local-ca.ts)
+ *   backups/       the scheduled backups of a start without --real-backups
  *   n1/ n2/ …      a node's store, state files, configuration and log
  *   dashboard/     the same for the dashboard
  */
@@ -52,6 +53,7 @@ const files = {
   previousSecret: 'secret.previous',
   auditLog: 'audit.log',
   port: 'port',
+  backups: 'backups',
   settings: settingsFile,
   ...runningFiles,
 }
@@ -294,6 +296,10 @@ export function nodeFolder(data: string, node: string): string {
   const folder = join(data, node)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   return folder
+}
+
+export function backupFolder(data: string): string {
+  return join(data, files.backups)
 }
 
 /** Created by the first start of the dashboard. */
