@@ -36,7 +36,10 @@ beforeAll(async () => {
   const oldest = /`@playwright\/test` +\| ([\d.]+)/.exec(manual)?.[1]
   mkdirSync(project)
   writeFileSync(join(project, 'package.json'), '{}')
-  writeFileSync(join(project, 'playwright.config.ts'), 'export default { use: { nodes: 1 } }')
+  writeFileSync(
+    join(project, 'playwright.config.ts'),
+    "export default { use: { nodes: 1, env: { A: 'config', B: 'config' } } }",
+  )
   await install(project, join(place, `synod-${release}.tgz`), `@playwright/test@${oldest}.0`)
 })
 afterAll(() => rmSync(place, { recursive: true, force: true }))
@@ -97,6 +100,54 @@ test('[PW2, PW4] a test that fails or times out has the logs and the recording a
   const { data, pids } = JSON.parse(readFileSync(join(project, 'timed-out'), 'utf8'))
   for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow('ESRCH')
   expect(existsSync(data)).toBe(false)
+})
+
+test('[PW6, PW7] env adds to the configuration, and only a beforeAll that would lose its data fails', async () => {
+  writeFileSync(
+    join(project, 'env.mjs'),
+    `import { createServer } from 'node:http'
+    import { join, optionsFromEnvironment } from 'synod'
+    let count = 0
+    const server = createServer((_, response) => response.end([process.env.A, process.env.B, ++count].join()))
+    await join({ actors: [], data: 'data', server, ...optionsFromEnvironment() })
+    server.listen(Number(process.env.PORT), process.env.HOST)`,
+  )
+  writeTest(
+    'hooks',
+    `test.use({ app: 'env.mjs', env: { B: 'test' }, startArgs: ['--no-dashboard'] })
+    test.describe(() => {
+      test.beforeAll(async ({ request }) => void (await request.get('/')))
+      test('after a request', () => {})
+    })
+    test.describe(() => {
+      test.beforeAll(({ cluster }) => cluster.leader())
+      test('after a call', () => {})
+    })
+    test.describe(() => {
+      test.beforeAll(() => {})
+      test('after another hook', async ({ request }) => expect(await (await request.get('/')).text()).toBe('config,test,1'))
+    })
+    test.describe(() => {
+      test.use({ reuseCluster: true })
+      test.beforeAll(async ({ request }) => void (await request.get('/')))
+      test('with a shared cluster', async ({ request }) => expect(await (await request.get('/')).text()).toBe('config,test,2'))
+    })`,
+  )
+  const { stdout } = await run(
+    project,
+    process.execPath,
+    playwright,
+    'test',
+    'hooks',
+    '--reporter=json',
+  ).catch(error => error)
+  const [{ suites }] = JSON.parse(stdout).suites
+  const refused = { status: 'failed', error: { message: expect.stringContaining('reuseCluster: true') } }
+  expect(suites).toMatchObject(
+    [refused, refused, { status: 'passed' }, { status: 'passed' }].map(result => ({
+      specs: [{ tests: [{ results: [result] }] }],
+    })),
+  )
 })
 
 test.each([

@@ -11,6 +11,7 @@ import {
   type TestInfo,
   type TestType,
 } from '@playwright/test'
+import { isBeforeAll, withoutCluster } from './before-all.ts'
 import { type Launch, type SupervisedCluster, startCluster } from './cluster.ts'
 import type { Cluster, ClusterOptions } from './types.ts'
 
@@ -63,6 +64,7 @@ export function createTest(program: string): ClusterTest {
     ],
     cluster: [
       async ({ app, nodes, env, faults, startArgs, reuseCluster, _clusterSlot }, use, info) => {
+        if (!reuseCluster && isBeforeAll(info)) return withoutCluster(use)
         const args = [
           ...(app === undefined ? [] : ['--app', app]),
           ...(nodes === undefined ? [] : ['--nodes', String(nodes)]),
@@ -72,7 +74,10 @@ export function createTest(program: string): ClusterTest {
         const { configFile } = info.config
         const cwd = configFile ? dirname(configFile) : process.cwd()
         const startMs = Date.now()
-        const cluster = await _clusterSlot.acquire({ program, args, cwd, env }, reuseCluster)
+        // [PW6] Playwright replaces the whole value of an option.
+        const configured = (info.project.use as Partial<ClusterOptions>).env
+        const launch = { program, args, cwd, env: { ...configured, ...env } }
+        const cluster = await _clusterSlot.acquire(launch, reuseCluster)
         await use(cluster)
         const hasFailed = info.status === 'timedOut' || info.status === 'failed'
         try {

@@ -4,15 +4,15 @@ export interface ClusterOptions {
   app: string | undefined
   /** The number of nodes: 1, 3 or 5. The default is 3. */
   nodes: number | undefined
-  /** Additional environment variables for the nodes. */
+  /** Additional environment variables for the nodes. Those of `test.use` are added to those of the configuration. */
   env: Readonly<Record<string, string>>
   /** Whether faults can be injected. The default is true. */
   faults: boolean
-  /** Additional arguments for `synod start`, except `--data`. */
+  /** Additional arguments for `synod start`, except `--data`. Only `--real-backups` lets the cluster use the program's backups. */
   startArgs: readonly string[]
   /**
    * Lets consecutive tests with the same options share a cluster and its data. Its faults are cleared after each test. By
-   * default, each test gets a new cluster.
+   * default, each test gets a new cluster, and a `beforeAll` hook cannot use one.
    */
   reuseCluster: boolean
 }
