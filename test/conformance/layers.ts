@@ -73,6 +73,7 @@ const upgradesOfModel = [
   'app/upgrade/adapter-indexes.ts',
   'app/upgrade/flat-journal.ts',
   'app/upgrade/journals.ts',
+  'app/upgrade/retention.ts',
   'app/upgrade/step-list.ts',
   'app/upgrade/workflow-state.ts',
 ]
@@ -122,7 +123,14 @@ export const trees: Readonly<Record<string, SourceTree>> = {
       },
       'transactions/leader': {
         holds: 'what only the leader of a shard does',
-        imports: ['transactions', 'replicated', 'concurrency', 'sharding', 'retransmission-timer.ts'],
+        imports: [
+          'transactions',
+          'replicated',
+          'concurrency',
+          'sharding',
+          'retransmission-timer.ts',
+          'upgrade/day-long-keys.ts',
+        ],
       },
       sessions: {
         holds: 'one request of a client, from any node',

@@ -1,5 +1,6 @@
 /** Retention of idempotency keys in a group that is short of capacity. */
 import { expect, test } from 'vitest'
+import { explicitRetentionMs } from '../upgrade/day-long-keys.ts'
 import { tightRetentionMs as hourMs, recordBytes } from './dedup/capacity.ts'
 import { idempotencyFigures } from './leader/status.ts'
 import { type Bench, client, leaderBench, submit } from './leader-bench.fixture.ts'
@@ -90,6 +91,22 @@ test('[EO9] a large result expires early, and its key still reports the outcome'
   pass(bench, 10_000)
   expect(figuresOf(bench)).toMatchObject({ idempotencyKeys: 0, idempotencyBytes: half })
 })
+
+test.each([
+  { retainMs: 24 * hourMs, usedBytes: 0, days: 7 },
+  { retainMs: 24 * hourMs, usedBytes: half, days: 1 },
+  { retainMs: explicitRetentionMs(24 * hourMs), usedBytes: 0, days: 1 },
+])(
+  '[EO12] a key of $retainMs ms lasts $days days with $usedBytes bytes used',
+  ({ retainMs, usedBytes, days }) => {
+    const bench = leaderBench({ rows: rowsWith(usedBytes) })
+    const first = send(bench, { ...small, retainMs })
+    pass(bench, days * 24 * hourMs - 10_000)
+    expect(send(bench, small)).toEqual(first)
+    pass(bench, 20_000)
+    expect(send(bench, small)?.outcome).toMatchObject({ status: 'expired' })
+  },
+)
 
 test('[EO10] a key whose result did not fit can be retried for its full retention', () => {
   const usedBytes = limits.answerBytes - 15_000

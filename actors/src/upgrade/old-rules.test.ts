@@ -53,6 +53,11 @@ test.each<[behaviour: string, firstRules: number, holds: (rules: number) => bool
       undefined,
   ],
   [
+    'records may use more than 20 GiB',
+    8,
+    rules => rules > 0 && recordAfter(execute(put('a', 1)), rules, 20 * 2 ** 30) !== undefined,
+  ],
+  [
     'a large result expires before its record',
     3,
     rules => {

@@ -6,7 +6,7 @@
 export type OldRules = ReturnType<typeof flagsOf>
 
 /** All flags are false from these rules on. */
-const firstCurrentRules = 7
+const firstCurrentRules = 8
 
 function flagsOf(rules: number) {
   return {
@@ -30,6 +30,8 @@ function flagsOf(rules: number) {
     opensNoWindow: rules < 6,
     /** [TX62] A write to or from a placeholder keeps its labels. */
     trustsPlaceholderLabels: rules < 7,
+    /** [EO6] The capacity for records is 20 GiB, because keys were kept for a day. */
+    hasCapacityForADay: rules < 8,
   } as const
 }
 

@@ -14,8 +14,13 @@ import { ownText, type RecordRow, rowKey, table } from '../rows.ts'
 /** The capacity that a record uses in addition to the values in it, in bytes. */
 export const recordBytes = 1_024
 
-function dedupCapacity(rules: number): number {
-  return oldRules(rules).hasSmallCapacity ? 2 ** 30 : limits.answerBytes
+/** [EO9] Large results expire early above this total, which leaves the rest of the capacity for keys. */
+const pressureBytes = 10 * 2 ** 30
+
+export function dedupCapacity(rules: number): number {
+  const { hasSmallCapacity, hasCapacityForADay } = oldRules(rules)
+  if (hasSmallCapacity) return 2 ** 30
+  return hasCapacityForADay ? 20 * 2 ** 30 : limits.answerBytes
 }
 
 /** [EO9] How long a large result is kept while the group is under pressure. */
@@ -39,7 +44,7 @@ function sizeRead(outcome: Outcome): number {
   return size
 }
 
-/** Results without retention may use twice the capacity, so a client that fills it for a day does not block the others. */
+/** Results without retention may use twice the capacity, so a client that fills it does not block the others. */
 export function hasCapacity(
   store: ReadonlyStore,
   outcome: Outcome,
@@ -54,19 +59,20 @@ export function hasCapacity(
 }
 
 /** Checked before execution, when the size of the result is unknown. */
-export function isFull(store: ReadonlyStore): boolean {
-  return retainedBytes(store) + recordBytes > limits.answerBytes
+export function isFull(store: ReadonlyStore, rules: number): boolean {
+  return retainedBytes(store) + recordBytes > dedupCapacity(rules)
 }
 
-export function capacityMessage(group: string): string {
+export function capacityMessage(group: string, rules: number): string {
+  const upgrade = oldRules(rules).hasCapacityForADay ? 'finalize the upgrade, ' : ''
   return (
-    `${group} has reached its capacity for idempotency keys (${mebibytes(limits.answerBytes)}); no changes were applied. ` +
-    'Retry with the same key after older keys expire. To prevent this, lower idempotency.retentionMs or add groups'
+    `${group} has reached its capacity for idempotency keys (${mebibytes(dedupCapacity(rules))}); no changes were applied. ` +
+    `Retry with the same key after older keys expire. To prevent this, ${upgrade}lower idempotency.retentionMs or add groups`
   )
 }
 
 export function isUnderPressure(store: ReadonlyStore, rules: number): boolean {
-  return retainedBytes(store) > dedupCapacity(rules) / 2
+  return retainedBytes(store) > Math.min(pressureBytes, dedupCapacity(rules) / 2)
 }
 
 /** [EO9] */

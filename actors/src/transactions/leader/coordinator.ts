@@ -278,7 +278,7 @@ function end(turn: Turn, running: Running, how: Exclude<AfterClosing, 'retry'>):
     rejectAll(turn, running, {
       type: 'overloaded',
       closed,
-      detail: capacityMessage(turn.seat.group),
+      detail: capacityMessage(turn.seat.group, rulesFor(turn.out)),
     })
     return
   }

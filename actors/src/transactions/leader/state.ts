@@ -176,6 +176,8 @@ export interface LeaderState {
     keys: number | undefined
     /** Undefined if the current sweep began under another leader. */
     keysSeen: number | undefined
+    /** It depends on the cluster version. */
+    capacityBytes: number
     expiredResults: number
     rejections: number
   }
@@ -229,7 +231,7 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     armed: { tick: false, flush: false },
     forgetAt: 0,
     sweep: { records: '', tombstones: '', sessions: '', pages: 0 },
-    idempotency: { keys: undefined, keysSeen: 0, expiredResults: 0, rejections: 0 },
+    idempotency: { keys: undefined, keysSeen: 0, capacityBytes: 0, expiredResults: 0, rejections: 0 },
   }
 }
 

@@ -6,7 +6,6 @@ import { conflicting } from '../../concurrency/lock-table.ts'
 import type { Age } from '../../concurrency/waiting.ts'
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
 import { retainedBytes } from '../dedup/capacity.ts'
-import { limits } from '../limits.ts'
 import type { TxKey } from '../messages.ts'
 import { firstKeys } from '../operations.ts'
 import { table } from '../rows.ts'
@@ -180,7 +179,7 @@ export function idempotencyFigures({ idempotency }: LeaderState, store: Readonly
   return {
     ...(idempotency.keys !== undefined && { idempotencyKeys: idempotency.keys }),
     idempotencyBytes: retainedBytes(store),
-    idempotencyCapacity: limits.answerBytes,
+    idempotencyCapacity: idempotency.capacityBytes,
     idempotencyExpiredResults: idempotency.expiredResults,
     idempotencyRejections: idempotency.rejections,
   }

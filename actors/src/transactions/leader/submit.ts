@@ -1,7 +1,9 @@
 /**
  * Handles a submit of a session: the answer is already recorded, the transaction is already running, or it starts now.
  */
+
 import type { Address, Request } from '@synod/runtime/protocol'
+import { rulesFor } from '../../replicated/machine-host.ts'
 import { capacityMessage, isFull } from '../dedup/capacity.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
 import { firstUnfit, limits } from '../limits.ts'
@@ -92,13 +94,13 @@ function start(
     beginReadOnly(turn, callerOf(from, message), tx, message)
     return
   }
-  if (message.retainMs !== undefined && isFull(seat.store)) {
+  if (message.retainMs !== undefined && isFull(seat.store, rulesFor(turn.out))) {
     state.idempotency.rejections += 1
     respond(turn, from, {
       type: 'overloaded',
       group,
       tx,
-      detail: capacityMessage(group),
+      detail: capacityMessage(group, rulesFor(turn.out)),
       ...echo(message),
     })
     return

@@ -7,9 +7,10 @@
 
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { ReadonlyTable } from '../../replicated/state-machine.ts'
+import { extraRetentionMs } from '../../upgrade/day-long-keys.ts'
 import { tombstoneMs } from '../apply-forget.ts'
 import type { ForgetResult } from '../commands.ts'
-import { isOversized, mayExpireResult, retainedBytes } from '../dedup/capacity.ts'
+import { dedupCapacity, isOversized, mayExpireResult, retainedBytes } from '../dedup/capacity.ts'
 import { defaultRetentionMs, expiresAt, sessionsKept } from '../dedup/exactly-once.ts'
 import { rowKey, table } from '../rows.ts'
 import type { Turn } from './state.ts'
@@ -60,7 +61,8 @@ export function onForgotten(turn: Turn, { forgotten, expiredResults = 0 }: Forge
   if (forgotten + expiredResults >= sweepLimits.candidates / 4) armSweep(turn, true)
 }
 
-function armSweep({ seat: { store }, out }: Turn, hasBacklog: boolean): void {
+function armSweep({ state, seat: { store }, out }: Turn, hasBacklog: boolean): void {
+  state.idempotency.capacityBytes = dedupCapacity(rulesFor(out))
   const rows = Math.max(table.records(store).size, table.tombstones(store).size)
   const pages = Math.max(rows / sweepLimits.rows, Math.min(rows, retainedBytes(store) / sweepLimits.bytes))
   const usualMs = Math.min(pauseMs.small, Math.max(pauseMs.large, cycleMs / pages))
@@ -80,9 +82,13 @@ function sweepRecords(turn: Turn): { records: string[]; results: string[] } {
   const { store } = turn.seat
   const context = { timeMs: turn.out.timeMs, rules: rulesFor(turn.out) }
   const [records, results]: [string[], string[]] = [[], []]
+  // Old keys must not take the capacity that new ones need.
+  const hasSpareCapacity = retainedBytes(store) <= dedupCapacity(context.rules) / 2
   let bytes = 0
   for (const [tx, record] of nextPage(turn, 'records', table.records(store))) {
-    if (expiresAt(store, record, context.rules) <= context.timeMs || isOversized(record)) records.push(tx)
+    const untilMs =
+      expiresAt(store, record, context.rules) + (hasSpareCapacity ? extraRetentionMs(record) : 0)
+    if (untilMs <= context.timeMs || isOversized(record)) records.push(tx)
     else {
       if (record.retainUntilMs !== undefined && idempotency.keysSeen !== undefined) idempotency.keysSeen += 1
       if (mayExpireResult(store, record, context)) results.push(tx)

@@ -9,7 +9,7 @@ export const storageGrowth = {
   backlog: 0.5,
   /** Changes numbers or removes rows. Allowed at full capacity, so that users can free space. */
   change: 1,
-  /** A result that is stored for retries: for a day under an `Idempotency-Key`. */
+  /** A result that is stored for retries: for days under an `Idempotency-Key`. */
   answer: 2,
   rows: 3,
 } as const

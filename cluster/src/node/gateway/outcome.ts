@@ -11,7 +11,7 @@ const retryAfter = { 'Retry-After': '1' }
 
 /** A group drops a result once the caller has it, or after a timeout, and cannot distinguish the two. */
 const tooOld =
-  'the result is no longer stored: the transaction may have committed, and will not run again (an Idempotency-Key is retained for 24 hours by default)'
+  'the result is no longer stored: the transaction may have committed, and will not run again (an Idempotency-Key is retained for 7 days by default)'
 
 const resultExpired =
   'the request with this Idempotency-Key committed earlier and was not executed again; its large response has expired. Read the current data, and do not resend the request with a new key'

@@ -25,7 +25,7 @@ test('[GW11] the same request under the same key has the same id, and its answer
   const one = await of('k', { token: 'a' })
   expect(await of('k', { token: 'a' })).toEqual(one)
   expect(one.retainMs).toBe(retentionMs)
-  expect(retentionMs).toBe(24 * 60 * 60 * 1_000)
+  expect(retentionMs).toBe(7 * 24 * 60 * 60 * 1_000)
 })
 
 test('[GW11] two callers can use the same key without a conflict', async () => {

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { anchorKey, type TxId } from '@synod/actors'
+import { anchorKey, explicitRetentionMs, type TxId } from '@synod/actors'
 import type { Context } from 'hono'
 import { principalIn, requestOf } from '../gateway/http-request.ts'
 import { askSession, type GatewayNode, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
@@ -13,7 +13,7 @@ import { isReadOnly } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 
 /** The default of `idempotency.retentionMs`. */
-export const retentionMs = 24 * 60 * 60 * 1_000
+export const retentionMs = 7 * 24 * 60 * 60 * 1_000
 
 export interface Idempotency {
   readonly id: TxId
@@ -42,7 +42,7 @@ export async function idempotency(
   return {
     id: idOf(c.req.header('authorization') ?? '', keyIn(text)),
     fingerprint: digest(c.req.method, c.req.path, await c.req.text()),
-    retainMs,
+    retainMs: explicitRetentionMs(retainMs),
   }
 }
 

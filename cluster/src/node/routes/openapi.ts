@@ -66,7 +66,7 @@ const idempotencyKey = {
   name: 'Idempotency-Key',
   in: 'header',
   description:
-    'Makes the request safe to retry on any node during the retention period (24 hours by default). It runs at most once, and a retry receives the same response, or 410 if a large response has expired. Surrounding quotes are ignored. Quorum keyspaces reject this header.',
+    'Makes the request safe to retry on any node during the retention period (7 days by default). It runs at most once, and a retry receives the same response, or 410 if a large response has expired. Surrounding quotes are ignored. Quorum keyspaces reject this header.',
   schema: { type: 'string', minLength: 1, maxLength: 255 },
 }
 
