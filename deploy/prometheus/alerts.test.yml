@@ -112,6 +112,20 @@ tests:
               summary: due work of type mail has no worker; see `synod queue workers`
       - { alertname: WorkerMissing, eval_time: 130s }
 
+  - name: a mail fails, and is restarted after ten minutes
+    interval: 1m
+    input_series:
+      - { series: 'synod_sagas_recently_failed{type="mails"}', values: "_x2 1x10 stale" }
+    alert_rule_test:
+      - { alertname: SagaFailed, eval_time: 1m }
+      - alertname: SagaFailed
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, type: mails }
+            exp_annotations:
+              summary: runs of type mails have failed; fix the cause, then use `synod saga restart`
+      - { alertname: SagaFailed, eval_time: 15m }
+
   - name: orders are parked, payouts stall, and the keys of a group reach their limit
     interval: 1m
     input_series:

@@ -133,7 +133,7 @@ export class Application {
   ): Promise<Result>
   /**
    * Runs a saga, and resolves to the results of its steps, whichever process completes it. The same key again returns the
-   * same outcome until it expires, by default a day after the saga has finished.
+   * same outcome until it expires, by default 7 days after the saga has completed, or 30 after it has failed.
    *
    * Throws `Undone` if the saga failed, `SagaParked` if it needs an operator, `ResultExpired` if it completed but its
    * large results were dropped, and `IndefiniteError` if this process stops waiting while the saga continues.
@@ -207,7 +207,7 @@ export class Application {
 
   /**
    * Runs a transaction with an idempotency key. Repeating the key returns the first result, on any process, until the
-   * key expires (by default after 24 hours). If the body throws, no changes are applied, and the key remains unused.
+   * key expires (by default after 7 days). If the body throws, no changes are applied, and the key remains unused.
    * The key of a running job or step is recorded with its run instead, and lasts as long as that run can repeat it.
    *
    * Throws `ResultExpired` if the key is known but its large result has expired, and `CapacityExceeded` if no more

@@ -121,7 +121,7 @@ export class BackgroundWork {
       ...erasure,
       call: step => calls.background('erase', '', 'resumed erasure', step),
     })
-    const expiry = new RunExpiry(group, store, async () => ({ dueAt: await begin() }))
+    const expiry = new RunExpiry(group, store, retention, async () => ({ dueAt: await begin() }))
     const fire = (row: string): Promise<TimerFailure | undefined> => {
       if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
       if (isErasureKey(row)) return resumer.onTimer(row)

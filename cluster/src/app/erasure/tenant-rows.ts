@@ -7,22 +7,27 @@ import { isRow } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { erasureKey } from '../model/erasure/marker-format.ts'
 import { tombstoneWrites } from '../model/erasure/tombstones.ts'
-import { onceType, type RecordSettings } from '../model/idempotency/records.ts'
+import { durationOf, markOf, type RetentionMark } from '../model/idempotency/periods.ts'
+import { onceType, type Period, type RecordSettings } from '../model/idempotency/records.ts'
 import { isDeletable } from '../model/sagas/journal.ts'
 import { type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
+import { periodOfRun } from '../model/sagas/retention.ts'
 import type { SagaName } from '../sagas/journal-store.ts'
 import type { Store } from '../store/store.ts'
+import { missingRetentionMs, periodOfOnce } from '../upgrade/retention.ts'
 
 /** A record takes two of the 1,000 operations of a transaction. */
 const maxBatchRows = 250
 
-export interface TenantRow extends SagaName {
+export interface TenantRow extends SagaName, RetentionMark {
   readonly row: string
   readonly version: number
   readonly journal: StoredJournal | undefined
   /** The sagas that the actor has requested with `context.run`, and that have not started. */
   readonly requested: readonly SagaName[]
   readonly expiresAtMs: number | undefined
+  /** Undefined if the row is not a record. */
+  readonly period: Period | undefined
 }
 
 export interface Page {
@@ -49,11 +54,15 @@ export async function scanTenant(
     const name = actorIn(row) as SagaName
     // A collection entry can have any shape, including that of a journal.
     const stored = !isAuxiliary(name) && isRow(value) ? value : undefined
+    const journal = journals.decode(row, stored)
+    const state = (stored?.state ?? {}) as object
     return {
       ...name,
+      ...markOf(state),
       row,
       version,
-      journal: journals.decode(row, stored),
+      journal,
+      period: name.type === onceType ? periodOfOnce(name.key, state) : journal && periodOfRun(journal),
       requested: stored?.outbox ?? [],
       expiresAtMs: stored?.timers?.[timerNames.expire],
     }
@@ -61,16 +70,15 @@ export async function scanTenant(
   return { rows, marker, isWhole: after === undefined && !more, next: more ? entries.at(-1)?.key : undefined }
 }
 
-export function deletionOf(
-  { row, version, type, key, journal, expiresAtMs }: TenantRow,
-  settings: RecordSettings,
-): Operation[] {
+export function deletionOf(found: TenantRow, settings: RecordSettings): Operation[] {
+  const { row, version, type, key, period, expiresAtMs } = found
   const deletion: Operation = { op: 'delete', keyspace, key: row, version }
-  if (journal === undefined && type !== onceType) return [deletion]
-  return [
-    deletion,
-    ...tombstoneWrites(type, key, expiresAtMs ?? settings.nowMs(type, key) + settings.retentionMs),
-  ]
+  if (period === undefined) return [deletion]
+  const untilMs =
+    expiresAtMs === undefined
+      ? settings.nowMs(type, key) + durationOf(period, settings)
+      : expiresAtMs + missingRetentionMs(found, period, settings)
+  return [deletion, ...tombstoneWrites(type, key, untilMs)]
 }
 
 /** Counters and collection entries. */

@@ -17,12 +17,12 @@ const credit = (app: App, key: string, result = 'ok') =>
       .then(() => result),
   )
 
-test('[IK2] by default, a key is honoured for a day', () =>
+test('[IK2] by default, a key is honoured for seven days', () =>
   simulate(
     { actors: [Ledger], seeds: 2, deadlineMs: hourMs },
     async app => {
       await credit(app, 'payment', 'first')
-      await sleep(23 * hourMs)
+      await sleep((7 * 24 - 1) * hourMs)
       expect(await credit(app, 'payment', 'second')).toBe('first')
     },
     async app => {

@@ -1,4 +1,4 @@
-/** [IK3, IK4] Keeps the records of an application within their limits, without forgetting a key. */
+/** [IK3, IK4, IK6] Keeps the records of an application within their limits, without forgetting a key. */
 
 import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
@@ -8,6 +8,7 @@ import {
   type IdempotencyLimits,
   type RecordSettings,
 } from '../model/idempotency/records.ts'
+import type { Pool } from '../replica/record-index.ts'
 
 export interface RetentionPorts {
   readonly groups: Groups
@@ -21,7 +22,7 @@ const maxConcurrentExpiries = 64
 
 export class Retention implements RecordSettings {
   /** Since this process started. */
-  readonly counters = { rejectedKeys: 0, expiredResults: 0 }
+  readonly counters = { rejectedKeys: 0, expiredEarly: { results: 0, failures: 0 } }
   readonly #ports: RetentionPorts
   readonly #trimming = new Set<Group>()
   #order = 0
@@ -34,11 +35,18 @@ export class Retention implements RecordSettings {
     return this.#ports.limits.retentionMs
   }
 
+  get hasDefaultRetention(): boolean {
+    return this.#ports.limits.hasDefaultRetention === true
+  }
+
   /** Each group's share of the limits. */
-  get perGroup(): Omit<IdempotencyLimits, 'retentionMs'> {
-    const { maxKeys, maxResultBytes } = this.#ports.limits
+  get perGroup(): { readonly maxKeys: number; readonly maxBytes: Readonly<Record<Pool, number>> } {
+    const { maxKeys, maxResultBytes, maxFailedBytes } = this.#ports.limits
     const { length } = this.#ports.groups.all
-    return { maxKeys: Math.ceil(maxKeys / length), maxResultBytes: maxResultBytes / length }
+    return {
+      maxKeys: Math.ceil(maxKeys / length),
+      maxBytes: { results: maxResultBytes / length, failures: maxFailedBytes / length },
+    }
   }
 
   nowMs(type: string, key: string): number {
@@ -69,18 +77,18 @@ export class Retention implements RecordSettings {
     )
   }
 
-  /** Expires the group's excess results. Its leader calls this regularly. Never rejects. */
+  /** Expires the group's excess results and failed runs. Its leader calls this regularly. Never rejects. */
   async trim(group: Group): Promise<void> {
     if (this.#trimming.has(group)) return
     this.#trimming.add(group)
     try {
-      let previous: readonly string[] = []
-      for (;;) {
-        const rows = group.records.excess(this.perGroup.maxResultBytes, maxConcurrentExpiries)
-        // The same rows again: this replica has not applied their expiry yet.
+      // In turns, so that a pool under constant pressure does not starve the other.
+      for (let previous: readonly string[] = []; ; ) {
+        const rows = [
+          ...(await this.#expireExcess(group, 'results', previous)),
+          ...(await this.#expireExcess(group, 'failures', previous)),
+        ]
         if (rows.every(row => previous.includes(row))) return
-        await Promise.all(rows.map(this.#ports.expireResult))
-        this.counters.expiredResults += rows.length
         previous = rows
       }
     } catch (error) {
@@ -88,5 +96,14 @@ export class Retention implements RecordSettings {
     } finally {
       this.#trimming.delete(group)
     }
+  }
+
+  /** Resolves to the next excess rows of a pool. It skips the `previous` ones, whose expiry this replica has not applied yet. */
+  async #expireExcess(group: Group, pool: Pool, previous: readonly string[]): Promise<string[]> {
+    const rows = group.records.excess(pool, this.perGroup.maxBytes[pool], maxConcurrentExpiries)
+    const fresh = rows.filter(row => !previous.includes(row))
+    await Promise.all(fresh.map(this.#ports.expireResult))
+    this.counters.expiredEarly[pool] += fresh.length
+    return rows
   }
 }

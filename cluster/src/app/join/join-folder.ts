@@ -89,7 +89,7 @@ export function requireInitialMembers(data: string, map: ShardMap): void {
 
 const minResultBytes = 32 << 20
 
-/** [IK3] By default, results may use a tenth of the disk. Free space would shrink the budget as they fill it. */
+/** [IK3, IK6] By default, results and failed runs may each use a tenth of the disk. Free space would shrink the budget as they fill it. */
 export function withResultBudget(
   options: IdempotencyOptions | undefined,
   folder: string,
@@ -99,5 +99,9 @@ export function withResultBudget(
     Math.max(minResultBytes, Math.floor((blocks * bsize) / 10)),
     Number.MAX_SAFE_INTEGER,
   )
-  return { ...options, maxResultBytes: options?.maxResultBytes ?? budget }
+  return {
+    ...options,
+    maxResultBytes: options?.maxResultBytes ?? budget,
+    maxFailedBytes: options?.maxFailedBytes ?? budget,
+  }
 }

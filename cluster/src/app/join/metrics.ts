@@ -14,6 +14,9 @@ import { scheduleDelays } from '../replica/schedule-index.ts'
 import { tryRead } from '../replica/try-read.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
 
+/** [IK7] How long a failure is reported, unless its run is restarted or deleted. */
+const recentFailureMs = 3_600_000
+
 export function applicationMetrics(wiring: Application['wiring']): Metric[] {
   const { drops, engine, retention, groups } = wiring
   const local = groups.all.filter(({ isHere }) => isHere)
@@ -37,6 +40,9 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     local
       .filter(({ records }) => records.isReady)
       .map(group => ({ labels: { group: group.name }, value: read(group) }))
+  const failedTypes = local.flatMap(
+    ({ records, now }) => tryRead(() => records.typesFailedSince(now().wallMs - recentFailureMs)) ?? [],
+  )
   return [
     gauge(
       'synod_sagas',
@@ -47,6 +53,11 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
       'synod_sagas_stuck',
       'Sagas with a parked step, or without progress for a minute',
       count(({ stuck }) => stuck),
+    ),
+    gauge(
+      'synod_sagas_recently_failed',
+      '1 if a run has failed in the last hour, and was neither restarted nor deleted',
+      Array.from(new Set(failedTypes), type => ({ labels: { type }, value: 1 })),
     ),
     ...workerMetrics(wiring),
     ...telemetryOf(wiring).metrics(),
@@ -75,12 +86,22 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     gauge(
       'synod_app_idempotency_result_bytes',
       'Size of the stored results over 1 KiB',
-      perGroup(group => group.records.resultBytes),
+      perGroup(group => group.records.bytesIn('results')),
     ),
     counter(
       'synod_app_idempotency_expired_results_total',
       'Large results that expired before their keys',
-      retention.counters.expiredResults,
+      retention.counters.expiredEarly.results,
+    ),
+    gauge(
+      'synod_app_failed_run_bytes',
+      'Size of the failed runs that count towards maxFailedBytes',
+      perGroup(group => group.records.bytesIn('failures')),
+    ),
+    counter(
+      'synod_app_failed_runs_expired_total',
+      'Failed runs that expired early because of maxFailedBytes',
+      retention.counters.expiredEarly.failures,
     ),
   ]
 }

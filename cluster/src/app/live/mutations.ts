@@ -20,7 +20,7 @@ import type { Validations } from './validations.ts'
 /** The encoded `Outcome`, or a request to send the mutation again. */
 export type Verdict = string | { readonly isInDoubt: boolean }
 
-/** With the default retention of a day, one busy connection could use up the keys that jobs and `once` need too. */
+/** With the retention of other keys, one busy connection could use up the keys that jobs and `once` need too. */
 export function keyRetentionMs({ wiring }: Application): number {
   return Math.min(wiring.retention.retentionMs, 3_600_000)
 }

@@ -1,36 +1,72 @@
-/** [IK3, IK4] Counts the records in this process's replica of a group, and finds the oldest large results. */
+/**
+ * [IK3, IK4, IK6, IK7] Counts the records in this process's replica of a group, and finds those that may expire early.
+ *
+ *   entries                   counters
+ *   <pool>/<order><row>       <pool>: its bytes
+ *   f/<type>/<end><row>       f/<type>
+ *                             keys
+ *
+ * `f` has the unhandled failures.
+ */
 import { type IndexDefinition, sizeOf } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { decodeOnce, onceType } from '../model/idempotency/once.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
 import { isFinished } from '../model/sagas/journal.ts'
-import { decodeJournal, isJournalState, timerNames } from '../model/sagas/journal-format.ts'
+import {
+  decodeJournal,
+  isJournalState,
+  type StoredJournal,
+  timerNames,
+} from '../model/sagas/journal-format.ts'
 import { payloadBytes } from '../model/sagas/results.ts'
+import { isUnhandledFailure, periodOfRun } from '../model/sagas/retention.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { JournalIndex } from './journal-index.ts'
 import { sortable, sortableLength } from './timer-index.ts'
 import { tryRead } from './try-read.ts'
 
+/** The records of a pool share a limit in bytes, above which the first of them expire early. */
+export type Pool = 'results' | 'failures'
+
+interface PoolEntry {
+  readonly pool: Pool
+  readonly order: number
+  readonly bytes: number
+}
+
+const byteCounters: Readonly<Record<Pool, string>> = { results: 'bytes', failures: 'failedBytes' }
 const maxSmallResultBytes = 1_024
 const minResultAgeMs = 60_000
 const maxSkippedRows = 1_000
 const samplePeriodMs = 500
-const oneKey = [['keys', 1]] as const
+const onlyKey = { positions: [], tally: [['keys', 1]] } as const
 
-/** Only large results have an entry. They are ordered by the expiry of their keys. */
 export const recordIndex: IndexDefinition = rowIndex({
   name: 'records',
-  version: 2,
+  version: 3,
   isForBackgroundWork: true,
-  position: (row, kept) =>
-    (bytesOf(row, kept) ?? 0) > maxSmallResultBytes
-      ? sortable(kept.timers?.[timerNames.expire] ?? 0) + row
-      : undefined,
-  tally(row, kept) {
-    const bytes = bytesOf(row, kept)
-    if (bytes === undefined) return undefined
-    return bytes > maxSmallResultBytes ? [...oneKey, ['bytes', bytes]] : oneKey
+  entries(row, kept) {
+    if (!isRow(kept)) return undefined
+    const isOnce = isOnceKey(row)
+    if (isOnce ? kept.timers === undefined : !isJournalState(kept.state as object)) return undefined
+    const journal = isOnce ? undefined : decodeJournal(kept.state as object)
+    const entry = poolEntryOf(row, kept, journal)
+    const isFailure = journal !== undefined && isUnhandledFailure(journal)
+    if (entry === undefined && !isFailure) return onlyKey
+    const positions: string[] = []
+    const tally: (readonly [string, number])[] = [...onlyKey.tally]
+    if (entry !== undefined) {
+      positions.push(`${entry.pool}/${sortable(entry.order)}${row}`)
+      tally.push([byteCounters[entry.pool], entry.bytes])
+    }
+    if (isFailure) {
+      const failures = `f/${actorIn(row)?.type}`
+      positions.push(`${failures}/${sortable(journal.endedAtMs ?? 0)}${row}`)
+      tally.push([failures, 1])
+    }
+    return { positions, tally }
   },
 })
 
@@ -49,7 +85,7 @@ export class RecordIndex {
     this.#nowMs = nowMs
   }
 
-  /** Until then, both counts are 0. */
+  /** Until then, all counts are 0. */
   get isReady(): boolean {
     return this.#feed.index(recordIndex.name) !== undefined
   }
@@ -58,9 +94,18 @@ export class RecordIndex {
     return tryRead(() => this.#feed.index(recordIndex.name)?.count('keys')) ?? 0
   }
 
-  /** Of the results that may expire early. */
-  get resultBytes(): number {
-    return tryRead(() => this.#feed.index(recordIndex.name)?.count('bytes')) ?? 0
+  bytesIn(pool: Pool): number {
+    return tryRead(() => this.#feed.index(recordIndex.name)?.count(byteCounters[pool])) ?? 0
+  }
+
+  /** The types with an unhandled failure since this time, in Unix milliseconds. */
+  typesFailedSince(sinceMs: number): string[] {
+    const index = this.#feed.index(recordIndex.name)
+    return Array.from(index?.counters('f/') ?? []).flatMap(([failures]) => {
+      const [recent] = index?.scan({ from: `${failures}/${sortable(sinceMs)}`, to: `${failures}/~` }) ?? []
+      const type = failures.slice('f/'.length)
+      return recent !== undefined && this.#journals.isSagaType(type) ? type : []
+    })
   }
 
   /** Call it regularly: records store no creation time, so their age follows from their version. */
@@ -75,21 +120,22 @@ export class RecordIndex {
     }
   }
 
-  /** The next rows whose results must expire to get below `maxBytes`, as far as they are old enough. */
-  excess(maxBytes: number, maxRows: number): string[] {
+  /** The next rows that must expire early to get the pool below `maxBytes`, as far as they are old enough. */
+  excess(pool: Pool, maxBytes: number, maxRows: number): string[] {
     const rows: string[] = []
-    let total = this.resultBytes
+    let total = this.bytesIn(pool)
     let skipped = 0
     if (total <= maxBytes) return rows
-    for (const position of this.#feed.index(recordIndex.name)?.scan({}) ?? []) {
-      const row = position.slice(sortableLength)
+    for (const position of this.#feed.index(recordIndex.name)?.scan({ from: `${pool}/`, to: `${pool}/~` }) ??
+      []) {
+      const row = position.slice(pool.length + 1 + sortableLength)
       const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
       // Retentions differ, so older results can follow a new one.
       if (version > this.#agedVersion) {
         if (++skipped >= maxSkippedRows) break
         continue
       }
-      total -= bytesOf(row, kept) ?? 0
+      if (isRow(kept)) total -= poolEntryOf(row, kept, decodeJournal(kept.state as object))?.bytes ?? 0
       if (isOnceKey(row) || this.#journals.isJournal(row, kept)) rows.push(row)
       if (total <= maxBytes || rows.length >= maxRows) break
     }
@@ -101,15 +147,18 @@ function isOnceKey(row: string): boolean {
   return row.includes(onceType) && actorIn(row)?.type === onceType
 }
 
-/** The size of the result; 0 while a saga runs. Undefined if the row is not a record. */
-function bytesOf(row: string, kept: Row | undefined): number | undefined {
-  if (!isRow(kept)) return undefined
-  const state = kept.state as object
-  if (isOnceKey(row)) return kept.timers && sizeOf(decodeOnce(state)?.result ?? null)
-  if (!isJournalState(state)) return undefined
-  // A journal row without a saga holds early signals.
-  const journal = decodeJournal(state)
-  // [SG44] A failed saga keeps its arguments.
-  if (journal?.failure !== null || !isFinished(journal)) return 0
-  return payloadBytes(journal) + (journal.workflow?.bytes ?? 0) + (journal.workflow?.stream?.bytes ?? 0)
+/** Failed runs are ordered by their end, and large results by the expiry of their keys. A row with early signals has no journal. */
+function poolEntryOf(row: string, kept: Row, journal: StoredJournal | undefined): PoolEntry | undefined {
+  const asResult = (bytes: number): PoolEntry | undefined =>
+    bytes > maxSmallResultBytes
+      ? { pool: 'results', order: kept.timers?.[timerNames.expire] ?? 0, bytes }
+      : undefined
+  if (isOnceKey(row)) return asResult(sizeOf(decodeOnce(kept.state as object)?.result ?? null))
+  if (journal === undefined || !isFinished(journal)) return undefined
+  const { failure, workflow, endedAtMs = 0 } = journal
+  const historyBytes = (workflow?.bytes ?? 0) + (workflow?.stream?.bytes ?? 0)
+  if (failure === null) return asResult(payloadBytes(journal) + historyBytes)
+  if (periodOfRun(journal) !== 'failedRun') return undefined
+  const bytes = sizeOf(kept.state) + (workflow?.movedArgs?.heapBytes ?? 0) + historyBytes
+  return { pool: 'failures', order: endedAtMs, bytes }
 }

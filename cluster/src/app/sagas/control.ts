@@ -289,6 +289,10 @@ async function execute(store: JournalStore, name: SagaName, command: SagaCommand
   }
   const status = statusOf(type, key, withArgsFrom(applied.journal, found))
   if (applied.isAccepted || (command.type === 'cancel' && status.failure !== undefined)) return status
+  if (command.type === 'restart' && status.failure !== undefined && applied.journal.argsDigest !== undefined)
+    throw new SagaCommandRejected(
+      `${type} ${key} was not restarted, because it has expired early: start it with a new key, and raise idempotency.maxFailedBytes`,
+    )
   if (command.type === 'restart' && applied.journal.followedBy === 'debounce')
     throw new SagaCommandRejected(
       `${type} ${key} was not restarted, because a newer run has its debounce ID: restart that run, or start a new one`,

@@ -5,11 +5,14 @@ import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Group } from '../groups/groups.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
+import type { PeriodSettings } from '../model/idempotency/periods.ts'
 import { isDeletable } from '../model/sagas/journal.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
+import { periodOfRun } from '../model/sagas/retention.ts'
 import { overdueMs } from '../model/schedules/timers.ts'
 import type { Store } from '../store/store.ts'
+import { missingRetentionMs } from '../upgrade/retention.ts'
 
 /** The rows of a batch count as firing timers, so it must leave room for others (WT10). */
 const batchLimits = { rows: 64, delayMs: 50 } as const
@@ -23,12 +26,14 @@ interface Batch {
 export class RunExpiry {
   readonly #group: Group
   readonly #store: Store
+  readonly #settings: PeriodSettings
   readonly #caller: () => Promise<Caller>
   #batch: Batch | undefined
 
-  constructor(group: Group, store: Store, caller: () => Promise<Caller>) {
+  constructor(group: Group, store: Store, settings: PeriodSettings, caller: () => Promise<Caller>) {
     this.#group = group
     this.#store = store
+    this.#settings = settings
     this.#caller = caller
   }
 
@@ -40,6 +45,7 @@ export class RunExpiry {
     if (journal === undefined || !journals.isJournal(key, row) || row.collections !== undefined)
       return undefined
     if (!(overdueMs(row, timerNames.expire, now()) >= 0) || !isDeletable(journal)) return undefined
+    if (missingRetentionMs(row.state as object, periodOfRun(journal), this.#settings) > 0) return undefined
     // Large rows fire a few at a time, so each would wait for the whole delay.
     if (heapSizeOf(row) > smallRowBytes) return undefined
     this.#batch ??= this.#open()

@@ -72,7 +72,7 @@ export class SagaRequests implements SagaCommands {
   ): Promise<unknown> {
     const { store } = this.#ports
     const saga = this.#registry.require(requested)
-    const start = checkedStart(saga, key, args, options)
+    const start = { ...checkedStart(saga, key, args, options), isAwaited: !saga.specs[0]?.isJob }
     checkKey(saga.type, key)
     if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
     const name = { type: saga.type, key }
@@ -210,7 +210,7 @@ export class SagaRequests implements SagaCommands {
     const id = dedupe ?? debounce
     // The prefix keeps a command line from taking a generated key for an option.
     const key = given ?? `${id === undefined ? '' : `${id}/`}r${environment.unique()}`
-    const start = checkedStart(saga, key, args, timing, priority)
+    const start = { ...checkedStart(saga, key, args, timing, priority), hasGeneratedKey: given === undefined }
     const read = async (one: string): Promise<void> => {
       await Promise.all([requireNotErased(tx, type, one), tx.get(store.actor(type), one).read()])
     }
@@ -243,7 +243,7 @@ export class SagaRequests implements SagaCommands {
           await tx.get(dedupeActor, name).set({ run: { type, key }, waiting })
         } else if (debounce !== undefined) {
           const replacement = checkedStart(saga, joinableKey, start.args as object, timing, priority)
-          await startAs(joinableKey, { ...replacement, maxWaitMs }, 'replace')
+          await startAs(joinableKey, { ...replacement, maxWaitMs, hasGeneratedKey: true }, 'replace')
         }
         return joinableKey ?? key
       },

@@ -247,7 +247,11 @@ export class StepTransactions {
         await markRecordedWithRun(tx, records, key, resultAt)
         const whole = { step: step.name, id, result }
         const isInline = fits(journal, whole, transactionRecordLimits.onceResultBytes)
-        if (resultAt !== undefined || !isInline) await tx.get(records, externalKey).record(result)
+        if (resultAt !== undefined || !isInline) {
+          await tx.get(records, externalKey).record(result)
+          // A restart needs the result that the journal lacks.
+          await tx.get(records, externalKey).expireIn(isInline ? 'generatedKey' : 'failedRun')
+        }
         return isInline ? whole : withoutResult
       })
     }

@@ -47,6 +47,7 @@ const expressions = {
     const parked = read('synod_sagas', 'type', { state: 'parked' })
     return mapped(read('synod_sagas_stuck', 'type'), (stuck, type) => stuck - (parked.get(type) ?? 0))
   },
+  SagaFailed: ({ read }) => read('synod_sagas_recently_failed', 'type'),
   QueueBacklogOld: ({ read }) => {
     const age = 'synod_app_queue_oldest_age_seconds'
     return mapped(read(age, 'queue'), (_, queue) => Math.max(...read(age, 'group', { queue }).values()))

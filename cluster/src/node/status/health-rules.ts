@@ -43,6 +43,7 @@ export const healthRules = {
   WorkerMissing: { threshold: 0, forSeconds: 30 },
   SagaParked: { threshold: 0, forSeconds: 60 },
   SagaStuck: { threshold: 0, forSeconds: 900 },
+  SagaFailed: { threshold: 0, forSeconds: 0 },
   QueueBacklogOld: { threshold: 3_600, forSeconds: 300 },
   ScheduleStalled: { threshold: 60, forSeconds: 60 },
   ConstraintMissing: { threshold: 0, forSeconds: 0 },

@@ -90,6 +90,7 @@ const expressions: Record<AlertName, string> = {
   WorkerMissing: `${across('synod_app_unserved_work', 'type')} > $T`,
   SagaParked: `${across('synod_sagas{state="parked"}', 'type')} > $T`,
   SagaStuck: `${across('(synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"})', 'type')} > $T`,
+  SagaFailed: `${across('synod_sagas_recently_failed', 'type')} > $T`,
   QueueBacklogOld: `${across('synod_app_queue_oldest_age_seconds', 'queue')} > $T`,
   ConstraintMissing: `${across('synod_app_constraints_missing', 'type')} > $T`,
   ScheduleStalled: `${across('synod_app_schedule_delay_seconds{cause!="unfinished_run"}', 'type')} > $T`,
@@ -166,6 +167,7 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
   WorkerMissing: value => [metric('synod_app_unserved_work', value, { group: 'app.0', type: 'mail' })],
   SagaParked: value => [parked(value), metric('synod_sagas', 9, { type: 'orders', state: 'running' })],
   SagaStuck: value => [parked(0), metric('synod_sagas_stuck', value, { type: 'orders' })],
+  SagaFailed: value => [metric('synod_sagas_recently_failed', value, { type: 'mails' })],
   QueueBacklogOld: value => [
     gauge('synod_app_queue_oldest_age_seconds', '', [
       { labels: { group: 'app.0', queue: 'mail' }, value },

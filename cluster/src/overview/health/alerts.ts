@@ -113,6 +113,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     `Steps in ${queues} have waited for over ${QueueBacklogOld.threshold / 60} minutes.`,
     'Inspect the queues (synod saga queues), then add workers or raise the limits.',
   ],
+  SagaFailed: (_, types) => [
+    'Runs have failed.',
+    `Runs of type ${types} have failed in the last hour.`,
+    'List them (synod saga list --state failed), fix the cause, and restart them (synod saga restart).',
+  ],
   LeadersChangeOften: (_, groups) => [
     'Leaders change often.',
     `The leader of ${groups} keeps changing more than ${LeadersChangeOften.threshold} times in ${LeadersChangeOften.windowSeconds} s.`,

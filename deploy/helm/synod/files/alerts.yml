@@ -249,6 +249,15 @@ groups:
         labels: { severity: warning, cluster: *cluster }
         annotations:
           summary: "runs of type {{ $labels.type }} are parked; see `synod saga list`"
+      - alert: SagaFailed
+        expr: |
+          max by (cluster, namespace, job, cluster_id, type) (
+            synod_sagas_recently_failed
+            * on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info
+          ) > 0
+        labels: { severity: warning, cluster: *cluster }
+        annotations:
+          summary: "runs of type {{ $labels.type }} have failed; fix the cause, then use `synod saga restart`"
       - alert: SagaStuck
         expr: |
           max by (cluster, namespace, job, cluster_id, type) (

@@ -51,7 +51,7 @@ export function tombstoneRow(type: string, key: string): string | undefined {
 export function tombstoneWrites(type: string, key: string, expiresAtMs: number): Operation[] {
   const tombstone = tombstoneKey(type, key)
   if (tombstone === undefined) return []
-  const value = { state: { isExpired: true }, timers: { [timerNames.expire]: expiresAtMs } }
+  const value = { state: { isExpired: true, isRetained: true }, timers: { [timerNames.expire]: expiresAtMs } }
   return [{ op: 'put', keyspace, key: rowKey(onceType, tombstone), value }]
 }
 

@@ -1,17 +1,19 @@
 /** [IK1] Transactions with an idempotency key. */
 import type { Json } from '@synod/runtime/protocol'
 import { decodeFlatOnce, isFlatJournal } from '../../upgrade/flat-journal.ts'
+import { extendRetention, periodOfOnce } from '../../upgrade/retention.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { checkKey } from '../actors/keys.ts'
 import { requireNotErased } from '../erasure/tombstones.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import { requireStorable } from '../sagas/results.ts'
 import type { Transaction } from '../transaction.ts'
-import { onceType, type RecordSettings, replaceState, resultExpired } from './records.ts'
+import { markOf, type RetentionMark, retain } from './periods.ts'
+import { onceType, type Period, type RecordSettings, replaceState, resultExpired } from './records.ts'
 
 export { onceType }
 
-export interface OnceRecord {
+export interface OnceRecord extends Readonly<RetentionMark> {
   readonly isExpired: boolean
   readonly result?: Json | undefined
   /** The journal of a run has the record of the key (SG51). */
@@ -26,7 +28,7 @@ export type OnceActor = Actor<{
   read(state: object): OnceRecord | undefined
   record(state: object, result: Json | undefined): void
   markRecordedWithRun(state: object, resultAt: OnceRecord['resultAt']): void
-  expireIn(state: object, retentionMs: number): void
+  expireIn(state: object, period: Period): void
   expireResult(state: object): void
 }>
 
@@ -40,7 +42,12 @@ export function onceActor(settings: RecordSettings): OnceActor {
     type: onceType,
     alwaysStore: false,
     state: (): object => ({}),
-    timers: { [timerNames.expire]: (state: object) => replaceState(state, {}) },
+    timers: {
+      [timerNames.expire](state: object, context: Context): void {
+        if (!extendRetention(state, context, periodOfOnce(context.key, state), settings))
+          replaceState(state, {})
+      },
+    },
     on: {
       admit(state, _, { key }: Context): OnceRecord | undefined {
         const record = decodeOnce(state)
@@ -48,18 +55,17 @@ export function onceActor(settings: RecordSettings): OnceActor {
         return record
       },
       read: (state): OnceRecord | undefined => decodeOnce(state),
-      record(state, result: Json | undefined, { timer }: Context): void {
+      record(state, result: Json | undefined, context: Context): void {
         replaceState(state, { isExpired: false, result })
-        timer(timerNames.expire, settings.retentionMs)
+        retain(state, context, 'chosenKey', settings)
       },
-      markRecordedWithRun(state, resultAt: OnceRecord['resultAt'], { timer }: Context): void {
+      markRecordedWithRun(state, resultAt: OnceRecord['resultAt'], context: Context): void {
         replaceState(state, { isExpired: true, isRecordedWithRun: true, resultAt })
-        timer(timerNames.expire, settings.retentionMs)
+        retain(state, context, 'generatedKey', settings)
       },
-      expireIn: (_state, retentionMs: number, { timer }: Context): void =>
-        timer(timerNames.expire, retentionMs),
+      expireIn: (state, period: Period, context: Context): void => retain(state, context, period, settings),
       expireResult(state): void {
-        if (decodeOnce(state) !== undefined) replaceState(state, { isExpired: true })
+        if (decodeOnce(state) !== undefined) replaceState(state, { isExpired: true, ...markOf(state) })
       },
     },
   })

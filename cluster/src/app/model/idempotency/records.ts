@@ -10,24 +10,49 @@ export const mutationKeyInfix = '/~live/'
 
 /** The retention and capacity of the keys of `once` and of sagas. Use the same values in all processes. */
 export interface IdempotencyOptions {
-  /** How long a key is honoured after its work has finished; default 24 hours. A change affects only later work. */
+  /**
+   * How long a key is honoured after its work has finished. By default, a key that you choose lasts 7 days, a generated key
+   * 1 day, and a failed run 30 days. This option replaces all three. A change affects only later work.
+   */
   readonly retentionMs?: number | undefined
-  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 20,000,000. */
+  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 100,000,000. */
   readonly maxKeys?: number | undefined
   /** Above this total, the oldest results over 1 KiB expire before their keys; default 10 % of the data folder's disk. */
   readonly maxResultBytes?: number | undefined
+  /** Above this total, the oldest failed runs expire early, unless they have a `failedMs`; default 10 % of the data folder's disk. */
+  readonly maxFailedBytes?: number | undefined
 }
 
-export type IdempotencyLimits = Readonly<Record<keyof IdempotencyOptions, number>>
+type Limits = Readonly<Record<keyof IdempotencyOptions, number>>
 
-const defaults: IdempotencyLimits = { retentionMs: 86_400_000, maxKeys: 20_000_000, maxResultBytes: 32 << 20 }
-const minimums: IdempotencyLimits = { retentionMs: 1_000, maxKeys: 1, maxResultBytes: 0 }
+/** Members send these to their clients, including those of 0.7.0, which apply `retentionMs` to every record. */
+export interface IdempotencyLimits extends Limits {
+  /** Whether `defaultPeriodsMs` applies. `retentionMs` is then the shortest of those periods. */
+  readonly hasDefaultRetention?: boolean
+}
+
+const dayMs = 86_400_000
+
+/** Payment providers repeat a webhook for three days, and a failure may go unnoticed during a holiday. */
+export const defaultPeriodsMs = { generatedKey: dayMs, chosenKey: 7 * dayMs, failedRun: 30 * dayMs } as const
+
+/** How long a record is kept: its kind, or an explicit duration in milliseconds. */
+export type Period = keyof typeof defaultPeriodsMs | number
+
+const defaults: Limits = {
+  retentionMs: defaultPeriodsMs.generatedKey,
+  // 100 chosen keys a second stay below the alert at 80%.
+  maxKeys: 100_000_000,
+  maxResultBytes: 32 << 20,
+  maxFailedBytes: 32 << 20,
+}
+const minimums: Limits = { retentionMs: 1_000, maxKeys: 1, maxResultBytes: 0, maxFailedBytes: 0 }
 
 /** Throws a `TypeError` that names the invalid option. */
 export function idempotencyLimits(options: IdempotencyOptions = {}): IdempotencyLimits {
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
   for (const [name, value] of given) {
-    const min = minimums[name as keyof IdempotencyLimits]
+    const min = minimums[name as keyof Limits]
     if (min === undefined) {
       throw usageError(`idempotency has no option ${name}: use ${Object.keys(defaults).join(', ')}`)
     }
@@ -35,12 +60,14 @@ export function idempotencyLimits(options: IdempotencyOptions = {}): Idempotency
       throw usageError(`idempotency.${name} is ${inspect(value)}: use an integer of at least ${min}`)
     }
   }
-  return { ...defaults, ...Object.fromEntries(given) }
+  return { ...defaults, ...Object.fromEntries(given), hasDefaultRetention: options.retentionMs === undefined }
 }
 
 /** What the actors that store records need from their application. */
 export interface RecordSettings {
+  /** The shortest period that a record without a retention of its own can have. */
   readonly retentionMs: number
+  readonly hasDefaultRetention: boolean
   /** [IK4] Throws `CapacityExceeded`. */
   requireCapacity(type: string, key: string): void
   /** By the clock of the record's group. */

@@ -1,5 +1,6 @@
 /** The inputs and effects of the saga state machine (transitions.ts). */
 import type { Json } from '@synod/runtime/protocol'
+import type { Period } from '../idempotency/records.ts'
 import type { Advance, ChildEnded, HistoryEntry, StreamEntry } from '../workflows/state.ts'
 import type { Parent, RunRetention, Signal, StepSpec, Task } from './journal.ts'
 
@@ -9,6 +10,8 @@ export interface Start {
   readonly definition: readonly StepSpec[]
   readonly hasOnFailure?: boolean | undefined
   readonly retention?: RunRetention | undefined
+  readonly hasGeneratedKey?: boolean | undefined
+  readonly isAwaited?: boolean | undefined
   readonly priority?: number | undefined
   readonly delayMs?: number | undefined
   readonly withinMs?: number | undefined
@@ -176,7 +179,7 @@ export interface SagaEffects {
   setTimer(name: SagaTimer, due: number | { readonly at: number }): void
   cancelTimer(name: SagaTimer | 'expire'): void
   /** Starts the retention period of the saga's key. */
-  retain(durationMs?: number): void
+  retain(period: Period): void
   /** The cluster's wall clock. Previews and models have none. */
   readonly wallMs?: number | undefined
   /** The same in microseconds. Each call in a process returns a higher number. */

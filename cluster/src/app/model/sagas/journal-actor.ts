@@ -1,6 +1,8 @@
 import { assert, type Json, usageError, withCode } from '@synod/runtime/protocol'
+import { extendRetention } from '../../upgrade/retention.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type Collection, collection } from '../collections/collection.ts'
+import { markOf, retain } from '../idempotency/periods.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
 import { isSimpleJob } from '../queues/leases.ts'
 import { storedSizeOf } from '../values/tags.ts'
@@ -34,6 +36,7 @@ import {
 import { readinessOf } from './lanes.ts'
 import { keepPlaceIfOverdue, limitWait } from './max-wait.ts'
 import { requireSignalSpace } from './results.ts'
+import { periodOfKey, periodOfRun } from './retention.ts'
 import { dropRecordsIfCompleted, type RecordedTransaction } from './step-transactions.ts'
 import { endAttempt } from './step-transitions.ts'
 import { startSaga, transition } from './transitions.ts'
@@ -86,6 +89,7 @@ export type JournalActor = Actor<{
   /** The caller has read the journal in the same transaction, and checked the record against it (SG50). */
   recordTransaction(state: object, record: RecordedTransaction): StoredJournal
   read(state: object): StoredJournal | undefined
+  /** Drops the arguments and results of a finished run. A failed run with a generated key is deleted (IK3, IK6). */
   expireResult(state: object): void
 }>
 
@@ -113,7 +117,7 @@ export function journalActor(
       delete journal.trace
     }
     if (journal.workflow?.movedArgs === undefined) (state as Collections).input?.clear()
-    store(state, { $saga: journal })
+    store(state, { $saga: journal, ...markOf(state) })
   }
   const effectsOn = (
     state: object,
@@ -125,7 +129,7 @@ export function journalActor(
     return {
       setTimer: (name, due) => timer(timerNames[name], due),
       cancelTimer: name => cancelTimer(timerNames[name]),
-      retain: (durationMs = settings.retentionMs) => timer(timerNames.expire, durationMs),
+      retain: period => retain(state, { timer }, period, settings),
       wallMs,
       order: () => settings.order(wallMs ?? 0),
       history: history && journal && bufferedHistory(journal, history),
@@ -197,9 +201,10 @@ export function journalActor(
       [timerNames.wake]: onTimer('wake'),
       [timerNames.deadline]: onTimer('deadline'),
       [timerNames.wait]: onTimer('wait'),
-      [timerNames.expire](state: object, { deleteActor }: Context): void {
+      [timerNames.expire](state: object, context: Context): void {
         const journal = decodeJournal(state)
-        if (journal === undefined || isDeletable(journal)) deleteActor()
+        if (journal !== undefined && !isDeletable(journal)) return
+        if (!extendRetention(state, context, periodOfRun(journal), settings)) context.deleteActor()
       },
     },
     on: {
@@ -250,7 +255,7 @@ export function journalActor(
           if ($signals.length === 1) settings.requireCapacity(type, context.key)
           if (storedSizeOf($signals) > workflowLimits.inboxBytes) throw fullInbox(type, context.key)
           store(state, { $signals })
-          context.timer(timerNames.expire, settings.retentionMs)
+          retain(state, context, 'chosenKey', settings)
           return { journal, outcome: 'buffered' }
         }
         if (signal.step === undefined && !(journal && stepFor(journal, signal))) {
@@ -281,9 +286,13 @@ export function journalActor(
       expireResult(state, _, context: Context): void {
         const journal = decodeJournal(state)
         if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
-        // [SG44]
-        if (journal.failure !== null) return
         const out = effectsOn(state, context, journal)
+        if (journal.failure !== null) {
+          if (periodOfRun(journal) !== 'failedRun') return
+          if (periodOfKey(journal) === 'generatedKey') return void context.deleteActor()
+          journal.stack = undefined
+          out.retain('chosenKey')
+        }
         out.history?.clear()
         out.stream?.clear()
         if (journal.workflow !== undefined)
@@ -331,7 +340,7 @@ function buffer(
     )
   }
   replaceState(state, { $signals: [...signals, signal] })
-  context.timer(timerNames.expire, settings.retentionMs)
+  retain(state, context, 'chosenKey', settings)
   return 'buffered'
 }
 

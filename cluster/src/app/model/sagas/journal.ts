@@ -165,11 +165,11 @@ export interface Parent {
   readonly failures?: number
 }
 
-/** How long a finished run and its key are kept. Each defaults to `idempotency.retentionMs`, and is at least 1,000. */
+/** How long a finished run and its key are kept. Each replaces `idempotency.retentionMs`, and is at least 1,000. */
 export interface RunRetention {
-  /** For a run that has completed. */
+  /** For a run that has completed. Default: 7 days if you have chosen its key, and 1 day otherwise. */
   readonly completedMs?: number | undefined
-  /** For a run that has failed or was cancelled. */
+  /** For a run that has failed or was cancelled. Default: 30 days after a failure, and the default of `completedMs` after a cancellation. */
   readonly failedMs?: number | undefined
 }
 
@@ -177,6 +177,10 @@ export interface Journal {
   /** Its first claim may be in the row of its queue (QU15). The first admission that reaches the journal removes this. */
   isLeasable?: true | undefined
   retention?: RunRetention | undefined
+  /** No caller can repeat the start with this key, so the run is kept for a shorter time (IK2). */
+  hasGeneratedKey?: true | undefined
+  /** A saga or workflow whose outcome `run` returns to its caller (IK7). */
+  isAwaited?: true | undefined
   /** From the options of `start`. */
   priority?: number | undefined
   workflow?: WorkflowState | undefined

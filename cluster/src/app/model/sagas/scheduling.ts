@@ -15,6 +15,7 @@ import {
   usesQueue,
 } from './journal.ts'
 import { checkInput } from './restart.ts'
+import { periodOfRun } from './retention.ts'
 import { enqueue, fail, park } from './step-transitions.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
 import { advanceWaits } from './waits.ts'
@@ -38,8 +39,7 @@ export function schedule(journal: Journal, out: SagaEffects): true {
   if (journal.lease === null) enforceMaxAttempts(journal)
   const steps = outstanding(journal)
   if (journal.failure !== null || steps.length === 0) out.cancelTimer('deadline')
-  if (steps.length === 0)
-    out.retain(journal.retention?.[journal.failure === null ? 'completedMs' : 'failedMs'])
+  if (steps.length === 0) out.retain(periodOfRun(journal))
   // [QU2] A deployment can add `byKey`, so that an admitted call is not repeated after all.
   for (const step of steps) if (step.slot === 'admitted' && !usesQueue(journal, step)) delete step.slot
   for (const step of steps) if (usesQueue(journal, step) && !isWaiting(journal)) enqueue(journal, step, out)

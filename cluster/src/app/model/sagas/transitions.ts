@@ -66,6 +66,8 @@ export function startSaga(start: Start, out: SagaEffects): Journal {
   if (withinMs !== undefined) journal.withinMs = withinMs
   if (parent !== undefined) journal.parent = parent
   if (retention !== undefined) journal.retention = retention
+  if (start.hasGeneratedKey) journal.hasGeneratedKey = true
+  if (start.isAwaited) journal.isAwaited = true
   if (priority !== undefined) journal.priority = priority
   if (journal.steps[0]?.kind === 'workflow') {
     journal.workflow = newWorkflow()
