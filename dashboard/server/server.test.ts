@@ -198,13 +198,13 @@ describe("the launcher's API", () => {
 const isAway = { 'x-forwarded-for': '10.1.2.3' }
 /** Answers to those who send traces, read figures, and read traces. */
 test.each<[string, Headers, readonly number[]]>([
-  ['this machine', {}, [200, 200, 401]],
+  ['this machine', {}, [401, 401, 401]],
   ['the access token', { ...isAway, authorization: `Bearer ${tokens.access}` }, [200, 200, 200]],
   ['the admin token', { ...isAway, ...admin }, [200, 200, 200]],
   ['another machine', isAway, [401, 401, 401]],
   ['a wrong token', { ...isAway, authorization: 'Bearer access-tokem' }, [401, 401, 401]],
-  ['a foreign name that leads here', { host: 'evil.example' }, [403, 403, 401]],
-  ['a page of another site that sends', { origin: 'https://evil.example' }, [403, 200, 401]],
+  ['a foreign name that leads here', { host: 'evil.example' }, [401, 401, 401]],
+  ['a page of another site that sends', { origin: 'https://evil.example' }, [403, 401, 401]],
 ])('[DB4] traces, for %s', async (_who, headers, statuses) => {
   const asked = ['POST /v1/traces', 'GET /metrics', 'GET /api/services'].map(async line => {
     const [method = '', path = ''] = line.split(' ')

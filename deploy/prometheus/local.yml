@@ -1,4 +1,4 @@
-# Scrapes a local cluster (`synod start`) on its default ports. Local requests need no token.
+# Scrapes a local cluster (`synod start`) on its default ports. Without an access token, local requests need none.
 global: { scrape_interval: 5s, evaluation_interval: 5s }
 rule_files: [alerts.yml]
 scrape_configs:

@@ -37,8 +37,10 @@ export const test = publicTest.extend<object, WorkerFixtures>({
   ],
   reuseCluster: true,
   faults: ({ flags }, use) => use(flags.split(' ').includes('--faults')),
-  startArgs: ({ flags, tokenFile }, use) =>
-    use(['--token-file', tokenFile, ...flags.split(' ').filter(Boolean)]),
+  startArgs: ({ flags, tokenFile }, use) => {
+    const args = flags.split(' ').filter(Boolean)
+    return use(args.includes('--host') ? ['--token-file', tokenFile, ...args] : args)
+  },
   baseURL: async ({ cluster, playwright }, use) => {
     if (!sessions.has(cluster.data)) {
       // On a busy machine, the dashboard starts after the nodes, and a simpler page stands in until the pages are built.

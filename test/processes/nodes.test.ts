@@ -155,7 +155,7 @@ describe('nodes without a launcher', () => {
     expect((await fetch(`${url('n3')}/readyz`)).status).toBe(503)
   })
 
-  test('on a public address a node needs a token, which callers from other machines must send', async () => {
+  test('on a public address a node needs a token, which all callers must send', async () => {
     nodes.configure('n1', { listen: `0.0.0.0:${base + 1}` })
     const refused = nodes.start('n1')
     expect(await refused.ended).toBe(2)
@@ -163,9 +163,8 @@ describe('nodes without a launcher', () => {
     nodes.configure('n1', { listen: `0.0.0.0:${base + 1}`, access: { tokenFile: 'token' } })
     nodes.start('n1')
     await until('it listens', async () => (await fetch(`${url('n1')}/healthz`)).status === 200)
-    const passedOn = { 'X-Forwarded-For': '10.0.0.1' }
-    expect((await fetch(`${url('n1')}/stock/find/1`, { headers: passedOn })).status).toBe(401)
-    const shown = { ...passedOn, Authorization: 'Bearer a token that callers show' }
+    expect((await fetch(`${url('n1')}/stock/find/1`)).status).toBe(401)
+    const shown = { Authorization: 'Bearer a token that callers show' }
     expect((await fetch(`${url('n1')}/stock/find/1`, { headers: shown })).status).toBe(503)
   })
 

@@ -74,7 +74,7 @@ test('[DB40, DB41, FW2] no payment is applied twice while nodes are killed, paus
   expect(await shop.get('/payment/unknown')).toMatchObject({ status: 404 })
 })
 
-test('[FW1] with TLS and an access token, a remote caller needs the token, under any host name', async () => {
+test('[FW1] with TLS and an access token, every caller needs the token, under any host name', async () => {
   cluster = await RealCluster.start()
   await cluster.stop()
   const tokenFile = join(cluster.data, 'token')
@@ -93,5 +93,5 @@ test('[FW1] with TLS and an access token, a remote caller needs the token, under
     })
   const remote = { host: 'shop.example', 'x-forwarded-for': '192.0.2.1' }
   await expect.poll(() => status({ ...remote, authorization: `Bearer ${token}` })).toBe(200)
-  expect([await status(remote), await status({})]).toEqual([401, 200])
+  expect([await status(remote), await status({})]).toEqual([401, 401])
 })

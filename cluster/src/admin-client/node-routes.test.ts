@@ -100,7 +100,7 @@ test('[RT2] the relay adds no privileges, and reaches only members', async () =>
   const statusOf = async (path: string, node: string, bearer: string, method = 'GET'): Promise<number> =>
     (await relayed(n1.url + path, node, { method }, bearer)).status
   expect(await statusOf('/healthz', 'n2', 'wrong')).toBe(401)
-  expect(await statusOf('/kv/a', 'n2', 'wrong')).toBe(403)
+  expect(await statusOf('/kv/a', 'n2', 'wrong')).toBe(401)
   expect(await statusOf('/kv/a', 'n2', 'client')).toBe(403)
   expect(await statusOf('/kv/a', 'n2', viewer, 'PUT')).toBe(403)
   expect(await statusOf('/admin/nodes', 'n2', viewer, 'POST')).toBe(403)

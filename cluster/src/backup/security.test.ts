@@ -17,7 +17,7 @@ const unknown = 'has no TLS, access.requireToken or named tokens'
 
 test.each([
   [{ security: secured }, {}, ['plaintext', 'access.requireToken', 'access.tokenFile', '(web)']],
-  [{ security: secured }, { tls: true, requireToken: true, token: 'a' }, ['(web)']],
+  [{ security: secured }, { tls: true, token: 'a' }, ['(web)']],
   [{ security: secured }, { isApplication: true }, ['(web)']],
   [{ security: open }, {}, []],
   [{ security: open, sequence: 1 }, {}, [unknown]],

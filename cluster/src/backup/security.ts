@@ -19,11 +19,8 @@ interface Configured {
 
 /** Of a node or a local cluster. */
 export function securityOf({ tls, requireToken, token, tokenFile }: Configured): SecuritySettings {
-  return {
-    tls: tls !== undefined,
-    requireToken: requireToken === true,
-    accessToken: (token ?? tokenFile) !== undefined,
-  }
+  const accessToken = (token ?? tokenFile) !== undefined
+  return { tls: tls !== undefined, requireToken: requireToken === true || accessToken, accessToken }
 }
 
 /** Includes disabled tokens, and omits the signing keys, which are secret. */

@@ -114,7 +114,7 @@ export interface NodeConfig extends Settings {
   readonly isSecretRandom?: boolean
   /** Accepted but never sent, during a rotation of the secret. */
   readonly acceptedSecret?: string | undefined
-  /** The token that callers from other machines must send. Without it, only callers on this machine are answered. */
+  /** The access token. It implies `requireToken`. */
   readonly token: string | undefined
   /** Names by which others may call, besides those of the members. */
   readonly hosts: readonly string[]

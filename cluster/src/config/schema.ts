@@ -118,7 +118,7 @@ const shared = {
     handover: flag().exactOptional(),
   }).optional(),
   access: settings({
-    /** The bearer token that callers from other machines must send. */
+    /** A bearer token for clients. It implies `requireToken`. */
     tokenFile: text('the path of a file').optional(),
     /** Local callers need a token too. */
     requireToken: flag().optional(),

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { mount } from '../../../cluster/src/app/join/mount.ts'
+import type { AccessSettings } from '../../../cluster/src/node/http/auth/access.ts'
 import { TokenVerifier } from '../../../cluster/src/node/http/auth/token-verifier.ts'
 import { createNodeServer, meshPath } from '../../../cluster/src/node/http/server.ts'
 import { Cluster } from '../../../dashboard/server/cluster/cluster.ts'
@@ -33,8 +34,10 @@ function accept({ headers }: IncomingMessage, socket: Duplex): void {
   socket.end(`${lines.join('\r\n')}\r\nSec-WebSocket-Accept: ${proof}\r\n\r\n`)
 }
 
-function node(isClosed: boolean, requireToken = false) {
-  const http = createNodeServer('n1', { ...settings, isClosed, requireToken })
+const withoutAccessToken = { ...settings, access: undefined }
+
+function node(access: AccessSettings) {
+  const http = createNodeServer('n1', access)
   http.upgrades.add(meshPath).add('/client')
   http.server.on('upgrade', accept)
   http.serve(() => new Response('behind the gate'))
@@ -44,7 +47,7 @@ function node(isClosed: boolean, requireToken = false) {
 /** A service with routes of its own, and a node below `/_synod`. */
 function application(): Server {
   const server = createServer((_request, response) => response.end('of the application'))
-  mount(server, '/_synod', node(true))
+  mount(server, '/_synod', node({ ...settings, isClosed: true }))
   return server
 }
 
@@ -59,17 +62,17 @@ function basePort(offset: number): Server {
     () => settings.admin,
   )
   nodeLists.set(`/${offset}/api/cluster`, JSON.stringify({ nodes }))
-  return dashboardServer(sourcesOf(launched), { ...settings, port: 0 }, traces, new Pages())
+  return dashboardServer(sourcesOf(launched), { ...withoutAccessToken, port: 0 }, traces, new Pages())
 }
 
 const nodeLists = new Map<string | undefined, string>()
 const launcher = createServer(({ url }, response) => response.end(nodeLists.get(url)))
 const servers = [
-  node(false).server,
+  node(withoutAccessToken).server,
   application(),
   dashboardServer(sourcesOf(cluster), { ...settings, port: base + 2 }, traces, new Pages()),
   otlpServer(settings, traces),
-  node(false, true).server,
+  node(settings).server,
   basePort(0),
   basePort(4),
   launcher,

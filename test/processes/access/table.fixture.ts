@@ -119,7 +119,7 @@ type May = 'no' | 'look' | 'all'
 interface Caller {
   readonly headers: Readonly<Record<string, string>>
   readonly way?: Way
-  /** Clients of a node, clients where a token is required, readers, admins. Health is for everybody. */
+  /** Clients of a node without an access token, clients where a token is required, readers, admins. Health is for everybody. */
   readonly may: readonly [May, May, May, May]
   /** If it differs from what the caller may do as a client. */
   readonly metrics?: May
@@ -144,7 +144,7 @@ export const callers: Readonly<Record<string, Caller>> = {
     may: ['no', 'no', 'no', 'no'],
   },
   'a client behind HAProxy': {
-    headers: { host: 'a.example', ...bearer('access') },
+    headers: { host: 'shop.example', ...bearer('access') },
     way: 'haproxy',
     may: ['all', 'all', 'all', 'no'],
   },
@@ -163,15 +163,15 @@ export const callers: Readonly<Record<string, Caller>> = {
   "an operator's browser": { headers: cookie('operator'), may: ['all', 'all', 'all', 'all'] },
 }
 
-/** The last two are base ports that forward the shop to the first node, and to the one with `requireToken`. */
+/** The last two are base ports that forward the shop to the first node, and to the one with an access token. */
 const serverNames = [
   'node',
   'application',
   'dashboard',
   'traces',
-  'requireToken',
+  'node with an access token',
   'shop',
-  'shop with requireToken',
+  'shop with an access token',
 ]
 
 const shopRoutes = routesIn(ofNodes.clients)
@@ -253,14 +253,14 @@ export async function violations(base: number, caller: Caller): Promise<string[]
   await check(1, `${ofNodes.home} ${ofNodes.clients} ${ofNodes.actors}`, application, '/_synod')
   await check(1, ofNodes.admins, admins, '/_synod')
   await check(2, ofDashboards.everybody, 'all')
-  await check(2, ofDashboards.discovery, caller.metrics ?? clients)
+  await check(2, ofDashboards.discovery, caller.metrics ?? application)
   await check(2, ofDashboards.admins, admins)
-  await check(2, shopRoutes, clients)
+  await check(2, shopRoutes, application)
   await check(5, shopRoutes, clients)
   await check(6, shopRoutes, application)
   for (const at of [2, 3]) {
-    await check(at, ofDashboards.clients, clients)
-    await check(at, ofDashboards.metrics, caller.metrics ?? clients)
+    await check(at, ofDashboards.clients, application)
+    await check(at, ofDashboards.metrics, caller.metrics ?? application)
     await check(at, ofDashboards.readers, readers)
   }
   return wrong

@@ -109,7 +109,7 @@ export const start: CommandDefinition = {
         wholeNumber,
       )
       .option('--host <address>', 'address to listen on (default: 127.0.0.1)')
-      .option('--token-file <file>', 'file with the access token for remote clients')
+      .option('--token-file <file>', 'file with an access token; all clients then need a token')
       .option('--otlp-port <port>', 'additional port for receiving OpenTelemetry traces', wholeNumber)
       .option('--data <folder>', dataHelp)
       .option('--config <file>', 'cluster configuration file (YAML)')
@@ -253,7 +253,7 @@ function configOf(options: Options): ClusterConfig {
   const loaded = loadClusterConfig(options.config, flags, process.cwd(), usualPort, savedSettings)
   const config = { ...loaded, tls: files ?? loaded.tls ?? (options.tls || undefined) }
   const last = lastSettings(config.data)
-  if (last.access?.requireToken && !config.requireToken) {
+  if (requiresToken(last.access) && !requiresToken(config)) {
     printError(
       `warning: the last start required a token from local callers, but ${options.config} does not; add access: { requireToken: true } to keep that`,
     )
@@ -288,9 +288,15 @@ function defaultData({ app }: Options): string {
   return app === undefined || isInstalled ? usualData(process.cwd()) : resolve('.synod')
 }
 
+type AccessConfig = Partial<Pick<ClusterConfig, 'requireToken' | 'tokenFile'>>
+
+function requiresToken({ requireToken, tokenFile }: AccessConfig = {}): boolean {
+  return requireToken === true || tokenFile !== undefined
+}
+
 function lastSettings(data: string): {
   tls?: unknown
-  access?: { requireToken?: boolean }
+  access?: AccessConfig
   backup?: { folder?: string }
 } {
   try {
@@ -319,7 +325,7 @@ function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): 
   const example =
     running.service !== undefined
       ? `curl ${running.service}`
-      : lastSettings(running.data).access?.requireToken
+      : requiresToken(lastSettings(running.data).access)
         ? clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
         : `${curl} -X PUT ${first}/kv/kv/greeting -d '"hello"'`
   const nodes = running.nodes.map(

@@ -9,7 +9,7 @@ import { answersIn, exchange, open } from './raw-client.fixture.ts'
 import { createNodeServer, type Fetch } from './server.ts'
 
 const { app, direct, asked } = gateway(() => ({ status: 'ok', body: 'done' }))
-const door = createNodeServer('n1', { access: 'token', admin: 'admin' })
+const door = createNodeServer('n1', { admin: 'admin' })
 let port = 0
 beforeAll(async () => {
   await door.listen('127.0.0.1', 0)
@@ -213,7 +213,7 @@ describe('[GW6] input that is not HTTP is named as such, and never taken for the
 })
 
 test('[GW17] an unread answer is dropped, but an answer in preparation is not', async () => {
-  const own = createNodeServer('n1', { access: 'token', admin: 'admin' })
+  const own = createNodeServer('n1', { admin: 'admin' })
   await own.listen('127.0.0.1', 0)
   // The timeout starts after the request has arrived, however long that takes.
   own.server.prependListener('request', ({ socket }) => socket.setTimeout(20))

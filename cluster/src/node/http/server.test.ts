@@ -7,7 +7,7 @@ import { createNodeServer, type NodeServer } from './server.ts'
 let door: NodeServer
 let url = ''
 beforeEach(async () => {
-  door = createNodeServer('n1', { access: 'token', admin: 'admin' })
+  door = createNodeServer('n1', { admin: 'admin' })
   await door.listen('127.0.0.1', 0)
   url = `http://127.0.0.1:${(door.server.address() as AddressInfo).port}`
 })
@@ -28,7 +28,7 @@ describe('the server of a node', () => {
   test('passes requests on, and refuses callers without access with a problem document', async () => {
     door.serve(() => new Response('served'))
     expect(await (await fetch(`${url}/x`)).text()).toBe('served')
-    const refused = await fetch(`${url}/x`, { headers: { 'X-Forwarded-For': '10.0.0.1' } })
+    const refused = await fetch(`${url}/admin/status`)
     expect([refused.status, refused.headers.get('www-authenticate')]).toEqual([401, 'Bearer'])
     expect(refused.headers.get('content-type')).toBe('application/problem+json')
     expect(await refused.json()).toMatchObject({
@@ -53,7 +53,7 @@ describe('the server of a node', () => {
     door.serve(() => new Response('no such route', { status: 404 }))
     door.upgrades.add('/client')
     expect(await upgradeStatus(`${url}/nowhere`, {})).toBe(404)
-    expect(await upgradeStatus(`${url}/client`, { 'X-Forwarded-For': '10.0.0.1' })).toBe(401)
+    expect(await upgradeStatus(`${url}/client`, { Host: 'evil.example' })).toBe(403)
     expect(await upgradeStatus(`${url}/client`, { Origin: 'https://evil.example' })).toBe(403)
   })
 

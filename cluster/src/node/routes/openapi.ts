@@ -59,7 +59,7 @@ const bearer = {
   type: 'http',
   scheme: 'bearer',
   description:
-    'The access token (`access.tokenFile`), or a token from `synod token`. Remote clients need one if an access token is configured. A node embedded in an application always requires one.',
+    'The access token (`access.tokenFile`), or a token from `synod token`. All clients need one if an access token or `access.requireToken` is configured. A node embedded in an application always requires one.',
 }
 
 const idempotencyKey = {

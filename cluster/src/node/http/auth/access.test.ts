@@ -30,10 +30,10 @@ function answers(gate: Access, asking: Caller): number[] {
 describe('[ND9] everybody, clients, readers, admins', () => {
   const post = { method: 'POST' }
   test.each<[string, Caller, number[]]>([
-    ['a program on this machine', caller({}, here), [200, 200, 401, 401]],
-    ['over IPv6', caller({}, { remoteAddress: '::1' }), [200, 200, 401, 401]],
-    ['in IPv6 clothes', caller({}, { remoteAddress: '::ffff:127.0.0.1' }), [200, 200, 401, 401]],
-    ['that writes', caller({}, { ...here, ...post }), [200, 200, 401, 401]],
+    ['a program on this machine', caller({}, here), [200, 401, 401, 401]],
+    ['over IPv6', caller({}, { remoteAddress: '::1' }), [200, 401, 401, 401]],
+    ['in IPv6 clothes', caller({}, { remoteAddress: '::ffff:127.0.0.1' }), [200, 401, 401, 401]],
+    ['that writes', caller({}, { ...here, ...post }), [200, 401, 401, 401]],
     ['another machine', caller(), [200, 401, 401, 401]],
     ['with the access token', caller(bearer('access-token')), [200, 200, 200, 401]],
     ['that writes with it', caller(bearer('access-token'), post), [200, 200, 200, 401]],
@@ -76,14 +76,14 @@ describe('[ND10] a name that somebody has pointed at this machine', () => {
     ['shop.example.org', 200],
     ['Shop.example.org:443', 200],
   ])('%s: %i', (name, status) => {
-    expect(answers(access, caller({ host: name }, here))[1]).toBe(status)
+    expect(answers(withoutToken, caller({ host: name }, here))[1]).toBe(status)
     // The next caller is judged anew.
-    expect(answers(access, caller({ host: 'evil.example' }, here))[1]).toBe(403)
+    expect(answers(withoutToken, caller({ host: 'evil.example' }, here))[1]).toBe(403)
   })
 
   test('does not matter to a caller with a token, and the refusal says what to do', () => {
     expect(answers(access, caller({ host: 'n.example', ...bearer('access-token') }))[1]).toBe(200)
-    const denied = access.check(caller({ host: 'n.example' }, here), 'clients')
+    const denied = withoutToken.check(caller({ host: 'n.example' }, here), 'clients')
     expect(denied?.detail).toContain('access: { hosts: [n.example] }')
   })
 })
@@ -92,7 +92,7 @@ describe('[ND11] a page of another site', () => {
   const post = { ...here, method: 'POST' }
   test.each<[string, Caller, number]>([
     ['writes', caller(foreign, post), 403],
-    ['writes with a token', caller({ ...foreign, ...bearer('access-token') }, post), 403],
+    ['writes with a token', caller({ ...foreign, ...bearer(admin) }, post), 403],
     ['opens a socket', caller({ ...foreign, upgrade: 'websocket' }, here), 403],
     ['has no origin', caller({ origin: 'null' }, post), 403],
     ['fetches', caller({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }, here), 403],
@@ -105,7 +105,7 @@ describe('[ND11] a page of another site', () => {
       200,
     ],
   ])('%s', (_what, asking, status) => {
-    expect(answers(access, asking)[1]).toBe(status)
+    expect(answers(withoutToken, asking)[1]).toBe(status)
   })
 })
 

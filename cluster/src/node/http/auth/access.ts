@@ -41,9 +41,9 @@ export interface AccessSettings {
   readonly audit?: Log | undefined
   /** Replaces `audit`, for servers that share their counters. */
   readonly rejections?: RejectionLog | undefined
-  /** Local clients need a token too. Unlike with `isClosed`, `/` stays open for load balancers. */
+  /** Clients need a token even if `access` is not set. Unlike with `isClosed`, `/` stays open for load balancers. */
   readonly requireToken?: boolean | undefined
-  /** For clients and readers on other machines. */
+  /** The token of clients and readers. It implies `requireToken`. */
   readonly access?: string | undefined
   /** Names by which clients without a token may call, besides addresses and the names of this machine. */
   readonly hosts?: readonly string[] | undefined
@@ -93,7 +93,7 @@ export class Access {
     this.rejections = settings.rejections ?? new RejectionLog(() => this.tokens.names, settings.audit)
     this.#hosts = new Set(hosts.map(nameIn))
     this.#accessToken = access
-    this.#requireToken = isClosed || requireToken
+    this.#requireToken = isClosed || requireToken || access !== undefined
     this.rekey(settings)
   }
 
@@ -158,7 +158,6 @@ export class Access {
 
   /** Without a token. */
   #denyClient(caller: Caller): Rejection | undefined {
-    if (this.#accessToken !== undefined && !isLocal(caller)) return unauthenticated(caller, 'clients')
     const { host } = caller.headers
     if (host === undefined || host === this.#ownHost) return undefined
     // Somebody may have pointed a name at this machine, so that a page of theirs can read it (DNS rebinding).
