@@ -64,6 +64,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/join/single-founder.test.ts',
   'cluster/src/app/join/timelines.test.ts',
   'cluster/src/app/join/tls.test.ts',
+  'cluster/src/app/live/credentials.test.ts',
   'cluster/src/app/live/groups.test.ts',
   'cluster/src/app/live/limits.test.ts',
   'cluster/src/app/live/misbehaving.test.ts',

@@ -18,9 +18,7 @@ export function createAuth(app: Application, settings: BetterAuthOptions) {
     const query = { disableRefresh: true }
     const found = await auth.api.getSession({ headers: fromNodeHeaders(headers), query })
     if (found === null) return undefined
-    // The client then authenticates again, so a revoked session loses its connections within five minutes.
-    const expiresAt = Math.min(found.session.expiresAt.getTime(), Date.now() + 5 * 60_000)
-    return { user: found.user.id, name: found.user.name, expiresAt }
+    return { user: found.user.id, name: found.user.name, expiresAt: found.session.expiresAt }
   }
 
   return { auth, authenticate }

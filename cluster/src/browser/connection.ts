@@ -194,9 +194,9 @@ export class Connection {
   }
 
   /** [LQ26] The server repeats its request after a failure, which the console shows. */
-  async #renew(): Promise<void> {
+  async #renew(forceRefresh: boolean): Promise<void> {
     const attempt = this.#attempt
-    const token = await this.#fetchToken(true).catch(() => undefined)
+    const token = await this.#fetchToken(forceRefresh).catch(() => undefined)
     if (token && attempt === this.#attempt) this.send({ type: 'authenticate', token })
   }
 
@@ -263,7 +263,7 @@ export class Connection {
         this.#timeoutMs = silenceMs
       }
     } else if (message.type === 'ping') this.send({ type: 'pong', nonce: message.nonce })
-    else if (message.type === 'renew') void this.#renew()
+    else if (message.type === 'renew') void this.#renew(!message.mayBeCached)
     else if (message.type === 'goodbye') this.#onGoodbye(message.error)
     this.check()
     if (this.welcome !== undefined) this.#listener.onMessage(message, text)

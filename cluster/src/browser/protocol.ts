@@ -132,8 +132,8 @@ export type ServerMessage =
   /** The server last reached a quorum at this time. It has sent every result and stale mark that was due. */
   | { readonly type: 'heartbeat'; readonly atMs: number }
   | { readonly type: 'ping'; readonly nonce: string }
-  /** The token expires soon. */
-  | { readonly type: 'renew' }
+  /** Requests the current token. Without `mayBeCached`, the previous one expires soon, or was not accepted. */
+  | { readonly type: 'renew'; readonly mayBeCached?: boolean }
   /** The last message of a connection. */
   | { readonly type: 'goodbye'; readonly error: Failure }
 

@@ -101,8 +101,8 @@ export type LiveClient<Api> = ClientControl & {
 /** How a client authenticates, and how long it retries. */
 export interface SessionOptions {
   /**
-   * The token for `authenticate`. A function is called before each connection, and before the token expires. `forceRefresh`
-   * means that a cached token will not do. Omit it if you use cookies.
+   * The token for `authenticate`. A function is called before each connection, every few minutes, and before the token expires.
+   * `forceRefresh` means that a cached token will not do. Omit it if you use cookies.
    */
   readonly token?:
     | string

@@ -13,7 +13,7 @@ import type { StorableRun } from '../model/values/storable.ts'
 export interface LiveCaller {
   /** Identifies the user, in up to 512 characters. Idempotency keys are scoped to it. */
   readonly user: string
-  /** When the client must authenticate again, as a date or in Unix milliseconds. Default: never. */
+  /** When the credentials expire, as a date or in Unix milliseconds. Default: when `authenticate` no longer accepts them. */
   readonly expiresAt?: Date | number | undefined
 }
 

@@ -54,8 +54,8 @@ export class Endpoint implements SessionHost, QueryListener {
 
   /** Whether a client waits for it. A simulation must not skip time then. */
   get isBusy(): boolean {
-    const isActive = ({ caller, mutations, view }: Session): boolean =>
-      caller === undefined || mutations.open > 0 || view.isWaiting
+    const isActive = ({ hasAccess, mutations, view }: Session): boolean =>
+      !hasAccess || mutations.open > 0 || view.isWaiting
     const awaitsResult = ({ view: { subscriptions } }: Session): boolean =>
       [...subscriptions.values()].some(({ query, since }) => query.currentAt < since && !query.keepsTimingOut)
     return this.queries.isBusy || [...this.waiting].some(awaitsResult) || [...this.sessions].some(isActive)

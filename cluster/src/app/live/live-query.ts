@@ -14,6 +14,8 @@ export interface Subscriber {
   query: LiveQuery
   /** It accepts only results that are current at this time. */
   since: Ticket
+  /** [LQ30] The result of its query was computed for its previous caller, and must not be sent. */
+  hasNewCaller: boolean
   /** [LQ20] The other outdated queries of its connection and its group. */
   peers(): readonly LiveQuery[]
   /** Its query has run. */
@@ -35,6 +37,8 @@ export class LiveQuery implements MeasuredCall {
   /** [SN7] When the leaders last validated its result. A later result must not be older. */
   validatedAt: Ticket = 0
   reads = noReads
+  /** Whether its result depends on `expiresAt` of the caller, which can differ after each authentication. */
+  readsExpiry = false
   readBytes: number | undefined
   bytes = 0
   failures = 0

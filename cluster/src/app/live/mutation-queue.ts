@@ -13,6 +13,8 @@ export interface MutationOwner {
   readonly host: MutationQueueHost
   readonly openedAt: number
   readonly caller: LiveCaller | undefined
+  /** [LQ29] Without it, the client must send each new mutation again. */
+  readonly hasAccess: boolean
   checkExpiry(): boolean
   onOrdered(key: string): void
   onVerdict(key: string, verdict: Verdict): void
@@ -57,7 +59,7 @@ export class MutationQueue {
     // Connections with many mutations leave memory for the first mutation of the others, and for one that their queue awaits.
     const isFirst = ++this.open === 1 || (hasPlace && places.keys().next().value === key)
     const isOverLimit = this.open > maxMutations || host.mutationBytes >= maxBytes / (isFirst ? 2 : 4)
-    if (isOverLimit || needsPlace !== hasPlace) {
+    if (isOverLimit || needsPlace !== hasPlace || !this.#owner.hasAccess) {
       this.#owner.onVerdict(key, { isInDoubt: false })
       return
     }

@@ -40,7 +40,7 @@ export interface LiveLimits {
 export interface ServeOptions<Api, Caller extends LiveCaller> {
   /** The queries and mutations. A client can reach nothing else. */
   readonly api: Api & LiveApi<NoInfer<Caller>>
-  /** Identifies the user of each connection. To reject it, return nothing, or throw a `PublicError`. Any other error is an outage: the page keeps its data, and retries. */
+  /** Identifies the user of each connection, and checks it again within every five minutes. To reject it, return nothing, or throw a `PublicError`. Any other error is an outage: the page keeps its data, and retries. */
   readonly authenticate: (
     request: LiveRequest,
   ) => Caller | null | undefined | Promise<Caller | null | undefined>

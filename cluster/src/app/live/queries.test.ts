@@ -130,7 +130,8 @@ test('[LQ4] equal queries share a run, until it reads the caller', () => {
     ])
     for (const { stop } of all) stop()
     await sleep(10)
-    expect(endpoint(0).usage()).toMatchObject({ subscriptions: 0, queries: 0, bytes: 0 })
+    expect(endpoint(0).usage()).toMatchObject({ subscriptions: 0, queries: 0 })
+    expect(endpoint(0).queries.bytes).toBe(0)
   })
 })
 

@@ -121,9 +121,11 @@ export class LiveQueries {
     if (query.subscribers.size === 0) this.#remove(query)
   }
 
-  /** [LQ26] */
-  onCallerChanged({ query }: Subscriber): void {
-    if (query.sharedKey === undefined) this.#invalidate(query)
+  /** [LQ30] A shared query has not read any caller. */
+  onCallerChanged(subscriber: Subscriber): void {
+    if (subscriber.query.sharedKey !== undefined) return
+    subscriber.hasNewCaller = true
+    this.#invalidate(subscriber.query)
   }
 
   onTick(): void {
@@ -239,7 +241,7 @@ export class LiveQueries {
       const outcome = this.#outcomeOf(query, returned)
       this.#runs.delete(query)
       if (this.all.has(query)) {
-        // [LQ26] A renewed token may have other permissions.
+        // [LQ30] The new caller may have other permissions.
         if (query.sharedKey === undefined && owner.caller !== caller) this.#schedule(query)
         else this.#publish(query, run, outcome, snapshotAt)
       }
@@ -290,6 +292,7 @@ export class LiveQueries {
     if (outcome !== query.result.text) query.result = nextResult(query.result, outcome, ++this.#lastVersion)
     this.#dependencies.delete(query, query.reads)
     query.reads = pass.reads
+    query.readsExpiry = run.hasReadExpiry
     this.#dependencies.add(query, query.reads)
     const now = this.#wiring.freshness.now()
     query.validity.end(this.#position, now)

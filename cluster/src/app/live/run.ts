@@ -43,6 +43,7 @@ export class Run {
   /** When the last pass started. */
   startPosition: number
   hasTimedOut = false
+  hasReadExpiry = false
   /** [SN7] Set if the leaders have validated the result. It may then be newer than the sources. */
   validatedAt: Ticket | undefined
   /** Set before `execute`, if the application counts its functions. */
@@ -170,7 +171,8 @@ export class Run {
       return caller
     }
     return new Proxy({} as LiveCaller, {
-      get(_, name) {
+      get: (_, name) => {
+        this.hasReadExpiry ||= name === 'expiresAt'
         const value: unknown = Reflect.get(read(), name)
         return typeof value === 'function' ? value.bind(caller) : value
       },

@@ -13,6 +13,12 @@ import {
 import { detached } from '../../client/tracing.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { Channel, type Peer } from './channel.ts'
+import {
+  authenticationTimedOut,
+  type CallerChange,
+  Credentials,
+  type CredentialsOwner,
+} from './credentials.ts'
 import type { LiveCaller } from './definition.ts'
 import { type Authenticator, expired, identify, parseMessage } from './handshake.ts'
 import { type MutationOwner, MutationQueue, type MutationQueueHost } from './mutation-queue.ts'
@@ -36,33 +42,17 @@ export const handshakeInterrupted: Failure = {
   code: 'UNAVAILABLE',
   message: 'the authentication was interrupted',
 }
-/** [LQ26] How long before its expiry a token is renewed at the earliest. */
-const maxRenewalLeadMs = 30_000
-const tickMs = 1_000
 
-interface Renewal {
-  readonly handshake: Handshake
-  readonly bytes: number
-  dueAtMs: number
-  /** The requests without a response. A client cannot cause further calls of `authenticate`. */
-  requests: number
-  /** Numbers the tokens, so that a slow check does not replace a later one. */
-  received: number
-  accepted: number
-}
-
-export class Session implements ViewOwner, MutationOwner {
+export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
   readonly host: SessionHost
   readonly channel: Channel
   readonly openedAt: Ticket
   readonly view: View = new View(this)
   readonly mutations: MutationQueue = new MutationQueue(this)
-  caller: LiveCaller | undefined
   readonly #peer: Peer
   /** Until `hello`. */
   #handshake: Handshake | undefined
-  #renewal: Renewal | undefined
-  #expiresAtMs = Number.POSITIVE_INFINITY
+  #credentials: Credentials | undefined
   /** Each waits until the subscriptions are current at its ticket. */
   readonly #responses: { readonly ticket: Ticket; readonly text: string; readonly bytes: number }[] = []
   #ticks = 0
@@ -81,8 +71,20 @@ export class Session implements ViewOwner, MutationOwner {
     this.#handshake = handshake
   }
 
+  get caller(): LiveCaller | undefined {
+    return this.#credentials?.identity.caller
+  }
+
+  get hasAccess(): boolean {
+    return this.#credentials?.areValid === true
+  }
+
+  get #expiresAtMs(): number {
+    return this.#credentials?.identity.expiresAtMs ?? Number.POSITIVE_INFINITY
+  }
+
   get bufferedBytes(): number {
-    const otherBytes = this.channel.bytes + this.view.retainedBytes + (this.#renewal?.bytes ?? 0)
+    const otherBytes = this.channel.bytes + this.view.retainedBytes + (this.#credentials?.bytes ?? 0)
     return this.#responses.reduce((sum, { bytes }) => sum + bytes, otherBytes)
   }
 
@@ -118,12 +120,11 @@ export class Session implements ViewOwner, MutationOwner {
     this.#ticks += 1
     if (!this.channel.onTick())
       this.close({ code: 'UNAVAILABLE', message: 'the client has stopped responding' })
-    if (this.caller === undefined && this.#ticks > handshakeTicks)
-      this.close({ code: 'UNAVAILABLE', message: 'the authentication has timed out' })
+    if (this.caller === undefined && this.#ticks > handshakeTicks) this.close(authenticationTimedOut)
     if (this.caller === undefined || !this.checkExpiry()) return
     this.review()
     this.mutations.onTick()
-    if (this.#renewal !== undefined && Date.now() >= this.#renewal.dueAtMs) this.#requestToken(this.#renewal)
+    this.#credentials?.onTick()
     if (this.#ticks % 2 === 0 || this.#hasQueuedHeartbeat) return
     this.#hasQueuedHeartbeat = true
     this.channel.push({
@@ -140,6 +141,17 @@ export class Session implements ViewOwner, MutationOwner {
 
   awaitReadPoint(): void {
     if (!this.#isClosed) this.host.waiting.add(this)
+  }
+
+  requestToken(mayBeCached: boolean): void {
+    this.#send({ type: 'renew', mayBeCached })
+  }
+
+  onAuthenticated(change: CallerChange): void {
+    for (const subscription of this.view.subscriptions.values())
+      if (change === 'fields' || (change === 'expiry' && subscription.query.readsExpiry))
+        this.host.queries.onCallerChanged(subscription)
+    this.review()
   }
 
   onOrdered(key: string): void {
@@ -180,20 +192,13 @@ export class Session implements ViewOwner, MutationOwner {
   }
 
   #dispatch(message: ClientMessage): void {
-    const { caller } = this
-    const [handshake, renewal] = [this.#handshake, this.#renewal]
+    const [handshake, credentials] = [this.#handshake, this.#credentials]
     this.#handshake = undefined
     if (message.type === 'hello' && handshake !== undefined)
       void detached(() => this.#greet(handshake, message))
-    else if (message.type === 'authenticate' && renewal !== undefined && renewal.requests-- > 0)
-      void detached(() => this.#renew(renewal, message.token))
-    else if (
-      caller === undefined ||
-      message.type === 'hello' ||
-      message.type === 'pong' ||
-      message.type === 'authenticate'
-    )
+    else if (credentials === undefined || message.type === 'hello' || message.type === 'pong')
       this.close({ code: 'BAD_REQUEST', message: `a message of type ${message.type} was not expected` })
+    else if (message.type === 'authenticate') credentials.onToken(message.token)
     else if (message.type === 'subscribe') this.#subscribe(message)
     else if (message.type === 'unsubscribe') this.view.unsubscribe(message.id)
     else if (message.type === 'abandon') this.mutations.abandon(message.key)
@@ -202,23 +207,12 @@ export class Session implements ViewOwner, MutationOwner {
 
   async #greet(handshake: Handshake, { token }: ClientMessage & { type: 'hello' }): Promise<void> {
     const { app, api } = this.host
-    const identity = await identify(this.host, { ...handshake, token })
+    const request = { ...handshake, token }
+    const identity = await identify(this.host, request)
     if ('code' in identity) return this.close(identity)
     // `authenticate` may have read this user's session before it was revoked.
     if (this.host.isRevokedSince(identity.caller.user, this.openedAt)) return this.close(handshakeInterrupted)
-    this.caller = identity.caller
-    this.#expiresAtMs = identity.expiresAtMs
-    if (token && Number.isFinite(identity.expiresAtMs)) {
-      const bytes = JSON.stringify(handshake).length
-      this.#renewal = {
-        handshake,
-        bytes,
-        dueAtMs: this.#nextRenewalMs(),
-        requests: 0,
-        received: 0,
-        accepted: 0,
-      }
-    }
+    this.#credentials = new Credentials(this, app.wiring.store.environment, request, identity)
     this.#send({
       type: 'welcome',
       revision: protocolRevision,
@@ -230,32 +224,6 @@ export class Session implements ViewOwner, MutationOwner {
       maxSubscriptions: api.limits.maxSubscriptions,
       maxMutations: api.limits.maxMutations,
     })
-  }
-
-  /** Each further request comes after half of the remaining time. */
-  #nextRenewalMs(): number {
-    return this.#expiresAtMs - Math.min((this.#expiresAtMs - Date.now()) / 2 + tickMs, maxRenewalLeadMs)
-  }
-
-  #requestToken(renewal: Renewal): void {
-    renewal.dueAtMs = this.#nextRenewalMs()
-    renewal.requests += 1
-    this.#send({ type: 'renew' })
-  }
-
-  async #renew(renewal: Renewal, token: string): Promise<void> {
-    const number = ++renewal.received
-    const identity = await identify(this.host, { ...renewal.handshake, token })
-    // After a failure, the previous token is still valid. At its expiry, a new handshake reports the cause to the client.
-    if (!this.checkExpiry() || 'code' in identity || number < renewal.accepted) return
-    if (identity.caller.user !== this.caller?.user)
-      return this.close({ code: 'UNAUTHENTICATED', message: 'the new token belongs to another user' })
-    this.caller = identity.caller
-    this.#expiresAtMs = identity.expiresAtMs
-    renewal.accepted = number
-    renewal.dueAtMs = this.#nextRenewalMs()
-    for (const subscription of this.view.subscriptions.values())
-      this.host.queries.onCallerChanged(subscription)
   }
 
   #subscribe(request: SubscribeRequest): void {

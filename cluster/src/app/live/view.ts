@@ -21,6 +21,8 @@ export interface ViewOwner {
   readonly openedAt: Ticket
   readonly caller: LiveCaller | undefined
   readonly view: View
+  /** [LQ29] Without it, results wait until `review` is called again. */
+  readonly hasAccess: boolean
   checkExpiry(): boolean
   /** Requests a call of `review` after the next read point. */
   awaitReadPoint(): void
@@ -55,6 +57,7 @@ class Subscription implements Subscriber {
   validity = neverValid
   /** Set when it has held up the others. It takes part again after its next run, or when it is current at this time. */
   laggedAt: Ticket = 0
+  hasNewCaller = false
   readonly #owner: ViewOwner
 
   constructor(owner: ViewOwner, { id, isBatched }: SubscribeRequest, query: LiveQuery) {
@@ -84,7 +87,7 @@ class Subscription implements Subscriber {
     const isLagging = currentAt < this.laggedAt
     if (currentAt >= this.since) {
       const isStale = isLagging || freshness.isStale(currentAt)
-      return { subscription: this, result, validity, isStale }
+      return { subscription: this, result: this.hasNewCaller ? undefined : result, validity, isStale }
     }
     const isStale = isLagging || this.isStale || freshness.isStale(this.since)
     return { subscription: this, result: undefined, validity: neverValid, isStale }
@@ -104,6 +107,7 @@ class Subscription implements Subscriber {
 
   onRun(): void {
     this.laggedAt = 0
+    this.hasNewCaller = false
     this.#owner.view.review([this])
   }
 }
@@ -233,7 +237,7 @@ export class View {
   #nextFrame(): Frame | undefined {
     if (!this.#owner.checkExpiry()) return undefined
     if (this.#batch.length === 0) {
-      this.#batch = this.#nextBatch()
+      this.#batch = this.#owner.hasAccess ? this.#nextBatch() : []
       this.#isQueued = false
     }
     const message = this.#batch.shift()
