@@ -80,7 +80,10 @@ test.each(['synod', 'delta'])(
 test('[HD20] the restore of a second application in the prefix does not displace the first', async () => {
   const platform = await newPlatform()
   const { data } = await live(platform)
-  const second = platform.launch({ restore: undefined })
+  const elsewhere = platform.launch({ restore: undefined, backup: { folder: `${platform.url}-second` } })
+  await elsewhere.send()
+  await elsewhere.stop()
+  const second = platform.launch({ restore: undefined, data: elsewhere.data })
   await second.send('second')
   await second.stop()
   const [, timeline] = /promote app\/([\da-f-]+)/.exec(second.stderr) ?? []

@@ -110,11 +110,9 @@ const operations: Record<string, (platform: Platform, old: Machine, random: Rand
   },
   async 'start empty without restore'(platform, old) {
     await old.stop()
-    expect(await platform.launch({ restore: undefined }).send('side')).toContain('already has data')
+    expect(await platform.launch({ restore: undefined }).send('side')).toContain('no new cluster was created')
     const empty = platform.launch({ restore: undefined, backup: { handover: false } })
-    expect(await empty.send('side')).toEqual(['side'])
-    await empty.whenPrinted('has another current timeline')
-    await empty.stop()
+    expect(await empty.send('side')).toContain('no new cluster was created')
     return platform.launch()
   },
 }

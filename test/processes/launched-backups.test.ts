@@ -1,5 +1,5 @@
 /** `start` and the backups of production. */
-import { existsSync, globSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { startS3Server } from '../../cluster/src/backup/storage/s3-server.fixture.ts'
@@ -52,4 +52,20 @@ test('[LA9] a standalone cluster needs --real-backups once for its configured lo
   await start('--real-backups')
   await whenFound(project.folder, 'share/*.synod')
   expect(await start()).not.toContain('--real-backups')
+})
+
+test('[BU140] a start whose members have all lost their data names the backups, and --fresh starts empty', async () => {
+  const project = await Project.create({
+    options: "server, backup: { folder: 'share' }, ...optionsFromEnvironment()",
+  })
+  await project.run('--nodes', '1')
+  await project.visit()
+  await whenFound(project.data, 'backups/*.synod')
+  await project.cli('stop')
+  rmSync(join(project.data, 'n1'), { recursive: true })
+  const { code, stdout } = await project.start()
+  expect([code, stdout]).toEqual([1, expect.stringContaining('no new cluster was created')])
+  await project.cli('stop')
+  await project.run('--fresh', '--nodes', '1')
+  expect(await project.visit()).toMatchObject({ count: 1 })
 })

@@ -383,9 +383,14 @@ test('[BU83] an interrupted multipart upload leaves the previous object, and no 
 })
 
 test('[BU82] two clusters with one name and prefix retain and restore their own backups', async () => {
+  // An empty folder is refused once the other cluster has a backup.
+  const data = newPath()
+  await (await start({ data })).leave()
+  const first = newPath()
+  await (await start({ data: first })).leave()
   const [daily, frequent] = await Promise.all([
-    start({ backup: { folder, momentsMs: 1_000 } }),
-    start({ backup: { folder, momentsMs: 1_000, everyMs: 2_000, keep: 1, encryption } }),
+    start({ data: first, backup: { folder, momentsMs: 1_000 } }),
+    start({ data, backup: { folder, momentsMs: 1_000, everyMs: 2_000, keep: 1, encryption } }),
   ])
   await Promise.all([add(daily), add(frequent), add(frequent)])
   const seen = new Set<string>()

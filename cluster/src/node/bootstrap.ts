@@ -33,12 +33,24 @@ export class Bootstrap implements History {
   /** Member discovery can report these before they have a link, and so before they say what they saw of this node. */
   readonly #peersWithData = new Set<string>()
   #pending: PendingRestore | undefined
+  /** Cleared after its only call. */
+  #onRefused: ((refusal: string) => void) | undefined
   /** Undefined while no node with data is known. It has no id if the cluster was never restored. */
   #history: Pick<HistoryTerms, 'id' | 'timeline'> | undefined
   #storage: Storage | undefined
   #responses = { count: 0, sinceMs: monotonicMs() }
 
-  constructor(config: NodeConfig, data: OpenData, level: ClusterVersion, log: Log) {
+  constructor(
+    config: NodeConfig,
+    data: OpenData,
+    level: ClusterVersion,
+    log: Log,
+    hopeless?: (why: string) => void,
+  ) {
+    this.#onRefused = refusal => {
+      log('error', refusal, {})
+      hopeless?.(refusal)
+    }
     this.#config = config
     this.#data = data
     this.#level = level
@@ -90,9 +102,11 @@ export class Bootstrap implements History {
   /** For `NodeOptions.initialize`. */
   initialize(store: EmptyStore): string | undefined {
     this.#storage = store.storage
-    const decision = decideRestore(this.#view(store))
+    const view = this.#view(store)
+    const decision = decideRestore(view)
     if (decision.action === 'wait') {
-      const problem = this.#pending?.problem
+      const { problem, refusal } = this.#pending ?? {}
+      if (refusal !== undefined) return this.#refuse(view, refusal)
       return problem === undefined ? decision.reason : `${decision.reason}. On this node: ${problem}`
     }
     if (decision.action === 'join') return undefined
@@ -102,10 +116,21 @@ export class Bootstrap implements History {
     return undefined
   }
 
+  /** [BU140] The node keeps waiting, because a member that it does not know may still bring the data. */
+  #refuse({ absent, unheard = [], isGraceOver }: RestoreView, refusal: string): string {
+    const awaited = [...new Set([...absent, ...unheard])].join(', ')
+    if (awaited !== '')
+      return `this node waits for ${awaited}, which may have its data. Unless one does: ${refusal}`
+    if (!isGraceOver) return refusal
+    this.#onRefused?.(refusal)
+    this.#onRefused = undefined
+    return refusal
+  }
+
   /** Resolves when the node takes part and its folder says so. */
   async complete(running: RunningNode): Promise<void> {
     await running.whenReady
-    if (this.#pending !== undefined) {
+    if (this.#pending !== undefined && this.#pending.refusal === undefined) {
       this.#log(
         'warn',
         'the backup was not restored: the cluster exists, and this node gets its data from it',

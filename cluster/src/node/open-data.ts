@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs'
 import type { ShardMap } from '@synod/actors'
 import { StorageError } from '@synod/runtime/host'
 import type { DeltaFactory } from '../backup/delta.ts'
+import { foundingRefusal } from '../backup/founding-check.ts'
 import type { BackupPrefix } from '../backup/head/prefix.ts'
 import { discardUnusedStore, hasStore, type Restore, stagingFolder } from '../backup/restore.ts'
 import { Scratch } from '../backup/scratch.ts'
@@ -10,7 +11,7 @@ import type { NodeConfig } from '../config/config.ts'
 import type { RestoredTimeline } from '../config/history.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { ensureLayout, readLayout, type StoredFacts, storeFacts } from '../config/stored-layout.ts'
-import { failureFrom } from '../process/failure.ts'
+import { Failure, failureFrom } from '../process/failure.ts'
 import { type OlderFolder, olderFolder } from '../upgrade/node/older-folder.ts'
 import type { Log } from './logging/log.ts'
 import { checkFolder, isDrill, openPrefix } from './open-prefix.ts'
@@ -41,7 +42,7 @@ export interface OpenData {
 
 /**
  * Throws `Failure` if the folder has other keyspaces or members than the configuration, or if the only node of a cluster
- * cannot restore its backup or has outdated data that it cannot replace.
+ * cannot restore its backup, would start empty beside its backups, or has outdated data that it cannot replace.
  */
 export async function openData(
   config: NodeConfig,
@@ -53,16 +54,22 @@ export async function openData(
   const stored = hasStore(config.data) ? readLayout(config.data)?.timeline : undefined
   const drill = restore?.isDrill === true || isDrill(config, stored)
   const { data, node, members, later = [] } = config
-  const awaitsContact = mayHaveUnlistedPeers && members.length + later.length === 1
+  const isAlone = members.length + later.length === 1
+  const awaitsContact = mayHaveUnlistedPeers && isAlone
+  const mayFound = !hasStore(data) && members.some(({ id }) => id === node)
+  const refusal = mayFound && restore === undefined ? await foundingRefusal(config) : undefined
+  // Only its peers can tell a member whether it merely replaces a lost disk.
+  if (refusal !== undefined && isAlone && !awaitsContact) throw new Failure(refusal)
   let prefix = drill ? undefined : openPrefix(config, log)
   try {
-    const mayRestore = restore !== undefined && !hasStore(data) && members.some(({ id }) => id === node)
+    const mayRestore = restore !== undefined && mayFound
     let request: RestoreRequest | undefined = mayRestore ? { restore, prefix } : undefined
     if (!mayRestore && prefix && (await checkFolder(prefix, config, restore, awaitsContact)) === 'stale') {
       request = await replaceStaleFolder(prefix, config, restore)
       prefix = request.prefix
     }
-    return { ...(await openFolder(config, log, awaitsContact, request)), restore, isDrill: drill, prefix }
+    const opened = await openFolder(config, log, awaitsContact, request, refusal)
+    return { ...opened, restore, isDrill: drill, prefix }
   } catch (error) {
     await prefix?.abandon()
     throw error
@@ -74,12 +81,13 @@ async function openFolder(
   log: Log,
   awaitsContact: boolean,
   request: RestoreRequest | undefined,
+  refusal: string | undefined,
 ): Promise<Omit<OpenData, 'restore' | 'isDrill' | 'prefix'>> {
   const { data } = config
   // [BU39] What a killed restore has left.
   rmSync(stagingFolder(data), { recursive: true, force: true })
   const scratch = new Scratch({ folder: stagingFolder(data) })
-  const pending: (PendingRestore | undefined)[] = []
+  const pending: (PendingRestore | undefined)[] = refusal === undefined ? [] : [{ refusal }]
   try {
     if (request) pending.push(await prepareRestore({ ...request, config, log, awaitsContact, scratch }))
   } catch (error) {

@@ -32,6 +32,8 @@ export interface PendingRestore {
   readonly staged?: StagedBackup
   readonly report?: RestoreReport
   readonly problem?: string
+  /** [BU140] Why a node without a restore must not found a cluster. Like `problem`, it also makes its empty peers wait. */
+  readonly refusal?: string
   readonly takeover?: Takeover | undefined
   readonly delta?: DeltaFactory | undefined
 }

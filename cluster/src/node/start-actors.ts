@@ -171,7 +171,7 @@ export async function startActors(
     onReport: (peer, { backupCheck }) => data.prefix?.logCheck?.onReport(peer, backupCheck),
   }
   const gossip = { type: gossipResponder, name: 'main', config: report }
-  const bootstrap = new Bootstrap(config, data, level, log)
+  const bootstrap = new Bootstrap(config, data, level, log, hopeless)
   const agreement = agreementOf(node, first, map, bootstrap, gate, () =>
     discovery.clusterId?.isNamed ? discovery.clusterId.id : undefined,
   )

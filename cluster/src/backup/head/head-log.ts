@@ -55,6 +55,9 @@ export async function headsIn(storage: ReadableStorage, prefix: string): Promise
   return heads
 }
 
+/** [HD31] */
+export class NoConditionalWrites extends Failure {}
+
 /** Its methods must not overlap. */
 export class HeadLog {
   /** The newest record that this process has seen. */
@@ -62,6 +65,8 @@ export class HeadLog {
   readonly #storage: HeadStorage
   readonly #folder: string
   readonly #warn: (message: string) => void
+  /** [HD31] Whether `append` throws `NoConditionalWrites` instead of warning. */
+  needsConditionalWrites = (): boolean => false
   #isProbed = false
   #deletedUpTo = 0
   #hasDeleteFailed = false
@@ -99,6 +104,12 @@ export class HeadLog {
   async #probe(): Promise<void> {
     if (this.#isProbed) return
     if (!(await this.#storage.isCreateAtomic(within(this.#folder, 'probe')))) {
+      if (this.needsConditionalWrites())
+        throw new NoConditionalWrites(
+          `the server of ${this.#folder} does not support conditional writes (If-None-Match), so backup.leaseMs and backup.handover ` +
+            'cannot keep two processes from serving together. Use a server that supports them, or remove these options and ' +
+            'stop each process before you start the next',
+        )
       this.#warn(
         'the storage server does not support conditional writes (If-None-Match), so two processes that start together ' +
           'can both accept writes, and those of one are lost. Stop each process before you start the next',

@@ -16,7 +16,7 @@ import { waitPollMs } from './claim-timing.ts'
 import { isExclusive, type Standing } from './decision.ts'
 import { entriesOrNone } from './earlier-restores.ts'
 import type { FolderRecord } from './folder-record.ts'
-import { HeadLog } from './head-log.ts'
+import { HeadLog, NoConditionalWrites } from './head-log.ts'
 import type { LogCheck } from './log-check.ts'
 import type { Head } from './record.ts'
 import { SecretProofs } from './secret-proof.ts'
@@ -57,6 +57,8 @@ export class BackupPrefix {
   /** Since the process started. */
   failures = 0
   readonly #timer: NodeJS.Timeout
+  /** [HD31] No retry can end it, so it fails the start. */
+  #refusal: Failure | undefined
   #stepping: Promise<void> | undefined
   #steppedMs = Number.NEGATIVE_INFINITY
   #backoffMs = 0
@@ -66,11 +68,13 @@ export class BackupPrefix {
     const { settings, cluster, log } = options
     this.options = options
     this.secrets = new SecretProofs(options.secrets ?? [])
+    const headLog = new HeadLog(this.storage, settings.folder, cluster, message => log('warn', message, {}))
+    headLog.needsConditionalWrites = () => this.isExclusive
     this.claim = new Claim({
       ...options,
       secrets: this.secrets,
       id: randomBytes(8).toString('hex'),
-      log: new HeadLog(this.storage, settings.folder, cluster, message => log('warn', message, {})),
+      log: headLog,
       data: () => this.data() as LocalData,
       onReclaim() {
         const message =
@@ -132,13 +136,13 @@ export class BackupPrefix {
     return this.#stepping
   }
 
-  /** Steps while another writer holds the claim and `shouldWait` is true. Throws `Failure` if that writer keeps running. */
+  /** Steps while another writer holds the claim and `shouldWait` is true. Throws `Failure` if that writer keeps running, or for HD31. */
   async waitForWriter(shouldWait: () => boolean): Promise<void> {
     const { claim } = this
     const startedMs = monotonicMs()
     let hasWarned = false
     let hasDeferred = false
-    for (let polls = 0; claim.state === 'wait' && shouldWait(); polls++) {
+    for (let polls = 0; claim.state === 'wait' && !this.#refusal && shouldWait(); polls++) {
       if (polls === 0)
         this.options.log('info', 'waiting until the previous writer of the backups has stopped', {
           path: this.url,
@@ -172,6 +176,7 @@ export class BackupPrefix {
           `${delay} within ${maxHandoverMinutes} minutes; nothing was changed. Check its log and its drainMs, or stop it first`,
         )
     }
+    if (this.#refusal !== undefined) throw this.#refusal
   }
 
   #secretError(): Failure {
@@ -268,6 +273,7 @@ export class BackupPrefix {
       this.#backoffMs = 0
     } catch (error) {
       const why = errorMessage(error)
+      if (error instanceof NoConditionalWrites) this.#refusal = error
       if (why !== this.error && !this.isClosed)
         this.options.log('error', 'cannot use the backup bucket, so new writes are only on local disks', {
           why,

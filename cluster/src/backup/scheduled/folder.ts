@@ -428,6 +428,11 @@ export class BackupFolder {
   }
 }
 
+/** Whether this is the name of a scheduled backup of a cluster with that name. */
+export function isBackupOf(cluster: string, name: string): boolean {
+  return name.startsWith(`${cluster}-`) && backupName.test(name.slice(cluster.length + 1))
+}
+
 function timeOf(suffix: string): number {
   return backupName.test(suffix) ? Date.parse(suffix.replace(backupName, '$1-$2-$3T$4:$5:$6Z')) : Number.NaN
 }

@@ -5,6 +5,7 @@ import { openSqlite } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../../backup/file.ts'
 import type { Begin } from '../../backup/format.ts'
+import { markFresh } from '../../backup/founding-check.ts'
 import type { GroupStates } from '../../backup/group-states.ts'
 import { emptyRecord, saveFolderRecord } from '../../backup/head/folder-record.ts'
 import { BackupPrefix } from '../../backup/head/prefix.ts'
@@ -73,6 +74,7 @@ export async function prepareData(
   if (restore === undefined) {
     replacement.begin(nodes, [config.tokenFile])
     settleLayout(replacement.staged(), config)
+    for (const id of nodes) markFresh(replacement.staged(id))
     if (takeover && config.backup)
       for (const id of nodes)
         saveFolderRecord(replacement.staged(id), config.backup.folder, { ...emptyRecord, takeover })
