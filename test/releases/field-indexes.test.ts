@@ -162,17 +162,17 @@ test('[FI2, FI4] a client with field indexes queries members of the previous rel
     keysOf(await client.find(Issue, index, value as never))
   for (const number of [4, 6]) await client.get(Issue, `${number}`).create(issue(number))
 
-  expect(await find('assignee', null)).toEqual(['2', '4', '6'])
+  expect(await find('assignee', current.isNull)).toEqual(['2', '4', '6'])
   expect(await find('assignee', 'ann')).toEqual(['1', '3'])
   expect(await find('assignee', current.range({}))).toEqual(['2', '4', '6', '1', '3'])
   expect(await find('number', ['p', 4])).toEqual(['4'])
   expect(await find('label', 'bug')).toEqual(['3', '6'])
-  expect(await client.count(Issue, 'assignee', null as never)).toBe(3)
-  expect(await client.count(Issue, 'assignee', current.range({ gte: null }) as never)).toBe(5)
+  expect(await client.count(Issue, 'assignee', current.isNull as never)).toBe(3)
+  expect(await client.count(Issue, 'assignee', current.range({ gte: current.isNull }) as never)).toBe(5)
   await expect(client.get(Issue, 'again').create(issue(1))).rejects.toMatchObject({ name: 'UniqueViolation' })
   const assignOne = () =>
     client.transaction(async tx => {
-      const taken = await tx.take(Issue, 'assignee', null as never)
+      const taken = await tx.take(Issue, 'assignee', current.isNull as never)
       await taken?.update({ assignee: 'bob' })
       return taken?.key
     })

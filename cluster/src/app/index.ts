@@ -94,6 +94,7 @@ export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './mode
 export type { Constraint } from './model/indexes/constraints.ts'
 export type { IndexKey, IndexResult } from './model/indexes/encoding.ts'
 export type { FieldIndex } from './model/indexes/field-types.ts'
+export { type IsNull, isNull } from './model/indexes/is-null.ts'
 export { each, unique } from './model/indexes/markers.ts'
 export { type IndexRange, range } from './model/indexes/range.ts'
 export { UniqueViolation } from './model/indexes/uniqueness.ts'

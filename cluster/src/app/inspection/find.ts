@@ -10,6 +10,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
 import { type IndexedValue, isCompound } from '../model/indexes/encoding.ts'
 import { checkIndexName } from '../model/indexes/index-values.ts'
+import { isNull } from '../model/indexes/is-null.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { range } from '../model/indexes/range.ts'
 import type { Unreadable } from '../model/reads.ts'
@@ -51,7 +52,7 @@ export async function findActors(
   const unknown: Unreadable[] = []
   // A cursor is a position in the whole index, so it also tells which of the values are done.
   for (const value of reverse ? values.toReversed() : values) {
-    const match = range({ prefix: isCompound(value) ? value : [value] })
+    const match = range({ prefix: (isCompound(value) ? value : [value]).map(element => element ?? isNull) })
     const query = findQuery(actor, index, match, { after, reverse })
     const merged = merge((await select(ports, { ...request, query })).selections, query.interval)
     const items = merged.items.slice(0, leadingItems(merged.items, request.limit).count)

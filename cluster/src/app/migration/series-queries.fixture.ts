@@ -2,7 +2,7 @@
 import type { Random } from '@synod/runtime/simulation'
 import { expect } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { IncompleteResult, range } from '../index.ts'
+import { IncompleteResult, isNull, range } from '../index.ts'
 import type { LooseActor } from '../queries/loose-types.fixture.ts'
 import {
   compareValues,
@@ -74,7 +74,8 @@ async function verifyQuery(model: Model, reader: Running, name: string, value: u
   const { app, release, type } = reader
   const index = release.indexes[name] as Index
   const { listed, areReadable, isKnowable, mustBeComplete } = expectation(model, release, index, value)
-  const match = (value === undefined ? range({}) : value.length === 1 ? value[0] : value) as never
+  const elements = value?.map(element => element ?? isNull)
+  const match = (elements === undefined ? range({}) : elements.length === 1 ? elements[0] : elements) as never
   const subject = `${name} ${JSON.stringify(index)} = ${value?.map(String)}`
   const plain = (page: readonly { key: string; state: object }[]) =>
     page.map(({ key, state }) => ({ key, state }))

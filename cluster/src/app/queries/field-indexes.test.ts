@@ -8,6 +8,7 @@ import { type Actor, actor, type ValueOf } from '../model/actors/definition.ts'
 import { collection } from '../model/collections/collection.ts'
 import { encode, hasNull } from '../model/indexes/encoding.ts'
 import { identityOf, isSameIndex } from '../model/indexes/identity.ts'
+import { type IsNull, isNull } from '../model/indexes/is-null.ts'
 import { each, unique } from '../model/indexes/markers.ts'
 import { range } from '../model/indexes/range.ts'
 import { IndexDefinitions } from '../replica/index-definitions.ts'
@@ -45,9 +46,9 @@ const definitionsOf = (type: Actor) => {
 }
 
 test('[FI1] the compiler checks the fields, and infers the values', () => {
-  expectTypeOf<ValueOf<typeof Issue, 'assignee'>>().toEqualTypeOf<string | null>()
+  expectTypeOf<ValueOf<typeof Issue, 'assignee'>>().toEqualTypeOf<string | IsNull>()
   expectTypeOf<ValueOf<typeof Issue, 'recent'>>().toEqualTypeOf<[string, Date]>()
-  expectTypeOf<ValueOf<typeof Issue, 'city'>>().toEqualTypeOf<string | null>()
+  expectTypeOf<ValueOf<typeof Issue, 'city'>>().toEqualTypeOf<string | IsNull>()
   expectTypeOf<ValueOf<typeof Issue, 'label'>>().toEqualTypeOf<[string, string]>()
   expectTypeOf<ValueOf<typeof Issue, 'double'>>().toEqualTypeOf<number>()
   const marked = actor({
@@ -90,17 +91,17 @@ test.each([1, 2, 3])('[FI1, FI2] queries agree with a model, on members and clie
       model.delete(key)
       if (random.chance(0.8)) model.set(key, await app.get(Issue, key).create(fields))
       const reader: Application = random.pick(apps)
-      expect(keysOf(await reader.find(Issue, 'assignee', null))).toEqual(
+      expect(keysOf(await reader.find(Issue, 'assignee', isNull))).toEqual(
         matching(one => one.assignee === null),
       )
-      expect(keysOf(await reader.find(Issue, 'assignee', range({ gt: null })))).toEqual([
+      expect(keysOf(await reader.find(Issue, 'assignee', range({ gt: isNull })))).toEqual([
         ...matching(one => one.assignee === ''),
         ...matching(one => one.assignee === 'ann'),
       ])
       expect(await reader.count(Issue, 'assignee', range({ lt: 'b' }))).toBe(
         matching(one => one.assignee !== null).length,
       )
-      expect(keysOf(await reader.find(Issue, 'city', null))).toEqual(matching(one => !one.address))
+      expect(keysOf(await reader.find(Issue, 'city', isNull))).toEqual(matching(one => !one.address))
       expect(keysOf(await reader.find(Issue, 'label', ['p', 'x']))).toEqual(
         matching(one => one.project === 'p' && one.labels.includes('x')),
       )

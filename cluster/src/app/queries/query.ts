@@ -15,7 +15,8 @@ import {
   isCompound,
   keyAt,
 } from '../model/indexes/encoding.ts'
-import { checkIndex, checkIndexName, positionIn, positionsIn } from '../model/indexes/index-values.ts'
+import { checkIndexName, matchedValue, positionIn, positionsIn } from '../model/indexes/index-values.ts'
+import { resolveNulls } from '../model/indexes/is-null.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { type IndexRange, isExplicitRange, isObject } from '../model/indexes/range.ts'
 import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
@@ -54,9 +55,8 @@ export function findQuery(actor: Actor, index: string, match: unknown, paging: P
     return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging)
   }
   const { after, reverse = false } = paging
-  checkIndex(actor, index, match)
+  const value = matchedValue(actor, index, match)
   if (after !== undefined) checkKey(actor.type, after)
-  const value = match as IndexedValue
   const exact = encode(value)
   const all = { from: exact, to: `${encodeElements(value)}\x01`, reverse, exact }
   const interval = after === undefined ? all : beyond(all, exact + after)
@@ -72,10 +72,10 @@ function rangeQuery(
   checkIndexName(actor, index)
   const subject = `${actor.type}, index ${index}`
   requireExplicitRange(subject, range)
-  checkRange(subject, range, declaredIndex(actor, index).fields !== undefined)
+  const conditions = conditionsOf(subject, range, declaredIndex(actor, index).fields !== undefined)
   const header = `${actor.type}/${index}\0`
   const cursorAt = (position: string): string => Buffer.from(header + position).toString('base64url')
-  const query = { actor, prefix: '', index, interval: intervalOf(range, reverse), cursorAt }
+  const query = { actor, prefix: '', index, interval: intervalOf(conditions, reverse), cursorAt }
   if (after === undefined) return query
   const position = Buffer.from(String(after), 'base64url').toString().slice(header.length)
   if (cursorAt(position) !== after || !position.includes('\0')) {
@@ -98,21 +98,25 @@ function requireExplicitRange(subject: string, range: IndexRange<IndexedValue>):
     throw usageError(`${subject}: ${missing} is undefined: omit it for a range without that bound`)
 }
 
-function checkRange(subject: string, range: IndexRange<IndexedValue>, allowsNull: boolean): void {
-  for (const [name, value] of Object.entries(range)) {
+/** The validated conditions, with null in place of `isNull`. */
+function conditionsOf(subject: string, range: object, allowsNull: boolean): IndexRange<IndexedValue> {
+  const conditions: Record<string, unknown> = {}
+  for (const [name, given] of Object.entries(range)) {
     if (name !== 'prefix' && !bounds.some(bound => bound === name)) {
       throw usageError(`${subject}: a range has no condition ${name}: use prefix, gt, gte, lt or lte`)
     }
-    if (name === 'prefix' && !Array.isArray(value)) {
+    if (name === 'prefix' && !Array.isArray(given)) {
       throw usageError(`${subject}: prefix must be an array of leading elements, like ['acme']`)
     }
-    const invalid = value === undefined ? undefined : invalidValue(value, allowsNull)
+    conditions[name] = allowsNull ? resolveNulls(given, `${subject}: ${name}`) : given
+    const invalid = invalidValue(conditions[name], allowsNull)
     if (invalid !== undefined) {
       throw usageError(
         `${subject}: ${name} must consist of strings, finite numbers, dates, bigints or booleans, but is ${invalid}`,
       )
     }
   }
+  return conditions
 }
 
 /** [OQ3] */
@@ -123,7 +127,7 @@ function intervalOf(range: IndexRange<IndexedValue>, reverse: boolean): Interval
     const bound = range[name]
     if (bound === undefined) continue
     const isScalar = !isCompound(bound)
-    // Null has no type, so `gt: null` matches every other value.
+    // Null has no type, so `gt: isNull` matches every other value.
     if (isScalar && bound !== null) interval = intersect(interval, ...sameType(prefix, bound))
     const start = (isScalar ? prefix : '') + encodeElements(bound)
     const edge = name === 'gt' || name === 'lte' ? start + afterElements : start

@@ -21,7 +21,7 @@ import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
 import type { IndexedValue } from '../model/indexes/encoding.ts'
 import type { Obligations } from '../model/indexes/entry-changes.ts'
-import { checkIndex } from '../model/indexes/index-values.ts'
+import { matchedValue } from '../model/indexes/index-values.ts'
 import { TimerUniqueness, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
 import type { Database } from '../model/reads.ts'
@@ -35,7 +35,7 @@ import type {
 } from '../model/sagas/definition.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { TakeOptions, Transaction } from '../model/transaction.ts'
-import { findQuery } from '../queries/query.ts'
+import { findQuery, type Query } from '../queries/query.ts'
 import { type QueryPorts, TransactionQueries } from './queries.ts'
 import type { Taking } from './take.ts'
 
@@ -208,20 +208,21 @@ export class Drafts implements Transaction {
   async #take<Type extends Actor, Name extends IndexOf<Type>>(
     given: Type,
     index: Name,
-    value: ValueOf<Type, Name>,
+    match: ValueOf<Type, Name>,
     options?: TakeOptions,
   ): Promise<Taken<Type> | undefined> {
     this.#requireOpen()
     const actor = this.#ports.registry.prefer(given)
     this.#usesTake = true
-    checkIndex(actor, index, value)
+    const value = matchedValue(actor, index, match)
+    const query = findQuery(actor, index, match, {})
     checkTakeOptions(options)
     const validate = options?.validate ?? false
     if (typeof validate !== 'boolean') throw usageError('take: validate must be true or false')
     const loading = loadDefaults(this.#ports.lists.store, actor, this.#ports.caller)
     if (loading !== undefined) await loading
     const row = await (validate
-      ? this.#searchValidated(actor, index, value)
+      ? this.#searchValidated(query, index, value)
       : this.#search(actor, index, value))
     if (row === undefined) return undefined
     const key = actorIn(row)?.key ?? ''
@@ -242,8 +243,8 @@ export class Drafts implements Transaction {
   }
 
   /** [VD3] The query decides whether there is a match. The search only chooses one that other transactions have not chosen. */
-  async #searchValidated(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
-    const query = findQuery(actor, index, value, {})
+  async #searchValidated(query: Query, index: string, value: IndexedValue): Promise<string | undefined> {
+    const { actor } = query
     const passed = new Set<string>()
     for (;;) {
       const match = await this.#requireQueries().firstExcept(query, new Set([...this.#taken, ...passed]))

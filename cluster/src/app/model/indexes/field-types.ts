@@ -2,7 +2,7 @@
 
 import type { IndexElement } from '../actors/definition.ts'
 import type { Collection } from '../collections/collection.ts'
-import type { IndexedValue } from './encoding.ts'
+import type { IsNull, QueryValue } from './is-null.ts'
 
 declare const declared: unique symbol
 
@@ -49,20 +49,20 @@ type ValueAt<State, Path> = unknown extends State
     : undefined
 
 type ElementOf<Value> = unknown extends Value
-  ? IndexElement | null
+  ? IndexElement | IsNull
   : Value extends readonly (infer Element)[]
     ? ElementOf<Element>
     : Value extends IndexElement
       ? Value
-      : null
+      : IsNull
 
 type ValueOfFields<State, Fields> = Fields extends readonly unknown[]
   ? { -readonly [At in keyof Fields]: ElementOf<ValueAt<State, Fields[At]>> }
   : ElementOf<ValueAt<State, Fields>>
 
-export type AnyIndexFunction = (state: never, key: string) => IndexedValue | undefined
+export type AnyIndexFunction = (state: never, key: string) => QueryValue | undefined
 
-/** The indexes of a definition, with a function of the same values in place of each field index. */
+/** The indexes of a definition, with a function in place of each field index. Its result is what a query can pass. */
 export type AsFunctions<State, Index> = {
   [Name in keyof Index]: Index[Name] extends AnyIndexFunction
     ? Index[Name]
@@ -70,6 +70,6 @@ export type AsFunctions<State, Index> = {
         state: State,
       ) => Extract<
         ValueOfFields<State, Index[Name] extends FieldIndex<infer Fields> ? Fields : Index[Name]>,
-        IndexedValue
+        QueryValue
       >
 }

@@ -20,6 +20,7 @@ import {
   versionError,
 } from './field-index.ts'
 import { expand } from './field-values.ts'
+import { resolveNulls } from './is-null.ts'
 import { type DeclaredIndex, declaredIndex, takesKey } from './markers.ts'
 
 /** [OQ34] Of one actor in a multi-entry index. The bytes are those of the encoded values, each with the actor's key. */
@@ -185,13 +186,15 @@ export function checkIndexName({ type, definition }: Actor, name: string): void 
   }
 }
 
-/** Throws a `TypeError` if the actor has no such index, or if none can have this value. */
-export function checkIndex(actor: Actor, name: string, value: unknown): void {
+/** The value that a query asks for. Throws a `TypeError` if the actor has no such index, or if none can have this value. */
+export function matchedValue(actor: Actor, name: string, match: unknown): IndexedValue {
   checkIndexName(actor, name)
+  const subject = `${actor.type}, index ${name}: the value`
   const allowsNull = declaredIndex(actor, name).fields !== undefined
+  const value = allowsNull ? resolveNulls(match, subject) : match
   const invalid = invalidValue(value, allowsNull)
-  if (invalid === undefined) return
+  if (invalid === undefined) return value as IndexedValue
   throw usageError(
-    `${actor.type}, index ${name}: the value must be a string, a finite number, a Date, a bigint, ${allowsNull ? 'null, ' : ''}true or false, not ${invalid}`,
+    `${subject} must be a string, a finite number, a Date, a bigint, ${allowsNull ? 'isNull, ' : ''}true or false, not ${invalid}`,
   )
 }

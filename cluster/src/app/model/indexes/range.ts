@@ -1,6 +1,7 @@
 /** [OQ31] Ranges of index values, which can be told apart from the objects in a request. */
 import { usageError } from '@synod/runtime/protocol'
-import type { IndexedValue, IndexKey } from './encoding.ts'
+import type { IndexKey } from './encoding.ts'
+import type { QueryValue } from './is-null.ts'
 
 type Leading<Value> = Value extends readonly [...infer Rest, unknown]
   ? Readonly<Value> | Leading<Rest>
@@ -11,7 +12,7 @@ type Bound<Value> = Value extends readonly (infer Element)[] ? Element | Leading
 
 /**
  * The argument of `range`: the index values that satisfy all given conditions. A bound applies to the element after
- * `prefix`, and matches only values of its own type; `gt: null` matches all but null. An array as a bound is compared with the leading elements.
+ * `prefix`, and matches only values of its own type; `gt: isNull` matches all but null. An array as a bound is compared with the leading elements.
  */
 export interface IndexRange<Value = IndexKey> {
   /** The leading elements of a compound value. */
@@ -33,7 +34,7 @@ const brand = Symbol.for('synod.range')
  * Selects a range of an index for `find` or `count`, as in `range({ prefix: [room], gte: from, lt: to })`. `range({})` is the
  * whole index. Unlike a plain object, the result cannot come from JSON, so a client cannot pass it in place of a value.
  */
-export function range<const Conditions extends IndexRange<IndexedValue>>(
+export function range<const Conditions extends IndexRange<QueryValue>>(
   conditions: Conditions & { readonly [Name in Exclude<keyof Conditions, keyof IndexRange>]: never },
 ): Conditions {
   // The copy would lose inherited conditions, and then match too much.
