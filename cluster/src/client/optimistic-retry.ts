@@ -20,6 +20,8 @@ export interface Attempt<Result> {
   readonly result: Result
   /** The checks of what it read, and its changes. Empty if there is nothing to commit. */
   readonly operations: readonly Operation[]
+  /** [VD6] After a conflict, the next attempt probably reads no range, so it is worth trying once without a hold. */
+  readonly defersHold?: boolean
 }
 
 /** A value as it was read. `version` 0: the key does not exist. An uncommitted write of a batch has a negative version. */
@@ -106,6 +108,7 @@ export async function untilCommitted<Result>(
   /** Of the last attempt, if it has read ranges. */
   let toHold = earlier.some(hasRanges) ? earlier : undefined
   let held: HeldReads | undefined
+  let hasDeferredHold = false
   try {
     for (;;) {
       const keys = [...claimed.values()]
@@ -117,9 +120,11 @@ export async function untilCommitted<Result>(
       // An attempt that the deadline interrupts would hide the cause, and leave its outcome unknown.
       if (!conflicts.isEmpty && leftMs <= Math.min(tookMs, maxReserveMs)) break
       const run = (): Promise<Attempt<Result>> => attempt(prefetched)
-      const { result, operations } = await (toHold === undefined
-        ? run()
-        : retryRanges(run, committer, { held, toHold, failedRetries }))
+      const {
+        result,
+        operations,
+        defersHold = false,
+      } = await (toHold === undefined ? run() : retryRanges(run, committer, { held, toHold, failedRetries }))
       if (operations.every(operation => isSeenIn(snapshot, operation))) return result
       if (claimed.size === 0 && held === undefined && committer.paces?.mustClaim(operations) === true) {
         claim(contendedIn(operations))
@@ -142,7 +147,8 @@ export async function untilCommitted<Result>(
       committer.onConflict?.()
       if (toHold !== undefined && hasRanges(last)) failedRetries += 1
       tookMs = leftMs - committer.leftMs()
-      toHold = operations.some(hasRanges) ? operations : undefined
+      toHold = operations.some(hasRanges) && (hasDeferredHold || !defersHold) ? operations : undefined
+      hasDeferredHold ||= defersHold
       if (operations.every(isCheck)) {
         giveUp()
         claimed.clear()

@@ -17,8 +17,8 @@ import type { SignalOutcome } from './sagas/waits.ts'
 /** The options of `take`. */
 export interface TakeOptions {
   /**
-   * Makes an empty result serializable: if an actor gains the value before the commit, the transaction runs again.
-   * Default: false.
+   * Whether the commit checks an empty result: if an actor has gained the value meanwhile, the transaction runs again. By default,
+   * it does if the transaction writes. With true, it always does. With false, concurrent transactions can each create the missing actor.
    */
   readonly validate?: boolean | undefined
 }
@@ -41,8 +41,8 @@ export interface Transaction extends Database {
    * Selects one of the actors that have `value` in an index. To claim it, call a method that changes that value: of
    * the transactions that do so concurrently, one commits and the others run again.
    *
-   * Resolves to undefined if no actor matched at some time during this attempt. With `replicas`, that time may differ
-   * between replication groups. With `validate: true`, the commit checks that there is still no match.
+   * Resolves to undefined if no actor matches. If the transaction writes, its commit checks that there is still no match, so
+   * "take, or else create" creates one actor.
    *
    * @example
    * const courier = await tx.take(Courier, 'free', 'north')

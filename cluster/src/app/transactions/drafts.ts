@@ -106,6 +106,8 @@ export class Drafts implements Transaction {
   #queries: TransactionQueries | undefined
   #hasEnded = false
   #usesTake = false
+  /** [VD4] Whether the commit checks a `take` only because the transaction writes. `end` sets it. */
+  checksEmptyTake = false
 
   constructor(ports: DraftPorts) {
     this.#ports = ports
@@ -217,13 +219,15 @@ export class Drafts implements Transaction {
     const value = matchedValue(actor, index, match)
     const query = findQuery(actor, index, match, {})
     checkTakeOptions(options)
-    const validate = options?.validate ?? false
-    if (typeof validate !== 'boolean') throw usageError('take: validate must be true or false')
+    // An attempt with a hold cannot search, and only the commit makes the result of its query current.
+    const validate = options?.validate ?? (isUnderHold(this.#ports.ahead) || undefined)
+    if (validate !== undefined && typeof validate !== 'boolean')
+      throw usageError('take: validate must be true or false')
     const loading = loadDefaults(this.#ports.lists.store, actor, this.#ports.caller)
     if (loading !== undefined) await loading
-    const row = await (validate
-      ? this.#searchValidated(query, index, value)
-      : this.#search(actor, index, value))
+    let row = validate ? undefined : await this.#search(actor, index, value)
+    if (row === undefined && validate !== false)
+      row = await this.#searchValidated(query, index, value, validate === undefined)
     if (row === undefined) return undefined
     const key = actorIn(row)?.key ?? ''
     return { ...this.get(given, key), key } as unknown as Taken<Type>
@@ -243,13 +247,24 @@ export class Drafts implements Transaction {
   }
 
   /** [VD3] The query decides whether there is a match. The search only chooses one that other transactions have not chosen. */
-  async #searchValidated(query: Query, index: string, value: IndexedValue): Promise<string | undefined> {
+  async #searchValidated(
+    query: Query,
+    index: string,
+    value: IndexedValue,
+    isForWrites: boolean,
+  ): Promise<string | undefined> {
     const { actor } = query
     const passed = new Set<string>()
     for (;;) {
-      const match = await this.#requireQueries().firstExcept(query, new Set([...this.#taken, ...passed]))
+      const match = await this.#requireQueries().firstExcept(
+        query,
+        new Set([...this.#taken, ...passed]),
+        isForWrites,
+      )
       if (match === undefined) return undefined
-      const chosen = passed.size === 0 ? await this.#search(actor, index, value) : undefined
+      // [TQ10] A search waits for prepared transactions, which may be waiting for this attempt's hold.
+      const maySearch = passed.size === 0 && !isUnderHold(this.#ports.ahead)
+      const chosen = maySearch ? await this.#search(actor, index, value) : undefined
       if (chosen !== undefined) return chosen
       const draft = this.#ports.backlogs.requireCurrent(await this.#draftOf(actor, actorIn(match)?.key ?? ''))
       passed.add(match)
@@ -349,6 +364,8 @@ export class Drafts implements Transaction {
   async end(): Promise<readonly Draft[]> {
     this.close()
     const drafts = await Promise.all(this.#drafts.values())
+    if (this.#queries !== undefined && drafts.some(draft => draft.isChanged))
+      this.checksEmptyTake = this.#queries.validateEmptyTakes()
     const added = drafts.flatMap(uniqueEntriesAddedBy)
     if (added.length > 0) await this.#requireQueries().requireUnique(added)
     return drafts

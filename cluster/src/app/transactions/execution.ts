@@ -339,6 +339,7 @@ class Execution<Result> {
       result,
       operations,
       changed,
+      defersHold: drafts.checksEmptyTake,
       afterCommit: drafts.afterCommit,
       shareable: isShareable ? operations : undefined,
       waitedMs,

@@ -24,6 +24,8 @@ export class TransactionQueries {
   readonly #own = new OwnWrites()
   readonly #ranges: RangeReader
   readonly #reader: TransactionReader
+  /** [VD4] The empty ranges that only a commit with writes checks, by type, index and value. */
+  readonly #emptyTakes = new Map<string, RangeReader>()
 
   constructor(ports: QueryPorts, opened: readonly Draft[]) {
     const { read, requireOpen, pace } = ports
@@ -46,13 +48,31 @@ export class TransactionQueries {
     return this.#reader.known(row)
   }
 
-  /** The row of the first other match. The range is validated only if there is none, so that takers do not conflict. */
-  async firstExcept(query: Query, rows: ReadonlySet<string>): Promise<string | undefined> {
+  /**
+   * The row of the first other match. The range is validated only if there is none, so that takers do not conflict. With
+   * `isForWrites`, that also needs a call of `validateEmptyTakes`.
+   */
+  async firstExcept(
+    query: Query,
+    rows: ReadonlySet<string>,
+    isForWrites: boolean,
+  ): Promise<string | undefined> {
+    const id = JSON.stringify([query.actor.type, query.index, query.interval.from])
+    // The check of the earlier read covers this one.
+    if (isForWrites && this.#emptyTakes.has(id)) return undefined
     const ranges = new RangeReader(this.#ports)
     const { items } = await ranges.page(query, rows.size + 1, 0, this.#own.within(query), true)
     const match = items.find(({ row }) => !rows.has(row))?.row
-    if (match === undefined) this.#ranges.adopt(ranges)
-    return match
+    if (match !== undefined) return match
+    if (isForWrites) this.#emptyTakes.set(id, ranges)
+    else this.#ranges.adopt(ranges)
+    return undefined
+  }
+
+  /** Returns whether there are any. */
+  validateEmptyTakes(): boolean {
+    for (const ranges of this.#emptyTakes.values()) this.#ranges.adopt(ranges)
+    return this.#emptyTakes.size > 0
   }
 
   duplicatesAmong(entries: readonly UniqueEntry[]): Promise<UniqueEntry[]> {
