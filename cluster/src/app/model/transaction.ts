@@ -57,8 +57,8 @@ export interface Transaction extends Database {
     options?: TakeOptions,
   ): Promise<Taken<Type> | undefined>
   /**
-   * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default a day after
-   * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
+   * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default 7 days after
+   * the saga has completed. Throws a `TypeError` if the key was used with other arguments.
    */
   run<Of extends Steps>(saga: Saga<Of> & NotAnActor, key: string, ...input: RunInput<Of>): Promise<void>
   /** Like `app.start`, but the run starts only if this transaction commits. Resolves to its key. */
