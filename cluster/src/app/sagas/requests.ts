@@ -7,8 +7,10 @@ import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'
+import { KeyErased } from '../model/erasure/errors.ts'
 import { requireNotErased, requireSagaNotErased } from '../model/erasure/tombstones.ts'
 import type { OnceActor } from '../model/idempotency/once.ts'
+import { storedRequest } from '../model/jobs/arguments.ts'
 import { type StartOptions, startOptionNames, typeOf } from '../model/jobs/definition.ts'
 import { dedupeActor } from '../model/jobs/rows.ts'
 import {
@@ -50,6 +52,8 @@ type StartMode = 'claim' | 'wait' | 'replace'
 
 /** [SG39] */
 const maxFollowDelayMs = 500
+/** Leaves space in a key for the suffix of a parked request, and in a message for the remedy. */
+const maxStemLength = 700
 
 export class SagaRequests implements SagaCommands {
   readonly #registry: Registry
@@ -171,10 +175,30 @@ export class SagaRequests implements SagaCommands {
       target.key,
       parent ? { ...start, parent } : start,
       span,
-    )
+    ).catch((error: unknown) => {
+      const isKeyUsed = error instanceof KeyErased || Object(error).code === 'SYNOD_KEY_REUSED'
+      if (options !== storedRequest || !isKeyUsed) throw error
+      return this.#park({ ...target, saga }, start, error instanceof KeyErased, span)
+    })
     // [SG41] Children go through their lane, so that a fan-out uses all workers.
     if (parent !== undefined && readinessOf(saga.type, started.journal) !== undefined) return
     target.afterCommit(() => this.#engine.assign(started))
+  }
+
+  /** [JB60] The new key extends the requested one, so that the run belongs to the same tenant. */
+  #park(
+    { tx, saga, key }: SagaTarget,
+    start: Start,
+    isErased: boolean,
+    span?: CallSpan,
+  ): Promise<Assignment> {
+    const stem = key.slice(0, maxStemLength).toWellFormed()
+    const cause = isErased ? 'before its tenant was erased' : 'with other arguments'
+    const parkReason =
+      `the requested key ${stem} was already used ${cause}, so this run has not begun. ` +
+      'Use retry to run it under its new key, or cancel it'
+    const ownKey = `${stem}/parked-${this.#ports.environment.unique()}`
+    return this.#startIn(tx, saga, ownKey, { ...start, parkReason }, span, 'wait')
   }
 
   #require(method: string, given: Saga): Saga {

@@ -58,7 +58,7 @@ test('[WT4, WT8] a failing handler backs off, starts nothing, and can be cancell
     expect([await plan.fired(), await ledger.dates()]).toEqual([[], []])
   }))
 
-test('[WT8, WT9] requests are bounded and survive deletion, and a reused key is reported', () =>
+test('[WT8, WT9] requests are bounded and survive deletion, and a reused key parks its run', () =>
   play(async ({ app, plan, ledger, jump, log }) => {
     await expect(plan.close(['x'.repeat(9_000)])).rejects.toThrow('exceed 8192 bytes')
     await expect(plan.close(Array.from({ length: 101 }, (_, n) => `${n}`))).rejects.toThrow(
@@ -67,7 +67,7 @@ test('[WT8, WT9] requests are bounded and survive deletion, and a reused key is 
     await plan.close(['first', 'first', 'second'])
     await jump(0)
     expect(await ledger.dates()).toEqual(['first'])
-    expect(log).toEqual([expect.stringContaining('other arguments')])
+    expect(log).toEqual([expect.stringMatching(/is parked.*other arguments/)])
     expect(JSON.stringify(await app.list(Plan, ''))).not.toContain('fired')
   }))
 

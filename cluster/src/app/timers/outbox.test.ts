@@ -1,6 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, test } from 'vitest'
-import { type Application, actor, saga, simulate, Unavailable } from '../index.ts'
+import { describe, expect, test } from 'vitest'
+import {
+  type Application,
+  actor,
+  job,
+  queue,
+  type Saga,
+  saga,
+  simulate,
+  Unavailable,
+  workflow,
+} from '../index.ts'
 import { play } from './cluster.fixture.ts'
 
 const sent = new Set<string>()
@@ -103,3 +113,74 @@ test.each([{ from: 1 }, { from: 3, clients: 2 }])(
       },
     ),
 )
+
+type Payment = { amount: number }
+const paid: number[] = []
+const pay = ({ amount }: Payment): void => void paid.push(amount)
+const type = 'payouts'
+const serial = queue({ name: 'bank', perKey: { concurrency: 1 } })
+
+describe.each<[string, unknown]>([
+  ['a job', job({ type, run: pay })],
+  ['a job with a queue key', job({ type, queue: serial, queueKey: () => 'ann', run: pay })],
+  [
+    'a saga that begins with a wait',
+    saga({
+      type,
+      steps: { hold: { wait: 'go', timeoutMs: 100, onTimeout: 'continue' }, pay: { call: pay } },
+    }),
+  ],
+  ['a workflow', workflow({ type, run: (ctx, args: Payment) => ctx.step('pay', () => pay(args)) })],
+])('%s', (_, defined) => {
+  const Payout = defined as Saga
+  const Account = actor({
+    type: 'accounts',
+    state: () => ({}),
+    timers: { fee: (_account, { run }) => run(Payout, 'acme/1', { amount: 3 } as never) },
+    on: {
+      withdraw: (_account, [key, amount]: [string, number], { run }) => run(Payout, key, { amount } as never),
+      charge: (_account, _args, { timer }) => timer('fee', 0),
+    },
+  })
+  const code = { actors: [Account], runs: [Payout] }
+  const parkedIn = async (app: Application) => {
+    const { runs } = await app.sagas.list({ type, state: 'parked' })
+    const all = await Promise.all(runs.map(({ key }) => app.sagas.status(Payout, key)))
+    return new Map(all.map(status => [(status?.args as Payment | undefined)?.amount, status]))
+  }
+
+  test('[JB60] is parked if its key has other arguments, and delays no other request', () =>
+    play(async ({ app, jump }) => {
+      paid.length = 0
+      const ann = app.get(Account, 'ann')
+      for (const amount of [10, 10, 25]) await ann.withdraw(['acme/1', amount])
+      await ann.charge()
+      await jump(0)
+      await ann.withdraw(['acme/2', 1])
+      await jump(0)
+      const parked = await parkedIn(app)
+      expect([paid, [...parked.keys()].sort()]).toEqual([
+        [10, 1],
+        [25, 3],
+      ])
+      expect(parked.get(25)?.waitingFor).toMatch(/acme\/1 was already used with other arguments.*retry/)
+      await app.sagas.retry(Payout, parked.get(25)?.key as string)
+      await app.sagas.cancel(Payout, parked.get(3)?.key as string)
+      await jump(0)
+      expect([paid, (await parkedIn(app)).size]).toEqual([[10, 1, 25], 0])
+    }, code))
+
+  test('[JB60] is parked if its key was erased, and can be erased with its tenant', () =>
+    play(async ({ app, jump }) => {
+      paid.length = 0
+      const key = 'acme/'.padEnd(900, 'x')
+      await app.get(Account, 'ann').withdraw([key, 10])
+      await jump(0)
+      await app.erase('acme/')
+      await app.get(Account, 'ann').withdraw([key, 25])
+      await jump(0)
+      expect((await parkedIn(app)).get(25)?.waitingFor).toMatch(/its tenant was erased.*cancel it$/)
+      await app.erase('acme/', { cancelSagas: true })
+      expect([paid, (await app.sagas.list({ type })).runs]).toEqual([[10], []])
+    }, code))
+})

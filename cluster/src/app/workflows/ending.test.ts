@@ -169,6 +169,8 @@ test('[WF13] continueAs clears the history, keeps signals and the stream, and ch
       'flows/a/send#1@1',
       'flows/a/send#1@2',
     ])
+    expect(await cluster.run('a', { seen: range(2) })).toMatchObject({ code: 'SYNOD_KEY_REUSED' })
+    expect(await cluster.run()).toEqual(range(3))
   }))
 
 async function restartFailed(cluster: Cluster): Promise<void> {

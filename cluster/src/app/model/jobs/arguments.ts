@@ -30,6 +30,6 @@ export function parseArgs(
 
 /**
  * The options of `tx.run` for a request that a schedule or an outbox has stored. No caller is left to receive `Invalid`,
- * so the run starts, and its worker reports the cause. @internal
+ * so the run starts, and its worker reports the cause. If its key is unavailable, it is parked under another one. @internal
  */
 export const storedRequest: Record<never, never> = Object.freeze({})

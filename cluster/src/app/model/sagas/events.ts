@@ -19,6 +19,8 @@ export interface Start {
   readonly maxWaitMs?: number | undefined
   /** The key of the run that must end first. */
   readonly predecessor?: string | undefined
+  /** [JB60] If set, the run does not begin until an operator retries it. */
+  readonly parkReason?: string | undefined
   /** [SG24] Those that arrived before the start. */
   readonly signals?: readonly Signal[] | undefined
 }

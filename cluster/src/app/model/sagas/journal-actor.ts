@@ -211,8 +211,7 @@ export function journalActor(
       start(state, request: StartRequest, context: Context): StoredJournal {
         const existing = decodeJournal(state)
         if (existing !== undefined) {
-          // [WF13] `continueAs` has replaced the arguments.
-          if (existing.workflow?.epoch || hasArguments(existing, request.args)) return existing
+          if (hasArguments(existing, request.args)) return existing
           const message = `${type} ${context.key} was already started with other arguments: use another key`
           throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
         }
@@ -393,6 +392,8 @@ function keepsFailing({ failingSinceMs, failures = 0, undoFailures = 0 }: StepRe
 }
 
 function hasArguments({ args, argsDigest, workflow }: StoredJournal, given: Json): boolean {
+  // `continueAs` has replaced the arguments. Up to 0.7.0, it kept no digest of them (WF13).
+  if (workflow?.epoch) return workflow.startDigest === undefined || workflow.startDigest === digestOf(given)
   const digest = argsDigest ?? workflow?.movedArgs?.digest
   return digest === undefined ? valuesEqual(args, given) : digest === digestOf(given)
 }

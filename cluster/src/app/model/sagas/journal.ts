@@ -63,7 +63,8 @@ export interface StepSpec {
   readonly retired?: boolean | undefined
 }
 
-export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error' | 'replay'
+/** `key`: the run has not begun, because its requested key was used (JB60). */
+export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error' | 'replay' | 'key'
 
 /** Missing counters are 0. */
 export interface StepRecord extends StepSpec {

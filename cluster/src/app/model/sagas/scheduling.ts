@@ -42,7 +42,9 @@ export function schedule(journal: Journal, out: SagaEffects): true {
   if (steps.length === 0) out.retain(periodOfRun(journal))
   // [QU2] A deployment can add `byKey`, so that an admitted call is not repeated after all.
   for (const step of steps) if (step.slot === 'admitted' && !usesQueue(journal, step)) delete step.slot
-  for (const step of steps) if (usesQueue(journal, step) && !isWaiting(journal)) enqueue(journal, step, out)
+  // A ticket would hold back the later runs of its queue key, although this run may never begin (JB60).
+  for (const step of steps)
+    if (usesQueue(journal, step) && !isWaiting(journal) && step.parked !== 'key') enqueue(journal, step, out)
   if (journal.lease !== null) return true
   issueUndoTickets(journal, out)
   const delays = steps.flatMap(({ backoffMs }) => backoffMs ?? [])

@@ -31,6 +31,7 @@ import {
   outstanding,
   type SagaFailure,
   type Signal,
+  type StepRecord,
   sagaLimits,
 } from './journal.ts'
 import { ticketsOf } from './lanes.ts'
@@ -38,7 +39,7 @@ import { resetForRestart, unconfirmedStep } from './restart.ts'
 import { failureCounter, resume, schedule } from './scheduling.ts'
 import { passStartDate, recordStartDate } from './start-date.ts'
 import { dropRecordsOfClosedSteps } from './step-transactions.ts'
-import { clearErrors, conclude, fail, resetReport } from './step-transitions.ts'
+import { clearErrors, conclude, fail, park, resetReport } from './step-transitions.ts'
 import { holdBehind, onSuccession } from './succession.ts'
 import { onOutcome, onOverdue } from './task-outcomes.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
@@ -78,7 +79,8 @@ export function startSaga(start: Start, out: SagaEffects): Journal {
     out.setTimer('wait', { at: atMs })
   }
   recordStartDate(journal, start, out)
-  if (start.predecessor !== undefined) holdBehind(journal, start.predecessor, out)
+  if (start.parkReason !== undefined) park(journal, journal.steps[0] as StepRecord, 'key', start.parkReason)
+  else if (start.predecessor !== undefined) holdBehind(journal, start.predecessor, out)
   else if (
     atMs !== undefined ||
     (journal.isDue && (journal.steps[0]?.kind === 'wait' || journal.steps[0]?.queue))

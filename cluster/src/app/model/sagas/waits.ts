@@ -51,6 +51,8 @@ export function advanceWaits(journal: Journal, out: SagaEffects): void {
   ) {
     const [step] = outstanding(journal)
     if (step?.kind !== 'wait' || needsEvaluation(step) || step.inputDigest !== undefined) return
+    // The end of the wait would resume a run that only an operator may begin (JB60).
+    if (step.parked === 'key') return
     if (!consumeSignal(journal, step)) {
       const due = step.atMs === undefined ? step.waitTimeoutMs : { at: step.atMs }
       if (step.state === 'pending' && due !== undefined) out.setTimer('wait', due)

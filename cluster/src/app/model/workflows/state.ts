@@ -149,6 +149,8 @@ export interface WorkflowState {
   movedArgs?: { readonly digest: string; readonly heapBytes: number } | undefined
   /** [WF13] How often it has continued. */
   epoch: number
+  /** Of the arguments with which it was started, once it has continued. */
+  startDigest?: string | undefined
   /** `ctx.now()` before the first entry. */
   beganMs?: number | undefined
   /** [WF12] The entries from this index on have been passed to compensation. */

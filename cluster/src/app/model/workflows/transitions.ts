@@ -1,4 +1,5 @@
 import { assert } from '@synod/runtime/protocol'
+import { digestOf } from '../sagas/digest.ts'
 import type { Failed, SagaEffects } from '../sagas/events.ts'
 import {
   isDormant,
@@ -221,6 +222,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
     Object.assign(body, { state: 'done', result: action.result })
     workflow.open = []
   } else if (action.type === 'continue') {
+    if (workflow.epoch === 0) workflow.startDigest = workflow.movedArgs?.digest ?? digestOf(journal.args)
     setArgs(journal, action.args)
     body.version = action.version
     Object.assign(workflow, {
