@@ -7,6 +7,7 @@ import { SynodError, withCode } from '@synod/runtime/protocol'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { codeOf } from '../process/failure.ts'
 import { next, Shelf } from './app.fixture.ts'
+import { environment } from './application/releasable-timers.ts'
 import { join } from './join/join.ts'
 import { TimerScheduler } from './timers/timer-scheduler.ts'
 
@@ -39,10 +40,25 @@ test('[AP114] in a build, a member starts on first use, and without background w
   expect(warn.mock.calls).toEqual([[expect.stringContaining('SYNOD_USED_IN_BUILD')]])
 })
 
+test('[AP115] join waits for a holder that has not begun to leave', async () => {
+  mkdirSync(data)
+  const release = tryLockFolder(data)
+  const { sleep } = environment
+  vi.spyOn(environment, 'sleep').mockImplementationOnce(ms => sleep(ms).then(release))
+  const app = await join({ actors: [Shelf], data, deadlineMs: 60_000 })
+  await app
+    .get(Shelf, 'a')
+    .take({ by: 'ann' })
+    .finally(() => app.leave())
+})
+
 test('[AP115] a locked folder stays unchanged, and the error recommends connect', async () => {
   mkdirSync(`${data}/restoring`, { recursive: true })
   const release = tryLockFolder(data)
+  let nowMs = 0
+  const clock = vi.spyOn(environment, 'nowMs').mockImplementation(() => (nowMs += 2_000))
   await expect(join({ actors: [], data })).rejects.toThrow(/in use by another process.*connect\(/)
+  clock.mockRestore()
   expect(readdirSync(data)).toEqual(['node.lock', 'restoring'])
   release?.()
   const store = openSqlite(data)

@@ -15,17 +15,19 @@ import type { IdempotencyOptions } from '../model/idempotency/records.ts'
 /** Exists while the holder of the lock shuts down. One that is killed leaves it behind for the next holder to delete. */
 const leavingFile = 'node.leaving'
 const maxLeaveWaitMs = 60_000
+/** `pm2 reload` starts the successor a few seconds before it signals the old process. */
+const maxLockWaitMs = 10_000
 const leavingPollMs = 50
 /** An attempt to lock blocks the event loop, so it is repeated less often than the check of the file. */
 const lockRetryMs = 2_000
 
-/** [AP115] Adds the lock to `resources`. It waits only for a holder that is shutting down. */
+/** [AP115] Adds the lock to `resources`. It waits longer for a holder that is shutting down. */
 export async function lockFolder(data: string, resources: { add(release: () => void): void }): Promise<void> {
   const notice = join(data, leavingFile)
   const removeNotice = (): void => {
     if (existsSync(notice)) rmSync(notice)
   }
-  const dueAt = environment.nowMs() + maxLeaveWaitMs
+  const startedAt = environment.nowMs()
   for (;;) {
     const wasLeaving = existsSync(notice)
     const unlock = tryLockFolder(data)
@@ -34,14 +36,16 @@ export async function lockFolder(data: string, resources: { add(release: () => v
       resources.add(removeNotice)
       return removeNotice()
     }
-    if (!wasLeaving && !existsSync(notice)) throw folderInUse(data)
-    if (environment.nowMs() >= dueAt)
+    const waitedMs = environment.nowMs() - startedAt
+    if (!wasLeaving && !existsSync(notice) && waitedMs >= maxLockWaitMs) throw folderInUse(data)
+    if (waitedMs >= maxLeaveWaitMs)
       throw new Failure(
         `the data folder ${data} is in use by another process, which has not finished its shutdown within ` +
           `${maxLeaveWaitMs / 1_000} s. Wait for that process, or kill it.`,
       )
     const retryAt = environment.nowMs() + lockRetryMs
-    while (existsSync(notice) && environment.nowMs() < retryAt) await environment.sleep(leavingPollMs)
+    while (existsSync(notice) === wasLeaving && environment.nowMs() < retryAt)
+      await environment.sleep(leavingPollMs)
   }
 }
 
