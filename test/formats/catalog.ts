@@ -42,6 +42,7 @@ import type { StoredConstraint } from '../../cluster/src/app/model/indexes/const
 import type { DedupeState, ScheduleState } from '../../cluster/src/app/model/jobs/rows.ts'
 import type { QueueState } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import type { StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
+import type { StoredCursors } from '../../cluster/src/app/model/values/pages.ts'
 import type { HistoryEntry, StreamEntry } from '../../cluster/src/app/model/workflows/state.ts'
 import type { readEntries } from '../../cluster/src/app/queries/entries.ts'
 import type { counterIndex, keyIndex } from '../../cluster/src/app/replica/index-definitions.ts'
@@ -141,6 +142,7 @@ export interface DeclaredTypes {
   'library collection entry': EntryRow
   'library collection marker': Marker
   'library erasure marker': ErasureRow
+  'library row with pages': StoredCursors
   'library idempotency record': OnceRecord
   'library call record': CallRecord
   'library constraint': StoredConstraint

@@ -15,7 +15,7 @@ import type { EntriesOptions, FilterOptions, Listed, LiveListOptions, QueryDatab
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
 import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
-import { bounded, checkListOptions } from '../queries/list.ts'
+import { bounded, checkListOptions, listing } from '../queries/list.ts'
 import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
 import { addCounters, exists } from '../queries/read.ts'
 import { readRunStatus } from '../queries/run-status.ts'
@@ -122,8 +122,7 @@ export function databaseOf(
     // The function may change its states, and a later pass reads the same page.
     const copy = (filter === undefined ? copyValue(page) : [...page]) as Listed<object>[]
     if (options.counters === true) await addCounters(store, query.actor, copy, undefined, caller)
-    if (page.next !== undefined) Object.defineProperty(copy, 'next', { value: page.next })
-    return Object.defineProperty(copy, 'unreadable', { value: page.unreadable }) as never
+    return listing(copy, page.unreadable, undefined, page.next) as never
   }
 
   async function read(actor: Actor, key: string): Promise<never> {

@@ -1,6 +1,7 @@
 /** [AP4] Copies of what applications hand over: nobody may change a value that somebody else holds. */
 import { types } from 'node:util'
 import { Collection } from '../collections/collection.ts'
+import { nextOf, withNext } from '../values/pages.ts'
 import { type Captured, tryCapture, Unstorable } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import { descriptorForCopy } from './counter-fields.ts'
@@ -23,7 +24,7 @@ export function captureJson(value: unknown): Captured | undefined {
   return !copy.hasTags || isPlainTree(value, new Set()) ? copy : undefined
 }
 
-/** False if a capture would separate shared parts, drop a hidden property such as the `next` of a page, or miss the size of a bigint. */
+/** False if a capture would separate shared parts, drop a hidden property such as the `unreadable` of a page, or miss the size of a bigint. */
 function isPlainTree(value: unknown, seen: Set<object>): boolean {
   if (typeof value !== 'object' || value === null) return typeof value !== 'bigint'
   if (seen.has(value)) return false
@@ -38,7 +39,7 @@ function isPlainTree(value: unknown, seen: Set<object>): boolean {
 /** A faster `copyOf` for the library's own values, which have no cycles, but often have undefined fields. */
 export function copyTree<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
-  if (Array.isArray(value)) return value.map(copyTree) as T
+  if (Array.isArray(value)) return withNext(value.map(copyTree), nextOf(value)) as T
   if (Object.getPrototypeOf(value) !== Object.prototype) return copyOf(value)
   // Spread syntax is several times slower for the many shapes of journals.
   const copy = {} as T
@@ -54,7 +55,20 @@ export function answerOf(answer: unknown, hasHandles: boolean): unknown {
   // Most methods that change something return nothing.
   if (answer === undefined || answer === null) return answer
   const told = hasHandles ? copyWithin(answer, new Map()) : answer
-  return captureJson(told)?.value ?? cloneInRealm(told)
+  return captureJson(told)?.value ?? copyCursors(told, cloneInRealm(told), new Set())
+}
+
+/** [VL3] Gives the pages in a structured clone their `next`, and returns that clone. */
+function copyCursors(source: unknown, clone: unknown, seen: Set<object>): unknown {
+  if (typeof clone !== 'object' || clone === null || ArrayBuffer.isView(clone) || seen.has(clone))
+    return clone
+  seen.add(clone)
+  if (Array.isArray(clone) && Array.isArray(source)) withNext(clone, nextOf(source))
+  const partsOf = (value: object): object => (types.isMap(value) || types.isSet(value) ? [...value] : value)
+  const sourceParts = partsOf(Object(source))
+  for (const [name, part] of Object.entries(partsOf(clone)))
+    if (typeof part === 'object') copyCursors(Reflect.get(sourceParts, name), part, seen)
+  return clone
 }
 
 /** `copies`: of the objects that were met before. Objects may refer to each other. */

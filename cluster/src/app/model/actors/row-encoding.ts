@@ -3,6 +3,7 @@
  * tags (../values/tags.ts). The stored row then has the highest possible state version as a marker, and its own in
  * `taggedForm` (VL2).
  */
+import { restoreCursors, type StoredCursors, storedCursors } from '../values/pages.ts'
 import { needsTags, tag, untag } from '../values/tags.ts'
 import type { Row } from './row.ts'
 
@@ -22,7 +23,14 @@ export function encodeRow(row: Row, stateHasTags: boolean = needsTags(row.state)
   const { state, outbox, collections, form = 1 } = row
   const hasTaggedEntries = collections !== undefined && Object.values(collections).some(head => head.isTagged)
   if (!hasTaggedEntries && !stateHasTags && (outbox === undefined || !needsTags(outbox))) return row
-  return { ...row, ...(tag({ state, outbox }) as object), form: guardVersion, taggedForm: form }
+  const values = { state, outbox }
+  return {
+    ...row,
+    ...(tag(values) as object),
+    ...storedCursors(values),
+    form: guardVersion,
+    taggedForm: form,
+  }
 }
 
 /** Returns a row without tags unchanged. */
@@ -33,7 +41,8 @@ export function decodeRow<Stored extends Row | undefined>(row: Stored): Stored {
     const state = untag(row.state)
     return ((row.taggedForm as number) > 1 ? { state, form: row.taggedForm } : { state }) as Stored
   }
-  const { form: _, taggedForm: form = 1, ...rest } = row
+  const { form: _, taggedForm: form = 1, pageCursors, ...rest }: Row & StoredCursors = row
   const outbox = row.outbox && { outbox: untag(row.outbox) }
-  return { ...rest, state: untag(row.state), ...outbox, ...(form > 1 && { form }) } as Stored
+  const values = restoreCursors({ state: untag(row.state), ...outbox }, pageCursors)
+  return { ...rest, ...values, ...(form > 1 && { form }) } as Stored
 }

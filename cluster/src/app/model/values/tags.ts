@@ -4,6 +4,7 @@
  * that it is tagged, and only then do the application's own keys of this form have an additional `$` (VL2).
  */
 import { type Json, usageError } from '@synod/runtime/protocol'
+import { nextOf, restoreCursors, storedCursors } from './pages.ts'
 import { isDate } from './value.ts'
 
 type Fields = Record<string, unknown>
@@ -22,12 +23,19 @@ export function hasTagKeys(json: unknown): boolean {
   return Object.entries(json).some(([name, part]) => isTagKey(name) || hasTagKeys(part))
 }
 
-/** Whether JSON cannot express a storable value. `JSON.stringify` preserves any string, unlike the store. */
-export function needsTags(value: unknown, checksStrings = true): boolean {
-  if (typeof value === 'string') return checksStrings && !value.isWellFormed()
+/**
+ * Whether JSON cannot express a storable value. Without `isForStore`, the question concerns a text from `JSON.stringify`, which
+ * preserves any string, and has no place for the cursor of a page.
+ */
+export function needsTags(value: unknown, isForStore = true): boolean {
+  if (typeof value === 'string') return isForStore && !value.isWellFormed()
   if (typeof value !== 'object' || value === null) return typeof value === 'bigint'
-  if (Array.isArray(value)) return value.some(part => part === undefined || needsTags(part, checksStrings))
-  for (const name in value) if (needsTags((value as Fields)[name], checksStrings)) return true
+  if (Array.isArray(value))
+    return (
+      (isForStore && nextOf(value) !== undefined) ||
+      value.some(part => part === undefined || needsTags(part, isForStore))
+    )
+  for (const name in value) if (needsTags((value as Fields)[name], isForStore)) return true
   return isDate(value)
 }
 
@@ -149,13 +157,13 @@ export function asJson(value: unknown): Json {
 
 /** Returns one of the library's own objects as JSON, with the field `isTagged` if it has tags. */
 export function encodeRecord(record: object): Json {
-  return needsTags(record) ? tag({ ...record, isTagged: true }) : (record as Json)
+  return needsTags(record) ? tag({ ...record, ...storedCursors(record), isTagged: true }) : (record as Json)
 }
 
 export function decodeRecord<Decoded>(stored: unknown): Decoded {
   if ((stored as Fields | null | undefined)?.isTagged !== true) return stored as Decoded
-  const { isTagged: _, ...record } = stored as Fields
-  return untag(record) as Decoded
+  const { isTagged: _, pageCursors, ...record } = stored as Fields
+  return restoreCursors(untag(record) as Decoded, pageCursors)
 }
 
 /** Lets a large record wait outside the heap. */
@@ -167,6 +175,9 @@ export function fromBuffer<Decoded>(buffer: Buffer): Decoded {
   return decodeRecord(JSON.parse(buffer.toString()))
 }
 
+/** An estimate for the path and the field names of a `PageCursor`. */
+const cursorEntryBytes = 100
+
 /** The store's `sizeOf` for the tagged form of a value, without building that form. */
 export function storedSizeOf(value: unknown): number {
   if (typeof value === 'string') return value.isWellFormed() ? value.length + 2 : sizeOfTag(value)
@@ -175,7 +186,8 @@ export function storedSizeOf(value: unknown): number {
   let size = 2
   if (Array.isArray(value)) {
     for (const part of value) size += 1 + (part === undefined ? sizeOfTag(part) : storedSizeOf(part))
-    return size
+    const next = nextOf(value)
+    return next === undefined ? size : size + next.length + cursorEntryBytes
   }
   for (const name of Object.keys(value))
     size +=

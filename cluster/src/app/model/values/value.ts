@@ -1,9 +1,10 @@
 /**
  * Validates, copies, measures and compares the values that an application stores (SPEC.md). A value is JSON, but may also contain
- * dates, bigints, `undefined` in arrays, and strings with unpaired surrogates. `tags.ts` has their stored form.
+ * dates, bigints, pages, `undefined` in arrays, and strings with unpaired surrogates. `tags.ts` has their stored form.
  */
 import { types } from 'node:util'
 import { type Flaw, flawOf, flawText, usageError } from '@synod/runtime/protocol'
+import { nextOf, withNext } from './pages.ts'
 
 /** The store's limit for JSON. A row may be a few levels deeper, which leaves space for tags. */
 export const maxDepth = 64
@@ -107,7 +108,9 @@ function tryCopyArray(array: readonly unknown[], levels: number, found: Captured
     }
     copy.push(part)
   }
-  return copy
+  const next = nextOf(array)
+  found.hasTags ||= next !== undefined
+  return withNext(copy, next)
 }
 
 function tryCopyFields(fields: Fields, levels: number, found: Captured): unknown {
@@ -134,7 +137,7 @@ function rejected(part: unknown): Unstorable {
 /** For a value that is known to be storable. The copy omits the fields that are undefined. */
 export function copyValue(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
-  if (Array.isArray(value)) return value.map(copyValue)
+  if (Array.isArray(value)) return withNext(value.map(copyValue), nextOf(value))
   const names = Object.keys(value)
   if (names.length === 0 && isDate(value)) return new Date(value.getTime())
   const copy: Fields = {}
@@ -151,7 +154,7 @@ export function valuesEqual(one: unknown, other: unknown): boolean {
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false
   if (Array.isArray(one) || Array.isArray(other)) {
     if (!Array.isArray(one) || !Array.isArray(other) || one.length !== other.length) return false
-    return one.every((part, at) => valuesEqual(part, other[at]))
+    return nextOf(one) === nextOf(other) && one.every((part, at) => valuesEqual(part, other[at]))
   }
   const names = Object.keys(one)
   if (names.length !== Object.keys(other).length) return false
