@@ -5,10 +5,10 @@ import { z } from 'zod'
 import { encode, type MutateRequest } from '../../browser/protocol.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
-import { NewerState } from '../model/actors/row.ts'
 import type { FunctionName } from '../model/function-names.ts'
 import { decodeOnce, runOnce } from '../model/idempotency/once.ts'
 import { mutationKeyInfix, ResultExpired } from '../model/idempotency/records.ts'
+import { needsNewerCode } from '../queries/readable.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { type AnyFunction, type LiveCaller, query } from './definition.ts'
 import type { EndpointLog } from './endpoint-log.ts'
@@ -123,7 +123,7 @@ export async function runMutation(
 /** Undefined if the mutation itself has failed. */
 function verdictOf(error: unknown, name: string): Verdict | undefined {
   if (error instanceof IndefiniteError) return { isInDoubt: true }
-  if (error instanceof Unavailable || error instanceof NewerState) return { isInDoubt: false }
+  if (error instanceof Unavailable || needsNewerCode(error)) return { isInDoubt: false }
   if (!(error instanceof ResultExpired)) return undefined
   const message = `${name} has already run, but its result is no longer stored`
   return encode({ error: { code: 'RESULT_EXPIRED', message, mayHaveTakenEffect: true } })

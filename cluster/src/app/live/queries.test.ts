@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { GroupReader } from '../groups/pages.ts'
-import { actor, PublicError, query, range, serve, simulate } from '../index.ts'
+import { actor, mutation, PublicError, type QueryDatabase, query, range, serve, simulate } from '../index.ts'
 import { checked } from '../model/actors/schema.ts'
 import { auction, Lot, observe, playLive, sleep } from './live.fixture.ts'
 
@@ -165,31 +165,70 @@ test('[LQ2] a query must not read through the application', () => {
   })
 })
 
-test('[LQ9] a list that omits an actor of newer code fails, unless the function allows that', () => {
-  const define = (version: number) =>
+describe('[LQ9] beside an actor of newer code', () => {
+  const define = (version: number, step = () => ({ n: 0 })) =>
     actor({
       type: 'notes',
       version,
-      migrations: { [version]: { from: [], to: ['n'], run: () => ({ n: 0 }) } },
-      state: () => ({ n: 0 }),
-      on: { add: note => ++note.n },
+      migrations: { [version]: { from: [], to: ['n'], run: step } },
+      state: () => ({ n: 0, tag: 'x' }),
+      index: { n: 'n', tag: 'tag', computed: note => note.n },
+      on: { add: note => ++note.n, remove: (_note, _, { deleteActor }) => deleteActor() },
     })
-  const Old = define(2)
-  const api = {
-    all: query({ run: db => db.list(Old, '') }),
-    omitted: query({
-      run: async db => (await db.list(Old, '', { allowIncomplete: true })).unreadable.length,
-    }),
+  const [Old, New] = [define(2), define(3)]
+  const lengthOf = (read: (db: QueryDatabase) => Promise<readonly unknown[]>) =>
+    query({ run: async db => (await read(db)).length })
+  const queries = {
+    list: lengthOf(db => db.list(Old, '')),
+    filtered: lengthOf(db => db.list(Old, '', { filter: () => true })),
+    byTag: lengthOf(db => db.find(Old, 'tag', 'x')),
+    byMigrated: lengthOf(db => db.find(Old, 'n', 1)),
+    byFunction: lengthOf(db => db.find(Old, 'computed', 1)),
+    count: query({ run: db => db.count(Old, 'n', 1) }),
+    countByFunction: query({ run: db => db.count(Old, 'computed', 1) }),
   }
-  return playLive(api, async ({ apps, connect }) => {
-    const [client] = connect()
-    const seen = [observe(client.all), observe(client.omitted)]
-    await apps[1].transaction(tx => tx.get(define(3), 'a').add())
-    await sleep(500)
-    expect(seen.map(({ last }) => last())).toMatchObject([
-      { data: undefined, error: { code: 'INTERNAL' } },
-      { data: 1, isStale: false },
-    ])
+  const api = {
+    ...queries,
+    omitted: lengthOf(async db => (await db.list(Old, '', { allowIncomplete: true })).unreadable),
+    total: mutation({ run: async tx => (await tx.list(Old, '')).length }),
+  }
+
+  test.each([0, 3])('lists and counts of process %i become stale, keep their data, and recover', at =>
+    playLive(
+      api,
+      async ({ apps: [app, newer], connect }) => {
+        for (const key of ['a', 'b']) await app.get(Old, key).add()
+        const [client] = connect(at)
+        const seen = Object.keys(queries).map(name => observe(client[name as 'list']))
+        const omitted = observe(client.omitted)
+        await sleep(1_000)
+        newer.wiring.define([New])
+        await newer.get(New, 'a').add()
+        const total = client.total()
+        await sleep(6_000)
+        expect(omitted.last()).toMatchObject({ data: 1, isStale: false })
+        await newer.get(New, 'a').remove()
+        expect(await total).toBe(1)
+        await sleep(6_000)
+        const expected = [
+          { data: 2, isStale: false },
+          { data: 2, isStale: true },
+          { data: 1, isStale: false },
+        ]
+        expect(seen.map(({ states }) => states)).toMatchObject(seen.map(() => expected))
+      },
+      { actors: [Lot, Old] },
+    ),
+  )
+
+  test('a list still fails if a migration throws', () => {
+    const Broken = define(3, () => {
+      throw new Error('planned')
+    })
+    return playLive({ list: lengthOf(db => db.list(Broken, '')) }, async ({ apps: [app], connect }) => {
+      await app.transaction(tx => tx.get(Old, 'a').add())
+      await expect(connect()[0].list.read()).rejects.toMatchObject({ code: 'INTERNAL' })
+    })
   })
 })
 

@@ -5,8 +5,8 @@ import type { Wiring } from '../application/wiring.ts'
 import { Pace } from '../budget/time-slices.ts'
 import type { CallMeter } from '../calls/function-stats.ts'
 import { asBody } from '../calls/nested-calls.ts'
-import { NewerState } from '../model/actors/row.ts'
 import type { Database } from '../model/reads.ts'
+import { needsNewerCode } from '../queries/readable.ts'
 import { databaseOf } from '../snapshots/database.ts'
 import { Pass, type PassPorts } from '../snapshots/pass.ts'
 import type { Ticket } from '../watch/freshness.ts'
@@ -161,7 +161,7 @@ export class Run {
   #requireResult(returned: Returned): void {
     if (this.pass.failure !== undefined) throw this.pass.failure
     // During a deployment, the page keeps its result until it reaches a process with the new code.
-    if (typeof returned !== 'string' && returned.error instanceof NewerState) throw returned.error
+    if (typeof returned !== 'string' && needsNewerCode(returned.error)) throw returned.error
   }
 
   /** The target is empty, because `util.inspect` bypasses the traps. */

@@ -8,6 +8,7 @@ import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import { beyond, type Skip } from '../replica/seek.ts'
 import type { OffsetPorts } from './offset.ts'
 import type { Query } from './query.ts'
+import { causedBy } from './readable.ts'
 import { type Item, leadingItems, type Merged, merge } from './selection.ts'
 
 export const countLimits = { pageRows: 1_000 } as const
@@ -62,8 +63,9 @@ async function countStep(
 function requireKnownValues({ actor, index }: Query, { items, unknown }: Merged): void {
   // Only the index function can tell whether a row matches, but a `list` needs no more than its key.
   if (index === undefined) return
-  const [first] = [...unknown, ...items.flatMap(({ result }) => ('reason' in result ? [result] : []))]
+  const unreadable = [...unknown, ...items.flatMap(({ result }) => ('reason' in result ? [result] : []))]
+  const [first] = unreadable
   if (first === undefined) return
   const subject = first.key === '' ? '' : `${actor.type} ${first.key} cannot be read: `
-  throw new DefiniteError(`the count is unknown, because ${subject}${first.reason}`)
+  throw causedBy(new DefiniteError(`the count is unknown, because ${subject}${first.reason}`), unreadable)
 }

@@ -19,6 +19,7 @@ import { intersect, maxPageBytes } from '../replica/seek.ts'
 import { type OffsetPorts, selectAtOffset } from './offset.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
 import { addCounters } from './read.ts'
+import { causedBy } from './readable.ts'
 import { type Item, longestList, type Merged } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
 
@@ -169,7 +170,7 @@ export function pageOf<State extends object>(
     if ('state' in result) states.push(result as Listed<State>)
     else unreadable.push(result)
     bytes += size
-    if (unreadable.length > longestList) throw tooManyUnreadable(type, unreadable)
+    if (unreadable.length > longestList) throw causedBy(tooManyUnreadable(type, unreadable), unreadable)
     if (states.length > longestList) throw tooMany(type, query.prefix)
     if (bytes > maxPageBytes && !mayBeShort) throw tooLarge(states.length - 1)
     if (bytes > maxPageBytes || states.length >= limit)

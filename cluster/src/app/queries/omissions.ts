@@ -5,6 +5,7 @@ import { counter, type Metric } from '../../node/metrics/metric.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Environment } from '../model/environment.ts'
 import type { Unreadable } from '../model/reads.ts'
+import { causedBy } from './readable.ts'
 
 /** A query would have omitted actors that this process cannot read. No changes were applied. */
 export class IncompleteResult extends DefiniteError {
@@ -19,6 +20,7 @@ export class IncompleteResult extends DefiniteError {
     super(`${describe(type, unreadable)}. ${remedy}`)
     this.type = type
     this.unreadable = unreadable
+    causedBy(this, unreadable)
   }
 }
 

@@ -3,7 +3,7 @@
 import { errorMessage } from '@synod/runtime/errors'
 import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { type Change, stateOf } from '../model/actors/row.ts'
+import { type Change, NewerState, stateOf } from '../model/actors/row.ts'
 import type { Listed, Unreadable } from '../model/reads.ts'
 
 /** Throws if the state cannot be read. */
@@ -22,4 +22,15 @@ export function unreadable({ row }: Change, error: unknown): Unreadable {
 /** The public result has only the message of this error. */
 export function causeOf(result: Unreadable): unknown {
   return causes.get(result)
+}
+
+/** If newer code has written one of these actors, that becomes the `cause` of the error. */
+export function causedBy<Failure extends Error>(error: Failure, actors: readonly Unreadable[]): Failure {
+  const value = actors.map(causeOf).find(cause => cause instanceof NewerState)
+  return value ? Object.defineProperty(error, 'cause', { value, writable: true, configurable: true }) : error
+}
+
+/** Whether a read has failed on the data of newer code, and can therefore succeed in another process. */
+export function needsNewerCode(error: unknown): boolean {
+  return error instanceof NewerState || (error instanceof Error && error.cause instanceof NewerState)
 }
