@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BetterAuthOptions, betterAuth, type Where } from 'better-auth'
 import type { DBTransactionAdapter } from 'better-auth/adapters'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   type Application,
   actor,
@@ -299,7 +299,7 @@ test('[BA5] a transaction sees its own writes, which others see only after its c
     await expect(add(ended, 'note', {})).rejects.toThrow('has ended')
   }))
 
-test('[BA5, BA6] a sign-up that loses a race runs its hook once, sends no mail, and sets no cookie', () =>
+test('[BA5, BA6, BA19] a sign-up that loses a race runs its hook once, sends no mail, and sets no cookie', () =>
   alone(async app => {
     const db = adapterOf(app)
     const sendVerificationEmail = vi.fn(async () => undefined)
@@ -318,11 +318,9 @@ test('[BA5, BA6] a sign-up that loses a race runs its hook once, sends no mail, 
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(ann),
     }
-    const printed = vi.spyOn(console, 'error').mockImplementation(() => undefined)
-    onTestFinished(() => printed.mockRestore())
     const response = await auth.handler(new Request('http://127.0.0.1/api/auth/sign-up/email', request))
-    expect([response.status, response.headers.getSetCookie()]).toEqual([500, []])
-    expect(printed.mock.calls.flat()).toContainEqual(expect.any(TransactionConflict))
+    expect([response.status, response.headers.getSetCookie()]).toEqual([422, []])
+    expect(await response.json()).toMatchObject({ code: 'USER_ALREADY_EXISTS_USE_ANOTHER_EMAIL' })
     expect(before).toHaveBeenCalledOnce()
     expect(sendVerificationEmail).not.toHaveBeenCalled()
     expect(await db.findMany({ model: 'user' })).toMatchObject([{ id: 'winner' }])

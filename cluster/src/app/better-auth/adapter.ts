@@ -31,6 +31,7 @@ import {
 import { Locks } from './locks.ts'
 import { keyOf, type Row, Sequence, Tombstone } from './rows.ts'
 import { orderingIndex } from './search.ts'
+import { resolvingSignUpRace } from './sign-up.ts'
 import { type Change, directStorage } from './storage.ts'
 import { hasSerialIds, type Table, tablesOf } from './tables.ts'
 
@@ -45,8 +46,8 @@ export function authActors(options: BetterAuthOptions = {}): Actor[] {
     if (table.referencedBy.length === 0) continue
     // [BA15] `erase` deletes the row whose key is the tenant. Those that refer to it have other keys.
     const eraseDependents = async (app: App, tenant: string): Promise<void> => {
-      if (await app.exists(table.actor, tenant)) return
-      const id = isSerial && keyOf(Number(tenant)) === tenant ? Number(tenant) : tenant
+      const id = isSerial ? Number(tenant) : tenant
+      if (keyOf(id) !== tenant || (await app.exists(table.actor, tenant))) return
       await cascade({ app, tables, storage: directStorage(app, Number.POSITIVE_INFINITY) }, table, [{ id }])
     }
     Object.assign(table.actor, { eraseDependents })
@@ -95,7 +96,11 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
               isCommitting = true
               return result
             }
-            return inTransaction(session, body, locks).catch((error: unknown) => {
+            const run = () => {
+              isCommitting = false
+              return inTransaction(session, body, locks)
+            }
+            return resolvingSignUpRace(adapter, run).catch((error: unknown) => {
               if (isCommitting) report(app, 'the commit of a transaction', error)
               throw error
             })
@@ -104,7 +109,8 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
         adapter: ({ getFieldName }) => reporting(app, operations(session, newId, getFieldName)),
       })(authOptions)
     const storage = directStorage(app, maxScannedRows)
-    return adapterOn({ app: app, tables: tablesOf(authOptions), storage })
+    const adapter = adapterOn({ app, tables: tablesOf(authOptions), storage })
+    return adapter
   }
 }
 

@@ -144,15 +144,25 @@ async function deleteAtomically(
 /** Better Auth leaves the rows of plugins to the database. */
 export async function cascade(session: Session, table: Table, deleted: readonly Row[]): Promise<void> {
   if (deleted.length === 0) return
-  for (const { model, column, target, onDelete } of table.referencedBy) {
+  for (const { model, column, target, onDelete, owners } of table.referencedBy) {
     const other = session.tables.get(model) as Table
-    const referring: Where[] = [
-      { field: column, operator: 'in', value: deleted.map(row => row[target] as string) },
-    ]
+    const values = deleted.map(row => row[target] as string)
+    const value = owners === undefined ? values : await vacantIds(session, owners, values)
+    const referring: Where[] = [{ field: column, operator: 'in', value }]
     if (onDelete === 'cascade') await deleteRows(session, other, referring, false)
     if (onDelete === 'set null')
       await changeRows(session, other, referring, assign({ [column]: null }), false)
   }
+}
+
+/** [BA20] With serial IDs, a user and an organization can have the same ID, and an API key does not say whose it is. */
+async function vacantIds(session: Session, models: readonly string[], ids: string[]): Promise<string[]> {
+  const where: Where[] = [{ field: 'id', operator: 'in', value: ids }]
+  const rows = await Promise.all(
+    models.map(model => take(session, session.tables.get(model) as Table, where)),
+  )
+  const taken = new Set(rows.flat().map(({ id }) => id))
+  return ids.filter(id => !taken.has(id)).map(String)
 }
 
 /** Better Auth recognizes a duplicate only by the codes of SQL drivers, in an error or its cause. This one is PostgreSQL's. */

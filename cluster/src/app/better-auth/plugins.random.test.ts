@@ -66,6 +66,11 @@ test.each([1, 2, 3])(
     const database = new Sqlite(':memory:')
     onTestFinished(() => void database.close())
     await (await getMigrations({ ...pluginOptions(), database })).runMigrations()
+    // [BA20] The schema lacks this foreign key.
+    database.exec(`
+      CREATE TRIGGER deletion AFTER DELETE ON user BEGIN DELETE FROM apikey WHERE referenceId = old.id; END;
+      CREATE TRIGGER creation BEFORE INSERT ON apikey WHEN new.referenceId NOT IN (SELECT id FROM user)
+        BEGIN SELECT RAISE(ABORT, 'the user does not exist'); END`)
     const app = await member(authActors(pluginOptions()))
     const [actual, expected] = [await product(synodAdapter(app)), await product(database)]
     const random = seededRandom(seed)

@@ -14,6 +14,8 @@ interface Reference {
   readonly targetModel: string
   readonly target: string
   readonly onDelete: string
+  /** [BA20] Set if the schema lacks the reference. The column then holds the ID of a row of any of these models, as a string. */
+  readonly owners?: readonly string[]
 }
 
 export interface Table {
@@ -50,7 +52,14 @@ const undeclaredIndexes: Readonly<Record<string, readonly (readonly string[])[]>
   teamMember: [['teamId', 'userId']],
   organizationRole: [['organizationId', 'role']],
   apikey: [['expiresAt']],
+  deviceCode: [['userId']],
 }
+
+/** [BA20] These credentials would outlive their owners, because their schemas declare no reference. */
+const undeclaredReferences = [
+  { name: 'apikey', field: 'referenceId', ownerNames: ['user', 'organization'] },
+  { name: 'deviceCode', field: 'userId', ownerNames: ['user'] },
+] as const
 
 export function hasSerialIds(options: BetterAuthOptions): boolean {
   return options.advanced?.database?.generateId === 'serial'
@@ -59,7 +68,10 @@ export function hasSerialIds(options: BetterAuthOptions): boolean {
 /** By the configured name of each model. */
 export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table> {
   const schema = getAuthTables(options)
-  const references = Object.values(schema).flatMap(model => referencesOf(model, schema))
+  const references = [
+    ...Object.values(schema).flatMap(model => referencesOf(model, schema)),
+    ...credentialsIn(schema),
+  ]
   const tables = Object.entries(schema).map(([name, model]) => {
     const indexes = indexesOf(model, undeclaredIndexes[name])
     const expiryColumn = expires(name, options) ? columnOf(model, 'expiresAt') : undefined
@@ -171,5 +183,15 @@ function referencesOf(model: Model, schema: Schema): Reference[] {
       // Better Auth's migrations have the same default.
       onDelete: references.onDelete ?? 'cascade',
     }
+  })
+}
+
+function credentialsIn(schema: Schema): Reference[] {
+  return undeclaredReferences.flatMap(({ name, field, ownerNames }) => {
+    const model = schema[name]
+    if (model?.fields[field] === undefined || model.fields[field].references !== undefined) return []
+    const owners = ownerNames.flatMap(owner => schema[owner]?.modelName ?? [])
+    const source = { model: model.modelName, column: columnOf(model, field) }
+    return owners.map(targetModel => ({ ...source, targetModel, target: 'id', onDelete: 'cascade', owners }))
   })
 }
