@@ -10,6 +10,8 @@ x-synod: &synod
   secrets: [cluster, access, metrics]
 x-node: &node
   <<: *synod
+  # The nodes share a private network on one machine. On separate machines, configure tls instead.
+  environment: { SYNOD_ALLOW_PLAINTEXT: "true" }
   healthcheck:
     # No spaces, because Podman would split the script at them.
     test: [CMD, node, -e, "fetch('http://127.0.0.1:8001/readyz').then(r=>process.exit(r.ok?0:1))"]

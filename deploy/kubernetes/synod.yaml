@@ -74,7 +74,7 @@ metadata:
     app.kubernetes.io/name: synod
     app.kubernetes.io/instance: "synod"
   annotations:
-    checksum/pod: "8f9753e03b2c010f59815790c766c56e75d2b0bca8ac2c4e19262ed852ce9ee3"
+    checksum/pod: "852e99c7730a35d9389f3c3fe079cce24039dc783038197d85b7fb29d9c55c57"
     synod/rollout-policy: synod-rollout.default.synod
 spec:
   serviceName: synod
@@ -134,6 +134,7 @@ spec:
           env:
             # Commands in the pod find the token of its server here.
             - { name: HOME, value: /tmp }
+            - { name: SYNOD_ALLOW_PLAINTEXT, value: "true" }
           ports: [{ name: http, containerPort: 8001 }]
           # Keep serving until Services have stopped routing to this pod.
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }

@@ -19,7 +19,15 @@ export const hosts = ['n1', 'n2', 'n3'] as const
 export function nodesOn(network: Network): Nodes {
   return new Nodes({
     members: Object.fromEntries(hosts.map(host => [host, `${network.address(host)}:${port}`])),
-    command: host => [...network.on(host), process.execPath, main, 'node', '--config'],
+    command: host => [
+      ...network.on(host),
+      'env',
+      'SYNOD_ALLOW_PLAINTEXT=true',
+      process.execPath,
+      main,
+      'node',
+      '--config',
+    ],
     config: { access: { tokenFile: 'token' }, deadlineMs },
     elsewhere: true,
   })

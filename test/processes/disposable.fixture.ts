@@ -33,7 +33,7 @@ export class Platform {
   constructor(url: string, patches: readonly Patch[] = []) {
     this.url = url
     this.#patches = patches
-    this.options = { restore: url, backup: { folder: url, momentsMs: 1_000 } }
+    this.options = { restore: url, backup: { folder: url, momentsMs: 1_000, encryption: false } }
     onTestFinished(() => {
       this.#bucket.close()
       rmSync(this.#root, { recursive: true })

@@ -168,6 +168,13 @@ describe('nodes without a launcher', () => {
     expect((await fetch(`${url('n1')}/stock/find/1`, { headers: shown })).status).toBe(503)
   })
 
+  test('[TL14] a node with a remote peer needs TLS or consent', async () => {
+    nodes.configure('n1', { later: { n4: 'n4.synod.invalid:8001' } })
+    const refused = nodes.start('n1')
+    expect(await refused.ended).toBe(2)
+    expect(refused.said()).toContain('SYNOD_ALLOW_PLAINTEXT=true')
+  })
+
   test('with different configurations do not talk, and status shows the difference', async () => {
     nodes.configure('n3', { keyspaces: { kv: { shards: 5 } } })
     for (const id of nodes.ids) nodes.start(id, {}, ['--begin'])

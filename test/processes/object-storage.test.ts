@@ -209,7 +209,7 @@ test('[HD5] a point in time that was left in the configuration is not restored t
 test('[BU88] the restore point of a shutdown is preferred to a full backup of the same second', async () => {
   const file = `${folder}/shop-${uniqueName(0, false)}`
   for (const url of [file, `${folder}/shop-${uniqueName(1_000, false)}`])
-    await writeBackup(url, syntheticBackup(0))
+    await writeBackup(url, syntheticBackup(0), { encryption: false })
   const log = new SegmentedLog({ storage: bucket, recipients: undefined, spoolOf: String, sizeOf: () => 1 })
   await log.append(await log.start(file), Buffer.alloc(0), { type: 'moment', atMs: 1_000, cuts: {} }, 0)
   expect(await findRestorePoint(folder)).toMatchObject({ file })
@@ -250,10 +250,11 @@ test.for([
   const retention = { keep: 1, everyMs: 1_000 }
   const parent = `${folder}/shop-${uniqueName(1_000, false)}`
   const timeline = { id: 'child', parent: 'parent', forkedAtMs: 2_000 }
-  await writeBackup(parent, syntheticBackup(0, { clusterId: 'parent', retention }))
+  await writeBackup(parent, syntheticBackup(0, { clusterId: 'parent', retention }), { encryption: false })
   await writeBackup(
     `${folder}/shop-${uniqueName(9_000, false)}`,
     syntheticBackup(0, { clusterId: 'child', timeline }),
+    { encryption: false },
   )
   const backups = new BackupFolder({ folder, ...retention, momentsMs: 1_000 }, new IsolatedFs(), {
     cluster: 'shop',
@@ -294,13 +295,13 @@ test('[BU25] a new process removes what a process that died before its first bac
     }
   })
   onTestFinished(() => backdating.mockRestore())
-  await (await start({ backup: { folder } })).leave()
+  await (await start({ backup: { folder, encryption: false } })).leave()
   expect((await minio.objects(folder)).filter(url => /app-(old|recent)/.test(url))).toEqual([recent])
 })
 
 test('[BU84] a bucket that cannot be read never counts as empty', async () => {
   const data = newPath()
-  const from = (url: string) => start({ data, restore: url, backup: { folder: url } })
+  const from = (url: string) => start({ data, restore: url, backup: { folder: url, encryption: false } })
   await expect(from('s3://no-such-bucket/app')).rejects.toThrow('check the name of the bucket')
   await expect(start({ data, restore: folder })).rejects.toThrow('has no backup files')
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'wrong-secret')
@@ -323,7 +324,7 @@ test('[BU84] a bucket that cannot be read never counts as empty', async () => {
 
 test('[BU81] more than 1,000 segments are listed, restored and deleted under throttling', async () => {
   const file = `${folder}/shop-${uniqueName(0, false)}`
-  await writeBackup(file, syntheticBackup(0))
+  await writeBackup(file, syntheticBackup(0), { encryption: false })
   const log = new SegmentedLog({ storage: bucket, recipients: undefined, spoolOf: String, sizeOf: () => 1 })
   const point = (second: number) => ({ type: 'moment', atMs: second * 1_000, cuts: {} }) as const
   let requests = 0
@@ -345,7 +346,7 @@ test.for<Fault>(['throttle', 'reset', 'lose-response'])(
   async fault => {
     let requests = 0
     minio.fault = ({ headers }) => (++requests % 2 === 0 ? undefined : headers.range ? 'cut-response' : fault)
-    const { url } = await writeBackup(folder, syntheticBackup(9))
+    const { url } = await writeBackup(folder, syntheticBackup(9), { encryption: false })
     expect(await bucket.create(`${folder}/once`, Buffer.of(1))).toBe(true)
     minio.fault = undefined
     expect(await minio.objects(folder)).toEqual([url, `${folder}/once`])
@@ -389,7 +390,7 @@ test('[BU82] two clusters with one name and prefix retain and restore their own 
   const first = newPath()
   await (await start({ data: first })).leave()
   const [daily, frequent] = await Promise.all([
-    start({ data: first, backup: { folder, momentsMs: 1_000 } }),
+    start({ data: first, backup: { folder, momentsMs: 1_000, encryption: false } }),
     start({ data, backup: { folder, momentsMs: 1_000, everyMs: 2_000, keep: 1, encryption } }),
   ])
   await Promise.all([add(daily), add(frequent), add(frequent)])

@@ -8,7 +8,7 @@ import { until } from './cluster.fixture.ts'
 import { Nodes, type NodesOptions } from './nodes.fixture.ts'
 
 export const outside = { NODE_OPTIONS: `--import ${new URL('names.fixture.ts', import.meta.url)}` }
-export const inside = { ...outside, INSIDE_CLUSTER: '1' }
+export const inside = { ...outside, INSIDE_CLUSTER: '1', SYNOD_ALLOW_PLAINTEXT: 'true' }
 
 interface Addresses {
   readonly base: number

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { createKeyPair } from '../../cluster/src/backup/keys.fixture.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { main, root, until } from './cluster.fixture.ts'
 import { linkLibrary } from './library-link.fixture.ts'
@@ -17,6 +18,7 @@ const founders = [1, 2, 3]
 const servers = new Map<number, ChildProcess>()
 let folder: string
 let basePort: number
+const { identity, recipient } = await createKeyPair()
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-operator-guides-'))
@@ -39,6 +41,7 @@ function block(guide: string, text: string): string {
   const found = page.match(/(?<=^```\w+\n).*?(?=^```)/gms)?.find(code => code.includes(text))
   return (found ?? expect.unreachable(`${guide}.md has no example with ${text}`))
     .replace(/10\.0\.0\.(\d):3000/g, (_, machine) => `127.0.0.1:${basePort + Number(machine)}`)
+    .replaceAll('age1…', recipient)
     .replaceAll('IP:10.0.0.1', 'IP:127.0.0.1')
     .replaceAll('--url 3000/', `--url ${basePort + 1}/`)
 }
@@ -60,6 +63,7 @@ const balanceOn = async (machine: number) => Number(await (await get(machine)).t
 /** Starts the server of the deployment guide. `joining` replaces its call of `join`. */
 function launch(machine: number, joining = '$&', script = block('deploy', 'SYNOD_OPTIONS')): void {
   writeFiles(home(machine), {
+    'identity.txt': identity,
     'accounts.ts': block('../tutorial/first-actor', '// accounts.ts'),
     'service.ts': block('deploy', '// service.ts')
       .replace('const options = {', '$& deadlineMs: 60_000,')
@@ -132,7 +136,9 @@ test('an application is restored from its bucket, to the latest point and to an 
   await follow('recover', 'synod app call')
   const untilStored = (credit: number) =>
     until(`the bucket has a credit of ${credit}`, async () =>
-      (await shell('npx synod export s3://backups/my-app')).includes(`"credit":${credit}`),
+      (await shell('npx synod export s3://backups/my-app --identity identity.txt')).includes(
+        `"credit":${credit}`,
+      ),
     )
   await untilStored(5)
   await follow('back-up', '--list')

@@ -40,7 +40,7 @@ if (serves) {
 const app = await join({ actors: [Counter], data: 'data', deadlineMs: 120_000, ...options })
 console.log(await app.get(Counter, 'a').add())
 if (crashes) process.kill(process.pid, 'SIGKILL')
-if (copy) await app.backup(copy)
+if (copy) await app.backup(copy, { encryption: false })
 while (options.backup && !readdirSync(options.backup.folder).some(name => name.endsWith('.synod'))) await sleep(50)
 await app.leave()
 options.server?.close()`

@@ -79,7 +79,7 @@ test('[BU133] in a versioned bucket, only segments that exist are reported witho
   await expect(catalogOf(folder)).rejects.toThrow(NoBackups)
   const orphan = backups[5] as string
   await bucket.create(segmentFile(orphan, 1), bytes)
-  await writeBackup(backups[8] as string, backupOf(0))
+  await writeBackup(backups[8] as string, backupOf(0), { encryption: false })
   expect((await catalogOf(folder)).errors).toEqual([expect.stringContaining(orphan)])
   let requests = 0
   minio.fault = () => void requests++
@@ -94,8 +94,8 @@ test.for([
 ])('[BU136] every object is encrypted with %s', async ([algorithm, key]) => {
   setVariable('SYNOD_S3_SSE', algorithm)
   setVariable('SYNOD_S3_SSE_KMS_KEY_ID', key)
-  await writeBackup(`${folder}/multipart.synod`, backupOf(9))
-  await writeBackup(`${folder}/small.synod`, backupOf(0))
+  await writeBackup(`${folder}/multipart.synod`, backupOf(9), { encryption: false })
+  await writeBackup(`${folder}/small.synod`, backupOf(0), { encryption: false })
   const bucket = openBucket()
   expect(await bucket.isCreateAtomic(`${folder}/probe`)).toBe(true)
   await bucket.create(`${folder}/segment`, bytes)
@@ -110,9 +110,9 @@ test.for([
 
 test('[BU136] an invalid setting stops join, and an unknown key stores nothing', async () => {
   setVariable('SYNOD_S3_SSE', 'true')
-  await expect(join({ actors: [], data: temporaryFolder(), backup: { folder } })).rejects.toThrow(
-    'SYNOD_S3_SSE must be',
-  )
+  await expect(
+    join({ actors: [], data: temporaryFolder(), backup: { folder, encryption: false } }),
+  ).rejects.toThrow('SYNOD_S3_SSE must be')
   setVariable('SYNOD_S3_SSE', 'aws:kms')
   setVariable('SYNOD_S3_SSE_KMS_KEY_ID', 'unknown')
   await expect(openBucket().create(`${folder}/a`, bytes)).rejects.toThrow('SYNOD_S3_SSE_KMS_KEY_ID')
@@ -125,7 +125,7 @@ test('[BU137] the estimate in a backup sets the size of its parts', async () => 
     if (url?.includes('partNumber')) mebibytes.push(Number(headers['content-length']) / 2 ** 20)
     return undefined
   }
-  await writeBackup(folder, backupOf(21, 40 * 2 ** 30))
+  await writeBackup(folder, backupOf(21, 40 * 2 ** 30), { encryption: false })
   expect(mebibytes).toEqual([10, 10, expect.closeTo(1)])
 })
 

@@ -1,6 +1,6 @@
 /** Checks the frames of a backup as they are written, and encrypts them if it has recipients (SPEC.md, BU91 to BU93). */
 import { createHash } from 'node:crypto'
-import { type BackupEncryption, recipientsOf } from '../config/backup.ts'
+import { type BackupEncryption, isBucket, recipientsOf } from '../config/backup.ts'
 import { prepend } from '../process/async.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { encrypt } from './encryption.ts'
@@ -60,6 +60,13 @@ export async function encodeBackup(
   if (recipients === undefined && target.endsWith('.age')) {
     throw new Failure(
       `${target} would not be encrypted: set backup.encryption, or add --recipient; nothing was written`,
+      exitCode.usage,
+    )
+  }
+  if (recipients === undefined && encryption !== false && isBucket(target)) {
+    throw new Failure(
+      `${target} would not be encrypted: set backup.encryption, or add --recipient. To allow that, add --no-encryption, ` +
+        'or pass { encryption: false } to app.backup; nothing was written',
       exitCode.usage,
     )
   }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { encodeBackup } from './encode.ts'
 import { labelIn } from './encryption.ts'
 import { readBackup, writeBackup } from './file.ts'
 import { type Begin, encodeFrame } from './format.ts'
@@ -65,6 +66,15 @@ test('[BU90] identity files may have comments, several keys, CRLF, a BOM or UTF-
   }
   writeFileSync(key, recipient)
   await expect(read(key)).rejects.toThrow('has only a public key')
+})
+
+test('[BU160] a manual backup goes to a bucket unencrypted only with consent', async () => {
+  const target = 's3://bucket/copy.synod'
+  await expect(encodeBackup(backup(), {}, target)).rejects.toThrow('add --no-encryption')
+  expect(await encodeBackup(backup(), { encryption: false }, target)).toMatchObject({ isEncrypted: false })
+  expect(await encodeBackup(backup({ recipients: [recipient] }), {}, target)).toMatchObject({
+    isEncrypted: true,
+  })
 })
 
 test('[BU91] a bad recipient, a missing one or an incomplete source leaves no file', async () => {

@@ -32,6 +32,13 @@ export function locationFrom(base: string, location: string): string {
   return `s3://${location.trimEnd().split('/').slice(1).filter(Boolean).join('/')}`
 }
 
+/** [BU160] Completes a sentence that starts with "backups". */
+export function plaintextBucketProblem(folder: string, encryption: unknown): string | undefined {
+  return isBucket(folder) && encryption === undefined
+    ? 'would be stored in the bucket unencrypted: add encryption: { recipients: [age1…] } with a key from age-keygen, or encryption: false to allow that'
+    : undefined
+}
+
 /** The keys in a key file, or in a list with commas or spaces. */
 export function keysIn(text: string): string[] {
   return text

@@ -291,6 +291,8 @@ describe('a node configuration', () => {
       'bad.yaml:5: members.n1: must be host:port, for example 10.0.0.1:8001',
     ],
     [good.replace(', n3: "[::1]:8003"', ''), 'bad.yaml:5: members: must name 1, 3, 5 or 7 nodes'],
+    [`${good}tls: false`, expect.stringMatching(/^bad.yaml:6: tls: .*SYNOD_ALLOW_PLAINTEXT=true/)],
+    [`${good}backup: { folder: s3://b/p }`, expect.stringMatching(/^bad.yaml:6: .*or encryption: false/)],
     [good.replace('cluster: shop\n', ''), 'bad.yaml: cluster: must be a name'],
   ])('refuses what cannot work: %#', (source, message) => {
     expect(problems(() => loadNodeConfig(write('bad.yaml', source), folder))).toEqual([message])

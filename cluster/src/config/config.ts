@@ -5,7 +5,7 @@ import { dirname, resolve } from 'node:path'
 import type { NodeAddress } from '@synod/actors'
 import type { z } from 'zod'
 import { decodeText } from '../process/text-input.ts'
-import { type BackupEncryption, locationFrom, locationProblem } from './backup.ts'
+import { type BackupEncryption, locationFrom, locationProblem, plaintextBucketProblem } from './backup.ts'
 import { ConfigError } from './config-error.ts'
 import { splitEndpoint } from './endpoint.ts'
 import { type KeyspaceSettings, settleKeyspaces, type Unsaid, unsaidOf } from './keyspaces.ts'
@@ -43,7 +43,7 @@ export interface BackupSettings {
   readonly keep: number
   /** How often a moment is added to the last one. 0: never. */
   readonly momentsMs: number
-  /** `false` allows unencrypted backups after encrypted ones. */
+  /** Required for a bucket. `false` allows unencrypted backups there, and after encrypted ones. */
   readonly encryption?: BackupEncryption | false
   /**
    * For a single process with a bucket: it stops serving when it has not reached the bucket for this time, and a successor
@@ -289,6 +289,8 @@ function settle(
   const problem = backup && locationProblem(folder, backup.folder)
   if (problem !== undefined)
     throw new ConfigError([`${place(['backup', 'folder'])}: backup.folder: ${problem}`])
+  const plaintext = backup && plaintextBucketProblem(backup.folder, backup.encryption)
+  if (plaintext !== undefined) throw new ConfigError([`${place(['backup'])}: backups ${plaintext}`])
   const backups = backup && { ...backup, folder: locationFrom(folder, backup.folder) }
   return {
     keyspaces,

@@ -6,8 +6,8 @@ import { type BackupEncryption, encryptionProblem } from './backup.ts'
 import { endpointForm } from './endpoint.ts'
 import { suggestion } from './suggestions.ts'
 
-const settings = <Shape extends z.ZodRawShape>(shape: Shape) =>
-  z.strictObject(shape, { error: 'must be a map of settings' })
+const settings = <Shape extends z.ZodRawShape>(shape: Shape, error = 'must be a map of settings') =>
+  z.strictObject(shape, { error })
 
 const exist = [...Object.keys(replications), quorums]
 
@@ -75,17 +75,23 @@ const limits = settings({
 
 export const defaultLimits = limits.parse({})
 
-const tls = settings({
-  certFile: text('the path of a file'),
-  keyFile: text('the path of a file'),
-  caFile: text('the path of a file'),
-  /** A separate certificate for clients. */
-  serverCertFile: text('the path of a file').optional(),
-  serverKeyFile: text('the path of a file').optional(),
-  mode: z
-    .enum(['allow', 'prefer', 'require'], { error: 'must be allow, prefer or require' })
-    .default('require'),
-}).refine(files => (files.serverCertFile === undefined) === (files.serverKeyFile === undefined), {
+const tlsForm =
+  'must be a map of certFile, keyFile and caFile; for plaintext, remove it, and set the environment variable SYNOD_ALLOW_PLAINTEXT=true'
+
+const tls = settings(
+  {
+    certFile: text('the path of a file'),
+    keyFile: text('the path of a file'),
+    caFile: text('the path of a file'),
+    /** A separate certificate for clients. */
+    serverCertFile: text('the path of a file').optional(),
+    serverKeyFile: text('the path of a file').optional(),
+    mode: z
+      .enum(['allow', 'prefer', 'require'], { error: 'must be allow, prefer or require' })
+      .default('require'),
+  },
+  tlsForm,
+).refine(files => (files.serverCertFile === undefined) === (files.serverKeyFile === undefined), {
   error: 'must have both serverCertFile and serverKeyFile, or neither',
 })
 

@@ -3,6 +3,7 @@ import { errorMessage } from '@synod/runtime/errors'
 import { DamagedRow } from '@synod/runtime/host'
 import { Replaced } from '../backup/head/active-writer.ts'
 import { loadNodeConfig, type NodeConfig } from '../config/config.ts'
+import { plaintextProblem } from '../config/plaintext.ts'
 import { loadNodeTls } from '../config/tls-material.ts'
 import { exitCode, Failure, PortTaken, writableFolder } from '../process/failure.ts'
 import { isIgnored } from '../process/hangup.ts'
@@ -36,11 +37,14 @@ export async function runNode(file: string, base: string, parts: Parts = {}): Pr
 
 async function start(config: NodeConfig, parts: Parts): Promise<void> {
   if (!config.requireToken) checkListenAddress(config.listen.host, config.token)
+  // An IPC channel is no evidence of a launcher, because supervisors such as PM2 provide one too.
+  const { hasLauncher = false } = parts
+  // The nodes of a launcher share one machine, whatever its address is.
+  const plaintext = hasLauncher ? undefined : plaintextProblem(config)
+  if (plaintext !== undefined) throw new Failure(plaintext, exitCode.usage)
   writableFolder(config.data)
   const output = new LogOutput(config.logFile)
   const secrets = [config.secret, config.acceptedSecret, config.token]
-  // An IPC channel is no evidence of a launcher, because supervisors such as PM2 provide one too.
-  const { hasLauncher = false } = parts
   const needsCopy = !hasLauncher && !output.reachesOperator()
   const log = withStandardError(logTo(output, { node: config.node }), config.node, () => needsCopy, secrets)
   if (config.advice !== undefined) log('warn', config.advice, {})

@@ -28,7 +28,7 @@ secret:
   metricsKey: metrics # the token of Prometheus
 
 tls:
-  enabled: true
+  enabled: true # false lets the members connect in plaintext
   mode: require # allow and prefer are the steps that enable TLS on a running cluster
   secretName: "" # with tls.crt, tls.key and ca.crt; default: RELEASE-tls
   issuerRef: {} # a private cert-manager issuer that creates this Secret, such as { name: ca, kind: ClusterIssuer }

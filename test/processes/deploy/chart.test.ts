@@ -127,3 +127,9 @@ test.for<[object, string]>([
 ])('[DP5] %j is rejected', async ([values, message]) => {
   await expect(render(values)).rejects.toThrow(message)
 })
+
+test.for(modes)('[TL14] only a release without TLS allows plaintext: %s', async mode => {
+  const allowsPlaintext = async (enabled: boolean) =>
+    (await render({ mode, tls: { enabled } }, productionValues)).includes('SYNOD_ALLOW_PLAINTEXT')
+  expect([await allowsPlaintext(true), await allowsPlaintext(false)]).toEqual([false, true])
+})

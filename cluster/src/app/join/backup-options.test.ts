@@ -32,7 +32,7 @@ test('[BU91] encryption must be inside backup', () => {
 })
 
 test('[BU80] a mistyped URL never becomes a local folder', () => {
-  expect(settingsOf({ folder: 'S3://bucket//a b/\n' })?.folder).toBe('s3://bucket/a b')
+  expect(settingsOf({ folder: 'S3://bucket//a b/\n', encryption: false })?.folder).toBe('s3://bucket/a b')
   for (const folder of [
     's3:/bucket',
     's3://',
@@ -43,4 +43,11 @@ test('[BU80] a mistyped URL never becomes a local folder', () => {
   ])
     expect(() => settingsOf({ folder })).toThrow('s3://bucket/prefix')
   expect(() => settingsOf({ folder: 's3://bucket', endpoint: 'http://127.0.0.1' })).toThrow('AWS_*')
+})
+
+test('[BU160] backups in a bucket need encryption, or consent', () => {
+  const folder = 's3://bucket/prefix'
+  expect(() => settingsOf({ folder })).toThrow('or encryption: false')
+  for (const encryption of [false, { recipients: key }])
+    expect(settingsOf({ folder, encryption })).toMatchObject({ folder, encryption })
 })

@@ -7,6 +7,7 @@ import {
   isBucket,
   locationFrom,
   locationProblem,
+  plaintextBucketProblem,
 } from '../../config/backup.ts'
 import type { BackupSettings } from '../../config/config.ts'
 import { nearest, suggestion } from '../../config/suggestions.ts'
@@ -14,7 +15,7 @@ import { optionCheck } from '../../config/unknown-options.ts'
 
 /** The options of `app.backup`. */
 export interface BackupOptions {
-  /** The recipients of this backup, or `false` for none. Default: `backup.encryption` of `join`. */
+  /** The recipients of this backup, or `false` for none. Default: `backup.encryption` of `join`. A bucket needs one of them. */
   readonly encryption?: BackupEncryption | false
 }
 
@@ -53,7 +54,10 @@ export function backupSettingsOf(backup: Partial<BackupSettings> | undefined): B
   if (handover !== undefined && typeof handover !== 'boolean')
     throw usageError('backup.handover must be true or false')
   const claim = { ...(leaseMs !== undefined && { leaseMs }), ...(handover !== undefined && { handover }) }
-  return { folder: locationOf('backup.folder', folder), everyMs, keep, momentsMs, ...encryption, ...claim }
+  const location = locationOf('backup.folder', folder)
+  const plaintext = plaintextBucketProblem(location, encryption.encryption)
+  if (plaintext !== undefined) throw usageError(`backups ${plaintext}`)
+  return { folder: location, everyMs, keep, momentsMs, ...encryption, ...claim }
 }
 
 export function backupOptionsOf(options: unknown): BackupOptions {
@@ -81,7 +85,7 @@ function encryptionIn(options: BackupOptions, known: object): BackupOptions {
   return { encryption: structuredClone(options.encryption as BackupEncryption | false) }
 }
 
-/** Other unknown options only cause a warning, but ignoring one of these would write plaintext. */
+/** Names the remedy for an unknown option that was probably meant to enable encryption. */
 export function rejectMisplacedEncryption(options: object, known: object, suspectNames: RegExp): void {
   for (const [name, value] of Object.entries(options)) {
     if (Object.hasOwn(known, name) || value === false) continue

@@ -1,7 +1,8 @@
 import { createServer } from 'node:http'
+import { createServer as createHttpsServer } from 'node:https'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { actor } from '../model/actors/definition.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
 
@@ -13,6 +14,7 @@ const fine = {
   members: { a: 'a.example:3001', b: '10.0.0.2:3001', c: '[::1]:3001' },
   secret: 'at least sixteen characters',
   server: createServer(),
+  tls: false,
 } satisfies JoinOptions
 
 test('a member finds the others below the path of the application', () => {
@@ -48,4 +50,24 @@ test.each<[Partial<JoinOptions>, string]>([
   [{ secret: 'short' }, 'members need a secret of at least 16 characters'],
 ])('%j is refused: %s', (change, why) => {
   expect(() => configOf({ ...fine, ...change })).toThrow(why)
+})
+
+const loopback = { a: '127.0.0.1:3001', b: 'localhost:3002', c: '[::1]:3003' }
+
+test.each<[string, Partial<JoinOptions>, boolean]>([
+  ['several hosts', {}, false],
+  ['a remote member that joins later', { members: { a: '127.0.0.1:3001' }, later: { b: 'b:3001' } }, false],
+  ['this process as that member', { members: loopback, name: 'd', address: '10.0.0.4:3001' }, false],
+  ['loopback', { members: loopback }, true],
+  ['a single member', { members: { a: '10.0.0.1:3001' } }, true],
+  ['an HTTPS server', { server: createHttpsServer() }, true],
+  ['the first step towards TLS', { tls: { certFile: 'a', keyFile: 'b', caFile: 'c', mode: 'allow' } }, true],
+])('[TL14] without consent to plaintext: %s', (_, change, isAccepted) => {
+  const configure = () => configOf({ ...fine, tls: undefined, ...change })
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('SYNOD_ALLOW_PLAINTEXT', 'false')
+  if (isAccepted) configure()
+  else expect(configure).toThrow(/unencrypted.*tls: false$/)
+  vi.stubEnv('SYNOD_ALLOW_PLAINTEXT', 'true')
+  configure()
 })

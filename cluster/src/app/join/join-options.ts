@@ -11,8 +11,10 @@ import { expectedTime, parseTimestamp } from '../../backup/time-format.ts'
 import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
 import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
+import { plaintextProblem } from '../../config/plaintext.ts'
 import { defaultLimits } from '../../config/schema.ts'
 import { type OptionNames, optionCheck } from '../../config/unknown-options.ts'
+import { launcherChannel } from '../../process/launcher-channel.ts'
 import { checkLogger, type Logger, type PinoLogger } from '../application/logger.ts'
 import { checkDefinitions } from '../application/run-types.ts'
 import { carried, layoutFor } from '../groups/layout.ts'
@@ -84,8 +86,11 @@ export interface JoinOptions extends WorkerOptions {
   /**
    * Mutual TLS between members. A `node:http` server then also accepts HTTPS on its port, and the paths under `/_synod/`
    * require it. A `node:https` server keeps its own certificate for clients.
+   *
+   * Members that are not all on loopback need this option or a `node:https` server. `false` lets them connect in plaintext,
+   * for a private network.
    */
-  readonly tls?: TlsOptions | undefined
+  readonly tls?: TlsOptions | false | undefined
   /**
    * The CA certificates of the other members' `node:https` servers, in PEM format. Mutual TLS uses `tls.caFile` instead.
    * Default: the CAs that Node.js trusts.
@@ -126,7 +131,8 @@ export interface JoinOptions extends WorkerOptions {
    * Scheduled backups. One member writes a full backup to `folder` every `everyMs` (default: 24 hours), and retains
    * the latest `keep` (default: 7). In between, it writes a restore point every `momentsMs` (default: 10,000; 0
    * disables them). `folder` may be `s3://bucket/prefix`. With `encryption: { recipients }`, all backups are encrypted for
-   * these age public keys. `leaseMs` and `handover` protect a single process on a disposable machine from overlapping starts.
+   * these age public keys. A bucket needs that, or `encryption: false`.
+   * `leaseMs` and `handover` protect a single process on a disposable machine from overlapping starts.
    */
   readonly backup?: Partial<BackupSettings> & Pick<BackupSettings, 'folder'>
   /**
@@ -215,6 +221,12 @@ export function configOf(options: JoinOptions): NodeConfig {
   if ((members.length > 1 || later !== undefined) && (secret ?? '').length < 16) {
     throw usageError('members need a secret of at least 16 characters, the same in all processes')
   }
+  const tls = tlsSettingsOf(options.tls, options.server)
+  // The members of a launcher share one machine, whatever its address is.
+  if (options.tls !== false && launcherChannel() === undefined) {
+    const problem = plaintextProblem({ members, later: later ?? [], tls }, 'tls: false')
+    if (problem !== undefined) throw usageError(problem)
+  }
   const folder = pathFrom(process.cwd(), data)
   return {
     cluster: 'app',
@@ -229,7 +241,7 @@ export function configOf(options: JoinOptions): NodeConfig {
     secret: secret ?? randomBytes(16).toString('hex'),
     isSecretRandom: secret === undefined,
     acceptedSecret: acceptedSecretOf(options),
-    tls: tlsSettingsOf(options.tls, options.server),
+    tls,
     token: undefined,
     hosts: [],
     statusPage: undefined,

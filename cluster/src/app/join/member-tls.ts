@@ -38,7 +38,7 @@ const optionNames: readonly string[] = [...requiredFiles, ...serverFiles, 'mode'
 
 /** Throws a `TypeError` that says what to change. */
 export function tlsSettingsOf(
-  tls: TlsOptions | undefined,
+  tls: TlsOptions | false | undefined,
   server: Server | undefined,
 ): TlsSettings | undefined {
   if (!tls) return undefined

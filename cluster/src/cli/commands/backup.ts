@@ -59,7 +59,7 @@ export const backup: CommandDefinition = {
         'encrypt for the age public keys in this file; repeatable',
         repeated,
       )
-      .option('--no-encryption', 'write plaintext although the cluster encrypts its backups')
+      .option('--no-encryption', 'write plaintext to a bucket, or although the cluster encrypts its backups')
       .option('--list', 'check a backup or a folder of backups, and list the restore points')
       .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', 'list only this timeline or cluster')

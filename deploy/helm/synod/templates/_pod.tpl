@@ -70,6 +70,9 @@ spec:
         - { name: SYNOD_ACCEPTED_SECRET_FILE, value: /secrets/{{ . }} }
         {{- end }}
         {{- end }}
+        {{- if not .Values.tls.enabled }}
+        - { name: SYNOD_ALLOW_PLAINTEXT, value: "true" }
+        {{- end }}
         {{- with .Values.heapMiB }}
         - { name: NODE_OPTIONS, value: "--max-old-space-size={{ . }} --max-semi-space-size=16" }
         {{- end }}
