@@ -199,6 +199,23 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     expect([code, err]).toEqual([2, `${program} ${problem}; name the main file of the program with --app`])
   })
 
+  test.each([
+    [['start', '--data', '$DIR/shop'], '--data'],
+    [['export', '--output', '$DIR/rows.ndjson', '--data', data], '--output'],
+    [['backup', '$DIR.synod', '--data', data], 'the file'],
+    [['kv', 'get', '$key', '--url', 'http://$DIR:8000'], '--url'],
+  ])('[ND110] a variable in %j', async (words, place) => {
+    const { code, err } = await cluster(...words)
+    expect([code, err]).toEqual([2, expect.stringContaining(`${place} contains the variable $DIR`)])
+  })
+
+  test('a path option keeps its own parser', async () => {
+    const file = join(folder, 'recipients.txt')
+    writeFileSync(file, 'not-a-key')
+    const { code, err } = await cluster('backup', 'a.synod', '--recipients-file', file, '--data', data)
+    expect([code, err]).toEqual([2, expect.stringContaining('not an age public key')])
+  })
+
   test('an address that other machines reach, without credentials', async () => {
     writeFileSync(join(folder, 'secret'), 'a secret of the cluster')
     for (const words of [

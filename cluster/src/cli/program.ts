@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Command, CommanderError, Help, InvalidArgumentError, Option } from 'commander'
 import { clusterCommand, isInstalled, pnpm } from '../config/command.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { pathFrom } from '../config/path.ts'
+import { findVariable, pathFrom } from '../config/path.ts'
 import { release } from '../config/release.ts'
 import { suggestion } from '../config/suggestions.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
@@ -99,8 +99,12 @@ function complete(command: Command, definition: CommandDefinition): void {
   definition.define(command)
   for (const one of [command, ...command.commands]) {
     sayUsage(one)
-    for (const option of one.options) if (/<(file|folder)>$/.test(option.flags)) option.argParser(typedPath)
+    for (const option of one.options.filter(({ flags }) => /<(file|folder)>$/.test(flags))) {
+      const { parseArg = (path: string): unknown => path } = option
+      option.argParser((path, earlier) => parseArg(typedPath(path), earlier))
+    }
   }
+  command.hook('preAction', (_, action) => rejectVariables(action))
   if (command.commands.length > 0) askForCommand(command)
 }
 
@@ -108,6 +112,20 @@ function complete(command: Command, definition: CommandDefinition): void {
 function typedPath(path: string): string {
   if (path === '') throw new InvalidArgumentError('It is empty.')
   return path.startsWith('~') ? pathFrom(process.cwd(), path) : path
+}
+
+const location = /^(file|folder|path|backup|source|prefix|urls?|address)$/
+
+/** [ND110] A service manager or a container runtime passes a variable on if it has no shell to expand it. */
+function rejectVariables(command: Command): void {
+  const options = command.options
+    .filter(({ flags }) => location.test(/<(\w+)>$/.exec(flags)?.[1] ?? ''))
+    .map(option => [option.long, command.getOptionValue(option.attributeName())])
+  const operands = command.registeredArguments.flatMap((argument, at) =>
+    location.test(argument.name()) ? [[`the ${argument.name()}`, command.processedArgs[at]]] : [],
+  )
+  const found = findVariable(process.cwd(), Object.fromEntries([...options, ...operands]))
+  if (found !== undefined) throw new Failure(`${found.keys[0]} ${found.problem}`, exitCode.usage)
 }
 
 /** After a missing argument, prints the usage with all arguments. */

@@ -3,6 +3,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import { milliseconds, rangeError, usageError } from '@synod/runtime/protocol'
+import { findVariable } from '../config/path.ts'
 import { parseBundle } from '../config/tls-client.ts'
 import { parseCertificates, parseKey } from '../config/tls-files.ts'
 import { trustAnchors } from '../config/x509.ts'
@@ -95,6 +96,8 @@ export function checkUrls(urls: unknown): asserts urls is readonly string[] {
     throw usageError("connect takes an array of URLs: connect(['http://127.0.0.1:8001'])")
   if (urls.length === 0) throw usageError('connect needs the URL of at least one node')
   for (const url of urls) {
+    const variable = findVariable('.', String(url))
+    if (variable !== undefined) throw usageError(`the URL of a node ${variable.problem}`)
     if (/^(http|ws)s?:$/.test(URL.parse(url)?.protocol ?? '')) continue
     throw usageError(`${JSON.stringify(url)} is not the URL of a node: use the form http://127.0.0.1:8001`)
   }

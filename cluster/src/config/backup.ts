@@ -1,6 +1,6 @@
 /** Checks where backups go, and for whom they are encrypted (../backup/SPEC.md, BU80 and BU91). */
 import { existsSync } from 'node:fs'
-import { pathFrom } from './path.ts'
+import { findVariable, pathFrom } from './path.ts'
 
 /** Encryption of backups in the age format. */
 export interface BackupEncryption {
@@ -14,6 +14,8 @@ export function isBucket(location: string): boolean {
 
 /** Completes a sentence that starts with the name of the setting. It omits the value, which may contain a password. */
 export function locationProblem(base: string, location: string): string | undefined {
+  const variable = findVariable(base, location)
+  if (variable !== undefined) return variable.problem
   if (!isBucket(location)) {
     const isUrl = /^[\s"']*(s3(:|\/\/)|[a-z][a-z\d+]+:\/\/)/i.test(location)
     // An existing folder with such a name may hold backups, which must stay in use.

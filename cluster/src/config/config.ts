@@ -10,7 +10,7 @@ import { ConfigError } from './config-error.ts'
 import { splitEndpoint } from './endpoint.ts'
 import { type KeyspaceSettings, settleKeyspaces, type Unsaid, unsaidOf } from './keyspaces.ts'
 import { type Parsed, type Path, parseYaml, validate } from './parse.ts'
-import { pathFrom } from './path.ts'
+import { findVariable, pathFrom } from './path.ts'
 import {
   type ClusterInput,
   clusterSchema,
@@ -164,6 +164,7 @@ export function loadClusterConfig(
       ? { value: validate(clusterSchema, saved, lastStart), place: lastStart }
       : readYaml(clusterSchema, resolve(base, file), file)
   const folder = file === undefined ? base : dirname(resolve(base, file))
+  rejectVariables(parsed, folder)
   const { tokenFile: typedToken, ...others } = flags
   const value = { ...parsed.value, ...checkFlags(others) }
   const data = flags.data === undefined ? pathFrom(folder, parsed.value.data) : pathFrom(base, flags.data)
@@ -231,6 +232,7 @@ export function loadNodeConfig(file: string, base: string): NodeConfig {
   const path = resolve(base, file)
   const folder = dirname(path)
   const { value, place } = readYaml(nodeSchema, path, file)
+  rejectVariables({ value, place }, folder)
   const members = Object.entries(value.members).map(([id, at]) => ({ id, ...splitEndpoint(at) }))
   const later = Object.entries(value.later).map(([id, at]) => ({ id, ...splitEndpoint(at) }))
   const self = [...members, ...later].find(({ id }) => id === value.node)
@@ -301,6 +303,11 @@ function settle(
     ...(idempotency && { idempotency }),
     ...(recordValues === false && { recordValues }),
   }
+}
+
+function rejectVariables({ value, place }: Parsed<unknown>, folder: string): void {
+  const found = findVariable(folder, value)
+  if (found !== undefined) throw new ConfigError([`${said(place, found.keys)}: ${found.problem}`])
 }
 
 function readYaml<Schema extends z.ZodType>(

@@ -71,3 +71,12 @@ test.each<[string, Partial<JoinOptions>, boolean]>([
   vi.stubEnv('SYNOD_ALLOW_PLAINTEXT', 'true')
   configure()
 })
+
+test.each<[Partial<JoinOptions>, string]>([
+  [{ data: '$DIR/a' }, 'data'],
+  [{ members: { ...fine.members, b: '$DIR:3001' } }, 'members.b'],
+  [{ restore: 's3://backups/$DIR' }, 'restore'],
+  [{ backup: { folder: '/mnt/$DIR' } }, 'backup.folder'],
+])('[ND110] the variable in %j is rejected', (change, option) => {
+  expect(() => configOf({ ...fine, ...change })).toThrow(`${option} contains the variable $DIR`)
+})

@@ -10,7 +10,7 @@ import type { Restore } from '../../backup/restore.ts'
 import { expectedTime, parseTimestamp } from '../../backup/time-format.ts'
 import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
 import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
-import { pathFrom } from '../../config/path.ts'
+import { findVariable, pathFrom } from '../../config/path.ts'
 import { plaintextProblem } from '../../config/plaintext.ts'
 import { defaultLimits } from '../../config/schema.ts'
 import { type OptionNames, optionCheck } from '../../config/unknown-options.ts'
@@ -217,6 +217,7 @@ export function configOf(options: JoinOptions): NodeConfig {
   if (typeof finalizeUpgrade !== 'boolean') throw usageError('finalizeUpgrade must be true or false')
   if (typeof recordValues !== 'boolean') throw usageError('recordValues must be true or false')
   if (typeof data !== 'string') throw usageError('data must be the path of a folder for this process')
+  rejectVariables(options)
   const { self, members, later } = membersOf(options)
   if ((members.length > 1 || later !== undefined) && (secret ?? '').length < 16) {
     throw usageError('members need a secret of at least 16 characters, the same in all processes')
@@ -253,6 +254,11 @@ export function configOf(options: JoinOptions): NodeConfig {
     backup: backupSettingsOf(options.backup),
     recordValues,
   }
+}
+
+function rejectVariables({ data, name, members, address, later, tls, restore }: JoinOptions): void {
+  const found = findVariable(process.cwd(), { data, name, members, address, later, restore, tls })
+  if (found !== undefined) throw usageError(`${found.keys.join('.')} ${found.problem}`)
 }
 
 export function checkWorker(worker: unknown = true): void {
