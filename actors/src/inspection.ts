@@ -39,6 +39,10 @@ export interface ReplicaData {
   readonly aheadMs: number | undefined
   /** The upper bound of `aheadMs` over all members' clocks. */
   readonly mostAheadMs: number
+  /** [RM25] The steady clock minus the group's clock. Undefined while the group has none. */
+  readonly steadyOffsetMs?: number | undefined
+  /** Whether all other members are within reach, and have reported their wall clocks. */
+  readonly hearsAllClocks?: boolean
   /** False before the replica has applied a slot, and after it has left its group. */
   readonly hasState: boolean
   readonly leads: boolean
@@ -49,13 +53,15 @@ export interface ReplicaData {
 }
 
 export function replicaData(state: unknown): ReplicaData {
-  const { host, clock, side, rebuild } = state as ReplicaState
+  const { host, clock, side, rebuild, place } = state as ReplicaState
   return {
     store: new StoreReader(host.store),
     contents: host.store,
     index: host.index,
     aheadMs: isKnown(clock) ? clock.aheadMs : undefined,
     mostAheadMs: mostAheadMs(clock),
+    steadyOffsetMs: clock.steady?.offsetMs,
+    hearsAllClocks: clock.walls.size >= place.others.length,
     hasState: host.applied > 0,
     leads: side !== undefined,
     hasLeader: hasLeader(state as ReplicaState),

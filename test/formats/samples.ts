@@ -36,6 +36,7 @@ import { ticketFor } from '../../cluster/src/app/model/queues/definition.ts'
 import { queueRow, slotsRow } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import { digestOf as sagaDigest } from '../../cluster/src/app/model/sagas/digest.ts'
 import { isJournalState, timerNames } from '../../cluster/src/app/model/sagas/journal-format.ts'
+import { clockJumpKeys } from '../../cluster/src/app/model/schedules/clock-jumps.ts'
 import { cursorOf } from '../../cluster/src/app/replica/cursor.ts'
 import { storedName } from '../../cluster/src/app/replica/index-definitions.ts'
 import { sortable } from '../../cluster/src/app/replica/timer-index.ts'
@@ -174,6 +175,7 @@ function keys(): Record<string, unknown> {
     'sample key of an import checkpoint': checkpointKey('id', { keyspace: 'kv', index: 1 }),
     'sample key of the constraints': constraintKeys[1],
     'sample label of a constraint': constraintId('users', 'email'),
+    'sample key of the clock jumps': clockJumpKeys[1],
     'sample key of an erasure marker': erasureKey('acme/'),
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
     'sample key of a collection marker': markerKey('acme/7', head),

@@ -139,5 +139,5 @@ function perform(state: ReplicaState, machine: StateMachine, value: Uint8Array, 
   captureForAudit(state)
   appendToFeed(state, value)
   startSideWhenCurrent(state, machine, out)
-  settleTime(state, out)
+  settleTime(state, machine, out)
 }

@@ -3,6 +3,7 @@
  * current, and stops when the lead is lost. On all other members, the replica refuses messages on behalf of the
  * machine.
  */
+
 import type { Event, Outbox } from '@synod/runtime/protocol'
 import { lastingMark, markIn } from '../replicated/cut-mark.ts'
 import { groupTime } from '../replicated/group-clock.ts'
@@ -10,6 +11,7 @@ import { HostedLeaderOutbox, leaderTimer } from '../replicated/leader-outbox.ts'
 import type { Applied, LeaderSide, Seat, StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store/store.ts'
 import { confirmCuts, cutToken, rejectCuts, takeCut } from './consistent-cut.ts'
+import { settleTime } from './group-time.ts'
 import type { Of } from './messages.ts'
 import { onReadIndexConfirmed } from './read-index-leader.ts'
 import { type ReplicaState, type Side, toLead } from './state.ts'
@@ -39,6 +41,7 @@ export function onLead(
   state.term = term
   state.votes = true
   startSideWhenCurrent(state, machine, out)
+  settleTime(state, machine, out)
 }
 
 export function onFollow(

@@ -7,6 +7,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { Endorsement } from '../replicated/endorsement.ts'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import type { GroupConfig } from '../replicated/group.ts'
+import type { SteadyClock } from '../replicated/group-clock.ts'
 import type { GroupBegins, GroupEnds } from '../replicated/group-lifecycle.ts'
 import type { FormerLog, FromLog, Messages, Term } from '../replicated/log.ts'
 import type { ChunkAsked } from '../replicated/queries.ts'
@@ -38,6 +39,9 @@ export type ReplicaMessage =
       readonly timeMs: number
       readonly askedMs?: number
       readonly isRight: boolean
+      /** These two are sent only for a machine with a steady clock (RM25). */
+      readonly wallMs?: number
+      readonly steady?: SteadyClock
     }
   /** A member → all who are or were members: these succeed them, and the log begins after that slot. */
   | {

@@ -97,7 +97,8 @@ function switchConfig(
   // [RP11] These values came from the former log.
   state.pending = undefined
   state.calls = 0
-  for (const node of clock.others.keys()) if (!group.members.includes(node)) clock.others.delete(node)
+  for (const known of [clock.others, clock.walls])
+    for (const node of known.keys()) if (!group.members.includes(node)) known.delete(node)
   // Only the heir emits the note.
   if (after.slot === 0) out.save(leftRow, { group, after } satisfies Left)
   else if (after.heir === place.node)

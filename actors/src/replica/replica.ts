@@ -221,10 +221,10 @@ function receiveOwn(
       onEnds(state, machine, out)
       return
     case 'replica.timeAsked':
-      onTimeAsked(state, nodeOf(event.from), message, out)
+      onTimeAsked(state, machine, nodeOf(event.from), message, out)
       return
     case 'replica.time':
-      onTime(state, nodeOf(event.from), message, out)
+      onTime(state, machine, nodeOf(event.from), message, out)
       return
     case 'replica.read':
       onFollowerRead(state, machine, event.from, message, out)

@@ -53,7 +53,8 @@ export function startReplica(
 
   const clock = newGroupClock(start.now)
   follow(clock, host.timeMs)
-  clock.isRight = place.isMember && place.others.length === 0
+  // The steady clock depends on the latest state, so even a single member has no time until it leads.
+  clock.isRight = place.isMember && place.others.length === 0 && machine.clockJumpsMs === undefined
   const state: ReplicaState = {
     place,
     clock,

@@ -1,7 +1,7 @@
 /**
  * The group's clock, as one member reads it (RM11): the time of the last command that the member applied, plus the time
  * since then by its own monotonic clock. The leader stamps commands with it. Wall clocks take no part, so a wrong one
- * harms nobody.
+ * harms nobody. They only measure for how long the clock has stood still (RM25).
  */
 import type { NodeId, Now } from '@synod/runtime/protocol'
 
@@ -20,6 +20,18 @@ export interface GroupClock {
   readonly others: Map<NodeId, 'asked' | 'unsure' | Reading>
   /** False after a start, until another member has told the time. Nothing else says how long this one was away. */
   isRight: boolean
+  /** Undefined until a leader has started it, and for a machine without `clockJumpsMs`. */
+  steady: SteadyClock | undefined
+  /** How far the wall clock of each member within reach is ahead of this node's monotonic clock. */
+  readonly walls: Map<NodeId, number>
+}
+
+/** [RM25] A clock that advances with the group's clock, and also counts the time for which that has stood still. */
+export interface SteadyClock {
+  /** How far it is ahead of the group's clock. */
+  readonly offsetMs: number
+  /** The group's time when a leader determined the offset. */
+  readonly sinceMs: number
 }
 
 /** What the clock of another member can show at most, as its answer may have taken long. */
@@ -31,7 +43,7 @@ export interface Reading {
 }
 
 export function newGroupClock(now: Now): GroupClock {
-  return { now, aheadMs: undefined, others: new Map(), isRight: false }
+  return { now, aheadMs: undefined, others: new Map(), isRight: false, steady: undefined, walls: new Map() }
 }
 
 /** The applied state has now reached this group time; 0 before the first command. */

@@ -101,6 +101,8 @@ export interface StateMachine<Command = unknown, Result = unknown, State = unkno
   countFrom?(command: Command): number
   /** The members of this group, if the state names them. They succeed those that the group had (../replica/SPEC.md). */
   groupIn?(store: ReadonlyStore, group: string): GroupConfig | undefined
+  /** How far the wall clock has jumped while the group was running. With it, the group keeps a steady clock (RM25). */
+  clockJumpsMs?(store: ReadonlyStore): number
   /** For recordings: calls `tell` with each transaction that a command is about, and what became of it. */
   steps?(command: Command, applied: Applied<Result>, tell: TellStep): void
   /** A summary for verifying the running cluster: totals, tallies, locks. Must be pure. */

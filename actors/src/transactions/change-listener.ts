@@ -28,7 +28,7 @@ export interface ValueChange {
 }
 
 /** `history`: the digest of all that was chosen before the command's slot (`ApplyContext.history`). */
-export interface ChangeListener {
+export interface ChangeListener extends Pick<StateMachine, 'clockJumpsMs'> {
   /** A command has changed these values. They are final, but this replica may lag. */
   changed(changes: readonly ValueChange[], history?: number): void
   /** The commands before `index` were not reported: the replica has installed a snapshot, or has just started. */
@@ -42,6 +42,7 @@ export function withChangeListener(machine: StateMachine, listener: ChangeListen
   return {
     ...machine,
     indexes: store => listener.indexes?.() ?? machine.indexes?.(store) ?? [],
+    ...(listener.clockJumpsMs && { clockJumpsMs: listener.clockJumpsMs.bind(listener) }),
     apply(store, command, context) {
       const { index, history } = context
       if (index !== last + 1) listener.skipped(index, history)

@@ -104,3 +104,27 @@ test('[IM15] the type of each column is printed, also in a dry run', async () =>
     expect(JSON.parse(out)).toMatchObject({ created: 1, columns: [{ name: 'id' }, { type: 'number' }] })
   }
 })
+
+test('[WT29] a delay keeps its end between clusters whose wall clocks have jumped differently', async () => {
+  const jumped = await startOrders(1, { actors: [Wallet] })
+  onTestFinished(jumped.stop)
+  await jumped.app.get(Wallet, 'ann').arm()
+  // A command restores all mocks.
+  const { now } = Date
+  Date.now = () => now() + 86_400_000
+  onTestFinished(() => {
+    Date.now = now
+  })
+  const endOf = (text: string): number => Number(/"steady":{"fee":(\d+)/.exec(text)?.[1])
+  await expect.poll(async () => endOf(await exportFrom(jumped))).toBeGreaterThan(Date.now())
+  const text = await exportFrom(jumped)
+  expect(text).not.toContain('#jumps')
+
+  const target = await startOrders(1, { actors: [Wallet] })
+  onTestFinished(target.stop)
+  for (const member of [target, jumped]) {
+    await importInto(member, text, '--on-conflict', 'replace')
+    expect(endOf(await exportFrom(member))).toBeCloseTo(endOf(text), -4)
+    expect(await ledgerOf(member, 'ann')).toEqual([])
+  }
+})

@@ -2,12 +2,14 @@
 
 import { isConstraintKey } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
+import { carried } from '../app/groups/layout.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/model/collections/format.ts'
 import { isErasureKey } from '../app/model/erasure/marker-format.ts'
 import { internalTypes } from '../app/model/internal-types.ts'
 import { isJournalState } from '../app/model/sagas/journal-format.ts'
+import { clockJumpKeys, clockJumpsIn } from '../app/model/schedules/clock-jumps.ts'
 import { tag } from '../app/model/values/tags.ts'
 import { salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
@@ -74,6 +76,7 @@ export async function* exportLines(
   const header = headerOf(copies, options)
   yield header
   const isWorkflowEntry = workflowEntryFilter(copies)
+  const jumpsMs = clockJumpsIn(key => valueIn(copies, actorKeyspace, key))
   let rows = 0
   for (const { keyspace, key, value, version, clockMs } of rowsIn(copies, header.keyspaces)) {
     if (isCheckpointKey(key)) continue
@@ -82,6 +85,7 @@ export async function* exportLines(
       actor !== undefined &&
       (isMarkerKey(key) ||
         isConstraintKey(key) ||
+        clockJumpKeys.includes(key) ||
         isErasureKey(key) ||
         isLibraryRecord(actor, value) ||
         isWorkflowEntry(actor))
@@ -89,7 +93,9 @@ export async function* exportLines(
       continue
     rows++
     const hasDelays = actor !== undefined && isRow(value) && value.timers !== undefined
-    yield { type: 'row', keyspace, key, actor, value, version, ...(hasDelays && { clockMs }) }
+    // [WT29] The steady clock of another cluster may differ, so the export has dates.
+    const dated = hasDelays ? carried(value, 0, jumpsMs) : value
+    yield { type: 'row', keyspace, key, actor, value: dated, version, ...(hasDelays && { clockMs }) }
   }
   yield { type: 'end', rows }
 }

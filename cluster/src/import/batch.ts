@@ -1,4 +1,5 @@
 /** [IM4, IM5] One step of a lane: from a checkpoint and the existing rows to a transaction and the next checkpoint. */
+
 import { type Operation, sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { carried } from '../app/groups/layout.ts'
@@ -18,6 +19,7 @@ import {
   type ImportRecord,
 } from './record.ts'
 import type { Staging } from './staging.ts'
+import type { TargetClock } from './target.ts'
 
 /** The rest of a transaction's 1,000 operations is left for checks and the checkpoint. */
 export const batchLimits = { rows: 500, bytes: 512 << 10 } as const
@@ -29,7 +31,7 @@ export interface BatchInput {
   readonly maxRows: number
   readonly maxBytes: number
   /** Of the record's group. Called only if `needsClock`. */
-  clockMs(record: ImportRecord): number
+  clock(record: ImportRecord): TargetClock
   newGeneration(): string
 }
 
@@ -154,10 +156,13 @@ export class Batch {
   /** The actor's row, its counters, and the markers of the collections that it replaces. */
   #actorWrites(record: ImportRecord, heads: Heads | undefined): Operation[] {
     const { counters = {}, replaces } = record.actor ?? {}
-    const { existing, staging, clockMs } = this.#input
+    const { existing, staging, clock } = this.#input
     const stored = storedRowOf(record, existing)
     let row = actorRowOf(record)
-    if (row?.timers !== undefined) row = carried(record.value as Json, clockMs(record)) as unknown as Row
+    if (row?.timers !== undefined) {
+      const { timeMs, jumpsMs } = clock(record)
+      row = carried(record.value as Json, timeMs, -jumpsMs) as unknown as Row
+    }
     if (row !== undefined && heads !== undefined) row = { ...row, collections: heads }
     if (stored !== undefined) {
       const merged = replacement(decodeRow(stored), decodeRow(row), replaces)
@@ -176,7 +181,7 @@ export class Batch {
     return Object.entries(heads)
       .filter(([field, { generation }]) => headIn(kept, field)?.generation !== generation)
       .map(([field, head]) =>
-        garbageMarker({ ...actorNameOf(record), field }, head, this.#input.clockMs(record)),
+        garbageMarker({ ...actorNameOf(record), field }, head, this.#input.clock(record).timeMs),
       )
   }
 

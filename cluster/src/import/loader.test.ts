@@ -54,7 +54,7 @@ async function load(
     defaults: real.defaults.bind(real),
     read: real.read.bind(real),
     fewKeys: real.fewKeys.bind(real),
-    clockMs: real.clockMs.bind(real),
+    clock: real.clock.bind(real),
   }
   const clock = {
     nowMs: () => pauses.reduce((sum, ms) => sum + ms, 0),

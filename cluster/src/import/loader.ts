@@ -19,7 +19,7 @@ import { compare, type ExistingRows, readExisting, relevantKeys } from './existi
 import { actorRowOf, describeRecord, excerpt, type ImportRecord, tenantOf } from './record.ts'
 import { maxProblems } from './stage.ts'
 import type { Staging } from './staging.ts'
-import { isQuorumKeyspace, type RetryOptions, type Target, withRetries } from './target.ts'
+import { isQuorumKeyspace, type RetryOptions, type Target, type TargetClock, withRetries } from './target.ts'
 import type { UniqueValues } from './unique-values.ts'
 
 export type ConflictPolicy = 'fail' | 'skip' | 'replace'
@@ -255,18 +255,18 @@ export class Loader {
         : noRows
     const decisions = await this.#decideAll(records, existing)
     const groupOf = ({ key }: ImportRecord): string => locate(this.#target.map, keyspace, key)?.group ?? ''
-    const clocks = new Map<string, number>()
+    const clocks = new Map<string, TargetClock>()
     for (const group of new Set(
       records.filter(record => needsClock(record, existing, checkpoint)).map(groupOf),
     ))
-      clocks.set(group, await this.#target.clockMs(group))
+      clocks.set(group, await this.#target.clock(group))
     const batch = new Batch({
       checkpoint,
       existing,
       staging,
       maxRows: Math.ceil(share * batchLimits.rows),
       maxBytes: share * batchLimits.bytes,
-      clockMs: record => clocks.get(groupOf(record)) as number,
+      clock: record => clocks.get(groupOf(record)) as TargetClock,
       newGeneration: () => nanoid(generationLength),
     })
     for (const [record, decision] of decisions) {

@@ -7,7 +7,7 @@ import type { MemberResponse } from '../app/groups/remote/client-protocol.ts'
 import type { VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateKey } from '../app/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
-import type { ClusterTime } from '../app/model/environment.ts'
+import { type ClusterTime, jumpsOf } from '../app/model/environment.ts'
 import { decodeRecord } from '../app/model/values/tags.ts'
 import type { Connection } from '../client/connection.ts'
 import type { Found, OnKey } from '../client/optimistic-retry.ts'
@@ -15,7 +15,14 @@ import { type Request, requestOf, toBeFilledIn } from '../client/request.ts'
 import { Router } from '../client/router.ts'
 import { Session } from '../client/session.ts'
 import { Failure } from '../process/failure.ts'
-import { isQuorumKeyspace, Retryable, type RetryOptions, type Target, withRetries } from './target.ts'
+import {
+  isQuorumKeyspace,
+  Retryable,
+  type RetryOptions,
+  type Target,
+  type TargetClock,
+  withRetries,
+} from './target.ts'
 
 type Response = MemberResponse | RoutesAnswer
 
@@ -112,7 +119,7 @@ export class SocketTarget implements Target {
     return (response.outcome.results.at(-1) as { readonly version: number }).version
   }
 
-  async clockMs(group: string): Promise<number> {
+  async clock(group: string): Promise<TargetClock> {
     const members = this.map.groups[group]?.members ?? []
     const to = members[this.#clockMember % members.length]
     const message = { type: 'app.question', group, question: { type: 'time' } }
@@ -120,7 +127,8 @@ export class SocketTarget implements Target {
     const response = await this.#send({ type: 'app.forward', to, message })
     if (response.type !== 'forwarded') throw errorOf(response)
     const time = response.portion?.answer as ClusterTime | undefined
-    if (time !== undefined) return Math.ceil(time.latestMs + performance.now() - askedMs)
+    if (time !== undefined)
+      return { timeMs: Math.ceil(time.latestMs + performance.now() - askedMs), jumpsMs: jumpsOf(time) ?? 0 }
     if (to === members[this.#clockMember % members.length]) this.#clockMember += 1
     throw new Retryable('unavailable', `${to} does not report the time of group ${group}`)
   }

@@ -27,8 +27,15 @@ export interface Target extends Cluster {
   fewKeys(keyspace: string): Promise<ReadonlySet<string> | undefined>
   /** Atomic, except in a quorum keyspace, where the last operation follows all others (IM10). Returns its version. */
   commit(operations: readonly Operation[]): Promise<number>
-  /** An upper bound of the clock of an application's group. */
-  clockMs(group: string): Promise<number>
+  clock(group: string): Promise<TargetClock>
+}
+
+/** Of an application's group. */
+export interface TargetClock {
+  /** An upper bound of the group's clock. */
+  readonly timeMs: number
+  /** [WT28] The wall clock minus the steady clock. */
+  readonly jumpsMs: number
 }
 
 /** A commit that fails with `unavailable` may have been applied, or may still be. */

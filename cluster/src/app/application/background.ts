@@ -42,6 +42,7 @@ import { followActiveRuns } from '../sagas/handovers.ts'
 import type { JournalStore } from '../sagas/journal-store.ts'
 import type { LeasedJobs } from '../sagas/leased-jobs.ts'
 import type { Store } from '../store/store.ts'
+import { clockJumpWrites } from '../timers/clock-jumps.ts'
 import { isCodeError } from '../timers/code-errors.ts'
 import { MemberWorkers } from '../timers/member-workers.ts'
 import { drainOutbox, type OutboxPorts } from '../timers/outbox.ts'
@@ -220,6 +221,7 @@ export class BackgroundWork {
         return
       sweptMs = environment.nowMs()
       exchange.tick()
+      if (leads()) this.#recordClockJumps(group)
       // A member polls only while there is ready work, but its limits apply only while it publishes them.
       this.#publishQueues()
       const lanes = (leads() && feed.runs?.lanes()) || []
@@ -232,6 +234,15 @@ export class BackgroundWork {
         )
       }
     }
+  }
+
+  #recordClockJumps(group: Group): void {
+    const { store, groups, log } = this.#ports
+    const writes = clockJumpWrites(group, groups)
+    if (writes.length === 0) return
+    store
+      .commit(writes, { dueAt: store.environment.nowMs() + sweepIntervalMs })
+      .catch((error: unknown) => log('debug', `a clock jump will be recorded again: ${messageOf(error)}`))
   }
 
   /** In a client. */

@@ -134,8 +134,8 @@ export class Group {
   #observe(reading: ClockReading | undefined): void {
     if (reading === undefined || (this.#lastReading?.askedAt ?? Number.NEGATIVE_INFINITY) > reading.askedAt)
       return
-    const { askedAt, receivedAt, keyCount, earliestMs, latestMs, wallMs } = reading
-    this.clock.set({ earliestMs, latestMs: latestMs + receivedAt - askedAt, wallMs }, receivedAt)
+    const { askedAt, receivedAt, keyCount, latestMs } = reading
+    this.clock.set({ ...reading, latestMs: latestMs + receivedAt - askedAt }, receivedAt)
     this.#lastReading = { askedAt, keyCount }
   }
 }

@@ -45,9 +45,18 @@ export function refuseOtherLayout(data: string, map: ShardMap): void {
   )
 }
 
-/** [AP75] The value of a row in a group whose clock shows so much more. Its timers have as long to go as before. */
-export function carried(value: Json, laterMs: number): Json {
+/**
+ * [AP75] The value of a row in a group whose clock is `laterMs` ahead, and whose steady clock is `steadyLaterMs` ahead. Its
+ * timers are due at the same time as before.
+ */
+export function carried(value: Json, laterMs: number, steadyLaterMs = 0): Json {
   if (!isRow(value) || value.timers === undefined) return value
-  const timers = Object.entries(value.timers).map(([name, dueMs]) => [name, dueMs + laterMs])
-  return { ...(value as object), timers: Object.fromEntries(timers) }
+  const { timers, steady } = value
+  const shifted = (times: typeof timers, byMs: number): Json =>
+    Object.fromEntries(Object.entries(times).map(([name, dueMs]) => [name, dueMs + byMs]))
+  return {
+    ...(value as object),
+    timers: shifted(timers, laterMs),
+    ...(steady && { steady: shifted(steady, steadyLaterMs) }),
+  }
 }

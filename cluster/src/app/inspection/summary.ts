@@ -8,6 +8,7 @@ import { isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import type { Head } from '../model/collections/format.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { internalTypes } from '../model/internal-types.ts'
+import { delaysIn } from '../model/schedules/timers.ts'
 import { hasTagKeys } from '../model/values/tags.ts'
 
 /** Whether it can be the type of an actor or a saga, unlike those of the library's own rows. */
@@ -40,12 +41,13 @@ export function summarize(
   }
 }
 
-function timersOf({ timers = {}, dates = {} }: Row, { earliestMs, wallMs }: ClusterTime): TimerSummary[] {
+function timersOf(row: Row, now: ClusterTime): TimerSummary[] {
+  const { timers = {}, dates = {} } = row
   return [
-    ...Object.entries(timers).map(([name, dueMs]) => ({
+    ...delaysIn(row, now).map(([name, dueMs]) => ({
       name,
-      dueAt: Math.round(wallMs + dueMs - earliestMs),
-      dueClockMs: dueMs,
+      dueAt: Math.round(now.wallMs + dueMs - now.earliestMs),
+      dueClockMs: timers[name] as number,
     })),
     ...Object.entries(dates).map(([name, { atMs, schedule }]) => ({
       name,

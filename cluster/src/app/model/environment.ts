@@ -98,6 +98,14 @@ export interface ClusterTime {
   readonly latestMs: number
   /** The cluster's wall clock (WT2), in Unix milliseconds. */
   readonly wallMs: number
+  /** [WT27] The steady clock, which includes downtime, minus the group's clock. Members of 0.7.0 do not report it. */
+  readonly steadyOffsetMs?: number | undefined
+}
+
+/** [WT28] The wall clock minus the steady clock. */
+export function jumpsOf(now: ClusterTime | undefined): number | undefined {
+  if (now?.steadyOffsetMs === undefined) return undefined
+  return Math.round(now.wallMs - now.earliestMs - now.steadyOffsetMs)
 }
 
 /** Why the nodes lack the capacity for a change, if they do. `growth`: its class in ../../node/capacity/growth.ts. */

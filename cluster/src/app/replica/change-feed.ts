@@ -17,6 +17,7 @@ import { StorageError } from '@synod/runtime/protocol'
 import type { Found } from '../../client/optimistic-retry.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Change, Row, StoredActor } from '../model/actors/row.ts'
+import { clockJumpsIn } from '../model/schedules/clock-jumps.ts'
 import type { LogPosition } from './cursor.ts'
 import { IndexDefinitions } from './index-definitions.ts'
 import { type ChangeHolder, RetainedChanges } from './retained-changes.ts'
@@ -246,6 +247,14 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
 
   indexes(): readonly IndexDefinition[] {
     return this.definitions.all
+  }
+
+  clockJumpsMs(store: ReplicaData['store']): number {
+    return clockJumpsIn(key => valueAt(store, { keyspace, key })?.value)
+  }
+
+  get hearsAllClocks(): boolean {
+    return this.#replica()?.hearsAllClocks === true
   }
 
   /** Undefined unless the index is ready. It reflects a command only after the followers have been notified. */

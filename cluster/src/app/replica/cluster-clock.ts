@@ -20,6 +20,7 @@ export function clusterTime(
     earliestMs: monotonicMs + replica.aheadMs,
     latestMs: monotonicMs + replica.mostAheadMs,
     wallMs: wallMs(),
+    steadyOffsetMs: replica.steadyOffsetMs,
   }
 }
 
@@ -27,6 +28,7 @@ const unknown: ClusterTime = {
   earliestMs: Number.NEGATIVE_INFINITY,
   latestMs: Number.NEGATIVE_INFINITY,
   wallMs: Number.NEGATIVE_INFINITY,
+  steadyOffsetMs: undefined,
 }
 
 export class ClusterClock {
@@ -86,6 +88,6 @@ export class ClusterClock {
   }
 }
 
-function plus({ earliestMs, latestMs, wallMs }: ClusterTime, ms: number): ClusterTime {
-  return { earliestMs: earliestMs + ms, latestMs: latestMs + ms, wallMs: wallMs + ms }
+function plus({ earliestMs, latestMs, wallMs, steadyOffsetMs }: ClusterTime, ms: number): ClusterTime {
+  return { earliestMs: earliestMs + ms, latestMs: latestMs + ms, wallMs: wallMs + ms, steadyOffsetMs }
 }

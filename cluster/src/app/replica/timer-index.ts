@@ -1,4 +1,4 @@
-/** [WT12] Two persistent indexes order rows by their earliest delay (group clock) and their earliest date (wall clock). */
+/** [WT12] Persistent indexes order rows by their earliest timer on each clock: the group's, the wall clock and the steady one. */
 import type { IndexDefinition } from '@synod/actors'
 import { isRow, type Row } from '../model/actors/row.ts'
 import type { ClusterTime } from '../model/environment.ts'
@@ -6,7 +6,7 @@ import { rowIndex } from '../model/indexes/row-index.ts'
 import { datesIn } from '../model/schedules/date-queue.ts'
 import type { ChangeFeed } from './change-feed.ts'
 
-export const timerKinds = ['delays', 'dates'] as const
+export const timerKinds = ['delays', 'dates', 'steady'] as const
 export type TimerKind = (typeof timerKinds)[number]
 
 const radix = 36
@@ -34,13 +34,17 @@ export function leadingNumber(position: string): number {
 
 /** In whole milliseconds. Undefined if the row has no timer of this kind. */
 export function earliestOf(kind: TimerKind, kept: Row | undefined): number | undefined {
-  const fields = kind === 'delays' ? kept?.timers : (kept?.dates ?? kept?.outbox)
+  const delays = kind === 'delays' ? kept?.timers : kept?.timers && kept.steady
+  const fields = kind === 'dates' ? (kept?.dates ?? kept?.outbox) : delays
   if (fields === undefined || !isRow(kept)) return undefined
-  const times = kind === 'delays' ? Object.values(kept.timers ?? {}) : datesIn(kept).map(([, atMs]) => atMs)
-  return times.length === 0 ? undefined : Math.floor(Math.min(...times))
+  const times = kind === 'dates' ? datesIn(kept).map(([, atMs]) => atMs) : Object.values(delays ?? {})
+  const firstMs = Math.floor(Math.min(...times))
+  return Number.isFinite(firstMs) ? firstMs : undefined
 }
 
+/** Not finite while the time is unknown. */
 export function timeOn(kind: TimerKind, now: ClusterTime): number {
+  if (kind === 'steady') return now.earliestMs + (now.steadyOffsetMs ?? Number.NEGATIVE_INFINITY)
   return kind === 'delays' ? now.earliestMs : now.wallMs
 }
 

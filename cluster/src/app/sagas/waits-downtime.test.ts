@@ -10,11 +10,12 @@ import { saga } from '../model/sagas/definition.ts'
 import { day, Ledger, Plan, plans, Renewal } from '../timers/plans.fixture.ts'
 
 const Checkout = saga({ type: 'checkouts', steps: { paid: { wait: 'paid', timeoutMs: 30 * day } } })
+const Quote = saga({ type: 'quotes', steps: { paid: { wait: 'paid', timeoutMs: 90 * day } } })
 const Invoice = saga({
   type: 'invoices',
   steps: { paid: { wait: 'paid', at: () => Date.parse('2030-02-10') } },
 })
-const code = { ...plans, runs: [Renewal, Checkout, Invoice], deadlineMs: 60_000 }
+const code = { ...plans, runs: [Renewal, Checkout, Quote, Invoice], deadlineMs: 60_000 }
 
 function setDate(date: string): void {
   const aheadMs = Date.parse(date) - performance.now()
@@ -47,38 +48,43 @@ test.each([
   ['a restart', single, undefined],
   ['a restore into five groups', single, partitioned],
   ['a restore from five groups', partitioned, single],
-])('[SG27] after %s, dates have passed, and timeouts and early signals remain', async (_, source, target) => {
-  const folder = mkdtempSync(`${tmpdir()}/synod-waits-`)
-  onTestFinished(() => {
-    vi.restoreAllMocks()
-    rmSync(folder, { recursive: true })
-  })
-  const keys = [...'abcdef']
-  setDate('2030-01-15')
-  const before = await source(`${folder}/first`)
-  for (const key of keys) {
-    await before[0].transaction(async tx => {
-      await tx.get(Plan, key).set(['renew', { cron: '@monthly', missed: 'all' }])
-      for (const date of ['2030-02-20', '2031-01-01'])
-        await tx.run(Renewal, `${key}-${date}`, { plan: key, date }, { at: new Date(date) })
-      await tx.run(Checkout, key, {})
-      await tx.run(Invoice, key, {})
-      await tx.signal(Checkout, `early-${key}`, 'paid')
+])(
+  '[SG27, WT27] after %s, dates and delays have passed, and early signals remain',
+  async (_, source, target) => {
+    const folder = mkdtempSync(`${tmpdir()}/synod-waits-`)
+    onTestFinished(() => {
+      vi.restoreAllMocks()
+      rmSync(folder, { recursive: true })
     })
-    await expect.poll(() => before[0].sagas.status(Invoice, key)).toMatchObject({ state: 'waiting' })
-  }
-  await before[0].backup(`${folder}/a.synod`)
-  await Promise.all(before.map(app => app.leave()))
+    const keys = [...'abcdef']
+    setDate('2030-01-15')
+    const before = await source(`${folder}/first`)
+    for (const key of keys) {
+      await before[0].transaction(async tx => {
+        await tx.get(Plan, key).set(['renew', { cron: '@monthly', missed: 'all' }])
+        for (const date of ['2030-02-20', '2031-01-01'])
+          await tx.run(Renewal, `${key}-${date}`, { plan: key, date }, { at: new Date(date) })
+        await tx.run(Renewal, `${key}-delayed`, { plan: key, date: 'delayed' }, { delayMs: 30 * day })
+        await tx.run(Checkout, key, {})
+        await tx.run(Quote, key, {})
+        await tx.run(Invoice, key, {})
+        await tx.signal(Checkout, `early-${key}`, 'paid')
+      })
+      await expect.poll(() => before[0].sagas.status(Invoice, key)).toMatchObject({ state: 'waiting' })
+    }
+    await before[0].backup(`${folder}/a.synod`)
+    await Promise.all(before.map(app => app.leave()))
 
-  setDate('2030-03-15')
-  const [app] = await (target?.(`${folder}/second`, `${folder}/a.synod`) ?? source(`${folder}/first`))
-  for (const key of keys) {
-    expect(await app.transaction(tx => tx.signal(Invoice, key, 'paid'))).toBe('late')
-    expect(await app.transaction(tx => tx.signal(Checkout, key, 'paid'))).toBe('accepted')
-    for (const order of [key, `early-${key}`])
-      expect(await app.run(Checkout, order, {})).toEqual({ paid: true })
-    await expect
-      .poll(() => app.get(Ledger, key).dates())
-      .toEqual(['2030-02-01T00', '2030-02-20', '2030-03-01T00'])
-  }
-})
+    setDate('2030-03-15')
+    const [app] = await (target?.(`${folder}/second`, `${folder}/a.synod`) ?? source(`${folder}/first`))
+    for (const key of keys) {
+      expect(await app.transaction(tx => tx.signal(Invoice, key, 'paid'))).toBe('late')
+      expect(await app.transaction(tx => tx.signal(Checkout, key, 'paid'))).toBe('late')
+      expect(await app.transaction(tx => tx.signal(Quote, key, 'paid'))).toBe('accepted')
+      expect(await app.run(Checkout, `early-${key}`, {})).toEqual({ paid: true })
+      await expect
+        .poll(() => app.get(Ledger, key).dates())
+        .toEqual(['2030-02-01T00', '2030-02-20', '2030-03-01T00', 'delayed'])
+    }
+  },
+)

@@ -267,6 +267,7 @@ function idleMs({ node, members, feed, time }: Replica): number {
 function stirring(feed: ChangeListener, environment: Outside): ChangeListener {
   return {
     indexes: () => feed.indexes?.() ?? [],
+    clockJumpsMs: store => feed.clockJumpsMs?.(store) ?? 0,
     changed(changes, history) {
       feed.changed(changes, history)
       environment.stir()

@@ -13,9 +13,10 @@ function cluster(sim: Simulation, environment: Outside, code: Partial<ProcessOpt
     node => new Process({ sim, node, environment, wallMs, asleepMs: () => 0 }, options),
   )
   const app = processes[0]?.application as Application
-  /** Moves the wall clock, and then lets virtual time pass. */
+  /** Moves all wall clocks, and then lets virtual time pass. */
   const jump = (ms: number, thenMs = 1_500) => {
     aheadMs += ms
+    for (const node of sim.nodes) sim.setClock(node, sim.wallMs(node) + ms - epochMs - sim.now)
     return environment.sleep(thenMs)
   }
   const fired = async (key = 'a') => (await app.read(Plan, key)).state.fired
@@ -37,7 +38,8 @@ function cluster(sim: Simulation, environment: Outside, code: Partial<ProcessOpt
 export function play(
   program: (world: ReturnType<typeof cluster>) => Promise<void>,
   code: Partial<ProcessOptions> = {},
+  seed = 1,
 ) {
-  const sim = new Simulation({ seed: 1, nodes: nodesFor(code.replicas) })
+  const sim = new Simulation({ seed, nodes: nodesFor(code.replicas) })
   return sim.play(environment => program(cluster(sim, environment, code)))
 }

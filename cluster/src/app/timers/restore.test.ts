@@ -1,19 +1,46 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import type { Application } from '../application/application.ts'
 import { join } from '../join/join.ts'
-import { Ledger, Plan, plans } from './plans.fixture.ts'
+import { clockJumpKeys } from '../model/schedules/clock-jumps.ts'
+import { day, Ledger, Plan, plans } from './plans.fixture.ts'
 
-test('[WT1, WT6] an old backup applies the policy for missed runs', async () => {
+function newFolder(): string {
   const folder = mkdtempSync(`${tmpdir()}/synod-dates-`)
   onTestFinished(() => {
     vi.restoreAllMocks()
     rmSync(folder, { recursive: true })
   })
-  const setDate = (date: string) => {
-    const aheadMs = Date.parse(date) - performance.now()
-    vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(aheadMs + performance.now()))
-  }
+  return folder
+}
+
+function setDate(date: string): void {
+  const aheadMs = Date.parse(date) - performance.now()
+  vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(aheadMs + performance.now()))
+}
+
+test('[WT27, WT28] the first call after a restart sees the downtime, but not an earlier jump', async () => {
+  const options = { ...plans, data: newFolder(), deadlineMs: 60_000 }
+  setDate('2030-01-01')
+  const first = await join(options)
+  onTestFinished(() => first.leave())
+  await first.get(Plan, 'short').set(['note', day])
+  await first.get(Plan, 'long').set(['note', 10 * day])
+  setDate('2030-06-01')
+  const { feed } = (first as unknown as Application).wiring.groups.all[0]
+  await expect.poll(() => feed.kept(clockJumpKeys[0] as string)?.row).toBeDefined()
+  await first.leave()
+
+  setDate('2030-06-03')
+  const app = await join(options)
+  onTestFinished(() => app.leave())
+  expect(await app.get(Plan, 'short').fired()).toHaveLength(1)
+  expect(await app.get(Plan, 'long').fired()).toEqual([])
+})
+
+test('[WT1, WT6] an old backup applies the policy for missed runs', async () => {
+  const folder = newFolder()
   const policies = ['all', 'once', 'skip'] as const
   setDate('2030-01-15')
   const first = await join({ ...plans, data: `${folder}/first`, deadlineMs: 60_000 })

@@ -13,10 +13,11 @@ import { LargeTimerQueue } from '../budget/large-timers.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { type Change, isRow } from '../model/actors/row.ts'
+import { type Change, isRow, type Row } from '../model/actors/row.ts'
 import type { ClusterTime, Environment } from '../model/environment.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { DateQueue } from '../model/schedules/date-queue.ts'
+import { delaysIn } from '../model/schedules/timers.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import { hasDelays } from '../replica/timer-index.ts'
 import { TimerWindow } from './timer-window.ts'
@@ -80,6 +81,8 @@ export class TimerScheduler {
   #window: TimerWindow
   /** The contents of the replica, and the time, when the window last advanced. */
   #previous: { readonly contents: object | undefined; readonly now: ClusterTime } | undefined
+  /** The time at the last reset. A change of the steady clock's offset causes one. */
+  #start: ClusterTime | undefined
   #turns = 0
   #readBytes = 0
   #storageSeverity = 0
@@ -131,8 +134,8 @@ export class TimerScheduler {
     const now = this.#ports.now()
     const { contents } = this.#ports.feed
     const previous = this.#previous
-    if (previous === undefined || previous.contents !== contents || hasGoneBack(previous.now, now))
-      this.#reset()
+    if (previous === undefined || previous.contents !== contents || hasMoved(previous.now, now))
+      this.#reset(now)
     this.#previous = { contents, now }
     this.#resumeIfSpaceReturned()
     this.#readBytes = 0
@@ -266,7 +269,8 @@ export class TimerScheduler {
     this.#ports.writeTime().catch(() => undefined)
   }
 
-  #reset(): void {
+  #reset(now: ClusterTime): void {
+    this.#start = now
     for (const waiting of this.#waiting.values()) this.#remove(waiting)
     this.#dates.clear()
     this.#window = this.#newWindow()
@@ -313,13 +317,24 @@ export class TimerScheduler {
     this.#large.delete(waiting.row)
   }
 
+  /** A delay that has ended during downtime counts as due since the restart, so that the leader has time to fire it (AP20). */
+  #delaysOf(row: Row | undefined): Row['timers'] {
+    const start = this.#start
+    if (row?.steady === undefined || start === undefined) return row?.timers
+    const delays = delaysIn(row, start).map(([name, dueMs]) => [
+      name,
+      Math.max(dueMs, Math.min(row.timers?.[name] as number, start.earliestMs)),
+    ])
+    return Object.fromEntries(delays)
+  }
+
   /** `admitted`: the time, if the row's due dates join its delays now. */
   #note({ row, kept }: Change, admitted?: ClusterTime): void {
     const valid = isRow(kept) ? kept : undefined
     const bytes = heapSizeOf(valid)
     this.#readBytes += bytes
     const nextDateMs = this.#dates.nextMs
-    const timers = { ...valid?.timers, ...this.#dates.update(row, valid, admitted) }
+    const timers = { ...this.#delaysOf(valid), ...this.#dates.update(row, valid, admitted) }
     if (this.#dates.nextMs < nextDateMs) this.#wake()
     const due = Math.min(...Object.values(timers))
     const known = this.#waiting.get(row)
@@ -338,7 +353,8 @@ export class TimerScheduler {
   }
 }
 
-/** The group's clock can go back after a restart, and the wall clock at any time. */
-function hasGoneBack(before: ClusterTime, now: ClusterTime): boolean {
+/** The group's clock can go back after a restart, which also changes the offset. The wall clock can go back at any time. */
+function hasMoved(before: ClusterTime, now: ClusterTime): boolean {
+  if (before.steadyOffsetMs !== now.steadyOffsetMs) return true
   return Math.max(before.earliestMs - now.earliestMs || 0, before.wallMs - now.wallMs || 0) > longestSleepMs
 }

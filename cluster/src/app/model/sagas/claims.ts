@@ -106,7 +106,7 @@ function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects
 
 export function extendLease(journal: Journal, out: SagaEffects): true {
   journal.isDue = false
-  out.setTimer('wake', journal.lease?.durationMs ?? sagaLimits.leaseMs)
+  out.setTimer('wake', journal.lease?.durationMs ?? sagaLimits.leaseMs, true)
   return true
 }
 

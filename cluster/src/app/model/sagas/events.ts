@@ -178,7 +178,8 @@ export type SagaTimer = 'wake' | 'deadline' | 'wait'
 
 /** They commit atomically with the journal. */
 export interface SagaEffects {
-  setTimer(name: SagaTimer, due: number | { readonly at: number }): void
+  /** [WT27] A delay includes downtime, unless it is a lease. */
+  setTimer(name: SagaTimer, due: number | { readonly at: number }, isLease?: boolean): void
   cancelTimer(name: SagaTimer | 'expire'): void
   /** Starts the retention period of the saga's key. */
   retain(period: Period): void

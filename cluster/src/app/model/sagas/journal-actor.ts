@@ -5,6 +5,7 @@ import { type Collection, collection } from '../collections/collection.ts'
 import { markOf, retain } from '../idempotency/periods.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
 import { isSimpleJob } from '../queues/leases.ts'
+import { userDelay } from '../schedules/agenda.ts'
 import { storedSizeOf } from '../values/tags.ts'
 import { valuesEqual } from '../values/value.ts'
 import { hasInboxSpace } from '../workflows/inbox.ts'
@@ -127,7 +128,8 @@ export function journalActor(
     const { history, stream } = state as Collections
     const wallMs = settings.wallMs(type, key)
     return {
-      setTimer: (name, due) => timer(timerNames[name], due),
+      setTimer: (name, due, isLease) =>
+        timer(timerNames[name], typeof due === 'number' && !isLease ? userDelay(due) : due),
       cancelTimer: name => cancelTimer(timerNames[name]),
       retain: period => retain(state, { timer }, period, settings),
       wallMs,

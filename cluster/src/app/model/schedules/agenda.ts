@@ -13,10 +13,33 @@ import { storedTraceOf } from '../sagas/step-spans.ts'
 import { storedSizeOf } from '../values/tags.ts'
 import { valuesEqual } from '../values/value.ts'
 import { type CronSchedule, nextOccurrence, type ScheduleStep, scheduleOf } from './cron.ts'
-import { type DateTimer, effectiveMs, type SagaRequest, type Scheduled, timerIn } from './timers.ts'
+import {
+  type DateTimer,
+  effectiveMs,
+  overdueMs,
+  type SagaRequest,
+  type Scheduled,
+  timerIn,
+} from './timers.ts'
 
 /** When a timer fires: after a delay in milliseconds, at a date (or Unix milliseconds), or on a schedule. */
 export type TimerDue = number | { readonly at: Date | number } | CronSchedule
+
+class UserDelay {
+  readonly ms: number
+
+  constructor(ms: number) {
+    this.ms = ms
+  }
+}
+
+/**
+ * [WT27] A delay that an internal actor sets on behalf of the application. Its other delays pause during downtime. The public
+ * type does not list this form.
+ */
+export function userDelay(ms: number): TimerDue {
+  return new UserDelay(ms) as unknown as TimerDue
+}
 
 export const outboxLimits = { requests: 100, argsBytes: 8_192 } as const
 
@@ -53,16 +76,19 @@ export class Agenda {
   }
 
   set(name: string, due: TimerDue): void {
-    if (typeof due === 'object' && due !== null) {
-      this.put(name, this.#dateTimer(name, due))
-      return
-    }
+    if (due instanceof UserDelay) this.#setDelay(name, due.ms, true)
+    else if (typeof due === 'object' && due !== null) this.put(name, this.#dateTimer(name, due))
+    else this.#setDelay(name, due, !this.#isInternal)
+  }
+
+  #setDelay(name: string, due: number, includesDowntime: boolean): void {
     milliseconds(`the delay of timer ${name}`, due, { least: 0 })
-    const { earliestMs, latestMs } = this.#now()
+    const { earliestMs, latestMs, steadyOffsetMs } = this.#now()
     // [WT16] As a date, it precedes the rest of a backlog.
     const date = due === 0 && this.#firing !== undefined ? this.#date(this.#logicalNow()) : undefined
     if (date !== undefined && date.chain !== maxChainLength) this.put(name, date)
-    else this.put(name, due === 0 ? Math.floor(earliestMs) : Math.ceil(latestMs + due))
+    else if (due === 0) this.put(name, Math.floor(earliestMs))
+    else this.put(name, Math.ceil(latestMs + due), includesDowntime ? steadyOffsetMs : undefined)
   }
 
   /** [WT16] The time at which this code would have run without downtime. */
@@ -88,10 +114,12 @@ export class Agenda {
   /** [WT4] Removes a due timer, or advances its schedule. Returns the date to fire for, unless the run is skipped. */
   consume(name: string, step: ScheduleStep | undefined): number | undefined {
     const timer = timerIn(this.#scheduled, name) as number | DateTimer
-    const { earliestMs, wallMs } = this.#now()
+    const now = this.#now()
+    const { wallMs } = now
+    const lateMs = overdueMs(this.#scheduled, name, now)
     this.cancel(name)
     if (typeof timer === 'number') {
-      this.#logicalMs = Math.round(wallMs - (earliestMs - timer))
+      this.#logicalMs = Math.round(wallMs - lateMs)
       // Only an actor with dates can have a backlog that a new timer must precede (WT16).
       if (this.#scheduled.dates !== undefined && !this.#isInternal) this.#firing = { atMs: this.#logicalMs }
       return this.#logicalMs
@@ -143,14 +171,17 @@ export class Agenda {
     return found
   }
 
-  /** Sets or removes a timer in its stored form. */
-  put(name: string, timer: number | DateTimer | undefined): void {
+  /** Sets or removes a timer in its stored form. With `steadyOffsetMs`, a delay includes downtime. */
+  put(name: string, timer: number | DateTimer | undefined, steadyOffsetMs?: number): void {
     const [timers, dates] = [{ ...this.#scheduled.timers }, { ...this.#scheduled.dates }]
+    const steady = { ...this.#scheduled.steady }
+    if (typeof timer === 'number' && steadyOffsetMs !== undefined) steady[name] = timer + steadyOffsetMs
+    else delete steady[name]
     if (typeof timer === 'number') timers[name] = timer
     else delete timers[name]
     if (typeof timer === 'object') dates[name] = timer
     else delete dates[name]
-    this.#scheduled = scheduledIn({ ...this.#scheduled, timers, dates })
+    this.#scheduled = scheduledIn({ ...this.#scheduled, timers, steady, dates })
   }
 
   /** [WT7] */
@@ -181,9 +212,10 @@ export class Agenda {
   }
 }
 
-export function scheduledIn({ timers, dates, outbox }: Scheduled = {}): Scheduled {
+export function scheduledIn({ timers, steady, dates, outbox }: Scheduled = {}): Scheduled {
   return {
     ...(timers && Object.keys(timers).length > 0 && { timers }),
+    ...(steady && Object.keys(steady).length > 0 && { steady }),
     ...(dates && Object.keys(dates).length > 0 && { dates }),
     ...(outbox && outbox.length > 0 && { outbox }),
   }

@@ -6,7 +6,7 @@ import type { ClusterTime } from '../environment.ts'
 import { isOutboxBusy, maxChainLength } from './agenda.ts'
 import type { Backlog } from './backlog.ts'
 import { advance, countOccurrences, latestOccurrence, type ScheduleStep } from './cron.ts'
-import { type DateTimer, dueTimers, effectiveMs, type Scheduled, timerIn } from './timers.ts'
+import { type DateTimer, dueTimers, effectiveMs, overdueMs, type Scheduled, timerIn } from './timers.ts'
 
 export const dropReasons = ['coalesced', 'skipped', 'cancelled'] as const
 
@@ -133,19 +133,20 @@ export class TimerPass {
       const timer = timerIn(row, name) as Timer
       const mayLoop = this.#ports.isInternal || typeof timer === 'number' || timer.chain === maxChainLength
       const isNew = this.#fired.has(name) || timer !== timerIn(this.#initial, name)
-      return mayLoop && isNew ? [] : [{ name, timer, lateMs: this.#nextLateMs(timer) }]
+      return mayLoop && isNew ? [] : [{ name, timer, lateMs: this.#nextLateMs({ name, timer }) }]
     })
     return due.sort((a, b) => b.lateMs - a.lateMs)
   }
 
   /** Of the oldest run that is due. */
-  #firstLateMs(timer: Timer): number {
-    const { earliestMs, wallMs } = this.#start
-    return typeof timer === 'number' ? earliestMs - timer : wallMs - effectiveMs(timer)
+  #firstLateMs({ name, timer }: Omit<Due, 'lateMs'>): number {
+    // A delay is never due in the pass that has set it.
+    if (typeof timer === 'number') return overdueMs(this.#initial, name, this.#start)
+    return this.#start.wallMs - effectiveMs(timer)
   }
 
-  #nextLateMs(timer: Timer): number {
-    if (!firesLatestOnly(timer)) return this.#firstLateMs(timer)
+  #nextLateMs({ name, timer }: Omit<Due, 'lateMs'>): number {
+    if (!firesLatestOnly(timer)) return this.#firstLateMs({ name, timer })
     const { wallMs } = this.#start
     const latestMs = this.#latest.get(timer) ?? latestOccurrence(timer.schedule, timer.atMs, wallMs)
     this.#latest.set(timer, latestMs)
@@ -171,7 +172,7 @@ export class TimerPass {
       return
     }
     const overtaken = this.#left.filter(
-      other => other.name !== name && this.#firstLateMs(other.timer) > lateMs && this.#isRemoved(other),
+      other => other.name !== name && this.#firstLateMs(other) > lateMs && this.#isRemoved(other),
     )
     const beforeMs = Math.round(this.#start.wallMs - lateMs) - 1
     const owed = overtaken.find(

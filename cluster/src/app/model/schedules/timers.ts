@@ -34,6 +34,8 @@ export interface SagaRequest {
 export interface Scheduled {
   /** Timer → when it is due, by the clock of the group. */
   readonly timers?: Readonly<Record<string, number>>
+  /** [WT27] For those of `timers` that include downtime: when they are due by the steady clock. */
+  readonly steady?: Readonly<Record<string, number>>
   readonly dates?: Readonly<Record<string, DateTimer>>
   readonly outbox?: readonly SagaRequest[]
 }
@@ -43,10 +45,23 @@ export function timerIn(row: Scheduled | undefined, name: string): number | Date
   return row?.dates !== undefined && Object.hasOwn(row.dates, name) ? row.dates[name] : undefined
 }
 
+/** [WT27] When a delay is due by the clock of the group, given the downtime since it was set. */
+function delayDueMs(row: Scheduled | undefined, name: string, dueMs: number, now: ClusterTime): number {
+  const steadyMs = row?.steady?.[name]
+  if (typeof steadyMs !== 'number' || now.steadyOffsetMs === undefined) return dueMs
+  return Math.min(dueMs, steadyMs - now.steadyOffsetMs)
+}
+
+/** The same for all delays of a row. */
+export function delaysIn(row: Scheduled | undefined, now: ClusterTime): [name: string, dueMs: number][] {
+  return Object.entries(row?.timers ?? {}).map(([name, dueMs]) => [name, delayDueMs(row, name, dueMs, now)])
+}
+
 /** Zero or more if the timer is due. Negative infinity if it is not set, or if the time is unknown. */
 export function overdueMs(row: Scheduled | undefined, name: string, now: ClusterTime): number {
-  const timer = timerIn(row, name) ?? Number.POSITIVE_INFINITY
-  return typeof timer === 'number' ? now.earliestMs - timer : now.wallMs - timer.atMs
+  const timer = timerIn(row, name)
+  if (typeof timer === 'object') return now.wallMs - timer.atMs
+  return timer === undefined ? Number.NEGATIVE_INFINITY : now.earliestMs - delayDueMs(row, name, timer, now)
 }
 
 /** The names of the due timers, earliest first. */
