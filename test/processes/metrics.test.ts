@@ -92,7 +92,7 @@ async function applicationMetrics() {
     }
     const Unreadable = actor({
       ...Reminder.definition,
-      migrations: { 2: { from: [], to: ['note'], run: () => JSON.parse('') } },
+      migrations: { 2: { from: [], to: ['isSent'], run: () => JSON.parse('') } },
     })
     expect((await orders.app.list(Unreadable, '', { allowIncomplete: true })).unreadable).toHaveLength(1)
     const api = { user: query({ run: (_, { user }) => user }) }

@@ -117,6 +117,9 @@ async function expectRecordedDefaults(app: Offices): Promise<void> {
       expect(await get(type, key), `${type} ${key}`).toEqual({ name: 'ann', tier, theme: 'dark' })
   for (const key of ['1', '3']) expect(await get('badges', key)).toEqual({ name: 'ann' })
   await expect(get('badges', '2'), 'the release that was rolled back wrote it').rejects.toThrow('NewerState')
+  expect(JSON.stringify(await app.call(0, '/check-badges')), 'it needs the record of that release').toMatch(
+    /\bstars\b[^"]*version: 3/,
+  )
 }
 
 /** Checks a start of deployment 4, whose results depend on what the earlier ones have recorded. */
@@ -128,12 +131,6 @@ export async function expectNextDeployment({ app }: Forum): Promise<void> {
       skin: 'dark',
     })
   expect(await app.call(0, '/get', { type: 'badges', key: '2' })).toEqual({ name: 'ann', stars: 1 })
-  await expect
-    .poll(() => app.call(0, '/warnings'), {
-      message: 'it needs `rollback` in the record of the initial state',
-      interval,
-    })
-    .toContainEqual(expect.stringMatching(/\bbadges\b.*\bstars\b.*version: 3/))
   expect(await app.call(0, '/get', { type: 'pages', key: '3' })).toEqual({
     name: 'ann',
     tier: 'none',

@@ -86,10 +86,15 @@ const histories = {
     2: { state: () => ({ name: '', stars: 1 }), migrations: { 2: unchanged } },
     // A rollback.
     3: { state: named },
-    // A mistake: it uses version 2 again, with another type of `stars`.
-    4: { state: () => ({ name: '', stars: '*' }), migrations: { 2: unchanged } },
+    4: { state: () => ({ name: '', stars: 1 }), migrations: { 2: unchanged } },
   },
 }
+/** A mistake: it uses the version that was rolled back, with another type of `stars`. */
+const RetypedBadge = actor({
+  type: 'badges',
+  state: () => ({ name: '', stars: '*' }),
+  migrations: { 2: unchanged },
+})
 const versioned = Object.entries(histories).map(([type, history]) =>
   actor({ type, ...(history[deployment] as { state: () => Named }) }),
 )
@@ -208,7 +213,7 @@ const routes: Readonly<Record<string, (call: never) => Promise<unknown>>> = {
   '/constraints': () => app.constraints.list(),
   '/enforce': ({ type }: Row) => app.constraints.enforce(recordType(type), 'name'),
   '/interrupt-enforcement': interruptEnforcement,
-  '/warnings': async () => warnings,
+  '/check-badges': async () => (await app.check({ actors: [RetypedBadge], runs: [] })).problems,
   '/start': async ({ type, args, ...options }: RunName & StartOptions & { args: Request }) =>
     (await app.start(runs[type] as typeof runs.digests, args, options)).key,
   '/status': ({ type, key }: RunName) => app.sagas.status({ type }, key),
@@ -240,13 +245,12 @@ const server = createServer((request, response) => {
     (error: Error) => response.writeHead(409).end(JSON.stringify(`${error.name}: ${error.message}`)),
   )
 })
-const warnings: string[] = []
 const app = await join({
   ...start,
   server,
   actors: [...constrained, ...versioned, Thread, ...authActors(authOptions)],
   runs: Object.values(runs),
-  logger: { info: () => undefined, warn: (message: string) => warnings.push(message), error: console.error },
+  logger: { info: () => undefined, warn: () => undefined, error: console.error },
 })
 const auth = betterAuth({
   ...authOptions,

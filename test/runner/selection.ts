@@ -61,6 +61,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/join/founding.test.ts',
   'cluster/src/app/join/fence.test.ts',
   'cluster/src/app/join/full-storage.test.ts',
+  'cluster/src/app/join/refusal.test.ts',
   'cluster/src/app/join/run-search.test.ts',
   'cluster/src/app/join/single-founder.test.ts',
   'cluster/src/app/join/timelines.test.ts',

@@ -77,6 +77,7 @@ export {
   type TimerContext,
   type ValueOf,
 } from './model/actors/definition.ts'
+export { IncompatibleDefinition } from './model/actors/misfits.ts'
 export {
   RecordExists,
   type RecordFields,

@@ -31,6 +31,7 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
         'users: the index decade will be built',
         'users: the deployment cannot be rolled back: code of version 1 cannot read an actor once this code has written it with version 2',
         'users: the deployment cannot be rolled back: code that defines notes as an array cannot read an actor once this code has made it a collection',
+        'users: the deployment cannot be rolled back: code without the unique index email cannot write once that constraint is enforced, until you run synod app drop-constraint users email',
         'users email: duplicate values (duplicate): 1',
         '  "ann", "cem": these actors have the same value\n',
       ].join('\n'),

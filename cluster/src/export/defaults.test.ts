@@ -63,3 +63,39 @@ test('[XP11, SC1] a SQLite export migrates with the recorded defaults', async ({
   await convert(await backup(), copy.database, { actors: [Profile as never] })
   expect(copy.database.prepare('select visibility from profiles').pluck().all()).toEqual(['private'])
 })
+
+const withChangedDefault = () =>
+  loadGroupStates(
+    streamOf(
+      applicationBackupOf({
+        '/~initial-state/profiles': { version: 1, latest: { fields: { isPrivate: false }, counters: {} } },
+        '/~versions/profiles': {
+          versions: [{ version: 1, fields: { isPrivate: true }, excluded: [], coversEarlier: true }],
+        },
+        'ann/profiles': { state: {} },
+      }),
+    ),
+  )
+
+test.for(
+  [undefined, [actor({ type: 'profiles', state: () => ({ isPrivate: false }) })]].map(actors => ({ actors })),
+)(
+  '[SC9] a SQLite export has the kept default, with and without a definition (%#)',
+  async ({ actors }, { onTestFinished }) => {
+    const copy = new TemporaryCopy()
+    onTestFinished(() => copy.close())
+    await convert(await withChangedDefault(), copy.database, { actors: actors as never })
+    expect(copy.database.prepare('select isPrivate from profiles').pluck().all()).toEqual([1])
+  },
+)
+
+test('[XP16, SC9] an import stores the kept default if the target has another one', async () => {
+  const lines = await toArray(exportLines(await withChangedDefault()))
+  const target = {
+    ...clusterWith('app'),
+    initialState: async () => ({ version: 1, latest: { fields: {}, counters: {} } }) as never,
+    defaults: async () => [{ version: 1, fields: { isPrivate: false }, excluded: [], coversEarlier: true }],
+  }
+  const { values } = await staged(lines.map(line => `${JSON.stringify(line)}\n`).join(''), {}, target)
+  expect(values).toEqual({ 'ann/profiles': { state: { isPrivate: true } } })
+})

@@ -56,6 +56,9 @@ const defaultsSchema = z.record(
       coversEarlier: z.boolean(),
       unmigrated: z.array(z.string()).default([]),
       retired: z.array(z.string()).default([]),
+      steps: z
+        .array(z.object({ version: z.int(), from: z.array(z.string()), to: z.array(z.string()) }))
+        .default([]),
     }),
   ),
 )
@@ -231,9 +234,13 @@ export class ExportRows {
   #withDefaults(type: string, stored: Json & Row): Json & Row {
     const { source = [], target = [], targetVersion } = this.#defaults.get(type) ?? {}
     const version = stateVersionOf(stored)
-    if (source.length === 0 || version === targetVersion) return stored
+    if (source.length === 0) return stored
     const [shown, known] = [source, target].map(all => shownDefaults(all, version))
-    const needed = Object.entries(shown ?? {}).filter(([name, value]) => !valuesEqual(value, known?.[name]))
+    // No step will read a row of the target's version, so it needs only the fields that the target declares.
+    const needed = Object.entries(shown ?? {}).filter(
+      ([name, value]) =>
+        !valuesEqual(value, known?.[name]) && (version !== targetVersion || known?.[name] !== undefined),
+    )
     const row = decodeRow<Row>(stored)
     const state = withDefaults(row.state as object, row, Object.fromEntries(needed))
     return state === row.state ? stored : (encodeRow({ ...row, state: state as Json }) as Json & Row)

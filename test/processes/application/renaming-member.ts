@@ -9,7 +9,8 @@ const section = guide.slice(guide.indexOf('## Rename a field'))
 const rows = Array.from(section.matchAll(/^\| \d +\|(.*)\|$/gm), ([, cells = '']) =>
   cells.replaceAll('`', '').split('|'),
 )
-const [fields = '', read, write] = [['name', 'user.name', 'user.name = value'], ...rows][release] ?? []
+const [declaration = '', read, write] = [['name', 'user.name', 'user.name = value'], ...rows][release] ?? []
+const [fields = '', options = ''] = declaration.split(';')
 const defaults: Record<string, string | null> = { name: '', fullName: null }
 const nameOf = new Function('user', `return ${read}`) as (user: object) => string
 const assign = new Function('user', 'value', write as string) as (user: object, value: string) => void
@@ -18,6 +19,7 @@ const User = actor({
   type: 'users',
   state: () =>
     Object.fromEntries(fields.split(',').map(field => [field.trim(), defaults[field.trim()] ?? null])),
+  ...(new Function(`return { ${options} }`)() as object),
   index: { name: nameOf },
   on: {
     rename: (user, value: string) => assign(user, value),

@@ -1,8 +1,9 @@
-/** Runs the comparison of a process's definitions with the stored data (AP82, OQ10). */
+/** Runs the comparison of a process's definitions with the stored data (AP82, SC11, OQ10). */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Warn } from '../../config/warnings.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import { IncompatibleDefinition } from '../model/actors/misfits.ts'
 import type { Environment } from '../model/environment.ts'
 import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { declaredId } from '../model/indexes/identity.ts'
@@ -35,6 +36,7 @@ export async function runStartupCheck(
       return await check()
     } catch (error) {
       if (hasEnded()) return
+      if (error instanceof IncompatibleDefinition) return warn(error.code, error.message)
       if (!(error instanceof Unavailable || error instanceof IndefiniteError || isStorageFull(error))) {
         return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot ${purpose}: ${messageOf(error)}`)
       }

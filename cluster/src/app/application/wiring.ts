@@ -33,6 +33,7 @@ import { Retention } from '../idempotency/retention.ts'
 import type { Actor, Methods, Ref } from '../model/actors/definition.ts'
 import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
+import { IncompatibleDefinition } from '../model/actors/misfits.ts'
 import { refTo } from '../model/actors/ref.ts'
 import { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
@@ -78,10 +79,13 @@ import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
 import { type BackgroundPorts, BackgroundWork } from './background.ts'
 import { warnOfConstraints } from './constraint-status.ts'
+import { DefinitionCheck } from './definition-check.ts'
 import { checkDefinitions } from './run-types.ts'
 import { checkIndexes, onIndexFinding, runStartupCheck } from './startup-check.ts'
 
 export interface ApplicationPorts extends WorkerOptions {
+  /** [SC11] Whether calls wait until their definitions are known to fit. A simulation has no data of earlier code. */
+  readonly checksDefinitions?: boolean | undefined
   /** [WF4] */
   readonly verifiesReplay?: boolean | undefined
   /** [SG54] Writes the queued requests to the network without waiting for the event loop. */
@@ -143,6 +147,7 @@ const checkTimeoutMs = 2_000
 
 export class Wiring {
   readonly registry: Registry
+  readonly definitions: DefinitionCheck
   readonly groups: Groups
   readonly store: Store
   readonly calls: CallRunner
@@ -180,6 +185,7 @@ export class Wiring {
   readonly #deadlineMs: number
   readonly #warn: NonNullable<ApplicationPorts['warn']>
   readonly cluster: object
+  #lastReload: Promise<unknown> = Promise.resolve()
   /** Whether `end` was called. */
   hasEnded = false
 
@@ -208,7 +214,7 @@ export class Wiring {
     this.fence = new FenceGuard(node.fence, this.pacer)
     this.#deadlineMs = deadlineMs
     this.cluster = ports.cluster ?? this
-    this.registry = new Registry(actor => withEarlierDefaults(actor, replicas))
+    this.registry = new Registry(actor => this.#bind(actor))
     this.#warn = warn
     this.#register(ports.actors, ports.runs)
     const budget = applicationBudget(ports.budget, capacityError)
@@ -254,6 +260,7 @@ export class Wiring {
     this.points = readPoints.all
     const omissions = new Omissions(log, environment)
     this.listPorts = { store, groups, members: this.remote, barriers, readPoints, omissions }
+    this.definitions = new DefinitionCheck(this.listPorts, registry.actors)
 
     const constraints = new ConstraintRecord(this.listPorts, () => this.#defineRecordedIndexes())
     this.constraints = constraints
@@ -475,6 +482,41 @@ export class Wiring {
     return isChanged
   }
 
+  /** [SC11] Like `define`, but throws `IncompatibleDefinition` instead of replacing the code that runs. The last call wins. */
+  reload(actors: readonly Actor[], runs: readonly Saga[] = []): Promise<boolean> {
+    const reload = async (): Promise<boolean> => {
+      checkDefinitions(actors, runs)
+      await this.requireFit(actors)
+      return this.define(actors, runs)
+    }
+    const result = this.#lastReload.then(reload, reload)
+    this.#lastReload = result
+    return result
+  }
+
+  /** [SC11] Throws only `IncompatibleDefinition`. After any other failure, the calls and the host repeat the check, and report it. */
+  async requireFit(actors: readonly Actor[]): Promise<void> {
+    const dueAt = this.store.environment.nowMs() + Math.min(checkTimeoutMs, this.#deadlineMs)
+    try {
+      await this.definitions.checkAll(actors.map(this.registry.bind), { dueAt })
+    } catch (error) {
+      if (error instanceof IncompatibleDefinition) throw error
+    }
+  }
+
+  /** [SC11] One attempt to check the registered definitions. */
+  checkDefinitions(): Promise<void> {
+    return this.definitions.checkRegistered({ dueAt: this.store.environment.nowMs() + checkTimeoutMs })
+  }
+
+  #bind<Type extends Actor>(actor: Type): Type {
+    const { replicas, checksDefinitions } = this.#ports
+    const bound = withEarlierDefaults(actor, replicas, checksDefinitions)
+    if (checksDefinitions && bound.earlierDefaults !== undefined)
+      bound.earlierDefaults.check ??= caller => this.definitions.require(bound, caller)
+    return bound
+  }
+
   #register(actors: readonly Actor[], runs: readonly Saga[] = []): boolean {
     return this.registry.register([...actors, ...runs], checkDefinitions(actors, runs))
   }
@@ -483,7 +525,8 @@ export class Wiring {
   #preloadDefaults(): void {
     const { store } = this
     for (const actor of this.registry.actors.values()) {
-      if (actor.earlierDefaults?.isLoaded !== false) continue
+      // A host that checks its definitions loads their defaults that way.
+      if (actor.earlierDefaults?.isLoaded !== false || this.#ports.checksDefinitions) continue
       void runStartupCheck(
         async () => loadDefaults(store, actor, { dueAt: store.environment.nowMs() + checkTimeoutMs }),
         this.#warn,
@@ -500,13 +543,16 @@ export class Wiring {
     return validatedReads({ lists: this.listPorts, registry: this.registry, pace, caller })
   }
 
-  /** [AP82] Records the definitions of this process, and reports the changes that harm stored data. */
+  /** [AP82] Records the definitions of this process if they fit, and reports the changes that affect unstored actors. */
   async checkInitialStates(report: (message: string) => void): Promise<void> {
-    const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
+    // A reload during the check must not be recorded unchecked.
     const actors = [...this.registry.actors.values()]
+    await this.checkDefinitions()
+    const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
+    const { needsEmptyType } = this.definitions
     await checkInitialStates(
       this.store,
-      { actors, isClient: this.#ports.access !== undefined, report },
+      { actors, isClient: this.#ports.access !== undefined, needsEmptyType, report },
       caller,
     )
   }

@@ -1,4 +1,4 @@
-/** [AP82, SC1] Records the initial state and the defaults of each type at startup, and reports the changes that harm stored data. */
+/** [AP82, SC1] Records the initial state and the defaults of each type at startup, and reports the changes that affect unstored actors. */
 import type { Operation } from '@synod/actors'
 import { Refused } from '../../client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
@@ -14,7 +14,8 @@ import {
   varyingFields,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
-import { stepWarnings, warningsFor } from '../model/actors/state-warnings.ts'
+import { declaredBy } from '../model/actors/shapes.ts'
+import { warningsFor } from '../model/actors/state-warnings.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
 import { valuesEqual } from '../model/values/value.ts'
@@ -37,21 +38,29 @@ interface Start {
   /** An earlier evaluation of its initial state. */
   readonly sample: InitialState
   readonly isClient: boolean
+  readonly isEmpty: boolean
 }
 
 export interface InitialStateCheck {
   readonly actors: readonly Actor[]
   /** [SC2] A client records only the types that no member has defined. */
   readonly isClient: boolean
+  /** [SC5] Whether the definition was accepted only because its type had no rows. */
+  needsEmptyType(actor: Actor): boolean
   report(message: string): void
 }
 
 export async function checkInitialStates(
   store: Store,
-  { actors, isClient, report }: InitialStateCheck,
+  { actors, isClient, needsEmptyType, report }: InitialStateCheck,
   caller: Caller,
 ): Promise<void> {
-  const starts = actors.map(actor => ({ actor, sample: initialStateOf(actor), isClient }))
+  const starts = actors.map(actor => ({
+    actor,
+    sample: initialStateOf(actor),
+    isClient,
+    isEmpty: needsEmptyType(actor),
+  }))
   const hasRows = async (start: string): Promise<boolean> =>
     (await store.scan(start, undefined, caller, 1)).entries.length > 0
   // It must describe the time before the first record is written.
@@ -78,18 +87,17 @@ function unrecordedDefaults({ actor, sample }: Start, stored: InitialStateRecord
   if (version < stored.version) return []
   const latest = initialStateOf(actor)
   const entry = recordedVersions(found[0].value, found[1].value, actor).find(one => one.version === version)
-  const names = Object.keys(
-    without(latest.fields, [...varyingFields(latest, sample), ...(entry?.excluded ?? [])]),
-  ).filter(name => !valuesEqual(latest.fields[name], entry?.fields[name]))
+  const recorded = [...Object.keys(entry?.fields ?? {}), ...(entry?.excluded ?? [])]
+  const names = Object.keys(without(latest.fields, [...varyingFields(latest, sample), ...recorded]))
   if (names.length === 0) return []
   return [
-    `this client defines actor type ${actor.type} with defaults that no member has recorded, so a later migration will not receive them: ` +
+    `this client defines actor type ${actor.type} with defaults that no member has recorded, so stored actors will not keep them: ` +
       `${names.join(', ')}. Deploy this definition on the members.`,
   ]
 }
 
 function planStart(
-  { actor, sample, isClient }: Start,
+  { actor, sample, isClient, isEmpty }: Start,
   found: Records,
   hasOlderData: boolean,
 ): { readonly warnings: readonly string[]; readonly operations: Operation[] } {
@@ -103,7 +111,7 @@ function planStart(
   const record = withUniqueIndexes(next.record, actor, stored)
   const records: readonly [InitialStateRecord, VersionRecord] = [
     isClient ? clientRecord(record, stored, varyingFields(record.latest, sample)) : record,
-    versionRecordOf(withDefinition(known, actor, initialStateOf(actor), sample)),
+    versionRecordOf(withDefinition(known, actor, declaredBy(actor, sample), isEmpty)),
   ]
   // [SC4] One commit replaces both rows, because the first one may have the only record of the previous version.
   const operations = recordRows(actor.type).flatMap((row, at): Operation[] => {
@@ -112,14 +120,14 @@ function planStart(
       ? []
       : [{ op: 'put', ...row, value: encodeRecord(next), version }]
   })
-  const warnings = [...warningsFor(actor, comparison), ...stepWarnings(actor, stored)]
+  const warnings = warningsFor(actor, comparison)
   try {
     checkValueSizes(operations)
     return { warnings, operations }
   } catch (error) {
     if (!(error instanceof Refused)) throw error
     const warning =
-      `the defaults of actor type ${actor.type} are too large to record, so a migration can get undefined in place of a new one. ` +
+      `the defaults of actor type ${actor.type} are too large to record, so stored actors will not keep them, and later changes are not checked. ` +
       'Set large values in a method instead of the initial state.'
     return { warnings: [...warnings, warning], operations: [] }
   }
@@ -146,5 +154,5 @@ function clientRecord(
 /** The warnings that a process would log if it started with this definition. It records nothing. */
 export function previewWarnings(actor: Actor, sample: InitialState, found: Records): readonly string[] {
   // Unlike a member, a client compares with any record, including that of another client.
-  return planStart({ actor, sample, isClient: true }, found, false).warnings
+  return planStart({ actor, sample, isClient: true, isEmpty: false }, found, false).warnings
 }

@@ -6,6 +6,7 @@ import { recordRows, type VersionRecord } from './version-record.ts'
 
 export const profiles = (state: () => object, more = {}) =>
   actor({ type: 'profiles', state, ...more }) as never
+export const emptyStep = { from: [], to: [] }
 export const first = () => profiles(() => ({ name: '' }))
 export const second = (more = {}) => profiles(() => ({ name: '', isPrivate: true }), more)
 export const third = (version = 2) =>
@@ -14,6 +15,7 @@ export const third = (version = 2) =>
     version,
     state: () => ({ name: '', visibility: '', log: collection<string>() }),
     migrations: {
+      ...(version > 2 && { 2: emptyStep }),
       [version]: {
         from: ['isPrivate'],
         to: ['visibility', 'log'],
@@ -33,7 +35,7 @@ export async function start<Type extends Actor>(
   type: Type,
   warnings: string[] = [],
 ): Promise<Type> {
-  app.wiring.define([type])
+  await app.wiring.reload([type])
   await app.wiring.checkInitialStates(warning => warnings.push(warning))
   return type
 }

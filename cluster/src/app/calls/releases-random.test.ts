@@ -41,7 +41,12 @@ function next(release: Release, kind: string, choice: number): Release {
   const { version, fields, migrations } = release
   const at = choice % fields.length
   if (kind === 'index') return { ...release, indexed: at }
-  if (kind === 'version') return { ...release, version: version + 1 }
+  if (kind === 'version')
+    return {
+      ...release,
+      version: version + 1,
+      migrations: { ...migrations, [version + 1]: { from: [], to: [] } },
+    }
   if (kind === 'add') {
     return { ...release, fields: [...fields, { name: `f${fields.length}`, scale: 1 }] }
   }

@@ -3,7 +3,7 @@ import type { Application } from '../application/application.ts'
 import { collection, type MigrationStep } from '../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { define, keysOf, type LooseActor, type LooseState } from '../queries/loose-types.fixture.ts'
-import { start } from './profiles.fixture.ts'
+import { emptyStep, start } from './profiles.fixture.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -34,6 +34,7 @@ test('[MT1] the steps run in order, receive only their fields, and let the other
   const migrations = {
     2: { ...toCents, run },
     3: { from: ['phone'], to: [] },
+    4: emptyStep,
     5: {
       from: ['cents'],
       to: ['cents', 'note'],
@@ -41,7 +42,10 @@ test('[MT1] the steps run in order, receive only their fields, and let the other
     },
   }
   const first = release({ credit: 0, phone: '', note: '', at: new Date(0), undeclared: 0 })
-  const last = release({ cents: '', note: '', at: new Date(0), added: true }, { migrations })
+  const last = release(
+    { cents: '', note: '', at: new Date(0), added: true, undeclared: undefined },
+    { migrations },
+  )
   expect(last.definition.version).toBe(5)
   expect(
     await stateAfter({ credit: 2, phone: '1', note: 'old', at: new Date(7), undeclared: 3 }, first, last),
@@ -79,18 +83,22 @@ test('[MT1] a step can turn an array into a collection, but cannot read one', as
   ).toContain('cannot read the collection lines')
 })
 
-test('[MT2] a field that the row lacks has the default of the version before the step', async () => {
+test('[MT2] a field that the row lacks has the default with which it was added', async () => {
   const [first, added] = [release({ name: '' }), release({ name: '', credit: 3 })]
-  const last = (version: number) => release({ name: '', cents: 0 }, { migrations: { [version]: toCents } })
+  const last = (version: number) =>
+    release({ name: '', cents: 0 }, { migrations: { 2: emptyStep, [version]: toCents } })
   expect(await stateAfter({}, first, added, last(2))).toEqual({ name: '', cents: 300 })
   // Version 2 has never run.
   expect(await stateAfter({}, first, added, last(3))).toEqual({ name: '', cents: 300 })
-  const changed = release({ name: '', credit: 4 }, { version: 2 })
-  expect(await stateAfter({}, first, added, changed, last(3))).toEqual({ name: '', cents: 400 })
+  const changed = release({ name: '', credit: 4 }, { migrations: { 2: emptyStep } })
+  expect(await stateAfter({}, first, added, changed, last(3))).toEqual({ name: '', cents: 300 })
 })
 
 test('[MT2] without a recorded default, the step fails and names the field, unless it declares one', async () => {
-  const [first, random] = [release({ name: '' }), release(() => ({ name: '', credit: Math.random() }))]
+  const [first, random] = [
+    release({ name: '' }),
+    release(() => ({ name: '', credit: Math.random() }), { initialStateRevision: 2 }),
+  ]
   const last = (step: object) =>
     release({ name: '', cents: 0 }, { migrations: { 2: { ...toCents, ...step } } })
   const message = 'needs the field credit, which the state lacks'
@@ -159,11 +167,23 @@ test('[MT4, MT5] a row that needs a deleted step is unreadable, also to an index
       'need a step for cents',
     )
     expect((await app.find(early, 'name', 'bob')).unreadable).toEqual([])
-    const skipping = await current({ migrations: { 2: { from: [], to: [] } } })
+    const skipping = await current({ migrations: { 2: emptyStep } })
     expect(await app.get(skipping, 'a').get()).toEqual({ name: 'ann', credit: 2, cents: 0 })
     await app.get(await current({ migrations: { 2: toCents } }), 'a').update({ name: 'bob' })
     const found = await app.find(await current({}), 'cents', 200)
     expect([keysOf(found), found.unreadable]).toEqual([['a'], []])
+  }))
+
+test('[MT5] a row is unreadable if the record lacks the step that it needs, as after an import', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const Current = await start(app, release({ cents: 0 }, { version: 2, index: { cents: 'cents' } }))
+    const Old = release({ cents: 0 })
+    await connect({ actors: [Old] })
+      .get(Old, 'a')
+      .create({ cents: 2 })
+    await expect(app.get(Current, 'a').get()).rejects.toThrow('needs a step for version 2')
+    await expect(app.count(Current, 'cents', 2)).rejects.toThrow('need a step for cents')
+    expect((await app.check()).problems).toMatchObject([{ kind: 'migration', count: 1 }])
   }))
 
 test('[MT5] a client that has the step takes an actor that the members cannot read', () => {

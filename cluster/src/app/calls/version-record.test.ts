@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { first, type Profile, profiles, second, start, third } from './profiles.fixture.ts'
+import { emptyStep, first, type Profile, profiles, second, start, third } from './profiles.fixture.ts'
 
 async function createAnn(app: Application): Promise<void> {
   await app.get(await start<Profile>(app, first()), 'ann').create({ name: 'Ann' })
@@ -74,10 +74,10 @@ test('[SC2] a restart of the previous release keeps the default of a field that 
     expect(await visibilityIn(app, await start(app, third()))).toBe('private')
   }))
 
-test('[SC1] a version without a step adds its defaults to earlier states too', () =>
+test('[SC1] a version with an empty step adds its defaults to earlier states too', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
-    await start(app, second({ version: 2 }))
+    await start(app, second({ migrations: { 2: emptyStep } }))
     expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
   }))
 
@@ -86,7 +86,7 @@ test('[SC1] a random default is not recorded', () =>
     await createAnn(app)
     await start(
       app,
-      profiles(() => ({ name: '', token: Math.random() })),
+      profiles(() => ({ name: '', token: Math.random() }), { initialStateRevision: 2 }),
     )
     const type = await start<Profile>(
       app,
@@ -95,7 +95,7 @@ test('[SC1] a random default is not recorded', () =>
     expect((await app.read(type, 'ann')).state.name).toBe('name')
   }))
 
-test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the warnings of a start', () =>
+test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the refusal of a start', () =>
   deploy({ actors: [] }, async ({ members, connect }) => {
     const [app] = members
     await createAnn(app)
@@ -104,7 +104,7 @@ test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the 
     const { problems } = await client.check({ actors: [profiles(() => ({ name: 0, isPrivate: true }))] })
     expect(problems).toMatchObject([
       { kind: 'fieldType', name: 'name', count: 1 },
-      { kind: 'definition', examples: [{ message: expect.stringContaining('name was a string') }] },
+      { kind: 'definition', examples: [{ message: expect.stringContaining('name has changed') }] },
     ])
     const isPrivate = {
       '~standard': {
@@ -146,37 +146,41 @@ test('[SC2, SC5] clients record and check a type until a member defines it', () 
       { kind: 'fieldType' },
       { kind: 'definition' },
     ])
-    await start(client(), changed(), warnings)
-    expect(warnings.splice(0)).toEqual([expect.stringContaining('name was a string')])
+    await expect(start(client(), changed())).rejects.toThrow('name has changed')
+    await expect(start(app, changed())).rejects.toThrow('name has changed')
 
     await start(app, second())
-    for (const type of [first(), second(), changed()]) await start(client(), type, warnings)
+    const others = [
+      { name: '', isPrivate: false },
+      { name: '', isPrivate: true, age: 0 },
+    ]
+    for (const type of [first(), second(), ...others.map(state => profiles(() => state))])
+      await start(client(), type, warnings)
+    expect(warnings).toEqual([expect.stringMatching(/no member has recorded.*: age\./)])
     await start(
-      client(),
-      profiles(() => ({ name: '', isPrivate: false })),
+      app,
+      profiles(() => ({ name: '', isPrivate: true, rank: 0 })),
     )
-    expect(warnings).toEqual([expect.stringMatching(/no member has recorded.*: name\./)])
     expect(await visibilityIn(client(), third())).toBe('private')
   }))
 
 test("[SC2, SC5] a member replaces a client's record of a higher version, and checks its own changes", () =>
   deploy({ actors: [] }, async ({ members: [app], connect }) => {
-    const warnings: string[] = []
     await start(connect({ actors: [] }), third(3))
-    await start(app, first(), warnings)
-    await start(
-      app,
-      profiles(() => ({ name: 0 })),
-      warnings,
-    )
-    expect(warnings).toEqual([expect.stringContaining('name was a string')])
+    await createAnn(app)
+    await expect(
+      start(
+        app,
+        profiles(() => ({ name: 0 })),
+      ),
+    ).rejects.toThrow('name has changed')
   }))
 
 test('[SC2] an unchanged default is stored once, and a record that would be too large causes a warning', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const warnings: string[] = []
     const release = (version: number, letter: string) =>
-      profiles(() => ({ text: letter.repeat(300_000) }), { version, initialStateRevision: version })
+      profiles(() => ({ [letter]: letter.repeat(300_000) }), { version, initialStateRevision: version })
     for (const version of [1, 2, 3, 4, 5]) await start(app, release(version, 'a'), warnings)
     await start(app, release(6, 'b'), warnings)
     await start(app, release(7, 'c'), warnings)
@@ -189,9 +193,13 @@ test('[SC2] an unchanged default is stored once, and a record that would be too 
 test('[SC2] the defaults of a version that was rolled back do not replace those of the running one', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
-    for (const type of [second(), profiles(() => ({ name: '', isPrivate: false }), { version: 2 }), second()])
+    for (const type of [
+      second(),
+      profiles(() => ({ name: '', isPrivate: false }), { migrations: { 2: emptyStep } }),
+      second(),
+    ])
       await start(app, type)
-    expect(await visibilityIn(app, await start(app, third()))).toBe('private')
+    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
   }))
 
 test('[SC3] a read with maxAgeMs needs no quorum, even as the first use of a type', () => {

@@ -1,22 +1,23 @@
-/** [SC1 to SC4] The replicated record of each version's defaults. Its key belongs to no actor. */
+/** [SC1 to SC5, SC9] The replicated record of each version's fields, defaults and steps. Its key belongs to no actor. */
 
 import type { Json } from '@synod/runtime/protocol'
-import type { OnKey } from '../../client/optimistic-retry.ts'
+import type { Found, OnKey } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { only, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
 import {
   clockFieldsOf,
-  type InitialState,
   type InitialStateRecord,
   initialStateKey,
   initialStateOf,
-  varyingFields,
 } from '../model/actors/initial-state.ts'
+import { keptDefaults, loadVersions } from '../model/actors/kept-defaults.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import { firstState } from '../model/actors/row.ts'
+import { type History, isRecorded } from '../model/actors/misfits.ts'
+import { type Declared, digestOf, mergeShapes, storedShapes } from '../model/actors/shapes.ts'
 import { recordOfSteps } from '../model/actors/steps.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
 import type { Caller } from '../model/environment.ts'
+import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
@@ -28,6 +29,8 @@ export type VersionRecord = {
 }
 
 export const versionRecordPrefix = '/~versions/'
+/** Of one version. An older definition is compared with the record like a new one. */
+const maxDigests = 200
 
 /** The rows whose values `recordedVersions` needs. */
 export function recordRows(type: string): readonly [initialState: OnKey, versions: OnKey] {
@@ -70,28 +73,35 @@ export function versionRecordOf(versions: readonly VersionDefaults[]): VersionRe
   }
 }
 
-/** The versions once this definition has started. `sample` is an earlier evaluation of `latest`. */
+/** The versions once this definition has started. With `isEmpty`, no row has the fields of the earlier definitions. */
 export function withDefinition(
   versions: readonly VersionDefaults[],
   actor: Actor,
-  latest: InitialState,
-  sample: InitialState,
+  declared: Declared,
+  isEmpty = false,
 ): readonly VersionDefaults[] {
-  const { version = 1 } = actor.definition
+  const { version = 1, removed } = actor.definition
+  const { initial, varying, shapes } = declared
   const known = versions.find(entry => entry.version === version)
-  const varying = varyingFields(latest, sample)
-  const clockFields = clockFieldsOf(versions, latest.fields, varying)
-  const own = [...varying, ...clockFields, ...Object.keys(latest.counters), ...collectionsOf(actor)]
+  const inherits = !isEmpty || isRecorded(actor, declared, versions)
+  const [history, base] = inherits ? [versions, known] : [[], undefined]
+  const kept = keptDefaults(actor, history, initial.fields)
+  const clockFields = clockFieldsOf(versions, initial.fields, varying)
+  const unfixed = [...varying, ...clockFields].filter(name => !Object.hasOwn(kept, name))
   // [SC2] A field stays when a definition lacks it, because that may be the previous release during a deployment.
-  const earlier = known?.excluded.filter(name => !Object.hasOwn(latest.fields, name)) ?? []
-  const excluded = [...new Set([...own, ...earlier])].sort()
-  const fields = without({ ...known?.fields, ...latest.fields }, excluded)
-  const retired = Object.keys(without(fields, Object.keys(latest.fields))).sort()
-  const optional = Object.entries(firstState(actor).state).flatMap(([name, value]) =>
-    value === undefined ? [name] : [],
-  )
+  const earlier = base?.excluded.filter(name => !Object.hasOwn(initial.fields, name)) ?? []
+  const excluded = [
+    ...new Set([...unfixed, ...Object.keys(initial.counters), ...collectionsOf(actor), ...earlier]),
+  ].sort()
+  const fields = without({ ...base?.fields, ...initial.fields, ...kept }, excluded)
+  const retired = Object.keys(without(fields, Object.keys(initial.fields))).sort()
+  const optional = Object.keys(shapes).filter(name => shapes[name] === 'undefined')
+  const digest = digestOf(shapes, removed)
+  const { unmigrated: _, partialDigest, digests = [], ...others }: Partial<VersionDefaults> = known ?? {}
+  // The full digest replaces a partial one of the same definition.
+  const isCompleted = !digests.includes(digest) && isRecorded(actor, declared, versions)
   const entry = {
-    ...known,
+    ...others,
     version,
     fields,
     excluded,
@@ -100,11 +110,14 @@ export function withDefinition(
     retired,
     ...((optional.length > 0 || known?.optional) && { optional }),
     ...recordOfSteps(actor, known),
+    shapes: mergeShapes(storedShapes(actor, history) ?? {}, shapes),
+    digests: digests.includes(digest) ? digests : [...digests, digest].slice(-maxDigests),
+    ...(partialDigest !== undefined && !isCompleted && { partialDigest }),
   }
   return [...versions.filter(other => other !== known), entry]
 }
 
-/** [SC3] Returns a promise if the states of this definition cannot be migrated yet. */
+/** [SC3, SC11] Returns a promise if this definition cannot read stored states yet. */
 export function loadDefaults(
   store: Pick<Store, 'readRows'>,
   actor: Actor,
@@ -112,7 +125,10 @@ export function loadDefaults(
 ): Promise<void> | undefined {
   const { earlierDefaults } = actor
   if (earlierDefaults === undefined || earlierDefaults.isLoaded) return undefined
-  return readRecord(store, actor, caller).then(versions => earlierDefaults.load(versions))
+  return (
+    earlierDefaults.check?.(caller) ??
+    readRecord(store, actor, caller).then(versions => loadVersions(actor, versions))
+  )
 }
 
 /**
@@ -139,11 +155,22 @@ export function loadNewerVersions(
   return undefined
 }
 
+export function historyOf(
+  actor: Actor,
+  [initialState, versions]: readonly Found[],
+  constraints: readonly StoredConstraint[],
+): History {
+  return {
+    versions: recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor),
+    revision: decodeRecord<InitialStateRecord | null>(initialState?.value ?? null)?.revision ?? 1,
+    constraints: constraints.filter(({ type }) => type === actor.type),
+  }
+}
+
 async function readRecord(
   store: Pick<Store, 'readRows'>,
   actor: Actor,
   caller: Caller,
 ): Promise<readonly VersionDefaults[]> {
-  const [initialState, versions] = await store.readRows(recordRows(actor.type), caller)
-  return recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor)
+  return historyOf(actor, await store.readRows(recordRows(actor.type), caller), []).versions
 }

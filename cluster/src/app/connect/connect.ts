@@ -74,7 +74,8 @@ export interface Connected extends App {
  * definitions to that client and returns it. So call it in each bundle, and again after a hot reload.
  *
  * Throws a `TypeError` for invalid options, `AccessDenied` if the token is rejected, and `Unavailable` if no member can
- * be used within `deadlineMs`.
+ * be used within `deadlineMs`. Throws `IncompatibleDefinition` if an actor type does not fit its stored actors. If the cluster has
+ * no quorum yet, the calls throw that error instead.
  *
  * @example
  * const app = await connect({ urls: ['http://127.0.0.1:3001'], token, actors: [Counter] })
@@ -133,6 +134,7 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     const warn = warningsTo(toLogger, () => logger !== undefined)
     const calls = new ClientCalls(environment, callReporter(pool))
     let reported: Promise<void> | undefined
+    const started = Promise.withResolvers<void>()
     const app = new Application({
       ...clientPorts(pool, info, environment),
       actors: code.actors,
@@ -149,12 +151,18 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
       },
       logger: log,
       warn,
-      started: new Promise(resolve => startBackgroundWork(resolve)),
+      started: started.promise,
+      checksDefinitions: true,
     })
+    await app.wiring.requireFit(code.actors).catch(async (error: unknown) => {
+      await app.wiring.end()
+      throw error
+    })
+    void app.wiring.definitions.passed.then(() => startBackgroundWork(started.resolve))
     let closing: Promise<void> | undefined
-    // The check runs in the background, because a client can connect while the cluster has no quorum.
+    // The check continues in the background, because a client can connect while the cluster has no quorum.
     const check = async (): Promise<void> => {
-      if (!info.canWrite) return
+      if (!info.canWrite) return app.wiring.checkDefinitions()
       await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
       await app.wiring.reportConstraints()
     }
@@ -186,8 +194,8 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
       closed: closed.promise,
       isUsable: async () =>
         closing === undefined && (await pool.confirm(deadlineMs)) && closing === undefined,
-      add(next) {
-        if (app.wiring.define(next.actors, next.runs)) recorded = record()
+      async add(next) {
+        if (await app.wiring.reload(next.actors, next.runs)) recorded = record()
         logger = next.logger ?? logger
       },
     }

@@ -24,7 +24,8 @@ export interface OpenClient {
   readonly closed: Promise<void>
   /** False if it is closing, or if the cluster rejects it, as after a restore (CN4). Throws `Unavailable`. */
   isUsable(): Promise<boolean>
-  add(code: ClientCode): void
+  /** Throws `IncompatibleDefinition`, and then adds nothing. */
+  add(code: ClientCode): Promise<void>
 }
 
 interface Owner {
@@ -48,7 +49,7 @@ export async function shareClient(
     seen.add(owner)
     const client = await owner.opening
     if (!(await client.isUsable())) continue
-    client.add(code)
+    await client.add(code)
     return client.app
   }
   const opening = open()

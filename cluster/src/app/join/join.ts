@@ -20,7 +20,9 @@ import { claim, ownersOf } from './open-applications.ts'
  *
  * During `next build`, the member starts only when it is used, and runs no background work.
  *
- * Throws a `TypeError` for invalid options, and an `Error` if the data folder cannot be used.
+ * Throws a `TypeError` for invalid options, and an `Error` if the data folder cannot be used. Throws
+ * `IncompatibleDefinition` if an actor type does not fit its stored actors. With `members`, or a server that already listens, `join`
+ * does not wait for that check, and `ready` rejects instead.
  *
  * @example
  * const app = await join({ actors: [Counter], data: 'data' })

@@ -29,6 +29,7 @@ import { CallLog } from '../calls/call-log.ts'
 import type { CountsListener } from '../calls/function-stats.ts'
 import { refuseOtherLayout } from '../groups/layout.ts'
 import { remoteServer } from '../groups/remote/server.ts'
+import { IncompatibleDefinition } from '../model/actors/misfits.ts'
 import type { SessionNode } from '../model/environment.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
 import { defineIndexes, listenerFor, type Replica, replicasOf, wakeWaiters } from '../replica/replicas.ts'
@@ -55,7 +56,10 @@ export const checkLeaveOptions = optionCheck<LeaveOptions>('leave', { forGood: t
 
 /** The result of `join`: an `Application`, and the lifecycle of its member. */
 export interface Joined extends App {
-  /** Resolves when this member is ready. Calls need not wait for it. */
+  /**
+   * Resolves when this member is ready. Calls need not wait for it. If a definition turns out not to fit the stored actors after `join`
+   * has resolved, the member shuts down, and this rejects with `IncompatibleDefinition`.
+   */
   readonly ready: Promise<void>
   /**
    * Shuts this member down gracefully: waits for calls in progress, rejects new ones with `Unavailable`, and ends
@@ -77,6 +81,7 @@ export interface Joined extends App {
 
 const stopReason = 'the application is shutting down'
 const maxCheckWaitMs = 5_000
+const maxFitRetryMs = 1_000
 const rebuildPollMs = 10
 
 /** [AP117] The fake timers of Jest, Vitest and Sinon have a `clock` property. */
@@ -170,7 +175,7 @@ export class Member {
       monotonicMs,
       wallMs: () => wallClock.now(),
     })
-    defineIndexes(this.#replicas, options.actors)
+    defineIndexes(this.#replicas, options.actors, true)
   }
 
   async start(options: JoinOptions, launched?: LaunchedMember): Promise<Joined> {
@@ -194,15 +199,28 @@ export class Member {
     this.#hosted = hosted
     this.#resources.add(() => hosted.stop(stopReason))
     const started = Promise.withResolvers<void>()
-    const app = Object.assign(this.#createApplication(options, hosted, started.promise), {
-      ready: hosted.running.whenReady,
+    const joined = Promise.withResolvers<void>()
+    const application = this.#createApplication(options, hosted, started.promise)
+    const { wiring } = application
+    const refusal = this.#findRefusal(application)
+    const accepted = refusal.then(async error => {
+      if (error === undefined) return
+      await joined.promise
+      this.#log('error', error.message, { code: error.code })
+      await app.leave()
+      throw error
+    })
+    const app: Application & Joined = Object.assign(application, {
+      // It has no handler, so a program that ignores a refusal ends with that error.
+      ready: Promise.all([hosted.running.whenReady, accepted]).then(() => undefined),
       leave: (leaveOptions?: LeaveOptions) => this.#leave(hosted, leaveOptions),
       backup: (file: string, backupOptions?: BackupOptions) => this.#backup(hosted, file, backupOptions),
     })
     this.#app = app
-    void app.ready.then(() => hosted.part.begin())
+    void hosted.running.whenReady.then(() => hosted.part.begin())
     const failed = await Promise.race([
       failure.promise,
+      refusal.then(error => (error === undefined ? failure.promise : { error })),
       whenRebuilt(hosted).then(() => this.#checkInitialStates()),
     ])
     if (failed !== undefined) {
@@ -212,9 +230,26 @@ export class Member {
     this.#resources.add(() => hosted.flushBackups(stopReason).catch(operationFailed))
     reportFatal = error => this.#onFatal(error)
     void failure.promise.then(({ error }) => reportFatal(error))
-    startBackgroundWork(started.resolve)
+    void wiring.definitions.passed.then(() => {
+      defineIndexes(this.#replicas, [...wiring.registry.actors.values()])
+      startBackgroundWork(started.resolve)
+    })
+    joined.resolve()
     launched?.report(hosted, () => this.#ending !== undefined)
     return app
+  }
+
+  /** [SC11] It does not wait until the member is ready, because that may need indexes, which wait for this check. */
+  async #findRefusal({ wiring }: Application): Promise<IncompatibleDefinition | undefined> {
+    let refusal: IncompatibleDefinition | undefined
+    const check = (): Promise<void> =>
+      wiring.checkDefinitions().catch((error: unknown) => {
+        if (!(error instanceof IncompatibleDefinition)) throw error
+        refusal = error
+      })
+    const { environment } = this.#timers
+    await runStartupCheck(check, this.#warn, () => wiring.hasEnded, environment, undefined, maxFitRetryMs)
+    return refusal
   }
 
   #createApplication(options: JoinOptions, hosted: HostedNode, started: Promise<void>): Application {
@@ -240,6 +275,7 @@ export class Member {
       capacityError,
       budget,
       started,
+      checksDefinitions: true,
       flush: () => running.runTurn(),
       isInTurn: () => running.kernel?.isInTurn === true,
       process: { member: node, host: hostname(), pid: process.pid },
@@ -292,7 +328,8 @@ export class Member {
   async rejoin(next: JoinOptions): Promise<Joined | undefined> {
     if (this.#ending !== undefined) return Promise.allSettled([this.#ending]).then(() => undefined)
     requireSameSettings(this.#settings, next)
-    const isChanged = this.#app?.wiring.define(next.actors, next.runs)
+    const isChanged = await this.#app?.wiring.reload(next.actors, next.runs)
+    if (this.#ending !== undefined) return this.rejoin(next)
     defineIndexes(this.#replicas, next.actors)
     this.#logger = next.logger ?? this.#logger
     this.#onFatal = next.onFatal ?? this.#onFatal
@@ -322,7 +359,7 @@ export class Member {
     const run = (check: () => Promise<void>, purpose?: string): Promise<void> =>
       runStartupCheck(check, warn, isObsolete, this.#timers.environment, purpose)
     const { wiring } = app
-    const checked = app.ready.then(() =>
+    const checked = Promise.all([this.#hosted?.running.whenReady, wiring.definitions.passed]).then(() =>
       run(() => wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))),
     )
     // The record of the constraints follows that check, which takes any row for existing data.

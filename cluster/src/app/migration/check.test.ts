@@ -56,7 +56,7 @@ test.each([undefined, 3])('[MG1] [MG2] [MG3] new code finds each problem, with r
     }
     expect(await dump(member)).toEqual(before)
     expect(indexes()).toEqual(defined)
-    expect(member.wiring.registry.actors.get('users')).toBe(Old)
+    expect(member.wiring.registry.actors.get('users')?.definition).toBe(Old.definition)
   }),
 )
 

@@ -2,13 +2,16 @@
 
 import { isConstraintKey } from '@synod/actors'
 import { requireKnownOptions } from '../../config/unknown-options.ts'
-import type { Records } from '../calls/initial-state.ts'
+import { type Records, sampleDelayMs } from '../calls/initial-state.ts'
 import { recordRows } from '../calls/version-record.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
+import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
+import { initialStateOf } from '../model/actors/initial-state.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { isRow } from '../model/actors/row.ts'
 import { type EntryName, parseEntryKey } from '../model/collections/format.ts'
+import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import type { Saga } from '../model/sagas/definition.ts'
@@ -67,7 +70,8 @@ export async function check(ports: CheckPorts, options: DataCheckOptions = {}): 
   requireKnownOptions('check', options, ['actors', 'runs', ...scanOptionNames])
   const { actors: given = [...ports.registry.actors.values()], runs = [...ports.registry.sagas.values()] } =
     options
-  const actors = given.map(actor => ports.registry.bind(actor))
+  // These copies read the data even if they do not fit it, so no call may share them.
+  const actors = given.map(actor => withEarlierDefaults(actor, {}))
   const scanner = new Scanner(ports, options, 'checking')
   const checker = new Checker(ports, scanner, actors, runs)
   return await scanner.run(actors, () => checker.run())
@@ -98,8 +102,13 @@ class Checker {
   }
 
   async run(): Promise<DataCheck> {
-    for (const actor of this.#actors.values()) await this.#startType(actor)
-    await checkConstraints(this.#actors.values(), this.#scanner, this.#ports.lists.store, this.#problems)
+    const constraints = await checkConstraints(
+      this.#actors.values(),
+      this.#scanner,
+      this.#ports.lists.store,
+      this.#problems,
+    )
+    for (const actor of this.#actors.values()) await this.#startType(actor, constraints)
     await this.#scanner.pass(
       'checking',
       row => this.#visit(row),
@@ -117,16 +126,15 @@ class Checker {
     }
   }
 
-  async #startType(actor: Actor): Promise<void> {
+  async #startType(actor: Actor, constraints: readonly StoredConstraint[]): Promise<void> {
     const { type } = actor
-    const records = await this.#scanner.call(caller =>
-      this.#ports.lists.store.readRows(recordRows(type), caller),
-    )
+    const { store } = this.#ports.lists
+    const records = await this.#scanner.call(caller => store.readRows(recordRows(type), caller))
     try {
-      this.#types.set(
-        type,
-        new TypeCheck(actor, records as Records, { problems: this.#problems, notes: this.#notes }),
-      )
+      const sample = initialStateOf(actor)
+      await store.environment.sleep(sampleDelayMs)
+      const findings = { problems: this.#problems, notes: this.#notes }
+      this.#types.set(type, new TypeCheck(actor, sample, records as Records, constraints, findings))
     } catch (error) {
       this.#problems.add({ kind: 'definition', type }, [], error)
     }
@@ -142,7 +150,7 @@ class Checker {
     await lists.store.environment.sleep(Math.max(...types.map(([, one]) => one.delayMs)))
     return types.flatMap(([type, one]) => {
       try {
-        return [one.finish(members)]
+        return [one.finish(members, (this.#checked.get(type)?.count ?? 0) > 0)]
       } catch (error) {
         this.#problems.add({ kind: 'definition', type }, [], error)
         return []

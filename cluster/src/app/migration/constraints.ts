@@ -7,12 +7,13 @@ import type { Store } from '../store/store.ts'
 import type { Problems } from './problems.ts'
 import type { Scanner } from './scanner.ts'
 
+/** Resolves to all recorded constraints. */
 export async function checkConstraints(
   actors: Iterable<Actor>,
   scanner: Scanner,
   store: Store,
   problems: Problems,
-): Promise<void> {
+): Promise<readonly StoredConstraint[]> {
   const [found] = await scanner.call(caller =>
     store.readRows([{ keyspace, key: constraintKeys[0] as string }], caller),
   )
@@ -21,4 +22,5 @@ export async function checkConstraints(
     for (const entry of missingConstraints(entries, actor))
       problems.add({ kind: 'definition', type: entry.type, name: entry.index }, [], describeMissing(entry))
   }
+  return entries
 }

@@ -6,6 +6,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import { migratedRow } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import {
+  hideRemoved,
   isPresent,
   isRow,
   migratedState,
@@ -69,5 +70,9 @@ export function kindOfUnreadable(error: unknown): DataProblemKind {
 export function requireValidState(actor: Actor, key: string, row: Row): unknown {
   const schema = actor.definition.schema?.state
   if (schema === undefined || row.isPlaceholder) return undefined
-  return checked(schema, migratedState(actor, rowKey(actor.type, key), row), `the state of ${actor.type}`)
+  return checked(
+    schema,
+    hideRemoved(actor, migratedState(actor, rowKey(actor.type, key), row)),
+    `the state of ${actor.type}`,
+  )
 }

@@ -3,8 +3,10 @@ import type { DefinitionSummary } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Row } from '../model/actors/row.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
+import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { lacksField, pathOf } from '../model/indexes/field-values.ts'
-import { declaredIndex } from '../model/indexes/markers.ts'
+import { declaredIndex, uniqueIndexesOf } from '../model/indexes/markers.ts'
+import { recordedFields } from '../model/indexes/recorded-indexes.ts'
 import { indexDefinitionOf } from '../replica/index-definitions.ts'
 import type { TypeHistory } from './history.ts'
 import type { MemberDefinitions } from './members.ts'
@@ -18,28 +20,26 @@ export interface DeploymentEffects {
    * member has not reported its indexes, because it is down.
    */
   readonly indexes: readonly { readonly name: string; readonly change: 'built' | 'rebuilt' | 'unknown' }[]
-  /** Why the running code could not read the actors that this code writes. Empty if it can. */
+  /** Why the running code could not read or write the actors after this code has run. Empty if it can. */
   readonly rollbackObstacles: readonly string[]
 }
 
 export class DeploymentCheck {
-  /** The number of stored actors of each version. */
-  readonly versions = new Map<number, number>()
   readonly #actor: Actor
+  readonly #constraints: readonly StoredConstraint[]
   /** The number of stored actors that lack each field of the field indexes. */
   readonly #lacking: Map<string, number>
 
-  constructor(actor: Actor) {
+  constructor(actor: Actor, constraints: readonly StoredConstraint[] = []) {
     const fields = Object.keys(actor.definition.index ?? {}).flatMap(
       name => declaredIndex(actor, name).fields ?? [],
     )
     this.#actor = actor
+    this.#constraints = constraints
     this.#lacking = new Map(fields.map(field => [field, 0]))
   }
 
   visit(row: Row): void {
-    const { form = 1 } = row
-    this.versions.set(form, (this.versions.get(form) ?? 0) + 1)
     for (const [field, count] of this.#lacking)
       if (lacksField(row, pathOf(field))) this.#lacking.set(field, count + 1)
   }
@@ -52,7 +52,11 @@ export class DeploymentCheck {
       const change = this.#changeOf(name, running, isKnown)
       return change === undefined ? [] : [{ name, change }]
     })
-    return { type, indexes, rollbackObstacles: rollbackObstacles(this.#actor, running, history) }
+    return {
+      type,
+      indexes,
+      rollbackObstacles: rollbackObstacles(this.#actor, running, history, this.#constraints),
+    }
   }
 
   /** It applies the test with which a replica decides whether to keep a stored index. */
@@ -61,7 +65,8 @@ export class DeploymentCheck {
     running: readonly DefinitionSummary[],
     isKnown: boolean,
   ): DeploymentEffects['indexes'][number]['change'] | undefined {
-    const own = indexDefinitionOf(this.#actor, name)
+    // A member that starts compares its stored indexes before it has loaded the kept defaults.
+    const own = indexDefinitionOf({ type: this.#actor.type, definition: this.#actor.definition }, name)
     const { fields = [] } = declaredIndex(this.#actor, name)
     const count = (at: string): number => this.#lacking.get(fields[Number(at)] ?? '') ?? 0
     const reported = running.map(({ indexes }) => indexes)
@@ -81,10 +86,17 @@ function rollbackObstacles(
   actor: Actor,
   running: readonly DefinitionSummary[],
   { record, versions }: TypeHistory,
+  constraints: readonly StoredConstraint[],
 ): string[] {
   const { version = 1 } = actor.definition
   const oldest = Math.min(...(running.length > 0 ? running : versions.slice(-1)).map(one => one.version))
   const arrays = collectionsOf(actor).filter(name => Array.isArray(record?.latest.fields[name]))
+  const isNew = (name: string): boolean =>
+    running.length > 0
+      ? running.some(({ uniqueIndexes }) => !uniqueIndexes.includes(name))
+      : record !== null && !constraints.some(({ index }) => index === name)
+  // [UQ9, UQ11] Other code can check only a list of stored fields.
+  const computed = uniqueIndexesOf(actor).filter(name => isNew(name) && !recordedFields(actor, name))
   return [
     ...(oldest < version
       ? [
@@ -94,6 +106,10 @@ function rollbackObstacles(
     ...arrays.map(
       name =>
         `code that defines ${name} as an array cannot read an actor once this code has made it a collection`,
+    ),
+    ...computed.map(
+      name =>
+        `code without the unique index ${name} cannot write once that constraint is enforced, until you run synod app drop-constraint ${actor.type} ${name}`,
     ),
   ]
 }

@@ -41,13 +41,14 @@ async function findingsAfter(...releases: Release[]): Promise<string[]> {
 }
 
 const sized: Release = [() => ({ name: '', size: 'S' }), {}, { ann: { size: 'L' }, bob: { size: 'M' } }]
-const removed: Release = [() => ({ name: '' }), {}, { cem: { name: 'Cem' } }]
+const removed: Release = [() => ({ name: '' }), { removed: ['size', 'box', 'log'] }, { cem: { name: 'Cem' } }]
 const numeric = () => ({ name: '', size: 0 })
 
 describe('[MG15] undeclared fields', () => {
-  test('a removed field is only listed, with the step that removes it', async () => {
-    const { problems, notes } = await checkAfter(sized, removed)
-    expect(problems).toEqual([])
+  test('a removed field is listed, unless it is hidden or deleted', async () => {
+    const { problems, notes } = await checkAfter(sized, [removed[0]])
+    expect(problems).toMatchObject([{ kind: 'definition' }])
+    expect(await findingsAfter(sized, removed)).toEqual([])
     expect(notes).toMatchObject([{ kind: 'undeclared', name: 'size', count: 2 }])
     expect(notes?.[0]?.examples[0]?.message).toContain("migrations: { 2: { from: ['size'], to: [] } }")
     expect(
@@ -55,7 +56,7 @@ describe('[MG15] undeclared fields', () => {
     ).toEqual([])
   })
 
-  test('so is a removed collection', async () => {
+  test('a hidden collection is listed, because its entries remain', async () => {
     const log: Release = [
       () => ({ name: '', log: collection() }),
       { on: { set: (own: { log: Collection<number> }) => void own.log.append(1) } },
@@ -67,8 +68,8 @@ describe('[MG15] undeclared fields', () => {
 
   test('the keys of a map are limited, and do not hide a removed field', async () => {
     const maps = Object.fromEntries(numbered('a', 100).map(key => [key, { [key]: 1, [`${key}x`]: 1 }]))
-    const findings = await findingsAfter(sized, [removed[0], {}, maps], removed)
-    expect(findings).toHaveLength(22)
+    const findings = await findingsAfter(sized, [removed[0], removed[1] ?? {}, maps], [removed[0]])
+    expect(findings).toHaveLength(23)
     expect(findings.slice(-2)).toEqual(['note undeclared *: 90', 'note undeclared size: 2'])
   })
 
@@ -84,22 +85,17 @@ describe('[MG15] undeclared fields', () => {
 
 describe('[MG16] values of another type', () => {
   test.each<[string, Release[], string[]]>([
-    ['a name is used again', [sized, removed, [numeric]], ['fieldType size: 2']],
+    ['a name is used again', [sized, removed, [numeric]], ['fieldType size: 2', 'definition: 1']],
     [
       'a revision does not hide that',
       [sized, removed, [numeric, { initialStateRevision: 2 }]],
-      ['fieldType size: 2'],
+      ['fieldType size: 2', 'definition: 1'],
     ],
     ['the new default is null', [sized, removed, [() => ({ name: '', size: null })]], ['reused size: 2']],
     ['the type changes', [sized, [numeric]], ['fieldType size: 2', 'definition: 1']],
     [
       'a new version has no step for it',
       [sized, [numeric, { migrations: { 2: { from: [], to: [] } } }]],
-      ['fieldType size: 2', 'definition: 1'],
-    ],
-    [
-      'that version is already deployed',
-      [sized, ...Array<Release>(2).fill([numeric, { migrations: { 2: { from: [], to: [] } } }])],
       ['fieldType size: 2', 'definition: 1'],
     ],
     [
@@ -143,7 +139,7 @@ describe('[MG16] values of another type', () => {
         removed,
         [() => ({ name: '', box: { w: 0, h: 0 } })],
       ],
-      ['missingField box.h: 1', 'note reused box: 1'],
+      ['missingField box.h: 2', 'definition: 1', 'note reused box: 1'],
     ],
     [
       'a nested default was null',
@@ -193,11 +189,10 @@ describe('[MG16] values of another type', () => {
     ],
     ['the field becomes nullable', [sized, [() => ({ name: '', size: null })]], []],
     [
-      'a revision accepts the change',
-      [sized, [numeric, { initialStateRevision: 2 }]],
-      ['note fieldType size: 2'],
+      'the schema allows both types',
+      [sized, [numeric, { schema, migrations: { 2: { from: ['size'], to: ['size'], run: Object } } }]],
+      [],
     ],
-    ['the schema allows both types', [sized, removed, [numeric, { schema }]], []],
     [
       'a step removes the old values',
       [sized, removed, [numeric, { migrations: { 2: { from: ['size'], to: [] } } }]],
@@ -234,7 +229,7 @@ test('[MG23] an edited index function is a problem until it declares the change'
 
 test('[MG18] actors that would get another value on each read are counted', async () => {
   const copy = { migrations: { 2: { from: [], to: [] } } }
-  for (const value of [() => Math.random(), () => new Date(nowMs()), () => Math.floor(nowMs() / 1_000)]) {
+  for (const value of [() => Math.random(), () => new Date(nowMs())]) {
     const state = () => ({ ...sized[0](), since: value() })
     expect(await findingsAfter(sized, [state, copy])).toEqual(['definition: 1', 'varying since: 2'])
     expect(await findingsAfter(sized, [state, { initialStateRevision: 2 }])).toEqual([
@@ -263,14 +258,40 @@ test('[MG19] a new nested field that a migration does not add is counted', async
   expect(await after((old: { site: object }) => ({ site: { ...old.site, host: '' } }))).toEqual([])
 })
 
-test('[MG20] an edited step is a problem once it has converted an actor', async () => {
+test('[MG2] a step that a start would refuse is a problem, unless the type has no rows', async () => {
   const without = (...from: string[]) => ({ migrations: { 2: { from, to: [] } } })
   const [state, , stored = {}] = removed
   const edited: Release = [state, without('size', 'age')]
-  expect(await findingsAfter(sized, [state, without('size'), stored], edited)).toEqual(['step 2: 1'])
-  expect(await findingsAfter(sized, [state, { version: 2 }, stored], edited)).toEqual(['step 2: 1'])
-  expect(await findingsAfter(sized, [state, without('size')], edited)).toEqual([])
+  expect(await findingsAfter(sized, [state, without('size'), stored], edited)).toEqual(['step: 1'])
+  expect(await findingsAfter([sized[0]], [state, without('size')], edited)).toEqual([])
   expect(await findingsAfter(sized, [state, without('size', 'age'), stored], edited)).toEqual([])
+})
+
+test('[MG21] the deletion of a finished step rebuilds the index of its field', async () => {
+  const index = { size: 'size' }
+  const migrations = { 2: { from: ['size'], to: ['size'], run: Object } }
+  expect(
+    await checkAfter([sized[0], { index, migrations }, sized[2] ?? {}], [sized[0], { index, version: 2 }]),
+  ).toMatchObject({
+    problems: [],
+    deployment: [{ indexes: [{ name: 'size', change: 'rebuilt' }], rollbackObstacles: [] }],
+  })
+})
+
+test('[MG21] a new constraint prevents a rollback if other code cannot check it', async () => {
+  const migrations = { 2: { from: ['size'], to: ['size'], run: Object } }
+  const index = {
+    name: unique('name'),
+    size: unique('size'),
+    own: unique(({ name }: { name: string }) => name),
+  }
+  const obstacles = async (before: object) =>
+    (await checkAfter([sized[0], { migrations, index: before }], [sized[0], { migrations, index }]))
+      .deployment?.[0]?.rollbackObstacles
+  expect(await obstacles({})).toEqual(
+    ['size', 'own'].map(name => expect.stringContaining(`drop-constraint profiles ${name}`)),
+  )
+  expect(await obstacles(index)).toEqual([])
 })
 
 test('[MG21] it says which indexes are built, and what prevents a rollback', async () => {
@@ -334,7 +355,7 @@ test('[MG17] a declared field that a step only reads is a problem', async () => 
   const run = ({ size }: { size: string }) => ({ lower: size.toLowerCase() })
   const step = { from: ['size'], to: ['lower'], run }
   const after = (migrations: object) => findingsAfter(sized, [state, { migrations }])
-  expect(await after({ 2: step })).toEqual(['reset size: 2', 'definition: 1'])
+  expect(await after({ 2: step })).toEqual(['reset size: 2', 'step: 1'])
   expect(await after({ 2: step, 3: { from: ['size'], to: [] } })).toEqual(['note reset size: 2'])
   const keeping = {
     ...step,
@@ -350,9 +371,9 @@ test('[MG18] a varying default stays a problem if its field is indexed', async (
   expect(await findingsAfter(sized, [state, options])).toEqual(['varying token: 2'])
 })
 
-test('[MG22] actors that pass a version without a step are listed', async () => {
+test('[MG2] actors that would pass a version without a step are a problem', async () => {
   const migrations = { 3: { from: ['phone'], to: [] } }
-  expect(await findingsAfter(sized, [sized[0], { migrations }])).toEqual(['note step after 1: 2'])
+  expect(await findingsAfter(sized, [sized[0], { migrations }])).toEqual(['migration: 2', 'step: 1'])
 })
 
 test('[AP82] a step that would convert the state of unstored actors is compared with the new initial state', async () => {

@@ -56,10 +56,6 @@ export class FieldCheck {
     this.#declared = { ...firstState(actor).state, ...initial.fields }
   }
 
-  get usesDefaults(): boolean {
-    return this.#lacking.size > 0
-  }
-
   /** `validated` is the output of the state's schema, if it has accepted the state. */
   visit(key: string, { storedRow, row }: CurrentRow, validated: unknown): void {
     if (this.#actor.hasExternalSchema) return
@@ -178,7 +174,10 @@ export class FieldCheck {
       else if (typeOf(value) !== typeOf(initial) && !has(validated, name))
         this.#checkType(place, [...path, name], value, initial)
     }
-    const others = Object.keys(state).filter(name => !Object.hasOwn(defaults, name) && !has(validated, name))
+    const hidden = (path.length === 0 && this.#actor.definition.removed) || []
+    const others = Object.keys(state).filter(
+      name => !Object.hasOwn(defaults, name) && !has(validated, name) && !hidden.includes(name),
+    )
     for (const name of new Set(others.map(other => this.#undeclaredName([...path, other])))) {
       const remedy = path.length === 0 && name !== '*' ? this.#step(name, '[]') : 'a migration step'
       const message = `the initial state lacks ${name === '*' ? 'further stored fields' : name}, which reads still return: unless that is optional or the key of a map, remove it with ${remedy}`

@@ -45,6 +45,8 @@ export interface Release {
   readonly revision: number
   readonly names: Partial<Record<Role, string>>
   readonly rank: number | null
+  /** The default of `rank` that the cluster has recorded first. A restore can change it. */
+  keptRank: number | null
   /** All steps up to its version. Its code has only those above `deletedUpTo`. */
   readonly steps: readonly Step[]
   readonly deletedUpTo: number
@@ -54,7 +56,17 @@ export interface Release {
 export function firstRelease(random: Random): Release {
   const names = { team: 'team', number: 'number', tags: 'tags', address: 'address' }
   const indexes = { a: randomIndex(random, names), b: randomIndex(random, names) }
-  return { change: 'first', version: 1, revision: 1, names, rank: 1, steps: [], deletedUpTo: 0, indexes }
+  return {
+    change: 'first',
+    version: 1,
+    revision: 1,
+    names,
+    rank: 1,
+    keptRank: 1,
+    steps: [],
+    deletedUpTo: 0,
+    indexes,
+  }
 }
 
 function randomIndex(random: Random, names: Release['names']): Index {
@@ -94,7 +106,8 @@ export function nextRelease(random: Random, release: Release): Release {
     }),
   }
   const change = random.pick([...Object.keys(changes), 'step', 'step', 'index', 'constraint', 'default'])
-  return { ...release, ...changes[change]?.(), change }
+  const next = { ...release, ...changes[change]?.(), change }
+  return names.rank === undefined ? { ...next, keptRank: next.rank } : next
 }
 
 export function withStep(random: Random, release: Release): Release {
@@ -123,7 +136,7 @@ function converted(value: unknown): unknown {
   return typeof value === 'number' ? 2 * value : value
 }
 
-function initialState({ names, rank }: Release): State {
+function initialState({ names }: Release, rank: Release['rank']): State {
   const own = Object.entries(names).map(([role, name]) => [name, { ...defaults, rank }[role as Role]])
   return { ...Object.fromEntries(own), writes: 0 }
 }
@@ -147,14 +160,17 @@ export function define(release: Release, declaresDefaults: boolean): Actor {
       ...(declaresDefaults && { defaults: { [from]: defaults[role] } }),
     },
   ])
+  const emptySteps = Array.from({ length: release.version - 1 }, (_, at) => at + 2)
+    .filter(version => !release.steps.some(step => step.version === version))
+    .map(version => [version, { from: [], to: [] }])
   const indexes = Object.entries(release.indexes).map(([name, index]) => [name, declaration(release, index)])
   return actor({
     type: 'things',
     version: release.version,
     initialStateRevision: release.revision,
     alwaysStore: true,
-    state: () => initialState(release),
-    migrations: Object.fromEntries(migrations),
+    state: () => initialState(release, release.rank),
+    migrations: Object.fromEntries([...emptySteps, ...migrations]),
     index: Object.fromEntries(indexes),
     on: {
       set: (state: State, fields: State) => void Object.assign(state, fields),
@@ -196,7 +212,8 @@ export function stateIn(release: Release, row?: StoredRow): State {
     const { [from]: value = defaults[role], ...others } = state
     state = to === undefined ? others : { ...others, [to]: converts ? converted(value) : value }
   }
-  return withoutUndefined({ ...initialState(release), ...withoutUndefined(state) })
+  const rank = row === undefined ? release.rank : release.keptRank
+  return withoutUndefined({ ...initialState(release, rank), ...withoutUndefined(state) })
 }
 
 /** The distinct values of a row in an index. Undefined if the release cannot know them. */

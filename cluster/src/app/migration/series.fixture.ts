@@ -6,6 +6,7 @@ import { expect } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { start } from '../calls/profiles.fixture.ts'
 import { keyspace } from '../model/actors/keys.ts'
+import { IncompatibleDefinition } from '../model/actors/misfits.ts'
 import { decodeRow } from '../model/actors/row-encoding.ts'
 import { type Deployment, deploy } from '../queries/deployments.fixture.ts'
 import type { LooseActor } from '../queries/loose-types.fixture.ts'
@@ -39,6 +40,7 @@ interface Backup {
   readonly rows: ReadonlyMap<string, StoredRow>
   readonly releaseCount: number
   readonly recordedVersions: ReadonlySet<number>
+  readonly recordedReleases: ReadonlySet<Release>
   readonly enforcedBy: ReadonlyMap<string, Release>
 }
 
@@ -60,6 +62,7 @@ class Series implements Model {
   readonly log: string[] = []
   rows = new Map<string, StoredRow>()
   recordedVersions = new Set<number>()
+  #recordedReleases = new Set<Release>()
   /** For each enforced constraint, the release whose definition was checked. */
   #enforcedBy = new Map<string, Release>()
   readonly #releases: Release[]
@@ -141,15 +144,23 @@ class Series implements Model {
     return define(release, this.#isRestored) as LooseActor
   }
 
+  /** Only an earlier release that a restored cluster has never recorded may be refused. The latest one then starts instead. */
   async #start(at: number, release: Release): Promise<Running> {
     const type = this.#define(release)
     const member = this.#deployment.members[at]
-    const running = { app: member ?? this.#deployment.connect({ actors: [type] }), release, type }
+    const running = { app: member ?? this.#deployment.connect({ actors: [] }), release, type }
+    this.log.push(`process ${at} starts release ${this.#releases.indexOf(release)}`)
+    try {
+      await start(running.app, type)
+    } catch (error) {
+      const mayBeRefused = release !== this.#latest && !this.#recordedReleases.has(release)
+      if (error instanceof IncompatibleDefinition && mayBeRefused) return this.#start(at, this.#latest)
+      throw error
+    }
     this.#running[at] = running
-    this.log.push(`${this.#nameOf(running)} starts`)
     if (member !== undefined) {
-      await start(member, type)
       this.recordedVersions.add(release.version)
+      this.#recordedReleases.add(release)
     }
     await this.#verifyConstraints(running)
     return running
@@ -167,6 +178,7 @@ class Series implements Model {
     const running = await this.#start(at, release)
     this.events.add(problems.length === 0 ? 'check passes' : 'check fails')
     if (problems.length > 0) return
+    expect(running.release, 'check has passed').toBe(release)
     const unusable = [...this.rows].filter(
       ([, row]) =>
         !isReadable(release, row) ||
@@ -176,15 +188,15 @@ class Series implements Model {
     if (this.random.chance(0.5)) await this.#write(running, this.random.pick(keys), true)
   }
 
-  /** The latest release is rolled back, and returns with another step for the same version. */
+  /** The latest release is rolled back, and returns with another step for the same version, which needs a type without rows. */
   async #replaceStep(): Promise<void> {
     const [previous, failed] = this.#releases.slice(-2)
     if (previous === undefined || failed?.change !== 'step') return
-    for (const [key, { version }] of this.rows) {
-      const type = this.#define(failed)
-      const app = this.#deployment.connect({ actors: [type] })
-      if (version === failed.version) await this.#remove({ app, release: failed, type }, key)
-    }
+    if (![...this.rows.values()].every(row => isReadable(failed, row))) return
+    const type = this.#define(failed)
+    const app = this.#deployment.connect({ actors: [] })
+    await start(app, type)
+    for (const key of this.rows.keys()) await this.#remove({ app, release: failed, type }, key)
     for (const [at, { release }] of this.#running.entries())
       if (release === failed) await this.#start(at, previous)
     this.#releases.pop()
@@ -329,18 +341,29 @@ class Series implements Model {
       rows: new Map(this.rows),
       releaseCount: this.#releases.length,
       recordedVersions: new Set(this.recordedVersions),
+      recordedReleases: new Set(this.#recordedReleases),
       enforcedBy: new Map(this.#enforcedBy),
     }
   }
 
   /** The code stays newer than the data and its records, but keeps the steps that they need. */
-  async #restore({ entries, rows, releaseCount, recordedVersions, enforcedBy }: Backup): Promise<void> {
+  async #restore({
+    entries,
+    rows,
+    releaseCount,
+    recordedVersions,
+    recordedReleases,
+    enforcedBy,
+  }: Backup): Promise<void> {
     this.log.push('restore')
     this.events.add('a restore')
     const end = this.#releases.findIndex(({ change }, at) => at >= releaseCount && change === 'deletedStep')
     if (end >= 0) this.#releases.length = end
     this.rows = new Map(rows)
     this.recordedVersions = new Set(recordedVersions)
+    this.#recordedReleases = new Set(recordedReleases)
+    if (![...recordedReleases].some(({ names }) => names.rank !== undefined))
+      for (const release of this.#allReleases) release.keptRank = this.#latest.rank
     this.#enforcedBy = new Map(enforcedBy)
     this.#isRestored = true
     await putAll(this.#deployment.members[0], entries)

@@ -1,48 +1,56 @@
 /** The part of `check` that compares one actor type with its recorded releases and its stored states. */
 import { previewWarnings, type Records, sampleDelayMs } from '../calls/initial-state.ts'
-import { recordedVersions } from '../calls/version-record.ts'
+import { historyOf, withDefinition } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import {
-  type InitialState,
-  type InitialStateRecord,
-  initialStateOf,
-  varyingFields,
-} from '../model/actors/initial-state.ts'
+import type { InitialState, InitialStateRecord } from '../model/actors/initial-state.ts'
+import { loadVersions } from '../model/actors/kept-defaults.ts'
+import { type History, misfitsOf } from '../model/actors/misfits.ts'
+import { type Declared, declaredBy } from '../model/actors/shapes.ts'
+import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { decodeRecord } from '../model/values/tags.ts'
-import { reportChangedSteps, reportMissingSteps } from './changed-steps.ts'
 import type { CurrentRow } from './current-row.ts'
 import { DeploymentCheck, type DeploymentEffects } from './deployment.ts'
 import { FieldCheck, type Findings } from './fields.ts'
 import { TypeHistory } from './history.ts'
 import type { MemberDefinitions } from './members.ts'
 
-/** [MG18] A default that holds the current second differs after this time. */
+/** A default that holds the current second differs after this time. */
 const longSampleDelayMs = 1_000 + sampleDelayMs
 
 export class TypeCheck {
   readonly #actor: Actor
   readonly #sample: InitialState
+  readonly #declared: Declared
   readonly #records: Records
+  readonly #recorded: History
   readonly #findings: Findings
   readonly #history: TypeHistory
   readonly #fields: FieldCheck
   readonly #deployment: DeploymentCheck
 
-  /** Throws if the initial state cannot be stored. */
-  constructor(actor: Actor, records: Records, findings: Findings) {
-    const [initialState, versions] = records
-    const record = decodeRecord<InitialStateRecord | null>(initialState.value)
+  /** `sample` is an evaluation of the initial state, from at least `sampleDelayMs` ago. */
+  constructor(
+    actor: Actor,
+    sample: InitialState,
+    records: Records,
+    constraints: readonly StoredConstraint[],
+    findings: Findings,
+  ) {
     this.#actor = actor
-    this.#sample = initialStateOf(actor)
+    this.#sample = sample
+    this.#declared = declaredBy(actor, sample)
     this.#records = records
+    this.#recorded = historyOf(actor, records, constraints)
     this.#findings = findings
+    const { versions } = this.#recorded
+    loadVersions(actor, withDefinition(versions, actor, this.#declared))
     this.#history = new TypeHistory(
       actor,
-      record,
-      recordedVersions(initialState.value, versions.value, actor),
+      decodeRecord<InitialStateRecord | null>(records[0].value),
+      versions,
     )
     this.#fields = new FieldCheck(actor, this.#sample, this.#history, findings)
-    this.#deployment = new DeploymentCheck(actor)
+    this.#deployment = new DeploymentCheck(actor, this.#recorded.constraints)
   }
 
   visit(key: string, current: CurrentRow, validated: unknown): void {
@@ -52,16 +60,17 @@ export class TypeCheck {
 
   /** How long to wait before `finish`, so that its sample of the initial state shows which defaults vary. */
   get delayMs(): number {
-    return this.#fields.usesDefaults || this.#warnings().length > 0 ? longSampleDelayMs : sampleDelayMs
+    return this.#warnings().length > 0 ? longSampleDelayMs : 0
   }
 
-  finish(members: MemberDefinitions): DeploymentEffects {
+  finish(members: MemberDefinitions, hasRows: boolean): DeploymentEffects {
     const actor = this.#actor
+    for (const { kind, message } of misfitsOf(actor, this.#declared, this.#recorded, hasRows))
+      this.#findings.problems.add({ kind, type: actor.type }, [], message)
     for (const warning of this.#warnings())
       this.#findings.problems.add({ kind: 'definition', type: actor.type }, [], warning)
-    this.#fields.reportLacking(varyingFields(initialStateOf(actor), this.#sample))
-    reportChangedSteps(actor, this.#history, this.#deployment.versions, this.#findings)
-    reportMissingSteps(actor, this.#deployment.versions, this.#findings)
+    const { kept = {} } = actor.earlierDefaults ?? {}
+    this.#fields.reportLacking(this.#declared.varying.filter(name => !Object.hasOwn(kept, name)))
     return this.#deployment.effects(members, this.#history)
   }
 

@@ -68,8 +68,11 @@ export function pureFieldIndex(
   return {
     ...rowIndex({ name, version: JSON.stringify(defaultHashes), entries }),
     covers: coversType(type),
+    // The fingerprint of a computed index with the same fields is a digest, not a list.
     accepts: (stored, count) =>
-      count !== undefined && haveSameEntries(defaultHashes, JSON.parse(stored), count),
+      count !== undefined &&
+      stored.startsWith('[') &&
+      haveSameEntries(defaultHashes, JSON.parse(stored), count),
   }
 }
 

@@ -2,6 +2,7 @@
 
 import type { IndexDefinition } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
+import type { Fields } from '../model/actors/earlier-defaults.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { holdsActor, type Row } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
@@ -79,6 +80,8 @@ export function storedNameOf(actor: Actor, index: string): string {
 
 interface DefinedType {
   readonly actor: Actor
+  /** [SC9] The defaults with which its field indexes were defined. */
+  readonly kept: Fields | undefined
   readonly own: IndexDefinition[]
 }
 
@@ -102,15 +105,21 @@ export class IndexDefinitions {
     // Both can have an index of the same fields, which must then have the same defaults.
     if (actor.recorded !== undefined) this.define(actor.recorded.base)
     const types = actor.recorded === undefined ? this.#types : this.#recorded
-    if (types.get(actor.type)?.actor === actor) return
-    const defined: DefinedType = { actor, own: [] }
+    const known = types.get(actor.type)
+    const kept = actor.earlierDefaults?.kept
+    if (known?.actor === actor && known.kept === kept) return
+    const defined: DefinedType = { actor, kept, own: [] }
     const names = Object.keys(actor.definition.index ?? {})
     // Two names with the same fields are one index.
     for (const name of new Map(names.map(name => [storedNameOf(actor, name), name])).values())
       defined.own.push(indexDefinitionOf(actor, name))
     if (names.some(name => countsVersions(actor, name))) defined.own.push(versionIndex(actor))
-    types.set(actor.type, defined)
-    this.#all = undefined
+    // The kept defaults are usually the definition's own, and new definitions would restart the checks of its functions.
+    const isSame =
+      known?.actor === actor &&
+      known.own.every(({ fingerprint }, at) => fingerprint === defined.own[at]?.fingerprint)
+    types.set(actor.type, isSame ? { ...known, kept } : defined)
+    if (!isSame) this.#all = undefined
   }
 
   dropRecorded(type: string): void {
@@ -123,8 +132,11 @@ export function indexDefinitionOf(actor: Actor, name: string): IndexDefinition {
   const { type } = actor
   const storedName = storedNameOf(actor, name)
   const fieldIndex = fieldIndexOf(actor, name)
+  // [SC9] The entries of a pure index must agree with its fingerprint, even after the kept defaults have been loaded.
+  const isProvisional = fieldIndex?.isComputed === false && actor.earlierDefaults?.kept === undefined
+  const reader = isProvisional ? { type, definition: actor.definition } : actor
   const positionsOf = (row: string, kept: Row): readonly string[] =>
-    positionsIn(actor, name, { row, kept }) ?? [unknownPrefix + keyOf(row)]
+    positionsIn(reader, name, { row, kept }) ?? [unknownPrefix + keyOf(row)]
   if (fieldIndex?.isComputed === false) return pureFieldIndex(storedName, type, fieldIndex, positionsOf)
   const { identity, key } = identityOf(actor, name)
   return {

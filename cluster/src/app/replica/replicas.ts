@@ -78,9 +78,13 @@ export function replicasOf(map: ShardMap, ports: ReplicaPorts): readonly Replica
 }
 
 /** [AP54] A replica drops the stored indexes that are not defined when it starts. */
-export function defineIndexes(replicas: readonly Replica[], actors: readonly Actor[]): void {
+export function defineIndexes(
+  replicas: readonly Replica[],
+  actors: readonly Actor[],
+  mayHaveHistory = false,
+): void {
   for (const { feed } of replicas)
-    for (const actor of actors) feed.definitions.define(withEarlierDefaults(actor, replicas))
+    for (const actor of actors) feed.definitions.define(withEarlierDefaults(actor, replicas, mayHaveHistory))
 }
 
 export function listenerFor(replicas: readonly Replica[], group: string): ChangeListener | undefined {

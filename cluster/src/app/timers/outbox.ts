@@ -32,7 +32,15 @@ const outboxes = new WeakMap<Actor, Outbox>()
 
 function outboxOf(actor: Actor): Outbox {
   const definition = { ...actor.definition, on: { take: (): void => undefined } }
-  const outbox = outboxes.get(actor) ?? { type: actor.type, definition, isInternal: true, isOutbox: true }
+  // It shares the record of the type, because it stores the migrated state.
+  const { type, earlierDefaults } = actor
+  const outbox = outboxes.get(actor) ?? {
+    type,
+    definition,
+    ...(earlierDefaults && { earlierDefaults }),
+    isInternal: true,
+    isOutbox: true,
+  }
   outboxes.set(actor, outbox)
   return outbox
 }

@@ -1,6 +1,7 @@
 /** [UQ4, UQ5, UQ8] `app.constraints`: lists, enforces and drops unique constraints. */
 import { usageError } from '@synod/runtime/protocol'
 import { DefiniteError } from '../../client/errors.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor, IndexOf } from '../model/actors/definition.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import {
@@ -76,6 +77,8 @@ async function enforce(
   const names = uniqueIndexesOf(actor)
   if (!names.includes(index))
     throw usageError(`${type} has no unique index ${index} (unique indexes: ${names.join(', ') || 'none'})`)
+  // [SC9, SC11] The labels depend on the kept defaults, and code that does not fit must not change the record.
+  await call(async caller => loadDefaults(ports.lists.store, actor, caller))
   const started = await startCheck(ports, actor, index, label)
   const { checkId, staysGuarded = false, watch } = started
   const conclude = async (isUnique: boolean): Promise<boolean> => {

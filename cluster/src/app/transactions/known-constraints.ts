@@ -1,6 +1,7 @@
 /** [UQ9, UQ10] The recorded lists of fields, as this process has last read them. A group rejects a writer that lacks one. */
 import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import { DefaultsCache } from '../model/actors/earlier-defaults.ts'
 import type { Caller } from '../model/environment.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import type { Obligations } from '../model/indexes/entry-changes.ts'
@@ -18,7 +19,7 @@ export interface KnownConstraintPorts {
 export class KnownConstraints {
   readonly #ports: KnownConstraintPorts
   #byType: ReadonlyMap<string, readonly StoredConstraint[]> = new Map()
-  #byActor = new WeakMap<Actor, Obligations | null>()
+  #byActor = new DefaultsCache<Obligations | null>()
   /** Equal for two records that demand the same of every writer. */
   #signature = '[]'
 
@@ -32,7 +33,7 @@ export class KnownConstraints {
     if (signature === this.#signature) return
     this.#signature = signature
     this.#byType = Map.groupBy(entries, ({ type }) => type)
-    this.#byActor = new WeakMap()
+    this.#byActor = new DefaultsCache()
     this.#ports.onChange()
   }
 
@@ -40,7 +41,7 @@ export class KnownConstraints {
   readonly obligationsOf = (actor: Actor): Obligations | undefined => {
     const entries = this.#byType.get(actor.type)
     if (entries === undefined) return undefined
-    if (!this.#byActor.has(actor)) {
+    if (this.#byActor.get(actor) === undefined) {
       const others = entries.filter(entry => !hasLabel(actor, entry))
       this.#byActor.set(actor, others.length === 0 ? null : obligationsOf(actor, others, this.#confirmer()))
     }

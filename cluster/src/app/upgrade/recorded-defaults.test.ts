@@ -40,7 +40,7 @@ test('[SC4] the record of 0.5.0 supplies the defaults, before and after a member
   }))
 
 test('[SC4] a sample of 0.5.0 that may be random is not used', () =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
     await createAnn(app)
     await start(
       app,
@@ -53,8 +53,8 @@ test('[SC4] a sample of 0.5.0 that may be random is not used', () =>
           2: { from: [name], to: ['name'], run: (old: Record<string, string>) => ({ name: old[name] }) },
         },
       })
-    expect((await annIn(app, await start(app, reading('locale')))).name).toBe('en')
-    await expect(annIn(app, await start(app, reading('token')))).rejects.toThrow('add defaults: { token')
+    expect((await annIn(connect({ actors: [] }), reading('locale'))).name).toBe('en')
+    await expect(annIn(connect({ actors: [] }), reading('token'))).rejects.toThrow('add defaults: { token')
   }))
 
 test('[SC8] a default that 0.6.0 found to depend on the date stays unrecorded, until it is blank', () =>
@@ -103,8 +103,15 @@ test('[SC1] [MG17] a step receives the default that migrate received, and check 
     await createAnn(app)
     const withPrivacy = (isPrivate: boolean, more: object): Profile =>
       profiles(() => ({ name: '', isPrivate }), more)
-    for (const type of [withPrivacy(true, { version: 2 }), withPrivacy(false, { version: 3 })])
-      await recordMigrate(app, await start(app, type), { unmigrated: ['isPrivate'] })
+    for (const type of [
+      withPrivacy(true, { migrations: { 2: skip } }),
+      withPrivacy(false, { migrations: { 3: skip } }),
+    ])
+      await recordMigrate(app, await start(app, type), {
+        unmigrated: ['isPrivate'],
+        steps: [],
+        fields: type.definition.state(),
+      })
     const problemsWith = async (step: object) =>
       (await app.check({ actors: [withPrivacy(false, { migrations: { 2: skip, 3: step } })] })).problems
     expect(await problemsWith(skip)).toMatchObject([{ kind: 'reset', name: 'isPrivate' }])
@@ -114,4 +121,23 @@ test('[SC1] [MG17] a step receives the default that migrate received, and check 
     const { state, migrations } = third(4).definition
     const last = profiles(state, { migrations: { 2: skip, 3: skip, ...migrations } })
     expect((await annIn(app, await start<Profile>(app, last))).visibility).toBe('private')
+  }))
+
+test('[MT5, SC9] a version that 0.7.0 has run without a step is an empty step, and its default stays', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    await createAnn(app)
+    const entry = { excluded: [], coversEarlier: true, unmigrated: [] }
+    await replaceRecord(app, {
+      versions: [
+        { ...entry, version: 1, fields: { name: '', isPrivate: false } },
+        { ...entry, version: 3, fields: { name: '', isPrivate: true } },
+      ],
+    })
+    const changed = (more: object): Profile => profiles(() => ({ name: '', isPrivate: false }), more)
+    for (const type of [
+      changed({ version: 3 }),
+      changed({ version: 3 }),
+      changed({ migrations: { 4: skip } }),
+    ])
+      expect(await annIn(app, await start(app, type))).toEqual({ name: 'Ann', isPrivate: true })
   }))

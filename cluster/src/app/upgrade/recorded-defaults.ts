@@ -1,6 +1,7 @@
-/** Completes the record of a type's versions with what releases before 0.7.0 have stored in another form. */
-import { type Fields, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
+/** Completes the record of a type's versions with what releases before 0.8.0 have stored in another form. */
+import { type Fields, only, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, isBlank } from '../model/actors/initial-state.ts'
+import { digestOf, mergeShapes, shapesOf } from '../model/actors/shapes.ts'
 import { valuesEqual } from '../model/values/value.ts'
 
 /** Only 0.6.0 reads these lists, for its warnings. */
@@ -20,8 +21,33 @@ export function completeVersions(
     clockFields: entry.excluded,
     // [MT5] It recorded only whether the code had `migrate`, and 0.5.0 not even that.
     ...(!entry.coversEarlier && { migratesTo: entry.version }),
-    ...entry,
+    ...withShapes(entry, initialState),
   }))
+}
+
+/**
+ * [SC5] Describes the definition that an earlier release has started last, which must stay accepted. 0.7.0 keeps the properties
+ * that it does not know, and always writes `unmigrated`, so that property also shows a start after a rollback to it.
+ */
+function withShapes(entry: VersionDefaults, initialState: InitialStateRecord | null): VersionDefaults {
+  const { fields, excluded, retired = [], optional = [], shapes, unmigrated } = entry
+  if (shapes !== undefined && unmigrated === undefined) return entry
+  const absent = Object.fromEntries(optional.map(name => [name, 'undefined']))
+  const samples = initialState?.version === entry.version ? initialState.latest : undefined
+  const unknown = excluded.map(name => [
+    name,
+    Object.hasOwn(samples?.counters ?? {}, name) ? 'counter' : 'unknown',
+  ])
+  const recorded = shapesOf({ ...only(samples?.fields ?? {}, excluded), ...fields })
+  const started = { ...shapesOf(without(fields, retired)), ...absent }
+  return {
+    ...entry,
+    shapes: mergeShapes(shapes ?? {}, { ...absent, ...Object.fromEntries(unknown), ...recorded }),
+    partialDigest: digestOf(
+      Object.fromEntries(Object.entries(started).filter(([name]) => !excluded.includes(name))),
+    ),
+    ...(shapes === undefined && { impliesEmptySteps: true }),
+  }
 }
 
 /**

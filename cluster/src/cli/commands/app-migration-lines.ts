@@ -18,7 +18,7 @@ export const problemTitles: Readonly<Record<DataProblemKind, string>> = {
   reset: 'actors whose value the migration resets',
   varying: 'actors that get another value on each read',
   undeclared: 'actors with an undeclared field',
-  step: 'actors that a changed step skips',
+  step: 'problems of the steps',
   entry: 'entries that violate the schema',
   duplicate: 'duplicate values',
   run: 'incompatible runs',
@@ -102,14 +102,12 @@ function cleanupLines({ version, oldestVersion }: MigratedType, actor: Actor, en
 /** Examples with one key and the same message share a line. */
 function problemLines({ kind, type, name, count, examples }: DataProblem): string[] {
   const groups = Map.groupBy(examples, (example, at) => (example.keys.length === 1 ? example.message : at))
-  // The one message about a step concerns all its actors.
-  const listed = kind === 'step' ? count : examples.length
   return [
     `${type}${name === undefined ? '' : ` ${name}`}: ${problemTitles[kind]} (${kind}): ${count}`,
     ...Array.from(groups.values(), group => {
       const subject = group.flatMap(({ keys }) => keys.map(key => JSON.stringify(key))).join(', ')
       return `  ${subject}${subject && ': '}${group[0]?.message}`
     }),
-    ...(count > listed ? [`  and ${count - listed} more`] : []),
+    ...(count > examples.length ? [`  and ${count - examples.length} more`] : []),
   ]
 }

@@ -2,6 +2,7 @@
 import { errorMessage } from '@synod/runtime/errors'
 import { storedHeads } from '../../app/inspection/summary.ts'
 import type { Actor } from '../../app/model/actors/definition.ts'
+import { only, shownDefaults, type VersionDefaults } from '../../app/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateOf } from '../../app/model/actors/initial-state.ts'
 import { rowKey } from '../../app/model/actors/keys.ts'
 import { isFields, isRow, migratedState, type Row, stateOf } from '../../app/model/actors/row.ts'
@@ -20,6 +21,7 @@ export interface ActorType {
   readonly actor: Actor | undefined
   /** What the members have recorded about the type, as of the snapshot. */
   readonly record: InitialStateRecord | undefined
+  readonly versions: readonly VersionDefaults[]
 }
 
 interface Converted {
@@ -43,13 +45,15 @@ export class ActorTables {
   readonly #collections = new Map<string, CollectionTable>()
   /** Of an actor that has stored only counters. */
   readonly #initial: { readonly state: Fields; readonly version: number | undefined }
+  /** [SC9] For the fields that a row of the current version lacks, without a definition. */
+  readonly #defaults: Fields
   /** The number of actors of each version, without a definition. */
   readonly #versions = new Map<number, number>()
   /** The fields that some actor holds as an array, without a definition. */
   readonly #arrays = new Set<string>()
 
   constructor(tables: Tables, source: ActorType) {
-    const { type, actor, record } = source
+    const { type, actor, record, versions } = source
     this.#tables = tables
     this.#source = source
     this.#table = tables.create(type, 'actors')
@@ -57,6 +61,7 @@ export class ActorTables {
     const collections = actor ? collectionsOf(actor) : []
     const state = { ...fields, ...Object.fromEntries(collections.map(field => [field, 0])) }
     this.#initial = { state, version: actor ? (actor.definition.version ?? 1) : record?.version }
+    this.#defaults = { ...state, ...only(shownDefaults(versions, record?.version ?? 1), Object.keys(fields)) }
     // A statement must work even before the first actor is stored.
     for (const field of Object.keys(state)) this.#table.field(field)
     for (const [name, initial] of Object.entries(counters)) this.#table.counter(name, initial)
@@ -156,7 +161,7 @@ export class ActorTables {
     this.#versions.set(version, (this.#versions.get(version) ?? 0) + 1)
     const stored = decodeRow(row).state as Fields
     for (const field in stored) if (Array.isArray(stored[field])) this.#arrays.add(field)
-    const state = { ...(version === this.#initial.version && this.#initial.state), ...stored }
+    const state = { ...(version === this.#initial.version && this.#defaults), ...stored }
     for (const [field, { length }] of storedHeads(row)) state[field] = length
     return { state, version, inline: [] }
   }

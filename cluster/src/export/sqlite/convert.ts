@@ -3,8 +3,9 @@
 import type { Database } from 'better-sqlite3'
 import { isApplicationType } from '../../app/inspection/summary.ts'
 import type { Actor } from '../../app/model/actors/definition.ts'
-import { withEarlierDefaults } from '../../app/model/actors/earlier-defaults.ts'
+import { type VersionDefaults, withEarlierDefaults } from '../../app/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateKey } from '../../app/model/actors/initial-state.ts'
+import { loadVersions } from '../../app/model/actors/kept-defaults.ts'
 import { keyspace as actorKeyspace, rowKey } from '../../app/model/actors/keys.ts'
 import type { EntryName } from '../../app/model/collections/format.ts'
 import { decodeRecord } from '../../app/model/values/tags.ts'
@@ -67,6 +68,7 @@ class Converter {
   readonly #copies: GroupStates
   readonly #tables: Tables
   readonly #actors: ReadonlyMap<string, Actor> | undefined
+  readonly #defaults: ReadonlyMap<string, readonly VersionDefaults[]>
   readonly #records = new Map<string, InitialStateRecord>()
   readonly #types = new Map<string, ActorTables>()
   readonly #keyspaces = new Map<string, Table>()
@@ -76,10 +78,10 @@ class Converter {
   constructor(copies: GroupStates, tables: Tables, actors: readonly Actor[] | undefined) {
     this.#copies = copies
     this.#tables = tables
-    const defaults = new Map(actors && Object.entries(recordedDefaults(copies, actors)))
+    this.#defaults = new Map(Object.entries(recordedDefaults(copies, actors)))
     const bound = actors?.map(given => {
       const actor = withEarlierDefaults(given, copies)
-      actor.earlierDefaults?.load(defaults.get(actor.type) ?? [])
+      loadVersions(actor, this.#defaults.get(actor.type) ?? [])
       return actor
     })
     this.#actors = bound && new Map(bound.map(actor => [actor.type, actor]))
@@ -131,7 +133,12 @@ class Converter {
   #type(type: string): ActorTables {
     const tables =
       this.#types.get(type) ??
-      new ActorTables(this.#tables, { type, actor: this.#actors?.get(type), record: this.#records.get(type) })
+      new ActorTables(this.#tables, {
+        type,
+        actor: this.#actors?.get(type),
+        record: this.#records.get(type),
+        versions: this.#defaults.get(type) ?? [],
+      })
     this.#types.set(type, tables)
     return tables
   }

@@ -100,8 +100,8 @@ export interface Definition<
    */
   readonly type: string
   /**
-   * Returns the initial state, of JSON, dates, bigints, counters and collections. It also supplies the top-level fields that a
-   * stored state lacks.
+   * Returns the initial state, of JSON, dates, bigints, counters and collections. A stored state that lacks a top-level field
+   * gets the default with which that field was added.
    */
   readonly state: () => State
   /**
@@ -114,8 +114,16 @@ export interface Definition<
    * timer. Default: true.
    */
   readonly enumerableCounters?: boolean
-  /** Raise it to accept a change of the initial state that is reported at startup; default 1. */
+  /**
+   * Raise it to accept a change of the initial state that Synod cannot tell from a mistake, such as another key in a nested map.
+   * It does not accept a field with another name or type. Default: 1.
+   */
   readonly initialStateRevision?: number
+  /**
+   * The top-level fields that earlier releases have stored, and that this one hides from methods, reads and indexes. Their values
+   * stay stored, so it needs no new `version`, and older code keeps working.
+   */
+  readonly removed?: readonly string[]
   /**
    * The methods by name. Each receives the state, one argument and a `Context`. If it is omitted, the actor is a record, with the
    * methods `get`, `create`, `update` and `delete`.
@@ -287,6 +295,7 @@ const checkDefinition = optionCheck<AnyDefinition>(
     alwaysStore: true,
     enumerableCounters: true,
     initialStateRevision: true,
+    removed: true,
     on: true,
     timers: true,
     index: true,
@@ -360,6 +369,9 @@ function validateDefinition(definition: AnyDefinition): void {
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
     throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
   }
+  const { removed = [] } = definition
+  if (!Array.isArray(removed) || !removed.every(name => typeof name === 'string' && !name.includes('.')))
+    throw usageError(`actor type ${type}: removed must be a list of top-level fields, like ['phone']`)
   validateSteps({ definition })
   checkIndexVersions(type, Object.keys(index), definition.indexVersions)
   checkIndexIds(type, Object.keys(index), definition.indexIds)

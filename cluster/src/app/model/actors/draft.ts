@@ -29,6 +29,7 @@ import { defineCounter, rowFields } from './counter-fields.ts'
 import type { Actor, Context } from './definition.ts'
 import { DraftCounters, type OpenCounters } from './draft-counters.ts'
 import { DraftTimers, definesTimer } from './draft-timers.ts'
+import { type Fields, only } from './earlier-defaults.ts'
 import { withNumbers } from './field-values.ts'
 import { keyspace, rowKey } from './keys.ts'
 import { recordMethodOf } from './records.ts'
@@ -36,6 +37,7 @@ import { definitionForCall, type Registry } from './registry.ts'
 import {
   captureState,
   firstState,
+  hideRemoved,
   holdsActor,
   isPresent,
   migratedState,
@@ -283,6 +285,7 @@ export class Draft {
     const { actor, row } = this
     const registry = this.#registry
     const state = copyValue(row?.state ?? this.#initialState) as object
+    if (actor.definition.removed !== undefined) hideRemoved(actor, state)
     const counters = this.#counters?.open() ?? noCounters
     for (const [name, counter] of counters) defineCounter(actor, state, name, counter)
     const collections = this.#collections && new MethodChanges(actor, state, row?.collections, appended)
@@ -321,10 +324,13 @@ export class Draft {
     options: RunOptions,
   ): void {
     const { actor } = this
-    const { alwaysStore = true } = actor.definition
+    const { alwaysStore = true, removed } = actor.definition
     collections?.requireFields(changed)
     const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
-    this.#captured = captureState(actor, rowFields(actor, changed, counters))
+    const fields = rowFields(actor, changed, counters)
+    // [SC13] Older code may still use the removed fields.
+    const hidden = removed && only((this.#row?.state ?? {}) as Fields, removed)
+    this.#captured = captureState(actor, hidden ? { ...hidden, ...fields } : fields)
     const state = this.#captured.value
     // A removed field would be indistinguishable from one that newer code has added (AP36).
     const missing = missingIn(actor, state as object)
@@ -359,9 +365,10 @@ export class Draft {
     if (schema === undefined) return
     const before = this.#row?.state ?? this.#initialState
     if (holdsActor(this.#row) && !isAssigned && valuesEqual(state, before)) return
-    const [copy, what] = [copyValue(state), `the state of ${this.actor.type}`]
-    if (isTimer) requireNoNewIssue(schema, copy, () => copyValue(before), what)
-    else if (holdsActor(this.#row)) requireRepair(schema, copy, () => copyValue(before), what)
+    const visible = (one: Json): object => hideRemoved(this.actor, copyValue(one) as object)
+    const [copy, what] = [visible(state), `the state of ${this.actor.type}`]
+    if (isTimer) requireNoNewIssue(schema, copy, () => visible(before), what)
+    else if (holdsActor(this.#row)) requireRepair(schema, copy, () => visible(before), what)
     else checked(schema, copy, what)
   }
 

@@ -1,18 +1,23 @@
 /**
- * [SC1 to SC3] The defaults that earlier versions of a type showed for the fields that a stored state lacks. They belong to the data
+ * [SC1 to SC3, SC9] The defaults that earlier versions of a type showed for the fields that a stored state lacks. They belong to the data
  * of one cluster, so a process uses its own copy of each definition that needs them.
  */
 import type { Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
+import type { Caller } from '../environment.ts'
 import type { Actor } from './definition.ts'
 import type { RecordedStep } from './steps.ts'
 
 export type Fields = Readonly<Record<string, Json>>
 
+/** The name of a value's type, such as `number` or `counter`, or the fields of an object. */
+export type Shape = string | Shapes
+export type Shapes = { readonly [name: string]: Shape }
+
 /** What the code of one version has shown. It is stored. */
 export type VersionDefaults = {
   readonly version: number
-  /** The latest default of each top-level field that this version has had. */
+  /** [SC9] For each top-level field that this version has had, the default of the rows that lack it. */
   readonly fields: Fields
   /** The fields without a fixed default: random ones, counters and collections. */
   readonly excluded: readonly string[]
@@ -30,6 +35,14 @@ export type VersionDefaults = {
   readonly steps?: readonly RecordedStep[]
   /** [MT5] The highest version to which a `migrate` function of this version has converted states. */
   readonly migratesTo?: number
+  /** [SC5] The fields that rows of this version may have. */
+  readonly shapes?: Shapes
+  /** [SC5] Of the latest definitions that have started with this version. */
+  readonly digests?: readonly number[]
+  /** Of the definition that an earlier release started last. It omits the excluded fields, whose types that release did not record. */
+  readonly partialDigest?: number
+  /** [MT5] An earlier release has run this version. It treated each version without a step as an empty step. */
+  readonly impliesEmptySteps?: true
 }
 
 export class EarlierDefaults {
@@ -38,18 +51,25 @@ export class EarlierDefaults {
   /** [FI7] The record as a query last read it, after it had seen rows of newer code. */
   latest: readonly VersionDefaults[] = []
 
-  /** With `isNeeded` false, the type has no earlier version, so nothing waits for its record. */
-  constructor(isNeeded = true) {
-    if (!isNeeded) this.#versions = []
-  }
+  /** [SC9] The defaults of the rows that lack a field. Undefined until `load`. */
+  kept: Fields | undefined
+  isLoaded = false
+  /** [SC11] In a member or a client: loads the record if the definition fits it, and otherwise throws. */
+  check: ((caller: Caller) => Promise<void>) | undefined
 
-  get isLoaded(): boolean {
-    return this.#versions !== undefined
+  /** With `isNeeded` false, nothing waits for the record. */
+  constructor(isNeeded = true) {
+    if (isNeeded) return
+    this.#versions = []
+    this.isLoaded = true
   }
 
   /** Only the first call counts, because a migration must have one result for the life of an index entry. */
-  load(versions: readonly VersionDefaults[]): void {
-    this.#versions ??= versions
+  load(versions: readonly VersionDefaults[], kept: Fields): void {
+    if (this.kept !== undefined) return
+    this.#versions = versions
+    this.kept = kept
+    this.isLoaded = true
   }
 
   /** The caller must copy the values. */
@@ -59,6 +79,26 @@ export class EarlierDefaults {
         `the defaults of earlier versions of ${type} have not been loaded yet: retry later`,
       )
     return this.#versions
+  }
+
+  /** Like `kept`, but throws if the record is needed, and has not been loaded. */
+  keptBy(actor: Actor): Fields | undefined {
+    this.versions(actor)
+    return this.kept
+  }
+}
+
+/** For values that depend on the kept defaults of a definition, and so are computed again once those are loaded. */
+export class DefaultsCache<Value> {
+  readonly #entries = new WeakMap<Actor, { readonly kept: Fields | undefined; readonly value: Value }>()
+
+  get(actor: Actor): Value | undefined {
+    const entry = this.#entries.get(actor)
+    return entry?.kept === actor.earlierDefaults?.kept ? entry?.value : undefined
+  }
+
+  set(actor: Actor, value: Value): void {
+    this.#entries.set(actor, { kept: actor.earlierDefaults?.kept, value })
   }
 }
 
@@ -75,7 +115,13 @@ export function shownDefaults(versions: readonly VersionDefaults[], stored: numb
   let defaults: Fields = {}
   const copying: VersionDefaults[] = []
   for (const entry of versions.filter(({ version }) => version >= stored)) {
-    const { version, fields, excluded, coversEarlier, unmigrated = [] } = entry
+    const { version, excluded, coversEarlier, unmigrated = [], steps = [] } = entry
+    // The row has yet to pass these steps, so the later defaults of their fields have another meaning.
+    const pending = steps.filter(step => step.version > stored)
+    const fields = without(
+      entry.fields,
+      pending.flatMap(({ from, to }) => [...from, ...to]),
+    )
     if (version === stored || coversEarlier) defaults = { ...without(defaults, excluded), ...fields }
     else copying.push({ ...entry, fields: only(fields, unmigrated) })
   }
@@ -88,13 +134,19 @@ export function shownDefaults(versions: readonly VersionDefaults[], stored: numb
 
 const copies = new WeakMap<object, WeakMap<Actor, Actor>>()
 
-/** The copy of a definition for one source of data, such as the replicas of a process. */
-export function withEarlierDefaults<Type extends Actor>(actor: Type, source: object): Type {
-  const { version = 1, index = {} } = actor.definition
-  const hasEarlierVersions = version > 1
-  if (actor.isInternal || !(hasEarlierVersions || Object.keys(index).length > 0)) return actor
+/**
+ * The copy of a definition for one source of data, such as the replicas of a process. Without `mayHaveHistory`, as in a simulation,
+ * a definition of version 1 does not wait for its record.
+ */
+export function withEarlierDefaults<Type extends Actor>(
+  actor: Type,
+  source: object,
+  mayHaveHistory = false,
+): Type {
+  if (actor.isInternal) return actor
+  const isNeeded = mayHaveHistory || (actor.definition.version ?? 1) > 1
   const own = copies.get(source) ?? new WeakMap<Actor, Actor>()
-  const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults(hasEarlierVersions) }
+  const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults(isNeeded) }
   copies.set(source, own.set(actor, copy).set(copy, copy))
   return copy as Type
 }

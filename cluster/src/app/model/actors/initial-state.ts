@@ -1,16 +1,15 @@
 /**
- * [AP82, SC5] Compares the initial state of a definition with the recorded one. The record of each type is a replicated row, so a
+ * [AP82] Compares the initial state of a definition with the recorded one. The record of each type is a replicated row, so a
  * replaced disk and a restored backup have it too. Its key belongs to no actor.
  */
 import type { Json } from '@synod/runtime/protocol'
-import { collectionsOf } from '../collections/fields.ts'
 import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
 import { copyValue, isDate, valuesEqual } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import { type Fields, type VersionDefaults, without } from './earlier-defaults.ts'
 import { firstState, isFields, storableState } from './row.ts'
-import { fieldsOfSteps, recordedSteps, runSteps, stepsOf } from './steps.ts'
+import { fieldsOfSteps, runSteps, stepsBetween, stepsOf } from './steps.ts'
 
 export type InitialState = { readonly fields: Fields; readonly counters: Fields }
 
@@ -25,7 +24,7 @@ export type InitialStateRecord = {
   readonly accepted: InitialState
   /** Of the process that started last, to detect a rollback. */
   readonly latest: InitialState
-  /** [SC5] After a rollback, the one of the two releases that the other fields do not describe. Both have stored actors. */
+  /** After a rollback, the one of the two releases that the other fields do not describe. Both have stored actors. */
   readonly rollback?: Release
   /** [UQ3] Those that every definition of the type has had. */
   readonly uniqueIndexes?: readonly string[]
@@ -62,11 +61,8 @@ export function initialStateOf(actor: Actor): InitialState {
 
 export interface Comparison {
   readonly record: InitialStateRecord
+  /** The changed values, if unstored actors may have had the earlier ones. */
   readonly changes: readonly string[]
-  /** The paths of new nested fields, which stored actors lack (AP122). */
-  readonly added: readonly string[]
-  /** [SC5] The changes that need a migration. */
-  readonly incompatible: readonly string[]
 }
 
 /** The top-level fields that differ between two evaluations of one function. */
@@ -104,56 +100,49 @@ export function compare(
   const latest = initialStateOf(actor)
   const mayOmit = !alwaysStore || (stored?.mayOmit ?? hasOlderData)
   const record = { version, revision, mayOmit, accepted: latest, latest }
-  const fresh = { record, changes: [], added: [], incompatible: [] }
-  if (stored === null || revision > stored.revision) return fresh
-  const before = comparable(actor, stored.accepted, stored, versions)
-  const inSample = new Set(version >= stored.version ? addedFields(before.fields, sample.fields) : [])
-  const added = [...addedFields(before.fields, latest.fields)].filter(path => inSample.has(path))
+  if (stored === null || revision > stored.revision) return { record, changes: [] }
   const isOlder = version < stored.version || revision < stored.revision
   const follows = (release: Release): boolean => version >= release.version && revision === release.revision
-  const releases = [stored, stored.rollback ?? []].flat().filter(follows)
-  const incompatible = [
-    ...new Set(releases.flatMap(release => incompatibleChanges(actor, release, latest, sample, versions))),
-  ]
   const withRollback = (next: InitialStateRecord, rollback: Release | undefined): InitialStateRecord =>
     rollback === undefined || follows(rollback) ? next : { ...next, rollback }
-  if (!stored.mayOmit && added.length + incompatible.length === 0) {
+  if (!stored.mayOmit) {
     const { version, revision, latest } = stored
     return {
-      ...fresh,
+      changes: [],
       record: withRollback(record, isOlder ? { version, revision, latest } : stored.rollback),
     }
   }
+  const before = comparable(actor, stored.accepted, stored.version, versions)
   const fixed = without(latest.fields, clockFieldsOf(versions, latest.fields, varyingFields(latest, sample)))
   const changesFrom = ({ fields, counters }: InitialState): Map<string, string> =>
     new Map([...differences(fields, fixed), ...differences(counters, latest.counters)])
   const changed = new Map([
-    ...changesFrom(comparable(actor, stored.latest, stored, versions)),
+    ...changesFrom(comparable(actor, stored.latest, stored.version, versions)),
     ...changesFrom(before),
   ])
   for (const path of changesFrom(sample).keys()) changed.delete(path)
-  const changes = Array.from(stored.mayOmit ? changed : [], ([path, change]) => `${path} ${change}`)
-  const findings = { changes, added, incompatible }
-  // The record stays as it is, so that each start finds the same changes.
-  if (incompatible.length > 0) return { record: { ...stored, mayOmit }, ...findings }
-  if (isOlder) return { record: { ...stored, rollback: { version, revision, latest } }, ...findings }
+  const changes = Array.from(changed, ([path, change]) => `${path} ${change}`)
+  if (isOlder) return { record: { ...stored, rollback: { version, revision, latest } }, changes }
   const accepted = {
     fields: { ...latest.fields, ...before.fields },
     counters: { ...latest.counters, ...before.counters },
   }
-  return { record: withRollback({ ...record, accepted }, stored.rollback), ...findings }
+  return { record: withRollback({ ...record, accepted }, stored.rollback), changes }
 }
 
-/** The part of a recorded initial state that the definition should still have. A step may change its fields, unless actors are unstored. */
+/** The part of a recorded initial state that the definition should still have. A step may change its fields. */
 function comparable(
   actor: Actor,
   state: InitialState,
-  { version, mayOmit }: InitialStateRecord,
+  version: number,
   versions: readonly VersionDefaults[],
 ): InitialState {
   const { fields } = state
-  const converted = mayOmit ? convertUnstored(actor, fields, version) : undefined
-  return { ...state, fields: converted ?? without(fields, convertedFields(actor, version, versions)) }
+  const converted = convertUnstored(actor, fields, version)
+  return {
+    ...state,
+    fields: converted ?? without(fields, fieldsOfSteps(stepsBetween(actor, versions, version))),
+  }
 }
 
 /** [AP82] What the steps would make of an actor that was not stored, had it been. Undefined if there is no step, or if one rejects it. */
@@ -167,52 +156,8 @@ function convertUnstored(actor: Actor, fields: Fields, form: number): Fields | u
   }
 }
 
-/** The fields that the steps between a version and this definition name. After a rollback, only the record has those steps. */
-function convertedFields(actor: Actor, other: number, versions: readonly VersionDefaults[]): string[] {
-  const { version = 1 } = actor.definition
-  return fieldsOfSteps([
-    ...stepsOf(actor).filter(step => step.version > other),
-    ...recordedSteps(versions, version, other),
-  ])
-}
-
-/** [SC5] The changes to the initial state that would alter stored actors. */
-function incompatibleChanges(
-  actor: Actor,
-  stored: Release,
-  latest: InitialState,
-  sample: InitialState,
-  versions: readonly VersionDefaults[],
-): string[] {
-  const converted = convertedFields(actor, stored.version, versions)
-  const namesIn = ({ fields, counters }: InitialState): string[] =>
-    Object.keys(without({ ...fields, ...counters }, converted))
-  const [known, current] = [namesIn(stored.latest), [...namesIn(latest), ...collectionsOf(actor)]]
-  const removed = known.filter(name => !current.includes(name))
-  const added = namesIn(latest).filter(name => !known.includes(name))
-  const isRenamed = removed.length > 0 && added.length > 0
-  return [
-    ...typeChanges(without(stored.latest.fields, converted), latest.fields),
-    ...(isRenamed ? [`${removed.join(', ')} removed and ${added.join(', ')} added, as in a rename`] : []),
-    ...varyingFields(latest, sample)
-      .filter(name => added.includes(name))
-      .map(name => `${name} has a random default, so a stored actor gets another value on each read`),
-  ]
-}
-
 function show(value: Json): string {
   return JSON.stringify(asJson(value)).slice(0, maxValueLength)
-}
-
-/** A default of null says nothing about the type of its field. */
-function* typeChanges(before: Fields, after: Fields, parent = ''): Iterable<string> {
-  for (const [name, old] of Object.entries(before)) {
-    const value = Object.hasOwn(after, name) ? after[name] : null
-    if (old === null || value === null) continue
-    if (hasFields(old) && hasFields(value)) yield* typeChanges(old, value, `${parent}${name}.`)
-    else if (typeOf(old) !== typeOf(value))
-      yield `${parent}${name} was ${typeOf(old)}, and is now ${typeOf(value)}`
-  }
 }
 
 export function typeOf(value: unknown): string {
@@ -239,13 +184,4 @@ function* differences(before: Fields, after: Fields, parent = ''): Iterable<[str
 
 export function hasFields(value: unknown): value is Fields {
   return isFields(value) && !isDate(value)
-}
-
-/** Omits top-level fields, which an actor gains when it is read (AP36). */
-function* addedFields(before: Fields, after: Fields, parent = ''): Iterable<string> {
-  for (const [name, value] of Object.entries(after)) {
-    const old = Object.hasOwn(before, name) ? before[name] : undefined
-    if (old === undefined && parent !== '') yield parent + name
-    if (hasFields(old) && hasFields(value)) yield* addedFields(old, value, `${parent}${name}.`)
-  }
 }

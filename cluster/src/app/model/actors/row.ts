@@ -57,12 +57,19 @@ export function holdsActor(row: Row | undefined): boolean {
   return row !== undefined && row?.isPlaceholder !== true
 }
 
-/** A copy of the state in the form of this version of the code, without counters. `key`: of the row. */
+/** A copy of the state in the form of this version of the code, without counters and removed fields. `key`: of the row. */
 export function stateOf(actor: Actor, key: string, row: Row | undefined): object {
-  return withLengths(actor, migratedState(actor, key, holdsActor(row) ? row : undefined), row?.collections)
+  const state = migratedState(actor, key, holdsActor(row) ? row : undefined)
+  return withLengths(actor, hideRemoved(actor, state), row?.collections)
 }
 
-/** Like `stateOf`, but a collection field is absent, or an array that has yet to be converted (CO6). */
+/** [SC13] Deletes the fields of `removed` from a copy of a state, and returns that copy. */
+export function hideRemoved({ definition: { removed } }: Actor, copy: object): object {
+  if (removed !== undefined) for (const name of removed) Reflect.deleteProperty(copy, name)
+  return copy
+}
+
+/** Like `stateOf`, but it has the removed fields, and a collection field is absent, or an array that has yet to be converted (CO6). */
 export function migratedState(actor: Actor, key: string, stored: Row | undefined): object {
   const row = decodeRow(stored)
   if (row === undefined) return storableState(actor, firstState(actor).state) as object
@@ -92,7 +99,11 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     )
   }
   if (missingIn(actor, state) !== undefined) {
-    return storableState(actor, { ...firstState(actor).state, ...state }) as object
+    return storableState(actor, {
+      ...firstState(actor).state,
+      ...actor.earlierDefaults?.keptBy(actor),
+      ...state,
+    }) as object
   }
   return state === copy ? state : (storableState(actor, state) as object)
 }

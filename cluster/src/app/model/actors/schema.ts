@@ -98,6 +98,23 @@ export function requireRepair(schema: Schema, value: unknown, before: () => unkn
   if (rejected !== undefined) throw invalid(rejected, what)
 }
 
+/**
+ * [SC5, SC12] Whether a schema has a rule for this field of `sample`. A Standard Schema does not list its fields, so the field gets a value
+ * that no state can hold, and the schema must object to it.
+ */
+export function knowsField(schema: Schema | undefined, sample: object, path: readonly string[]): boolean {
+  if (schema === undefined) return false
+  const probe = (value: unknown, [name, ...rest]: readonly string[]): unknown =>
+    name === undefined ? Symbol('probe') : { ...Object(value), [name]: probe(Object(value)[name], rest) }
+  try {
+    const { issues = [] } = validate(schema, probe(sample, path), 'the state')
+    return issues.some(issue => path.every((name, at) => keysOf(issue)[at] === name))
+  } catch {
+    // A transform has failed on that value, so it has read the field.
+    return true
+  }
+}
+
 function validate(schema: Schema, value: unknown, what: string): Validated {
   const result = schema['~standard'].validate(value)
   if (!(result instanceof Promise)) return result

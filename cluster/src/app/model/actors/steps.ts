@@ -111,6 +111,36 @@ export function recordedSteps(
   )
 }
 
+/** The steps between another version and this definition, in ascending order. The record supplies those that the definition lacks. */
+export function stepsBetween(
+  actor: Actor,
+  versions: readonly VersionDefaults[],
+  other: number,
+): RecordedStep[] {
+  const { version: own = 1 } = actor.definition
+  const steps = stepsOf(actor).filter(({ version }) => version > other)
+  const recorded = recordedSteps(versions, Math.min(own, other), Math.max(own, other)).filter(
+    ({ version }) => !steps.some(step => step.version === version),
+  )
+  return [...steps, ...recorded].sort((a, b) => a.version - b.version)
+}
+
+/**
+ * [MT5] The first version above `stored` for which neither the definition nor the record has a step. The record of a restored backup
+ * lacks the steps that were deployed later, so such a step may have been deleted.
+ */
+export function unknownVersion(
+  actor: Actor,
+  versions: readonly VersionDefaults[],
+  stored: number,
+): number | undefined {
+  const known = stepsBetween(actor, versions, stored).map(({ version }) => version)
+  const implied = versions.flatMap(({ version, impliesEmptySteps }) => (impliesEmptySteps ? [version] : []))
+  let next = Math.max(stored, ...implied) + 1
+  while (known.includes(next)) next += 1
+  return next <= (actor.definition.version ?? 1) ? next : undefined
+}
+
 /** [MT4] What the record of this version must say about its steps. It keeps those of earlier starts, whose rows may remain. */
 export function recordOfSteps(
   actor: Actor,
@@ -128,7 +158,7 @@ export function recordOfSteps(
   return steps.length > 0 ? { steps } : {}
 }
 
-/** [MG17] The fields that a step above this version reads for another field, and that no later step names. They lose their values. */
+/** [MG17, SC10] The fields that a step above this version reads for another field, and that no later step names. They lose their values. */
 export function consumedFields(actor: StepsOwner, stored: number): string[] {
   const steps = stepsOf(actor).filter(({ version }) => version > stored)
   return steps.flatMap(({ from, to, run }, at) =>
@@ -162,11 +192,13 @@ function migratedVersions(actor: Actor, stored: number): number[] {
   )
 }
 
-/** [MT5] A version after `stored` that `migrate` has produced, and for which the definition has no step. */
+/** [MT5] A version after `stored` that may have changed any field: `migrate` has produced it, or its step is unknown. */
 function unportedVersion(actor: Actor, stored: number): number | undefined {
-  return migratedVersions(actor, stored).find(
+  const versions = actor.earlierDefaults?.versions(actor) ?? []
+  const migrated = migratedVersions(actor, stored).find(
     target => !stepsOf(actor).some(({ version }) => version === target),
   )
+  return migrated ?? (versions.length > 0 ? unknownVersion(actor, versions, stored) : undefined)
 }
 
 /** [SC1] The defaults that a `migrate` function has received for the rows of this version. */
@@ -205,8 +237,8 @@ export function runSteps(actor: Actor, original: object, row: Row, required: rea
   const unported = unportedVersion(actor, stored)
   if (unported !== undefined)
     throw usageError(
-      `${actor.type}: the state has version ${stored}, and needs a step for version ${unported}, which earlier code produced with migrate: ` +
-        `add migrations: { ${unported}: { from, to, run } }. If that version changed no field, declare the step as { from: [], to: [] }`,
+      `${actor.type}: the state has version ${stored}, and needs a step for version ${unported}, which this code lacks: ` +
+        `restore that step, or add migrations: { ${unported}: { from, to, run } }. If that version changed no field, declare the step as { from: [], to: [] }`,
     )
   let state = original as State
   for (const step of stepsOf(actor)) {

@@ -2,6 +2,7 @@
 import { hash32 } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
+import { DefaultsCache } from '../actors/earlier-defaults.ts'
 import { firstState, NewerState, type Row } from '../actors/row.ts'
 import { stateVersionOf } from '../actors/row-encoding.ts'
 import { changedFields, fieldsOfSteps, stepsOf } from '../actors/steps.ts'
@@ -22,16 +23,16 @@ export interface ResolvedFieldIndex {
   readonly defaultHashes: readonly number[]
 }
 
-const resolved = new WeakMap<Actor['definition'], Map<string, ResolvedFieldIndex>>()
+const resolved = new DefaultsCache<ReadonlyMap<string, ResolvedFieldIndex>>()
 
 /** Undefined for an index function. The index must exist. Throws if `state` does, or if a field is a counter. */
 export function fieldIndexOf(actor: Actor, name: string): ResolvedFieldIndex | undefined {
   const { fields } = declaredIndex(actor, name)
   if (fields === undefined) return undefined
-  const known = resolved.get(actor.definition)?.get(name)
+  const known = resolved.get(actor)?.get(name)
   if (known !== undefined) return known
   const index = resolve(actor, name, fields)
-  resolved.set(actor.definition, new Map(resolved.get(actor.definition)).set(name, index))
+  resolved.set(actor, new Map(resolved.get(actor)).set(name, index))
   return index
 }
 
@@ -44,7 +45,9 @@ function resolve(actor: Actor, name: string, fields: readonly string[]): Resolve
       `the index ${name} of ${actor.type} names the counter ${counter[0]}, which cannot be indexed`,
     )
   const computed = [...stepsOf(actor).flatMap(({ from, to }) => [...from, ...to]), ...collectionsOf(actor)]
+  const { kept = {} } = actor.earlierDefaults ?? {}
   const defaults = paths.map(path => {
+    if (Object.hasOwn(kept, path[0])) return copyValue(valueAt(kept, path))
     const value = valueAt(first.state, path)
     return valuesEqual(value, valueAt(second.state, path)) ? copyValue(value) : varyingDefault
   })

@@ -9,6 +9,7 @@ import {
   transactionLimits,
 } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
+import { DefaultsCache } from '../actors/earlier-defaults.ts'
 import { holdsActor, type Row } from '../actors/row.ts'
 import { stateVersionOf } from '../actors/row-encoding.ts'
 import { differenceOf } from './differences.ts'
@@ -22,7 +23,7 @@ import { uniqueIndexesOf } from './markers.ts'
 export const keyIndex = 0
 
 const labelOverhead = 8
-const idsByActor = new WeakMap<Actor, ReadonlyMap<string, number>>()
+const idsByActor = new DefaultsCache<ReadonlyMap<string, number>>()
 
 /** By name. Code with another identity of an index has another ID, so its labels are never mistaken for these. */
 export function indexIds(actor: Actor): ReadonlyMap<string, number> {
@@ -64,7 +65,7 @@ export interface CheckLabels {
   readonly withDefaults: number
 }
 
-const checkLabelsByActor = new WeakMap<Actor, ReadonlyMap<string, CheckLabels>>()
+const checkLabelsByActor = new DefaultsCache<ReadonlyMap<string, CheckLabels>>()
 
 /** The index must be unique. */
 export function checkLabels(actor: Actor, name: string): CheckLabels {

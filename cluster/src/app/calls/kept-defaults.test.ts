@@ -1,0 +1,101 @@
+import { describe, expect, test } from 'vitest'
+import { z } from 'zod'
+import { next } from '../app.fixture.ts'
+import { job, unique } from '../index.ts'
+import { storedRow } from '../migration/releases.fixture.ts'
+import { deploy } from '../queries/deployments.fixture.ts'
+import { define, keysOf, type LooseState } from '../queries/loose-types.fixture.ts'
+import { start } from './profiles.fixture.ts'
+
+const release = (state: LooseState, more = {}) => define({ state: () => state, ...more })
+const index = { field: 'isPublic', computed: (state: LooseState) => state.isPublic }
+
+describe.each([undefined, 3])('with replicas: %s', replicas => {
+  test('[SC9] reads, indexes and writes use the default with which a field was added', () =>
+    deploy({ actors: [], replicas }, async ({ members, connect }) => {
+      const [app] = members
+      await app.get(await start(app, release({ name: '' })), 'ann').create({ name: 'Ann' })
+      await start(app, release({ name: '', isPublic: false }))
+      const Changed = release({ name: '', isPublic: true }, { index })
+      const readers = [app, connect({ actors: [] })]
+      for (const one of [...members, ...readers]) await start(one, Changed)
+      await app.get(Changed, 'bob').create({})
+      for (const reader of readers) {
+        expect(await reader.get(Changed, 'ann').get()).toEqual({ name: 'Ann', isPublic: false })
+        for (const name of Object.keys(index)) {
+          expect(keysOf(await reader.find(Changed, name, false))).toEqual(['ann'])
+          expect(await reader.count(Changed, name, true)).toBe(1)
+        }
+      }
+      await app.migrate()
+      expect((await storedRow(app, 'ann', 'issues'))?.state).toEqual({ name: 'Ann', isPublic: false })
+    }))
+})
+
+test('[SC9] a kept default outlasts a new version, a rollback and a default that starts to vary', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const migrations = { 2: { from: ['name'], to: ['name'], run: Object } }
+    await app.get(await start(app, release({ name: '' })), 'ann').create({})
+    const later = [
+      release({ name: '', rank: 1 }),
+      release({ name: '', rank: 2 }, { migrations }),
+      release({ name: '', rank: 3 }),
+      define({ state: () => ({ name: '', rank: Math.random() }), migrations }),
+    ]
+    for (const type of later) expect((await app.read(await start(app, type), 'ann')).state.rank).toBe(1)
+    expect((await app.check()).problems).toEqual([])
+    const resetting = release(
+      { name: '', rank: 4 },
+      { migrations: { ...migrations, 3: { from: ['rank'], to: [] } } },
+    )
+    expect((await app.read(await start(app, resetting), 'ann')).state.rank).toBe(4)
+  }))
+
+test('[SC9] the start of a requested run stores the kept default', () => {
+  const Mail = job({ type: 'mails', run: () => undefined })
+  const on = { mail: (_: object, __: unknown, { run }: { run(...all: unknown[]): void }) => run(Mail, 'm') }
+  return deploy({ actors: [], runs: [Mail] }, async ({ members, connect }) => {
+    const [app] = members
+    const Old = await start(
+      app,
+      release(
+        { name: '' },
+        { on: { ...on, create: (own: object, fields: object) => void Object.assign(own, fields) } },
+      ),
+    )
+    await start(app, release({ name: '', rank: 1 }, { on }))
+    const Changed = release({ name: '', rank: 2 }, { on })
+    for (const member of members) await start(member, Changed)
+    const old = connect({ actors: [Old] }).get(Old, 'ann')
+    await old.create({ name: 'Ann' })
+    await (old as unknown as { mail(): Promise<void> }).mail()
+    while ((await storedRow(app, 'ann', 'issues'))?.outbox !== undefined);
+    expect((await app.read(Changed, 'ann')).state.rank).toBe(1)
+  })
+})
+
+test('[SC13] a removed field is hidden from all reads, and stays stored for older code', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const Old = await start(app, release({ name: '', phone: '' }, { index: { phone: unique('phone') } }))
+    await app.get(Old, 'ann').create({ phone: '1' })
+    const options = {
+      removed: ['phone'],
+      schema: { state: z.strictObject({ name: z.string() }) },
+      index: { size: (state: object) => Object.keys(state).length },
+    }
+    const New = await start(app, release({ name: '' }, options))
+    const state = { name: 'Ann' }
+    expect(await app.get(New, 'ann').update(state)).toEqual(state)
+    expect(await app.get(New, 'ann').get()).toEqual(state)
+    expect(await app.transaction(tx => tx.get(New, 'ann').get())).toEqual(state)
+    expect((await app.query(db => db.read(New, 'ann'))).state).toEqual(state)
+    expect([...(await app.find(New, 'size', 1))]).toEqual([{ key: 'ann', state }])
+    expect(JSON.stringify(await next(app.watch(New, '')))).not.toContain('phone')
+    await expect(app.get(New, 'ann').update({ phone: '2' })).rejects.toThrow('phone')
+    expect(await app.check()).toMatchObject({ problems: [], notes: [] })
+    expect(
+      await connect({ actors: [Old] })
+        .get(Old, 'ann')
+        .get(),
+    ).toEqual({ ...state, phone: '1' })
+  }))
