@@ -119,6 +119,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/backup/salvage/salvage.test.ts',
   'cluster/src/cli/app-find.test.ts',
   'cluster/src/cli/backup.test.ts',
+  'cluster/src/cli/import.test.ts',
   'cluster/src/cli/migration.test.ts',
   'cluster/src/cli/sql.test.ts',
   'cluster/src/cli/values.test.ts',

@@ -27,8 +27,8 @@ export interface Context<Timers extends string = string> {
   /** Whether the actor was stored when this method began. By default, that is from its first write until `deleteActor`. */
   exists(): boolean
   /**
-   * Sets a durable timer, or reschedules it if it is already set. A number is a delay in milliseconds on the group's
-   * clock, which pauses during downtime. `{ at }` is a wall-clock date, and `{ cron }` repeats until it is cancelled.
+   * Sets a durable timer, or reschedules it if it is already set. A number is a delay in milliseconds, which
+   * includes downtime. `{ at }` is a wall-clock date, and `{ cron }` repeats until it is cancelled.
    * A timer that is due fires before the actor's next method, except for a long backlog of missed runs.
    */
   timer(name: Timers, due: TimerDue): void

@@ -5,7 +5,7 @@ import { internalFormOf } from '../../upgrade/journals.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
 import type { ClusterTime } from '../environment.ts'
-import type { Scheduled } from '../schedules/timers.ts'
+import { delaysIn, type Scheduled } from '../schedules/timers.ts'
 import { asJson } from '../values/tags.ts'
 import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
@@ -137,11 +137,12 @@ function hasDate(value: unknown): boolean {
 }
 
 /** When the first timer or saga request of a row is due, by the clock of the group. Infinity if it has none. */
-export function firstDue(row: Row | undefined, { earliestMs, wallMs }: ClusterTime): number {
+export function firstDue(row: Row | undefined, now: ClusterTime): number {
+  const { earliestMs, wallMs } = now
   if (!isRow(row)) return Number.POSITIVE_INFINITY
   const dates = [...Object.values(row.dates ?? {}), ...(row.outbox ?? [])]
   const converted = dates.map(({ atMs }) => earliestMs + (Number.isFinite(wallMs) ? atMs - wallMs : 0))
-  return Math.min(...Object.values(row.timers ?? {}), ...converted)
+  return Math.min(...delaysIn(row, now).map(([, dueMs]) => dueMs), ...converted)
 }
 
 export function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
