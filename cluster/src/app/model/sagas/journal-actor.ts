@@ -7,7 +7,6 @@ import { CapacityExceeded, type RecordSettings, replaceState } from '../idempote
 import { isSimpleJob } from '../queues/leases.ts'
 import { userDelay } from '../schedules/agenda.ts'
 import { storedSizeOf } from '../values/tags.ts'
-import { valuesEqual } from '../values/value.ts'
 import { hasInboxSpace } from '../workflows/inbox.ts'
 import { moveArgs, restoreArgs, setArgs } from '../workflows/moved-args.ts'
 import { type ChildEnded, workflowLimits } from '../workflows/state.ts'
@@ -396,6 +395,6 @@ function keepsFailing({ failingSinceMs, failures = 0, undoFailures = 0 }: StepRe
 function hasArguments({ args, argsDigest, workflow }: StoredJournal, given: Json): boolean {
   // `continueAs` has replaced the arguments. Up to 0.7.0, it kept no digest of them (WF13).
   if (workflow?.epoch) return workflow.startDigest === undefined || workflow.startDigest === digestOf(given)
-  const digest = argsDigest ?? workflow?.movedArgs?.digest
-  return digest === undefined ? valuesEqual(args, given) : digest === digestOf(given)
+  // Digests omit the cursors of pages, which a run that 0.7.0 has started lacks.
+  return (argsDigest ?? workflow?.movedArgs?.digest ?? digestOf(args)) === digestOf(given)
 }
