@@ -24,7 +24,10 @@ export const newestClusterVersion: number = 8
  * The first cluster version of each format or message that the previous release would misread. An entry is deleted, together
  * with its checks, once the oldest version has it.
  */
-export const featureVersions = {} as const satisfies Record<string, number>
+export const featureVersions = {
+  /** The cursor of a range identifies its index (OQ37). */
+  cursorIdentity: 8,
+} as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions
 

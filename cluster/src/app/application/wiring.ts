@@ -2,7 +2,13 @@
 
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
-import { type Budget, errorMessage, milliseconds, type Request } from '@synod/runtime/protocol'
+import {
+  type Budget,
+  errorMessage,
+  milliseconds,
+  newestClusterVersion,
+  type Request,
+} from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
 import type { WorkerProcess } from '../../node/admin/worker-messages.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
@@ -133,6 +139,8 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly idempotency?: IdempotencyOptions | undefined
   /** In a client, in place of `idempotency`. */
   readonly memberLimits?: (() => IdempotencyLimits) | undefined
+  /** The cluster version whose formats this process may write. By default, it is the newest one. */
+  readonly clusterVersion?: (() => number) | undefined
   /** A restored cluster has a new ID. Undefined until this process knows it. */
   readonly clusterId?: (() => string | undefined) | undefined
   /** The same object for all applications of this cluster that share a process, as in a simulation. */
@@ -259,7 +267,8 @@ export class Wiring {
     this.readPoints = readPoints
     this.points = readPoints.all
     const omissions = new Omissions(log, environment)
-    this.listPorts = { store, groups, members: this.remote, barriers, readPoints, omissions }
+    const { clusterVersion = () => newestClusterVersion } = ports
+    this.listPorts = { store, groups, members: this.remote, barriers, readPoints, omissions, clusterVersion }
     this.definitions = new DefinitionCheck(this.listPorts, registry.actors)
 
     const constraints = new ConstraintRecord(this.listPorts, () => this.#defineRecordedIndexes())

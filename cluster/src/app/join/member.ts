@@ -265,6 +265,7 @@ export class Member {
     const callLog = new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) })
     const app = new Application({
       ...shared,
+      clusterVersion: () => running.writtenLevel,
       actors,
       runs,
       worker,

@@ -15,6 +15,7 @@ import type {
   LiveListOptions,
   Unreadable,
 } from '../model/reads.ts'
+import { withNext } from '../model/values/pages.ts'
 import { intersect, maxPageBytes } from '../replica/seek.ts'
 import { type OffsetPorts, selectAtOffset } from './offset.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
@@ -76,7 +77,7 @@ export async function find<Type extends Actor>(
   checkNames(options, 'find')
   return run(
     ports,
-    bounded(paging => findQuery(actor, name, match, paging), options),
+    bounded(paging => findQuery(actor, name, match, paging, ports.clusterVersion()), options),
     options,
     caller,
   )
@@ -187,8 +188,7 @@ export function listing<State extends object>(
   next?: string,
 ): Listing<State> {
   if (ageMs !== undefined) Object.defineProperty(states, 'ageMs', { value: ageMs, writable: true })
-  if (next !== undefined) Object.defineProperty(states, 'next', { value: next })
-  return Object.defineProperty(states, 'unreadable', { value: unreadable }) as never
+  return Object.defineProperty(withNext(states, next), 'unreadable', { value: unreadable }) as never
 }
 
 export function checkListOptions(options: ListOptionsWith<boolean>): void {

@@ -1,6 +1,6 @@
 /** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
 
-import { usageError } from '@synod/runtime/protocol'
+import { newestClusterVersion, usageError } from '@synod/runtime/protocol'
 import { rejectOptions } from '../../config/unknown-options.ts'
 import type { Actor, IndexElement } from '../model/actors/definition.ts'
 import { actorIn, checkKey } from '../model/actors/keys.ts'
@@ -20,6 +20,7 @@ import { resolveNulls } from '../model/indexes/is-null.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { type IndexRange, isExplicitRange, isObject } from '../model/indexes/range.ts'
 import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
+import { checkKeyCursor, positionInCursor, rangeCursor } from './cursors.ts'
 
 export interface Query {
   readonly actor: Actor
@@ -45,18 +46,25 @@ export function listQuery(actor: Actor, prefix: string, { after, reverse = false
   if (prefix !== '' && !prefix.endsWith('/')) {
     throw usageError(`the prefix of a list must end with a slash, like ${prefix}/, or be '' for all ${type}`)
   }
-  if (after !== undefined) checkKey(type, after)
+  if (after !== undefined) checkKeyCursor(type, after)
   const all = keysWithPrefix(prefix, reverse)
   return { actor, prefix, interval: after === undefined ? all : beyond(all, after), cursorAt: key => key }
 }
 
-export function findQuery(actor: Actor, index: string, match: unknown, paging: Paging): Query {
+/** A caller that hands out cursors must pass the cluster version, which decides their form. */
+export function findQuery(
+  actor: Actor,
+  index: string,
+  match: unknown,
+  paging: Paging,
+  clusterVersion: number = newestClusterVersion,
+): Query {
   if (isObject(match)) {
-    return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging)
+    return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging, clusterVersion)
   }
   const { after, reverse = false } = paging
   const value = matchedValue(actor, index, match)
-  if (after !== undefined) checkKey(actor.type, after)
+  if (after !== undefined) checkKeyCursor(actor.type, after)
   const exact = encode(value)
   const all = { from: exact, to: `${encodeElements(value)}\x01`, reverse, exact }
   const interval = after === undefined ? all : beyond(all, exact + after)
@@ -68,20 +76,16 @@ function rangeQuery(
   index: string,
   range: IndexRange<IndexedValue>,
   { after, reverse = false }: Paging,
+  clusterVersion: number,
 ): Query {
   checkIndexName(actor, index)
   const subject = `${actor.type}, index ${index}`
   requireExplicitRange(subject, range)
   const conditions = conditionsOf(subject, range, declaredIndex(actor, index).fields !== undefined)
-  const header = `${actor.type}/${index}\0`
-  const cursorAt = (position: string): string => Buffer.from(header + position).toString('base64url')
+  const cursorAt = (position: string): string => rangeCursor(actor, index, position, clusterVersion)
   const query = { actor, prefix: '', index, interval: intervalOf(conditions, reverse), cursorAt }
   if (after === undefined) return query
-  const position = Buffer.from(String(after), 'base64url').toString().slice(header.length)
-  if (cursorAt(position) !== after || !position.includes('\0')) {
-    throw usageError(`${subject}: after is not a cursor of this index: pass \`next\` of the previous page`)
-  }
-  return { ...query, interval: beyond(query.interval, position) }
+  return { ...query, interval: beyond(query.interval, positionInCursor(actor, index, after)) }
 }
 
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const

@@ -23,6 +23,7 @@ export interface ListPorts {
   readonly barriers: Barriers
   readonly readPoints: ReadPoints
   readonly omissions: Omissions
+  clusterVersion(): number
 }
 
 interface Request extends PageRequest {

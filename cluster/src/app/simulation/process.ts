@@ -36,6 +36,7 @@ export interface ProcessOptions
     ApplicationPorts,
     | 'budget'
     | 'clusterId'
+    | 'clusterVersion'
     | 'drainMs'
     | 'leaseMs'
     | 'verifiesReplay'
@@ -162,7 +163,7 @@ export class Process {
         node,
         replicas,
         idempotency: idempotencyLimits(idempotency),
-        level: () => newestClusterVersion,
+        level: this.#options.clusterVersion ?? (() => newestClusterVersion),
         clusterId: () => 'simulation',
         reachablePeers,
         clockOf: group => this.#application?.wiring.clockOf(group),

@@ -49,7 +49,7 @@ const caller = { dueAt: Number.POSITIVE_INFINITY }
 
 export interface DatabasePorts {
   readonly registry: Registry
-  readonly lists: Pick<ListPorts, 'store' | 'omissions'>
+  readonly lists: Pick<ListPorts, 'store' | 'omissions' | 'clusterVersion'>
 }
 
 const loadTimeoutMs = 5_000
@@ -161,7 +161,13 @@ export function databaseOf(
       handled(paced(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options))),
     find: (actor, index, value, options) =>
       handled(
-        paced(select('find', paging => findQuery(registry.require(actor), index, value, paging), options)),
+        paced(
+          select(
+            'find',
+            paging => findQuery(registry.require(actor), index, value, paging, lists.clusterVersion()),
+            options,
+          ),
+        ),
       ),
     entries: (actor, key, field, options = {}) =>
       handled(paced(withDefaults(registry.prefer(actor), own => entries(own, key, field, options)))),
