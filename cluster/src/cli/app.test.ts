@@ -1,11 +1,9 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Note, Wallet } from '../app/inspection/wallets.fixture.ts'
 import { startOrders } from '../app/join/admin.fixture.ts'
+import { connect } from '../client/index.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
 
 let site: Awaited<ReturnType<typeof startOrders>>
@@ -129,70 +127,62 @@ test('[DA4] without a response, the command prints the key for a retry', async (
   expect(err).toMatch(/idempotency key: (\S+)\n.*--idempotency-key \1/s)
 })
 
-test('[DA6] every kind of raw write can be rejected if it would drop data', async () => {
-  const strict = (...args: string[]) => kv(...args, '--on-loss', 'reject')
+test('[DA6] every kind of raw write is rejected if it would drop data', async () => {
   const { value, version } = await http('GET', '/kv/app/w4%2Fwallets')
   const corrected = '{"state":{"balance":5}}'
   for (const { code, err } of [
-    await strict('put', 'w4/wallets', corrected),
-    await strict('cas', 'w4/wallets', JSON.stringify(value), corrected),
-    await strict('delete', 'w4/wallets'),
-    await run('tx', '[{"op":"put","keyspace":"app","key":"w4/wallets","value":5}]', '--on-loss', 'reject'),
+    await kv('put', 'w4/wallets', corrected),
+    await kv('cas', 'w4/wallets', JSON.stringify(value), corrected),
+    await kv('delete', 'w4/wallets'),
+    await run('tx', '[{"op":"put","keyspace":"app","key":"w4/wallets","value":5}]'),
   ]) {
     expect(code).toBe(1)
     expect(err).toContain('would drop the collection ledger (1 entry) and the timer remind of wallets w4')
     expect(err).toContain('synod app call wallets w4 METHOD')
   }
   const entry = `w4/wallets#ledger[]/${value.collections.ledger.generation}.0000000000`
-  expect((await strict('delete', entry)).err).toContain('would drop 1 entry of the collection ledger')
+  expect((await kv('delete', entry)).err).toContain('would drop 1 entry of the collection ledger')
   expect(await json('get', 'wallets', 'w4')).toMatchObject({ version })
   const complete = JSON.stringify({ ...value, state: { balance: 5 } })
-  expect(await strict('put', 'w4/wallets', complete)).toMatchObject({ code: 0, err: '' })
+  expect(await kv('put', 'w4/wallets', complete)).toMatchObject({ code: 0, err: '' })
   await wallet('w4').deposit({ amount: 1 })
-  expect((await strict('put', 'w4/wallets', complete)).err).toContain(
+  expect((await kv('put', 'w4/wallets', complete)).err).toContain(
     'would drop 1 entry of the collection ledger',
   )
 })
 
-test.each([
-  ['at a prompt', 'set -m; "$@"; exit $?', undefined, 1, 'would drop'],
-  ['in its own session', 'exec "$@"', undefined, 0, 'warning: this write dropped'],
-  [
-    'under an init process',
-    `exec -a init bash -c 'set -m; "$@"; exit $?' init "$@"`,
-    undefined,
-    0,
-    'warning: this write dropped',
-  ],
-  ['in a shell script', '"$@"; exit $?', undefined, 0, 'warning: this write dropped'],
-  ['in a package script', 'set -m; "$@"; exit $?', 'reset', 0, 'warning: this write dropped'],
-])('[DA6] the default for a raw write in a terminal, %s', async (_, shell, script, code, message) => {
-  await wallet('typed').deposit({ amount: 1 })
-  const terminal = '--import=data:text/javascript,process.stderr.isTTY=true'
-  const command = ['kv', 'delete', 'typed/wallets', '--keyspace', 'app', '--url', site.url]
-  const child = spawn(
-    'bash',
-    ['-c', shell, 'bash', process.execPath, terminal, join(import.meta.dirname, 'main.ts'), ...command],
-    {
-      detached: true,
-      env: { ...process.env, SYNOD_TOKEN: site.token, npm_lifecycle_event: script },
-    },
-  )
-  expect(await Promise.all([text(child.stderr), once(child, 'exit')])).toEqual([
-    expect.stringContaining(message),
-    [code, null],
-  ])
+test('[DA6, DA7] over HTTP, a loss is rejected, but the retry of a harmless write is not', async () => {
+  const put = (headers = {}) => http('PUT', '/kv/app/raw%2Fwallets', { state: { balance: 5 } }, headers)
+  const [first, second] = [{ 'Idempotency-Key': 'first' }, { 'Idempotency-Key': 'second' }]
+  const written = await put(first)
+  await wallet('raw').deposit({ amount: 1 })
+  for (const headers of [{}, second])
+    expect(await put(headers)).toMatchObject({ status: 409, detail: expect.stringContaining('would drop') })
+  expect(await put(first)).toEqual({ ...written, status: 200 })
+  expect((await site.app.read(Wallet, 'raw')).state).toMatchObject({ balance: 6, ledger: 1 })
+  expect(await put({ ...second, 'Synod-On-Loss': 'warn' })).toHaveProperty('warnings')
 })
 
-test('[DA6] the write of a program succeeds with a warning, from which it can be undone', async () => {
+test('[DA15] synod/client reads the row of an actor, but does not replace it', async () => {
+  const db = connect([site.url], { token: site.token })
+  onTestFinished(() => db.close())
+  const before = await db.get('app', 'w6/wallets')
+  await expect(db.put('app', 'w6/wallets', { state: {} })).rejects.toThrow('belongs to an actor')
+  await expect(db.transaction(tx => tx.delete('app', 'w6/wallets'))).rejects.toThrow('belongs to an actor')
+  expect(await db.get('app', 'w6/wallets')).toEqual(before)
+  await db.put('app', 'setting', 1)
+  await db.delete('app', 'setting')
+})
+
+test('[DA6] a loss that is allowed causes a warning, from which it can be undone', async () => {
   const [path, state] = ['/kv/app/w5%2Fwallets', { balance: 5 }]
-  const put = () => http('PUT', path, { state }, { 'Idempotency-Key': 'raw' })
+  const put = () => http('PUT', path, { state }, { 'Idempotency-Key': 'raw', 'Synod-On-Loss': 'warn' })
   const { warnings } = await put()
   expect(warnings).toMatchObject([{ key: 'w5/wallets', detail: expect.stringContaining('ledger') }])
   await http('PUT', path, { state, ...warnings[0].previous })
   expect(await put()).not.toHaveProperty('warnings')
   expect((await site.app.entries(Wallet, 'w5', 'ledger')).entries).toHaveLength(1)
-  expect(await kv('delete', 'w5/wallets')).toMatchObject({
+  expect(await kv('delete', 'w5/wallets', '--on-loss', 'warn')).toMatchObject({
     code: 0,
     out: 'deleted\n',
     err: expect.stringContaining('warning: this write dropped the collection ledger'),
@@ -200,11 +190,11 @@ test('[DA6] the write of a program succeeds with a warning, from which it can be
 })
 
 test('[DA6] a write that omits the state version is a loss', async () => {
-  const put = (row: object) => kv('put', 'a/plans', JSON.stringify(row), '--on-loss', 'reject')
+  const put = (row: object) => kv('put', 'a/plans', JSON.stringify(row))
   await put({ state: { cents: 1 }, form: 2 })
   expect((await put({ state: { cents: 2 } })).err).toContain('would drop the state version (2, so migrations')
   expect(await put({ state: { cents: 2 }, form: 2 })).toMatchObject({ code: 0 })
-  expect(await kv('delete', 'a/plans', '--on-loss', 'reject')).toMatchObject({ code: 0 })
+  expect(await kv('delete', 'a/plans')).toMatchObject({ code: 0 })
 })
 
 test('[DA8] an actor that stores only counters is listed and counted once', async () => {

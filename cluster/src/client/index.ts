@@ -4,6 +4,7 @@ import type { Operation, OperationResult, ReadAnswer, ReadClaim, ScanAnswer } fr
 import type { Json } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
 import { optionCheck } from '../config/unknown-options.ts'
+import { keyValueSessionPrefix } from '../node/socket/socket-codes.ts'
 import { Bodies } from './bodies.ts'
 import { ClaimPolicy } from './claim-policy.ts'
 import { type Connection, graceMsOf } from './connection.ts'
@@ -76,7 +77,7 @@ export class Client {
   readonly #routes: Router
   readonly #deadlineMs: number
   /** 96 random bits. The name is short, because every node hashes it and writes it for each transaction. */
-  readonly #session = new Session(`c.${nanoid(16)}`)
+  readonly #session = new Session(keyValueSessionPrefix + nanoid(16))
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #turns = new Session(`${this.#session.name}.t`)
   readonly #paces = new ClaimPolicy(clock.nowMs)

@@ -5,14 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import {
-  isAlive,
-  leadsSession,
-  type ProcessId,
-  parentCommandOf,
-  processId,
-  signal,
-} from '../process/process-id.ts'
+import { isAlive, type ProcessId, processId, signal } from '../process/process-id.ts'
 import { endLeftovers } from './leftovers.ts'
 import { writeJson } from './running.ts'
 
@@ -66,14 +59,4 @@ test('a zombie is gone', async () => {
   signal(id, 'SIGKILL')
   const deadline = performance.now() + 60_000
   while (isAlive(id)) expect(performance.now()).toBeLessThan(deadline)
-})
-
-test.each([true, false])('only a detached process leads a session: %s', async detached => {
-  const { id } = await program(node, detached)
-  expect(leadsSession(id.pid)).toBe(detached)
-})
-
-test('the command of a parent is found', async () => {
-  const { id } = await program(node)
-  expect(parentCommandOf(id.pid)).toContain('vitest')
 })

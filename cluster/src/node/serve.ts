@@ -237,6 +237,7 @@ export function serve(
       dashboard,
       leaders,
       application: config.isApplication ? handle : undefined,
+      rawWriteGuard: node.rawWriteGuard,
       onForbidden: (upgrade, detail) => rejections.record(upgrade, { status: 403, detail }),
     },
     onDefect,

@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { codeOf, Failure } from './failure.ts'
-import { commandOf, entriesOrEmpty, readOrEmpty } from './port-holder.ts'
+import { entriesOrEmpty, readOrEmpty } from './port-holder.ts'
 
 export interface ProcessId {
   readonly pid: number
@@ -73,36 +73,21 @@ export function signal(id: ProcessId, name: NodeJS.Signals): void {
 interface PsEntry {
   readonly isZombie: boolean
   readonly isSuspended: boolean
-  readonly leadsSession: boolean
-  readonly parent: number
   readonly startedAtMs: number
-  readonly command: string
 }
 
 /** Undefined if the process is gone, or `ps` is unavailable. */
 function askPs(pid: number): PsEntry | undefined {
   if (process.permission?.has('child') === false) return undefined
-  const { stdout } = spawnSync(
-    'ps',
-    ['-ww', '-o', 'stat=', '-o', 'ppid=', '-o', 'lstart=', '-o', 'args=', '-p', String(pid)],
-    {
-      encoding: 'utf8',
-      env: { PATH: `/bin:/usr/bin:${process.env.PATH ?? '/bin'}`, LC_ALL: 'C', TZ: 'UTC' },
-      timeout: 10_000,
-    },
-  )
-  const [, state = '', parent, time, command = ''] =
-    /^\s*(\S+)\s+(\d+)\s+(.+?:\d\d \d{4})\s*(.*)/.exec(stdout ?? '') ?? []
+  const { stdout } = spawnSync('ps', ['-o', 'stat=', '-o', 'lstart=', '-p', String(pid)], {
+    encoding: 'utf8',
+    env: { PATH: `/bin:/usr/bin:${process.env.PATH ?? '/bin'}`, LC_ALL: 'C', TZ: 'UTC' },
+    timeout: 10_000,
+  })
+  const [, state = '', time] = /^\s*(\S+)\s+(.+?:\d\d \d{4})/.exec(stdout ?? '') ?? []
   const startedAtMs = Date.parse(`${time} UTC`)
   if (Number.isNaN(startedAtMs)) return undefined
-  return {
-    isZombie: state.startsWith('Z'),
-    isSuspended: state.startsWith('T'),
-    leadsSession: state.includes('s'),
-    parent: Number(parent),
-    startedAtMs,
-    command,
-  }
+  return { isZombie: state.startsWith('Z'), isSuspended: state.startsWith('T'), startedAtMs }
 }
 
 const hasProc = (): boolean => beganOf(process.pid) !== ''
@@ -122,15 +107,9 @@ function statOf(pid: number): string[] {
 }
 /** 0 if the process is gone, or has no parent. */
 export const parentOf = (pid: number): number => Number(statOf(pid)[1] ?? 0)
-export const leadsSession = (pid: number): boolean =>
-  hasProc() ? Number(statOf(pid)[3]) === pid : askPs(pid)?.leadsSession === true
 /** Whether SIGSTOP has taken effect. True if the system cannot tell. */
 export const isSuspended = (pid: number): boolean =>
   hasProc() ? statOf(pid)[0]?.toUpperCase() === 'T' : askPs(pid)?.isSuspended !== false
-/** The command line of the parent. Empty if it is unknown. */
-export function parentCommandOf(pid: number): string {
-  return hasProc() ? commandOf(parentOf(pid)) : (askPs(askPs(pid)?.parent ?? 0)?.command ?? '')
-}
 const beganOf = (pid: number) => statOf(pid)[19] ?? ''
 
 /**

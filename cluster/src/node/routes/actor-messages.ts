@@ -3,7 +3,7 @@ import type { Json } from '@synod/runtime/protocol'
 
 export const pageLimits = { default: 100, max: 1_000 } as const
 
-/** With the value `reject`, a raw write that would drop an actor's timers or collections fails (DA6). */
+/** A raw write that would drop an actor's timers or collections fails, unless this header is `warn` (DA6). */
 export const onLossHeader = 'Synod-On-Loss'
 
 export interface ActorName {

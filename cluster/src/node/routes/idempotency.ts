@@ -80,6 +80,19 @@ export async function recordedIdempotency(
   return { status: 'answered', result: { ...result, id: newId } }
 }
 
+/** Whether the request has an `Idempotency-Key` with a recorded outcome. */
+export async function isRetry(
+  c: Context,
+  node: TransactingNode,
+  deadlineMs: number,
+): Promise<ServiceReply<boolean>> {
+  const keyed = await recordedIdempotency(c, node, deadlineMs)
+  if (keyed.status !== 'answered') return keyed
+  return keyed.result
+    ? hasRecord(c, node, keyed.result.id, deadlineMs)
+    : { status: 'answered', result: false }
+}
+
 async function hasRecord(
   c: Context,
   node: TransactingNode,

@@ -23,7 +23,7 @@ interface Place {
 const writeAnswers = {
   403: 'The keyspace belongs to the shop, or the role, origin or host name is not allowed.',
   404: 'The keyspace does not exist.',
-  409: 'With `Synod-On-Loss: reject`: the write would drop timers or collections of an actor.',
+  409: 'The write would drop timers or collections of an actor. `Synod-On-Loss: warn` allows that.',
   504: 'The request timed out, and the outcome is unknown.',
 }
 

@@ -43,17 +43,19 @@ async function put(
   return { status: response.status, isWritten, text: await response.text() }
 }
 
-const reject = { 'Synod-On-Loss': 'reject' }
+const reject = {}
+const warn = { 'Synod-On-Loss': 'warn' }
 const keyed = { 'Idempotency-Key': 'a' }
 
 test.each([
-  ['a concurrent timer is reported', [withTimer], {}, 200, 'dropped the timer remind'],
+  ['a concurrent timer is reported', [withTimer], warn, 200, 'dropped the timer remind'],
   ['a concurrent timer is protected', [withTimer], reject, 409, 'would drop the timer remind'],
   ['a harmless conflict is retried', [{ state: { a: 1 } }], reject, 200, '"version":3}'],
-  ['a busy actor causes no new error', Array(9).fill(withTimer), {}, 200, 'dropped the timer remind'],
+  ['a busy actor causes no new error', Array(9).fill(withTimer), warn, 200, 'dropped the timer remind'],
   ['a busy actor is never overwritten unchecked', Array(9).fill({ state: {} }), reject, 409, 'kept changing'],
-  ['no conflict is recorded for an idempotency key', [withTimer], keyed, 200, '"version":3}'],
-  ['an idempotency key cannot disable the rejection', [], { ...keyed, ...reject }, 400, 'cannot be combined'],
+  ['a warning records no conflict for its key', [withTimer], { ...keyed, ...warn }, 200, '"version":3}'],
+  ['a harmless write can have a key', [], keyed, 200, '"version":2}'],
+  ['a key does not disable the protection', [withTimer], keyed, 409, 'new Idempotency-Key'],
 ])('[DA7] %s', async (_, concurrent, headers, status, text) => {
   expect(await put(concurrent, headers)).toEqual({
     status,
@@ -73,7 +75,7 @@ test('[DA7] with reject, all attempts share the deadline of the request', async 
 
 test('[DA7] on a slow disk, a conflict does not use up the deadline of a write that only warns', async () => {
   const deadlines: number[] = []
-  const result = await put(Array(9).fill(withTimer), {}, request => {
+  const result = await put(Array(9).fill(withTimer), warn, request => {
     if (request.type !== 'transact') return
     deadlines.push(request.deadlineMs as number)
     vi.advanceTimersByTime(0.6 * Number(deadlines[0]))

@@ -1,4 +1,4 @@
-/** [DA6, DA7] Reports or rejects a write through `/kv` or `/tx` that drops data of an application's actor. */
+/** [DA6, DA7] Rejects or reports a write through `/kv` or `/tx` that drops data of an application's actor. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
@@ -15,7 +15,7 @@ import { hasPermission } from '../gateway/permissions.ts'
 import { scopeOf } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 import { type LossWarning, onLossHeader } from './actor-messages.ts'
-import { idempotencyKey } from './idempotency.ts'
+import { idempotencyKey, isRetry } from './idempotency.ts'
 import { type Transacted, transact } from './transact.ts'
 
 export interface Guarded extends Transacted {
@@ -43,7 +43,7 @@ const retryShare = 0.1
 /** The share after which a write with `reject` is not sent, because its outcome would probably be unknown. */
 const checkShare = 0.9
 
-/** Like `transact`. Throws `HttpProblem` if the request asks for the rejection of a loss, and would cause one. */
+/** Like `transact`. Throws `HttpProblem` if the request would cause a loss, and does not allow one. */
 export async function guardedTransact(
   c: Context,
   node: TransactingNode,
@@ -54,6 +54,7 @@ export async function guardedTransact(
   const writes = guard === undefined ? [] : guardedWrites(c, guard, operations)
   if (guard === undefined || writes.length === 0) return transact(c, node, deadlineMs, operations)
   const rejects = rejectsLoss(c)
+  const hasKey = idempotencyKey(c) !== undefined
   const startedMs = performance.now()
   const elapsedMs = (): number => Math.floor(performance.now() - startedMs)
   const timeoutMs = (): number => (rejects ? Math.max(1, deadlineMs - elapsedMs()) : deadlineMs)
@@ -61,7 +62,12 @@ export async function guardedTransact(
     const inspected = await inspect(c, node, timeoutMs, guard, writes)
     if (inspected.status !== 'answered') return inspected
     const rows = inspected.result
-    if (rejects) requireNoLoss(rows)
+    if (rejects && rows.some(({ loss }) => loss !== undefined)) {
+      // The first request may have committed before the actor gained what this one would drop.
+      const retry = await isRetry(c, node, timeoutMs())
+      if (retry.status !== 'answered') return retry
+      if (!retry.result) requireNoLoss(rows)
+    }
     if (rejects && elapsedMs() > checkShare * deadlineMs)
       return {
         status: 'unavailable',
@@ -69,7 +75,7 @@ export async function guardedTransact(
           'the check for data loss timed out; no changes were applied. Retry, or write fewer actors at a time',
       }
     const canRetry = attempt < maxAttempts && elapsedMs() < retryShare * deadlineMs
-    const isConditional = rejects || (canRetry && idempotencyKey(c) === undefined)
+    const isConditional = rejects || (canRetry && !hasKey)
     const sent = isConditional ? withVersions(operations, rows) : operations
     const reply = await transact(c, node, timeoutMs(), sent)
     if (reply.status !== 'answered') return reply
@@ -83,6 +89,11 @@ export async function guardedTransact(
       outcome.reason === 'checkFailed' &&
       sent[outcome.operation] !== operations[outcome.operation]
     if (!isConflict) return reply
+    // The conflict is now the recorded outcome of the key.
+    if (hasKey)
+      throw rejection(
+        'the actor changed while this write was checked for data loss; no changes were applied. Retry with a new Idempotency-Key',
+      )
     await sleep(Math.random() * firstBackoffMs * 2 ** attempt)
   }
   throw rejection(
@@ -110,13 +121,9 @@ function guardedWrites(c: Context, guard: RawWriteGuard, operations: readonly Op
 }
 
 function rejectsLoss(c: Context): boolean {
-  const mode = c.req.header(onLossHeader) ?? 'warn'
-  if (mode === 'warn') return false
-  if (mode !== 'reject') throw new HttpProblem(`${onLossHeader} must be reject or warn`)
-  if (idempotencyKey(c) === undefined) return true
-  throw new HttpProblem(
-    `${onLossHeader}: reject cannot be combined with an Idempotency-Key; to retry safely, set version on the operation in POST /tx`,
-  )
+  const mode = c.req.header(onLossHeader) ?? 'reject'
+  if (mode !== 'reject' && mode !== 'warn') throw new HttpProblem(`${onLossHeader} must be reject or warn`)
+  return mode === 'reject'
 }
 
 /** Holds the values of only one read at a time. */

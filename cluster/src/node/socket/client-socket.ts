@@ -2,13 +2,24 @@
 
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { type SessionAnswer, type SessionRequest, sizeOf, transactionLimits } from '@synod/actors'
+import {
+  type Operation,
+  type SessionAnswer,
+  type SessionRequest,
+  sizeOf,
+  transactionLimits,
+} from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
 import { smallBytes } from '../backpressure/byte-budget.ts'
 import { Flow } from '../backpressure/stalled-clients.ts'
 import { bytesOfOperations, bytesRead, readsValues } from '../backpressure/value-bytes.ts'
-import { type GatewayNode, requestOfSession, unrecordIfOverloaded } from '../gateway/node.ts'
+import {
+  type GatewayNode,
+  type RawWriteGuard,
+  requestOfSession,
+  unrecordIfOverloaded,
+} from '../gateway/node.ts'
 import { rejectShopWrites } from '../gateway/operations.ts'
 import { parse } from '../gateway/parse.ts'
 import { isReadOnly, type Principal, principalOf, scopeOf } from '../gateway/principal.ts'
@@ -20,7 +31,13 @@ import { isPlainTransact } from './plain-request.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
 import { noteOrigin, traceparentIn } from './request-context.ts'
 import { isShopImport } from './shop-import.ts'
-import { briefAnswers, closeCodes, leaderReports, socketLimits } from './socket-codes.ts'
+import {
+  briefAnswers,
+  closeCodes,
+  keyValueSessionPrefix,
+  leaderReports,
+  socketLimits,
+} from './socket-codes.ts'
 import { applicationRequestSchema, readFrame, requestSchema, type SocketFailure } from './socket-frame.ts'
 import { concluded, describe } from './socket-request.ts'
 
@@ -37,6 +54,7 @@ export type ApplicationHandler = (request: unknown, principal: Principal | undef
 export interface SocketNode extends GatewayNode {
   /** Only on the members of an application. */
   readonly application?: ApplicationHandler | undefined
+  readonly rawWriteGuard?: () => RawWriteGuard | undefined
   readonly leaders?: LocalLeaders
   /** [TK11] Reports a request that lacks a permission. */
   readonly onForbidden?: (upgrade: IncomingMessage, detail: string) => void
@@ -189,6 +207,8 @@ export class ClientSocket {
       if (request.type === 'read' && request.claim !== undefined) this.#scopeClaim(request.claim)
       if (request.type === 'lookup') this.#shareSession(request.id)
       if (request.type === 'transact') {
+        if (application !== undefined && request.id?.session.startsWith(keyValueSessionPrefix))
+          rejectActorWrites(request.operations, this.#door.node.rawWriteGuard?.())
         if (request.id !== undefined) this.#shareSession(request.id)
         if (!isShopImport(request.operations, this.#principal)) rejectShopWrites(request.operations)
         if (!hasRoom && bytesOfOperations(request.operations) > smallBytes) {
@@ -318,6 +338,18 @@ export class ClientSocket {
     this.#received -= part
     this.#door.node.memory.requests.give(part)
   }
+}
+
+/** [DA15] The check of HTTP writes repeats a transaction after a conflict, but here the client chooses its ID. */
+function rejectActorWrites(operations: readonly Operation[], guard: RawWriteGuard | undefined): void {
+  const write = operations.find(
+    ({ op, keyspace, key }) =>
+      (op === 'put' || op === 'delete') && keyspace === guard?.keyspace && guard.covers(key),
+  )
+  if (write === undefined) return
+  throw new HttpProblem(
+    `${write.key} belongs to an actor, whose timers and collections synod/client could drop: call a method with connect from synod, or use synod kv, which checks the write`,
+  )
 }
 
 /** The result of a transaction that exceeds its deadline is retained. */

@@ -29,3 +29,6 @@ export const briefAnswers = 'synod-brief-answers'
  * A report takes the place of a response, under a number that no request has.
  */
 export const leaderReports = { header: 'synod-leader-reports', number: -1 } as const
+
+/** Starts the session names of `synod/client`, which knows nothing of actors. The library and the import use other prefixes. */
+export const keyValueSessionPrefix = 'c.'
