@@ -5,7 +5,14 @@ import { Counter } from '../app/model/actors/counter.ts'
 import { type Actor, actor as defineActor } from '../app/model/actors/definition.ts'
 import type { InitialStateRecord } from '../app/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace, checkKey, rowKey } from '../app/model/actors/keys.ts'
-import { firstState, migratedState, type Row, rowOf, storableState } from '../app/model/actors/row.ts'
+import {
+  firstState,
+  isFields,
+  migratedState,
+  type Row,
+  rowOf,
+  storableState,
+} from '../app/model/actors/row.ts'
 import { encodeRow } from '../app/model/actors/row-encoding.ts'
 import { checked } from '../app/model/actors/schema.ts'
 import { collectionsOf } from '../app/model/collections/fields.ts'
@@ -31,7 +38,7 @@ import {
 import type { Staging } from './staging.ts'
 import type { RowShape } from './table/types.ts'
 import type { ColumnType } from './table/values.ts'
-import { isTextType, TypedFields, type TypeOptions, typeOf } from './typed-fields.ts'
+import { isTextType, partOf, TypedFields, type TypeOptions, typeOf } from './typed-fields.ts'
 
 export interface PlainRows extends RowShape {
   /** Throws `InvalidRow`. */
@@ -208,22 +215,32 @@ export class ActorRows implements PlainRows {
     const form = printed.stateVersion
     const row = { state: storableState(actor, Object.fromEntries(fields)), ...(form > 1 && { form }) }
     const state = currentState(actor, key, row)
-    checked(actor.definition.schema?.state, state, 'state')
-    if (form === (actor.definition.version ?? 1)) this.#reportOtherTypes(state, line)
+    this.#checkState(state, initial.state)
     return this.#record(key, row, parts, line)
   }
 
-  /** The application may have stored any type, but the file may also have been edited by mistake. */
-  #reportOtherTypes(state: object, line: number): void {
-    for (const [name, value] of Object.entries(state)) {
-      const expected = this.fieldTypes.get(name)
-      if (expected === undefined || (typeOf(value) ?? expected) === expected || this.#reported.has(name))
-        continue
-      this.#reported.add(name)
-      this.#options.reporter.warning(
-        `line ${line}: ${excerpt(name)} stays ${excerpt(value)}, although its initial value has the type ${expected}`,
-      )
+  /** [IM21] */
+  #checkState(state: object, initial: object): void {
+    const schema = this.#actor.definition.schema?.state
+    this.#checkTypes([], state, initial, schema && checked(schema, state, 'state'))
+  }
+
+  /** `validated` is that part of the schema's output. It lacks a field that the schema ignores, and differs if it coerces one. */
+  #checkTypes(path: readonly string[], value: unknown, initial: unknown, validated: unknown): void {
+    if (value === undefined || initial === undefined || initial === null) return
+    const kind = kindOf(value)
+    if (kind === kindOf(initial)) {
+      if (!isFields(value)) return
+      for (const [name, part] of Object.entries(value))
+        this.#checkTypes([...path, name], part, partOf(initial, name), partOf(validated, name))
+      return
     }
+    const isRequested = isTextType(typeOf(value)) && this.namedTypes.has(path[0] ?? '')
+    if (isRequested || kind === kindOf(validated)) return
+    throw new InvalidRow(
+      `${excerpt(path.join('.'))} is ${excerpt(value)}, but ${kindOf(initial)} in the initial state of ${this.#actor.type}: ` +
+        'correct or omit it, or allow it in the schema.state of --module',
+    )
   }
 
   #rowKey(key: string): string {
@@ -244,11 +261,13 @@ export class ActorRows implements PlainRows {
       if (counter !== undefined) counters = { ...counters, [name]: counterValue(name, value, counter) }
       else if (!replaces.includes(name)) {
         const converted = this.#convert(name, value, (initial.state as Fields)[name])
-        if (converted !== undefined) state[name] = this.#checkField(name, converted)
+        if (converted === undefined) continue
+        if (!this.#names.has(name)) this.#checkUnknownField(name)
+        state[name] = converted
       }
     }
     let row = rowOf(actor, storableState(actor, state), {})
-    checked(actor.definition.schema?.state, state, 'state')
+    this.#checkState(state, initial.state)
     for (const field of replaces) {
       const head = this.#stageEntries(key, field, this.#convert(field, given[field], undefined))
       if (head.length > 0) row = { ...row, collections: { ...row.collections, [field]: head } }
@@ -276,19 +295,6 @@ export class ActorRows implements PlainRows {
         `line ${line} has no field ${excerpt(name)}: --on-conflict replace resets it to its initial value`,
       )
     }
-  }
-
-  #checkField(name: string, value: unknown): unknown {
-    if (!this.#names.has(name)) this.#checkUnknownField(name)
-    const expected = isTextType(this.namedTypes.get(name)) ? undefined : this.fieldTypes.get(name)
-    // A schema can allow several types.
-    const isChecked =
-      expected !== undefined && value !== null && this.#actor.definition.schema?.state === undefined
-    if (!isChecked || typeOf(value) === expected) return value
-    const kind = expected === 'json' ? 'an object or array' : `a ${expected}`
-    throw new InvalidRow(
-      `${excerpt(name)} is ${excerpt(value)}, but ${kind} in the initial state of ${this.#actor.type}`,
-    )
   }
 
   #checkUnknownField(name: string): void {
@@ -323,6 +329,12 @@ export class ActorRows implements PlainRows {
     }
     return { generation, length: entries.length, ...tagMark(values) }
   }
+}
+
+function kindOf(value: unknown): string {
+  const type = typeOf(value)
+  if (type === undefined) return String(value)
+  return type !== 'json' ? `a ${type}` : Array.isArray(value) ? 'an array' : 'an object'
 }
 
 /** Throws `InvalidRow`, because `migrate` may throw anything. */

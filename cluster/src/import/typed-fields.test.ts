@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { z } from 'zod'
 import { counter } from '../app/model/actors/counter.ts'
 import { type Actor, actor } from '../app/model/actors/definition.ts'
 import type { Row } from '../app/model/actors/row.ts'
@@ -116,11 +117,6 @@ test.for<Case>([
     undefined,
     { tagged: true },
   ],
-  [
-    printed({ state: { ...initial, shipping: text }, stateVersion: 2 }),
-    { shipping: text },
-    /"shipping" stays/,
-  ],
 ])('[IM20] the tags in %j', check)
 
 test('[IM20] a printed actor keeps its state version and its counters', async () => {
@@ -158,4 +154,33 @@ test('[IM19] a keyspace has no dates', async () => {
 test('[IM4, IM18] the same text in another zone is another import', async () => {
   const results = await Promise.all([{}, utc, { timeZone: '+01:00' }].map(zone => load(json({}), zone)))
   expect(new Set(results.map(({ result }) => result?.id)).size).toBe(3)
+})
+
+const item = { cents: 0, size: { width: 0 }, tags: [], note: null }
+const itemWith = (state?: z.ZodType) =>
+  actor({
+    type: 'orders',
+    state: () => item,
+    ...(state && { schema: { state } }),
+    on: {},
+  } as never) as unknown as Actor
+
+test.for<[string, string, z.ZodType?]>([
+  ['"cents" is null, but a number', json({ cents: null })],
+  ['"cents" is null, but a number', 'id,cents\na,none\n'],
+  ['"size.width" is "7", but a number', json({ size: { width: '7' } })],
+  ['"tags" is {}, but an array', json({ tags: {} })],
+  ['"size" is null, but an object', printed({ state: { ...item, size: null } })],
+  ['"cents" is null, but a number', json({ cents: null }), z.object({ tags: z.array(z.string()) })],
+  ['"cents" is null, but a number', json({ cents: null }), z.object({ cents: z.coerce.number() })],
+])('[IM21] a row is rejected because %s: %s', async ([message, input, schema]) => {
+  const nullText = input.startsWith('id') ? { nullText: 'none' } : {}
+  const { result, messages } = await load(input, { actor: itemWith(schema), ...nullText })
+  expect([result, messages[0]]).toEqual([undefined, expect.stringContaining(message)])
+})
+
+test('[IM21] a schema, or an initial null, allows another type', async () => {
+  const fields = { cents: null, note: 7, size: { width: 1, unit: null } }
+  const { row } = await load(json(fields), { actor: itemWith(z.object({ cents: z.number().nullable() })) })
+  expect(row?.state).toEqual({ ...item, ...fields })
 })

@@ -10,7 +10,6 @@ export const maxPlaceholders = 3
 
 /** A kind of cell. "Bare" means unquoted. */
 type Trait =
-  | 'null'
   | 'nullMarker'
   | 'bareEmpty'
   | 'quotedEmpty'
@@ -52,7 +51,7 @@ export class ColumnProfile {
 
   add(cell: string | null, isQuoted: boolean, isSampled: boolean, delimiter: string): void {
     if (!cell) {
-      this.#note(cell === null ? 'null' : isQuoted ? 'quotedEmpty' : 'bareEmpty', '')
+      if (cell !== null) this.#note(isQuoted ? 'quotedEmpty' : 'bareEmpty', '')
       return
     }
     this.isLate ||= !isSampled && this.sample.length === 0

@@ -52,7 +52,6 @@ test.for<Case>([
   ['"id","closedAt"\n"1",""', {}, /read as a missing value/],
   ['"id","closedAt"\n"1",""', { closedAt: '' }, undefined, { nullText: '' }],
   ['id\tclosedAt\n1\t\n2\t\\N', { closedAt: '' }],
-  ['id\tname\n1\t\\N', { name: null }, /not initially null/],
   ['id,closedAt\n1,\n2,n/a', {}, undefined, { nullText: 'n/a' }],
   ['id,optional\n1,\n2,x', {}, /additional field/],
 ])("[IM13] an actor's fields from %j", async ([input, state, warning, options]) => {

@@ -26,12 +26,10 @@ export function nullOption(marker: string): string {
 }
 
 function emptyCells(
-  { type, source, profile, omitsEmpty }: Column,
+  { type, profile, omitsEmpty }: Column,
   _: TableProfile,
   { nullText }: Dialect,
 ): string | undefined {
-  if (source === 'definition' && profile.has('null'))
-    return "has nulls, but the actor's field is not initially null"
   if (type !== 'string' || !profile.has('quotedEmpty') || nullText !== undefined) return undefined
   if (omitsEmpty === 'all')
     return `has "", which is read as a missing value because the file has no other form for one: to import empty text, add ${nullOption('')}`
