@@ -215,3 +215,20 @@ test('[DA8] an actor that stores only counters is listed and counted once', asyn
     )
   expect((await run('app', 'list')).out).toMatch(/pages +10002\+/)
 })
+
+test('[MG14] app call loads its module before its first request', async () => {
+  const node = await fakeNode({})
+  onTestFinished(() => void node.close())
+  const { err } = await cluster(
+    'app',
+    'call',
+    'wallets',
+    'w1',
+    'close',
+    '--module',
+    'missing.ts',
+    '--url',
+    node.url,
+  )
+  expect([err, node.asked]).toEqual(['--module missing.ts is not a file', []])
+})

@@ -1,6 +1,6 @@
 /** `synod app call --module`: runs a method in this process, as a client of the application. It loads the whole library. */
 import { errorMessage } from '@synod/runtime/errors'
-import { reportCall } from '../../admin-client/actors.ts'
+import { type callActor, reportCall } from '../../admin-client/actors.ts'
 import type { FoundCluster } from '../../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
 import { callMethod } from '../../app/inspection/call.ts'
@@ -11,10 +11,15 @@ import { printError } from '../output.ts'
 import { type ActorModule, loadActorModule } from './actor-module.ts'
 import { connectCommand } from './app-client.ts'
 
-/** Throws as `callActor` does. */
-export async function callWithModule(
+/** Loads the module, and returns a function that replaces `callActor`. */
+export async function callerFor(file: string, type: string): Promise<typeof callActor> {
+  const definitions = await loadActorModule(file, type)
+  return (found, call, idempotencyKey) => callWithModule(found, definitions, call, idempotencyKey)
+}
+
+async function callWithModule(
   found: FoundCluster,
-  file: string,
+  definitions: ActorModule,
   call: MethodCall,
   idempotencyKey: string,
 ): Promise<CallResult> {
@@ -25,7 +30,6 @@ export async function callWithModule(
         `warning: the audit log has the call, but not its outcome (the report failed: ${errorMessage(error)})`,
       ),
     )
-  const definitions = await loadActorModule(file, call.type)
   await reportCall(found, call, idempotencyKey, 'started')
   const result = await run(found, definitions, call, idempotencyKey).catch(async (error: unknown) => {
     const code = exitCodeOf(error)

@@ -187,17 +187,16 @@ async function call(
     printError(
       'warning: {"$date":"…"} and {"$bigint":"…"} are passed as objects: for a Date and a bigint, add --tagged',
     )
-  const found = await find(options)
   const { module: file, idempotencyKey = randomUUID() } = options
+  // Before the first request: a module that blocks the event loop would hide that the server has closed the idle connection.
+  const send =
+    file === undefined ? callActor : await (await import('./app-local-call.ts')).callerFor(file, type)
+  const found = await find(options)
   // Before the call, so that an interrupted command can be retried too.
   if (options.idempotencyKey === undefined) printError(`idempotency key: ${idempotencyKey}`)
   let outcome: CallResult
   try {
-    if (file === undefined) outcome = await callActor(found, request, idempotencyKey)
-    else {
-      const { callWithModule } = await import('./app-local-call.ts')
-      outcome = await callWithModule(found, file, request, idempotencyKey)
-    }
+    outcome = await send(found, request, idempotencyKey)
   } catch (error) {
     throw withRemedy(error, idempotencyKey)
   }
