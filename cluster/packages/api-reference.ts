@@ -109,22 +109,26 @@ function find(file: string, name: string): Declaration[] {
   const source = readFileSync(file, 'utf8')
   const found = parseSync(file, source).program.body.flatMap(statement => {
     const node = statement.type === 'ExportNamedDeclaration' ? statement.declaration : statement
-    const isMatch = node && 'id' in node && node.id?.type === 'Identifier' && node.id.name === name
+    const named = node?.type === 'VariableDeclaration' ? node.declarations[0] : node
+    const isMatch =
+      node && named && 'id' in named && named.id?.type === 'Identifier' && named.id.name === name
     return isMatch ? [{ source, node, start: statement.start }] : []
   })
   if (found.length === 0) throw new Error(`${file} does not declare ${name}`)
   return found.length > 1 ? found.slice(0, -1).reverse() : found
 }
 
-/** The functions, then the classes and types, each in alphabetical order. */
+/** The functions and constants, then the classes and types, each in alphabetical order. */
 function sections(
   all: Declarations,
   inherited: (name: string) => string[] = () => [],
   suffix: (name: string) => string = () => '',
 ): string[] {
   const names = [...all.keys()].sort()
-  const isFunction = (name: string): boolean => /^[a-z]/.test(name)
-  return [...names.filter(isFunction), ...names.filter(name => !isFunction(name))].flatMap(name => [
+  const isValue = (name: string): boolean => /^[a-z]/.test(name)
+  const isFunction = (name: string): boolean =>
+    isValue(name) && all.get(name)?.[0]?.node.type !== 'VariableDeclaration'
+  return [...names.filter(isValue), ...names.filter(name => !isValue(name))].flatMap(name => [
     `### ${name}${isFunction(name) ? '()' : ''}${suffix(name)}`,
     ...(all.get(name) ?? []).flatMap(one => [
       ...synopsis(one),
@@ -183,8 +187,9 @@ function childrenOf(node: ESTree.Node): readonly ESTree.Node[] {
   return node.typeAnnotation.types.flatMap(type => (type.type === 'TSTypeLiteral' ? type.members : []))
 }
 
-/** The source text without a function body. */
+/** The source text without a function body or an initializer. */
 function signature(source: string, node: ESTree.Node): string {
+  if (node.type === 'VariableDeclaration') return source.slice(node.start, node.declarations[0]?.id.end)
   const own = node.type === 'MethodDefinition' ? node.value : node
   const body = own.type === 'FunctionDeclaration' || own.type === 'FunctionExpression' ? own.body : null
   return source.slice(node.start, body?.start ?? node.end).trim()
