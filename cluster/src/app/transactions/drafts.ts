@@ -106,7 +106,7 @@ export class Drafts implements Transaction {
   #queries: TransactionQueries | undefined
   #hasEnded = false
   #usesTake = false
-  /** [VD4] Whether the commit checks a `take` only because the transaction writes. `end` sets it. */
+  /** [VD5] Whether the commit checks a `take` only because the transaction writes. `end` sets it. */
   checksEmptyTake = false
 
   constructor(ports: DraftPorts) {

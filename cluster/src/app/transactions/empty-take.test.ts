@@ -19,7 +19,7 @@ describe.each([
 ])('with %s', (_, layout) => {
   const options = { actors, ...layout }
 
-  test('[VD4] concurrent members and clients create one actor, unless they turn the check off', () =>
+  test('[VD5] concurrent members and clients create one actor, unless they turn the check off', () =>
     deploy(options, async ({ members, connect }) => {
       const apps = [...members, connect({ actors }), connect({ actors })]
       const cartsOf = async (user: string, takeOptions?: TakeOptions): Promise<number> => {
@@ -34,7 +34,7 @@ describe.each([
       expect(await cartsOf('bob', { validate: false })).toBeGreaterThan(1)
     }))
 
-  test('[VD4] a match that appears before the commit restarts only a transaction that writes', () =>
+  test('[VD5] a match that appears before the commit restarts only a transaction that writes', () =>
     deploy(options, async ({ members: [app, other] }) => {
       for (const user of ['reader', 'writer']) {
         const empty = Promise.withResolvers<void>()
@@ -70,7 +70,7 @@ describe.each([
       await Promise.all(writes)
     }))
 
-  test('[VD4] workers that write at every poll finish each task once, while producers keep adding', () =>
+  test('[VD5] workers that write at every poll finish each task once, while producers keep adding', () =>
     deploy(options, async ({ members, connect, environment }) => {
       const apps = [...members, connect({ actors })]
       const done: string[] = []

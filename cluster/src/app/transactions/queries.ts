@@ -24,7 +24,7 @@ export class TransactionQueries {
   readonly #own = new OwnWrites()
   readonly #ranges: RangeReader
   readonly #reader: TransactionReader
-  /** [VD4] The empty ranges that only a commit with writes checks, by type, index and value. */
+  /** [VD5] The empty ranges that only a commit with writes checks, by type, index and value. */
   readonly #emptyTakes = new Map<string, RangeReader>()
 
   constructor(ports: QueryPorts, opened: readonly Draft[]) {
