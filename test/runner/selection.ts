@@ -58,6 +58,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/jobs/succession.test.ts',
   'cluster/src/app/join/backup.test.ts',
   'cluster/src/app/join/damaged-folder.test.ts',
+  'cluster/src/app/join/drill.test.ts',
   'cluster/src/app/join/founding.test.ts',
   'cluster/src/app/join/fence.test.ts',
   'cluster/src/app/join/full-storage.test.ts',

@@ -125,6 +125,11 @@ export async function deleteSaga(found: FoundCluster, id: SagaId): Promise<{ rea
   return post(found, (await readSaga(found, id)).node, 'delete', id)
 }
 
+/** Throws as `commandSaga` does. */
+export async function resumeAllRuns(found: FoundCluster): Promise<{ readonly werePaused: boolean }> {
+  return post(found, (await readFromAny<RunCounts>(found, '/counts')).node, 'resume-all', {})
+}
+
 export interface BulkRestart extends Pick<RunQuery, 'since' | 'until'> {
   readonly type: string
   readonly isDryRun: boolean
@@ -182,8 +187,8 @@ class NotApplicable extends Failure {}
 export async function post<Result>(
   found: FoundCluster,
   node: NodeAt,
-  command: SagaCommandName | 'signal' | 'delete' | QueueCommandName | 'drain' | 'purge',
-  body: SagaCommandBody | SignalBody | QueueCommandBody,
+  command: SagaCommandName | 'signal' | 'delete' | 'resume-all' | QueueCommandName | 'drain' | 'purge',
+  body: SagaCommandBody | SignalBody | QueueCommandBody | Record<string, never>,
   subject: 'saga' | 'queue' = 'saga',
 ): Promise<Result> {
   const url = `${node.url}/admin/sagas/${subject === 'queue' ? 'queues/' : ''}${command}`

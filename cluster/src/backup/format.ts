@@ -64,6 +64,7 @@ export interface Timeline {
   readonly startedMs?: number
   readonly takeover?: Takeover
   readonly lineage?: Lineage
+  readonly runPause?: string
 }
 
 export function timelineName(timeline: Timeline | undefined): string {

@@ -5,8 +5,14 @@ import type { RestoredTimeline, Takeover } from '../config/history.ts'
 import type { Begin, Timeline } from './format.ts'
 import type { GroupStates } from './group-states.ts'
 
-export function newTimeline(begin: Begin, nowMs: number, takeover?: Takeover): RestoredTimeline {
+export function newTimeline(
+  begin: Begin,
+  nowMs: number,
+  takeover?: Takeover,
+  pausesRuns = false,
+): RestoredTimeline {
   const id = randomUUID()
+  const runPause = pausesRuns ? id : begin.timeline?.runPause
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
   const parent = begin.timeline?.id ?? begin.clusterId ?? begin.map.id
   const origin = begin.timeline?.origin ?? begin.timeline?.parent
@@ -20,6 +26,7 @@ export function newTimeline(begin: Begin, nowMs: number, takeover?: Takeover): R
     restorePoint: begin.id,
     startedMs: nowMs,
     ...(takeover && { takeover }),
+    ...(runPause !== undefined && { runPause }),
     ...(takeover?.isSeamless &&
       first !== undefined && { lineage: { id: first, generation: generation + 1 } }),
   }

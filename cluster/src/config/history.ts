@@ -44,6 +44,8 @@ export const timelineSchema = z.object({
   startedMs: z.number(),
   takeover: takeoverSchema.exactOptional(),
   lineage: lineageSchema.exactOptional(),
+  /** [HD32] The ID of the latest drill or staging copy among this timeline and its ancestors. It identifies a pause of the runs. */
+  runPause: z.string().exactOptional(),
 })
 export type RestoredTimeline = Readonly<z.output<typeof timelineSchema>>
 

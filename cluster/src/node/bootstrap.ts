@@ -173,11 +173,11 @@ export class Bootstrap implements History {
   }
 
   #restore(storage: Storage): void {
-    const { staged, takeover, report } = this.#pending ?? {}
+    const { staged, takeover, pausesRuns, report } = this.#pending ?? {}
     if (staged === undefined || report === undefined)
       throw new Error('only a node that has offered a restore point restores it')
     const { cluster, data, node } = this.#config
-    const timeline = this.timeline() ?? newTimeline(staged.begin, Date.now(), takeover)
+    const timeline = this.timeline() ?? newTimeline(staged.begin, Date.now(), takeover, pausesRuns)
     logRestore(this.#log, report, timeline.name)
     for (const warning of securityWarnings(staged.begin, this.#config, staged.enabledTokens))
       this.#log('warn', warning, {})

@@ -6,7 +6,7 @@ import { DeltaBuilder, type DeltaFactory } from '../backup/delta.ts'
 import { readBackup } from '../backup/file.ts'
 import { type Download, downloadAndClaim, type Load } from '../backup/head/early-download.ts'
 import type { BackupPrefix } from '../backup/head/prefix.ts'
-import { checkRequest, planRestore, planWithoutHead } from '../backup/head/restore-plan.ts'
+import { checkRequest, planRestore, planWithoutHead, requestHashes } from '../backup/head/restore-plan.ts'
 import {
   type Restore,
   requireKeyspaces,
@@ -35,6 +35,7 @@ export interface PendingRestore {
   /** [BU140] Why a node without a restore must not found a cluster. Like `problem`, it also makes its empty peers wait. */
   readonly refusal?: string
   readonly takeover?: Takeover | undefined
+  readonly pausesRuns?: boolean
   readonly delta?: DeltaFactory | undefined
 }
 
@@ -78,12 +79,12 @@ export async function prepareRestore(options: RestoreOptions): Promise<PendingRe
     })
     return { problem }
   }
-  const { staged, takeover, delta, report } = prepared
+  const { staged, takeover, pausesRuns, delta, report } = prepared
   discardFolder?.()
   // It describes a store that is gone.
   deleteLayout(data)
   if (!isAlone || awaitsContact) return prepared
-  const timeline = newTimeline(staged.begin, Date.now(), takeover)
+  const timeline = newTimeline(staged.begin, Date.now(), takeover, pausesRuns)
   logRestore(log, report, timeline.name)
   for (const warning of securityWarnings(staged.begin, config, staged.enabledTokens)) log('warn', warning, {})
   restoreNode(staged, { cluster, data, node: nodeId(node), map: mapOf(config), timeline })
@@ -132,7 +133,9 @@ async function stage(options: RestoreOptions, hasPeers: boolean): Promise<Staged
     work.release('restore')
     const recipients = recipientsOf(config.backup?.encryption)
     const delta = isCurrentPoint ? builder.finish(source.path, staged, map, recipients) : undefined
-    return { staged, report, takeover, delta }
+    // [HD32] A cluster that restores its own latest point is no copy, even with `alwaysRestore`.
+    const isStaging = restore.isRepeated === true && requestHashes(restore, config.backup?.folder).length > 0
+    return { staged, report, takeover, delta, pausesRuns: restore.isDrill === true || isStaging }
   } catch (error) {
     work.release('restore', errorMessage(scratch.explain(error)))
     throw error

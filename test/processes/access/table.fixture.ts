@@ -56,7 +56,7 @@ export const ofNodes = {
     GET /admin/sagas      GET /admin/sagas/status                    GET /admin/sagas/counts
     GET /admin/sagas/workers
     GET /admin/sagas/runs                    GET /admin/sagas/history                GET /admin/sagas/queues
-    POST /admin/sagas/restart                POST /admin/sagas/signal
+    POST /admin/sagas/restart                POST /admin/sagas/signal                POST /admin/sagas/resume-all
     POST /admin/sagas/queues/pause           POST /admin/sagas/queues/resume         POST /admin/sagas/queues/limit
     POST /admin/sagas/queues/drain           GET /admin/sagas/queues/drain
     POST /admin/sagas/queues/purge           GET /admin/sagas/queues/purge           POST /admin/sagas/delete

@@ -41,6 +41,7 @@ import { RunExpiry } from '../sagas/expiry.ts'
 import { followActiveRuns } from '../sagas/handovers.ts'
 import type { JournalStore } from '../sagas/journal-store.ts'
 import type { LeasedJobs } from '../sagas/leased-jobs.ts'
+import type { RunPause } from '../sagas/run-pause.ts'
 import type { Store } from '../store/store.ts'
 import { clockJumpWrites } from '../timers/clock-jumps.ts'
 import { isCodeError } from '../timers/code-errors.ts'
@@ -60,6 +61,7 @@ export interface BackgroundPorts {
   readonly registry: Registry
   readonly calls: CallRunner
   readonly fence: FenceGuard
+  readonly runPause: RunPause
   readonly actorCalls: ActorCalls
   readonly engine: SagaEngine
   readonly journals: JournalStore
@@ -154,6 +156,7 @@ export class BackgroundWork {
       look: () => {
         this.#interruptIfFenced()
         budget.storage.refresh()
+        void this.#ports.runPause.refresh()
         group.offers.expire()
         group.records.sample()
         if (!this.#isFenced) dispatch()
@@ -184,17 +187,17 @@ export class BackgroundWork {
 
   /** [SG41, SG42, QU1] Finds workers and slots for the sagas that have no timer. Call the result about once a second. */
   #dispatch(group: Group, leads: () => boolean): () => void {
-    const { store, groups, queues, budget, log } = this.#ports
+    const { store, groups, queues, budget, runPause, log } = this.#ports
     const { environment } = store
     const { feed, ready, offers } = group
     const summon = (type: string): void => {
       this.#memberWorkers.invite(group, type)
       this.onWorkerWanted(group, type)
     }
-    ready.isPaused = () => budget.storage.pauses('sagas')
+    ready.isPaused = () => runPause.isActive || budget.storage.pauses('sagas')
     offers.isStorageFull = () => budget.storage.rejectsNewData
     ready.onReady = (type, row, isAttended) => {
-      if (!leads()) return
+      if (!leads() || runPause.isActive) return
       offers.wake()
       queueMicrotask(() => {
         summon(type)
@@ -211,7 +214,7 @@ export class BackgroundWork {
       summon,
       environment,
       log,
-      isActive: () => leads() && !budget.storage.isFull,
+      isActive: () => leads() && !budget.storage.isFull && !runPause.isActive,
       call: async body => detached(async () => body({ dueAt: await this.#ports.begin() })),
     })
     offers.exchange = exchange
@@ -310,8 +313,9 @@ export class BackgroundWork {
 
   /** [BW2, BW5] A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */
   #skips(group: Group, row: string, due: readonly string[], overdueMs: number): boolean {
-    const { engine, budget, registry } = this.#ports
+    const { engine, budget, registry, runPause } = this.#ports
     const type = codeTypeOf(row)
+    if (runPause.isActive && registry.sagas.has(type)) return true
     const needsCode = !due.some(name => timersWithoutCode.includes(name))
     if (needsCode && !this.#runs(type) && group.offers.has(type, row)) return true
     if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
@@ -325,6 +329,10 @@ export class BackgroundWork {
   async #fireOrOffer(group: Group, row: string, unattended?: Row): Promise<TimerFailure | undefined> {
     const type = codeTypeOf(row)
     const stored = unattended ?? group.feed.kept(row)?.row
+    // [HD32] The row stays due, and no worker receives it.
+    const belongsToRun = (): boolean =>
+      actorIn(row)?.type === scheduleType || group.journals.isJournal(row, stored)
+    if (this.#ports.runPause.isActive && belongsToRun()) return undefined
     const isSagaDue = (): boolean =>
       group.journals.isJournal(row, stored) &&
       dueTimers(stored, group.now).every(name => name === timerNames.wake)

@@ -64,6 +64,7 @@ import { JournalStore } from '../sagas/journal-store.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
 import { renewLeases } from '../sagas/overdue-leases.ts'
 import { SagaRequests } from '../sagas/requests.ts'
+import { RunPause } from '../sagas/run-pause.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { SingleQueries, type ValidatedReads } from '../snapshots/single-queries.ts'
@@ -119,6 +120,7 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly clockReading?: GroupPorts['clockReading']
   /** In a client: whether its member has announced a handover. */
   readonly expectsHandover?: (() => boolean) | undefined
+  readonly runPause?: (() => string | undefined) | undefined
   /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
   readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
@@ -170,6 +172,7 @@ export class Wiring {
   readonly journals: JournalStore
   readonly queues: QueueStore
   readonly stepTransactions: StepTransactions
+  readonly runPause: RunPause
   readonly engine: SagaEngine
   readonly sagaRequests: SagaRequests
   readonly histories: Histories
@@ -358,7 +361,9 @@ export class Wiring {
       run: (name, key, body, origin) =>
         calls.run(name, key, this.transact(body), { kind: 'transaction', ...origin }),
     })
+    this.runPause = new RunPause({ store, log, runPause: ports.runPause })
     this.engine = new SagaEngine(registry, {
+      runPause: this.runPause,
       transactions: this.stepTransactions,
       stats: this.stats,
       pacer: this.pacer,
@@ -441,6 +446,7 @@ export class Wiring {
     const background = new BackgroundWork({
       ...shared,
       fence: this.fence,
+      runPause: this.runPause,
       budget,
       node,
       remote: this.remote,

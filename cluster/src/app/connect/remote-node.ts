@@ -33,6 +33,7 @@ type ClientPorts = Pick<
   | 'clusterId'
   | 'access'
   | 'expectsHandover'
+  | 'runPause'
   | 'clockReading'
   | 'flush'
 >
@@ -56,6 +57,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     access: () => pool.access,
     flush: () => pool.flush(),
     clockReading: group => pool.clockReading(group),
+    runPause: () => (pool.latest ?? info).runPause,
     expectsHandover: () => pool.latest?.expectsHandover === true,
   }
 }

@@ -85,6 +85,8 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
             ? app.sagas.restart(body, key, { from })
             : app.sagas[command](body, key)
         }).then(withTags),
+      arePaused: () => app.wiring.runPause.isActive,
+      resumeAll: () => withHttpErrors('write', () => app.sagas.resumeAll()),
       delete: id => forRun(id, 'write', () => app.sagas.delete(id, id.key)),
       runs: query =>
         read(app, caller => {

@@ -30,6 +30,7 @@ export interface ClientServicePorts {
   readonly fence?: SessionNode['fence']
   clusterId(): string | undefined
   timeline?(): RestoredTimeline | undefined
+  runPause?(): string | undefined
   level(): number
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
@@ -194,11 +195,13 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
   const all = new Set(groups.flatMap(({ members }) => members))
   const isIsolated = 2 * [node, ...ports.reachablePeers()].filter(one => all.has(one)).length <= all.size
   const { lineage } = ports.timeline?.() ?? {}
+  const runPause = ports.runPause?.()
   return {
     type: 'member',
     node,
     clusterId: clusterId(),
     ...(lineage && { lineage }),
+    ...(runPause !== undefined && { runPause }),
     level: level(),
     groups,
     idempotency,

@@ -119,12 +119,15 @@ export interface JoinOptions extends WorkerOptions {
   readonly timeline?: string | undefined
   /** With `restore`: the private key for encrypted backups, as the path or the text of an age identity file. */
   readonly identity?: string | undefined
-  /** With `restore`: tests the restore. The cluster takes no scheduled backups, so it never changes what production restores. */
+  /**
+   * With `restore`: tests the restore. The cluster takes no scheduled backups, so it never changes what production restores. Its
+   * runs are paused until `sagas.resumeAll`.
+   */
   readonly drill?: boolean | undefined
   /**
    * With `restore` and backups in a bucket: restores that source at every start on an empty folder, and not only once. Use it
-   * for staging that copies production. Each such start replaces the current data of `backup.folder`, and resumes the unfinished
-   * runs of the source, so isolate it from production services. Default: false.
+   * for staging that copies production. Each such start replaces the current data of `backup.folder`, and pauses all runs
+   * until `sagas.resumeAll`. Default: false.
    */
   readonly alwaysRestore?: boolean | undefined
   /**

@@ -20,6 +20,7 @@ import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
 import { type DeletionPorts, deleteRuns } from './deletion.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { listRuns, type RunList, type RunListOptions, type RunListPorts, type TimeRange } from './run-list.ts'
+import type { RunPause } from './run-pause.ts'
 
 /** A saga definition, or `{ type: 'orders' }`. */
 interface SagaType {
@@ -90,6 +91,11 @@ export interface SagaControl {
   restart(saga: SagaType, key: string, options?: RestartOptions): Promise<SagaStatus>
   /** Restarts the runs of a type that failed in a time range. After an error, call it again with the same `until`. */
   restartAll(saga: SagaType, range?: TimeRange): Promise<RestartResult>
+  /**
+   * Ends the pause with which a restore `drill`, or a restore with `alwaysRestore`, starts. All runs and schedules then continue,
+   * including those of production. Resolves to whether they were paused.
+   */
+  resumeAll(): Promise<boolean>
   /** Lists runs, including finished ones until their keys expire. */
   list(options?: RunListOptions): Promise<RunList>
   /** Reads the finished operations of a workflow, since its latest restart or `continueAs`. */
@@ -114,6 +120,7 @@ export const controlMethods = [
   'skip',
   'restart',
   'restartAll',
+  'resumeAll',
   'list',
   'history',
   'check',
@@ -129,6 +136,7 @@ export type RunCall = <Result>(
 ) => Promise<Result>
 
 export interface ControlPorts extends RunListPorts, DeletionPorts {
+  readonly runPause: RunPause
   readonly queues: Pick<QueueStore, 'statuses' | 'missingWorkers'>
   readonly histories: DeletionPorts['histories'] & {
     history(name: SagaName, options?: HistoryOptions): Promise<HistoryPage>
@@ -210,6 +218,10 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
         }
       })
       return result
+    },
+    async resumeAll(surplus?: unknown) {
+      rejectOptions('resumeAll', surplus)
+      return run('sagas resume', '', caller => ports.runPause.end(caller))
     },
     list: (options = {}) => run('sagas list', '', caller => listRuns(ports, options, caller)),
     history: ({ type }, key, options) =>

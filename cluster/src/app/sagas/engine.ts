@@ -34,6 +34,7 @@ import { Outcomes } from './outcomes.ts'
 import { OverdueLeases, type RenewalSender } from './overdue-leases.ts'
 import { type Planner, stepListPlanner } from './planner.ts'
 import { Quarantine } from './quarantine.ts'
+import type { RunPause } from './run-pause.ts'
 import { RunStats } from './run-stats.ts'
 import { firstTask, queuesOf } from './start-request.ts'
 import type { StepTransactions } from './step-transactions.ts'
@@ -53,6 +54,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
   readonly log: Log
   isNodeFenced?(): boolean
+  readonly runPause: Pick<RunPause, 'isActive'>
   /** In a client: whether its member has announced a handover. */
   readonly expectsHandover?: (() => boolean) | undefined
   /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
@@ -220,6 +222,7 @@ export class SagaEngine {
   canRun(saga: Saga, task: Task): boolean {
     return (
       this.#ports.isWorker !== false &&
+      !this.#ports.runPause.isActive &&
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
       this.limiter.hasFreeSlot(poolOf(saga, task))
     )
@@ -278,6 +281,7 @@ export class SagaEngine {
   assign(assignment: Assignment, isLastResort = false): void {
     const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred, isPulled = false } = assignment
     if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
+    if (this.#ports.runPause.isActive && journal.lease?.owner !== owner) return
     const { store, environment, log, traced, transaction, spanAttributes } = this.#ports
     const name = { type: saga.type, key }
     const { row, group } = store.locate(name)

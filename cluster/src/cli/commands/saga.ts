@@ -11,6 +11,7 @@ import {
   readHistory,
   readSaga,
   restartRuns,
+  resumeAllRuns,
   signalSaga,
 } from '../../admin-client/sagas.ts'
 import { clusterLine } from '../../config/command.ts'
@@ -173,6 +174,12 @@ export const saga: CommandDefinition = {
       'delete a run and free its key, also while storage is full',
       remove,
     )
+    subcommand(
+      command,
+      'resume-all',
+      'end the pause of all runs in a restore drill or a staging copy',
+      resumeAll,
+    )
     subcommand(command, 'queues', 'the same as queue list', printQueues)
   },
 }
@@ -267,6 +274,12 @@ async function restartRange(options: Options, type: string): Promise<void> {
   const summary = `${done}, ${counts.omitted} omitted`
   if (counts.rejected > 0) throw new Failure(`${summary}, ${counts.rejected} rejected`)
   if (json !== true) print(summary)
+}
+
+async function resumeAll(options: Options): Promise<void> {
+  const result = await resumeAllRuns(await findCluster(options))
+  if (options.json === true) printJson(result)
+  else print(result.werePaused ? 'all runs and schedules continue' : 'the runs were not paused')
 }
 
 async function remove(options: Options, id: SagaId): Promise<void> {

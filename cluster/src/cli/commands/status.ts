@@ -55,6 +55,8 @@ interface Seen {
   readonly fullness: Readonly<Record<string, CapacityStatus>>
   /** The sagas of an application that are parked, or have made no progress for a minute. */
   readonly sagas: readonly string[]
+  /** Present in a drill or a staging copy, until its runs are resumed. */
+  readonly areRunsPaused?: true
   /** The unique constraints that are pending. Absent if there are none. */
   readonly constraints?: readonly string[]
   /** The last good backup that the cluster made by itself. Null if it makes none. */
@@ -87,6 +89,7 @@ type ToldByNodes =
   | 'readReplicas'
   | 'fullness'
   | 'sagas'
+  | 'areRunsPaused'
   | 'constraints'
   | 'backup'
   | 'disagreements'
@@ -136,6 +139,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
         answered(statuses).map(({ answer }) => answer),
         sameCluster(options),
       ),
+      ...(answered(statuses).some(({ answer }) => answer.areRunsPaused) && { areRunsPaused: true }),
       ...(constraints.length > 0 && { constraints }),
       backup: lastBackup(overview),
       ...(overview.canRollBack && { canRollBack: true }),
@@ -199,6 +203,11 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
         ? [`upgrade  not finalized; see: ${clusterLine('upgrade', ...sameCluster(options))}`]
         : []),
       ...(seen.waiting ?? []).map(text => `waiting  ${text}`),
+      ...(seen.areRunsPaused
+        ? [
+            `runs     paused in this copy of production; to resume them: ${clusterLine('saga', 'resume-all', ...sameCluster(options))}`,
+          ]
+        : []),
       ...seen.sagas.map(text => `run      ${text}`),
       ...(seen.constraints ?? []).map(text => `unique   ${text}`),
       ...(seen.unlisted && seen.unlisted.remedy !== verdict.requests
@@ -249,6 +258,7 @@ interface StatusAnswer {
   readonly fullness?: CapacityStatus
   readonly stuck?: readonly StuckSaga[]
   readonly stuckCount?: number
+  readonly areRunsPaused?: true
   readonly pendingConstraints?: readonly GuardedConstraint[]
 }
 

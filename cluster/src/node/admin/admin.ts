@@ -208,6 +208,7 @@ function statusOf({
   secret,
   residentBytes,
   pendingConstraints,
+  sagas,
 }: AdminOptions) {
   const stuckSagas = stuck(maxStuckSagas)
   return {
@@ -224,6 +225,7 @@ function statusOf({
     tls: now().tls,
     stuck: stuckSagas.sagas,
     stuckCount: stuckSagas.count,
+    ...(sagas()?.arePaused() && { areRunsPaused: true }),
     pendingConstraints: pendingConstraints?.(),
     kernel: node.kernel?.stats() ?? null,
     turn: node.turn(),

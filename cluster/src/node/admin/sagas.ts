@@ -36,6 +36,9 @@ export interface SagaAdmin {
   status(id: SagaId): Promise<SagaDetails | undefined>
   execute(command: SagaCommandName, body: SagaCommandBody): Promise<SagaDetails>
   delete(id: SagaId): Promise<boolean>
+  /** [HD32] */
+  arePaused(): boolean
+  resumeAll(): Promise<boolean>
   runs(query: RunQuery): Promise<RunList>
   counts(): Promise<RunCounts['counts']>
   /** Those that this member has heard from. */
@@ -142,6 +145,10 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
     // Unlike `tx.signal`, this requires the run: a signal for a mistyped key would be buffered.
     await logRequest('signal', body, { signal: body.name })
     return c.json<SignalResult>({ outcome: await admin().signal(body) })
+  })
+  app.post('/resume-all', async c => {
+    log('info', 'an operator requested that all runs resume', {})
+    return c.json({ werePaused: await admin().resumeAll() })
   })
   app.post('/delete', async c => {
     const id = parse(idSchema, await jsonBody(c))

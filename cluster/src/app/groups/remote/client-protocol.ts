@@ -53,6 +53,8 @@ export interface MemberInfo {
   readonly lineage?: Lineage
   /** The member is about to hand its data over, so workers must lengthen their leases (CN35). */
   readonly expectsHandover?: true
+  /** [HD32] Present while all runs are paused. It identifies that pause. */
+  readonly runPause?: string
   /** The cluster version. */
   readonly level: number
   readonly groups: readonly GroupInfo[]

@@ -1,0 +1,147 @@
+/** The runs of production in a drill and in a staging copy. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join as inFolder } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { findCluster } from '../../admin-client/find-cluster.ts'
+import { resumeAllRuns } from '../../admin-client/sagas.ts'
+import { temporaryFolder } from '../../config/tls.fixture.ts'
+import { adminToken } from '../../node/http/auth/access.ts'
+import { actor, connect, type Joined, type JoinOptions, job, join, queue, saga } from '../index.ts'
+
+const secret = 'a secret of the test'
+const token = adminToken(secret)
+const polling = { timeout: 60_000 }
+
+/** Production leaves runs of each kind unfinished in `backup`. */
+async function production() {
+  const effects: string[] = []
+  const record = ({ id }: { id: string }): void => void effects.push(id)
+  const Charge = job({ type: 'charges', run: record })
+  const Mail = job({ type: 'mails', queue: queue({ name: 'mail', concurrency: 2 }), run: record })
+  const Order = saga({ type: 'orders', steps: { approval: { wait: 'approved' }, ship: { call: record } } })
+  const Clock = actor({
+    type: 'clocks',
+    state: () => ({ rings: 0 }),
+    timers: { ring: state => void state.rings++ },
+    on: {
+      set: (state, delayMs: number, { timer }) => {
+        timer('ring', delayMs)
+        return state.rings
+      },
+      rings: state => state.rings,
+      request: (_, id: string, { run }) => void run(Charge, id, { id }),
+    },
+  })
+  const code = { actors: [Clock], runs: [Charge, Mail, Order], deadlineMs: 60_000 }
+  const root = temporaryFolder()
+  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
+  const start = async (name: string, options: Partial<JoinOptions> = {}): Promise<Joined> => {
+    const app = await join({ ...code, data: inFolder(root, name), logger, secret, ...options })
+    onTestFinished(() => app.leave())
+    return app
+  }
+  const app = await start('production', { worker: false })
+  await app.start(Charge, { id: 'ready' })
+  await app.start(Charge, { id: 'delayed' }, { delayMs: 100 })
+  await app.start(Mail, { id: 'queued' })
+  await app.start(Order, { id: 'signalled' }, { key: 'order' })
+  await app.schedules.set(Charge, { cron: '* * * * * *', args: { id: 'scheduled' } })
+  const backup = inFolder(root, 'production.synod')
+  await app.backup(backup)
+  await app.leave()
+
+  /** A timer of an actor shows that background work has had several rounds. */
+  async function expectPaused(copy: Joined): Promise<void> {
+    const clock = copy.get(Clock, 'clock')
+    const rings = await clock.set(2_500)
+    await expect.poll(() => clock.rings(), polling).toBe(rings + 1)
+    expect(effects).toEqual([])
+  }
+  const expectEffects = (...ids: string[]) =>
+    expect
+      .poll(() => [...new Set(effects)].sort(), polling)
+      .toEqual(['ready', 'delayed', 'queued', 'scheduled', ...ids].sort())
+  return { Charge, Order, Clock, code, root, logger, backup, effects, start, expectPaused, expectEffects }
+}
+
+test('[HD32, HD33] a drill performs no step until it is resumed, also in a client and after a restart', async () => {
+  const { Charge, Order, Clock, code, logger, backup, start, expectPaused, expectEffects } =
+    await production()
+  const drill = await start('drill', { restore: backup, drill: true })
+  await drill.start(Charge, { id: 'new' })
+  await drill.get(Clock, 'clock').request('requested')
+  await expectPaused(drill)
+  expect(JSON.stringify(logger.warn.mock.calls)).toContain('all runs are paused')
+  await drill.leave()
+
+  const server = createServer()
+  onTestFinished(() => void server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/_synod`
+  const restarted = await start('drill', { server, worker: false })
+  const client = await connect({ ...code, urls: [url], token, logger })
+  onTestFinished(() => client.close())
+  await client.start(Charge, { id: 'of the client' })
+  await client.transaction(tx => tx.signal(Order, 'order', 'approved', true))
+  await expectPaused(restarted)
+  const status = async () =>
+    (await fetch(`${url}/admin/status`, { headers: { authorization: `Bearer ${token}` } })).json()
+  expect(await status()).toMatchObject({ areRunsPaused: true })
+
+  expect(await resumeAllRuns(await findCluster({ url, token }))).toEqual({ werePaused: true })
+  await expectEffects('new', 'requested', 'of the client', 'signalled')
+  expect(await status()).not.toHaveProperty('areRunsPaused')
+  await client.close()
+  await restarted.leave()
+
+  const resumed = await start('drill', { restore: backup, drill: true })
+  await resumed.run(Charge, 'after the restart', { id: 'after the restart' })
+  expect(await resumed.sagas.resumeAll()).toBe(false)
+})
+
+test('[HD32, HD33] the pause of staging follows its backups, and each new copy has its own', async () => {
+  const { root, backup, effects, start, expectPaused, expectEffects } = await production()
+  const [paused, resumed] = [inFolder(root, 'paused.synod'), inFolder(root, 'resumed.synod')]
+  const staging = await start('staging', { restore: backup, alwaysRestore: true })
+  await staging.backup(paused)
+  await staging.leave()
+
+  const restored = await start('restored', { restore: paused })
+  await expectPaused(restored)
+  expect(await restored.sagas.resumeAll()).toBe(true)
+  await expectEffects()
+  await restored.backup(resumed)
+  await restored.leave()
+
+  effects.length = 0
+  await expectPaused(await start('drill', { restore: resumed, drill: true }))
+  await start('recovery', { restore: resumed })
+  await expect.poll(() => effects, polling).toContain('scheduled')
+})
+
+test('[HD32, HD33] members learn of the pause and of its end from each other', async () => {
+  const { Charge, backup, start, expectPaused, expectEffects } = await production()
+  const servers = [0, 1, 2].map(() => createServer().listen(0, '127.0.0.1'))
+  onTestFinished(() => void servers.map(server => server.close()))
+  await Promise.all(servers.map(server => once(server, 'listening')))
+  const members = Object.fromEntries(
+    servers.map((server, at) => [`n${at}`, `127.0.0.1:${(server.address() as AddressInfo).port}`]),
+  )
+  // The only worker has neither the backup nor the option.
+  const [first, , worker] = (await Promise.all(
+    servers.map((server, at) =>
+      start(`n${at}`, {
+        name: `n${at}`,
+        members,
+        server,
+        ...(at < 2 && { restore: backup, drill: true, worker: false }),
+      }),
+    ),
+  )) as [Joined, Joined, Joined]
+  await worker.start(Charge, { id: 'new' })
+  await expectPaused(worker)
+  expect(await first.sagas.resumeAll()).toBe(true)
+  await expectEffects('new')
+})
