@@ -48,7 +48,7 @@ const stepped = (version: number, from: string[], to: string[]) => ({
 const revised = { initialStateRevision: 2 }
 const withRandomId = () => changed({ id: Math.random() })
 
-describe('[SC5, AP122] fields', () => {
+describe('[SC5] fields', () => {
   test.each<[string, Release]>([
     [
       "version: 2, migrations: { 2: { from: ['name'], to: ['title'], run: old => ({ title: old.name }) } }",
