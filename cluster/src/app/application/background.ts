@@ -378,7 +378,7 @@ export class BackgroundWork {
 
   /** `offered`: the row, in a client. */
   async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
-    const { groups, registry, engine, calls, actorCalls, once, log, transact, onTimerError } = this.#ports
+    const { groups, registry, engine, calls, actorCalls, once, transact, onTimerError } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
     if (type === scheduleType || type === dedupeType) return this.#fireWithJournal(type, key)
@@ -397,7 +397,7 @@ export class BackgroundWork {
       const traced = (caller: Caller): Caller => ({ ...caller, spans: caller.spans ?? (parent && [parent]) })
       return inSpan(parent, () => calls.run(`${type} outbox`, key, caller => transact(body)(traced(caller))))
     }
-    const ports = { sagas: registry.sagas, log, transaction }
+    const ports = { sagas: registry.sagas, transaction }
     const failure = stored?.outbox && (await drainOutbox(ports, actor, key, stored.outbox))
     if (failure !== undefined && isCodeError(failure.error)) onTimerError?.(type, key, failure)
     if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return failure

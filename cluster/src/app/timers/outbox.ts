@@ -1,20 +1,15 @@
 /** [WT8, WT9] Starts the sagas that an actor has requested with `context.run`. */
 import { usageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Log } from '../../node/logging/log.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
-import { KeyErased } from '../model/erasure/errors.ts'
-import { runName } from '../model/function-names.ts'
 import { storedRequest } from '../model/jobs/arguments.ts'
 import type { Saga } from '../model/sagas/definition.ts'
-import { messageOf } from '../model/sagas/errors.ts'
 import type { SagaRequest } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 
 export interface OutboxPorts {
   readonly sagas: ReadonlyMap<string, Saga>
-  readonly log: Log
   /** [WT20] Runs in `trace`, if given. */
   transaction<Result>(
     body: (tx: Transaction) => Promise<Result>,
@@ -47,7 +42,7 @@ function outboxOf(actor: Actor): Outbox {
 
 /** `requests` may be outdated. Resolves to the first failure, and throws if the cluster is unavailable. */
 export async function drainOutbox(
-  { sagas, log, transaction }: OutboxPorts,
+  { sagas, transaction }: OutboxPorts,
   actor: Actor,
   key: string,
   requests: readonly SagaRequest[],
@@ -59,17 +54,12 @@ export async function drainOutbox(
     const [first] = batch
     try {
       const starts = batch.map(request => ({ request, saga: sagaFor(request, sagas) }))
-      const rejections = await transaction(async tx => {
-        const reasons: string[] = []
+      await transaction(async tx => {
         for (const { request, saga } of starts) {
-          const reason = await start(tx, saga, await tx.get(outbox, key).take(request))
-          if (reason !== undefined)
-            reasons.push(`${runName(saga).kind} ${request.type} ${request.key}: ${reason}`)
+          const taken = await tx.get(outbox, key).take(request)
+          if (taken !== undefined) await tx.run(saga, taken.key, taken.args as never, storedRequest)
         }
-        return reasons
       }, first.trace)
-      for (const rejection of rejections)
-        log('error', `${actor.type} ${key} did not start ${rejection}`, { actor: actor.type, key })
     } catch (error) {
       if (batch.length > 1) batches.unshift(...batch.map((request): Batch => [request]))
       else if (error instanceof Unavailable || error instanceof IndefiniteError) throw error
@@ -97,20 +87,4 @@ function sagaFor({ type }: SagaRequest, sagas: OutboxPorts['sagas']): Saga {
   const saga = sagas.get(type)
   if (saga === undefined) throw usageError(`run type ${type} is not registered: add it to \`runs\``)
   return saga
-}
-
-/** Resolves to the reason if the saga must never start. */
-async function start(
-  tx: Transaction,
-  saga: Saga,
-  request: SagaRequest | undefined,
-): Promise<string | undefined> {
-  try {
-    if (request !== undefined) await tx.run(saga, request.key, request.args as never, storedRequest)
-    return undefined
-  } catch (error) {
-    if (error instanceof KeyErased || (error as { code?: string }).code === 'SYNOD_KEY_REUSED')
-      return messageOf(error)
-    throw error
-  }
 }

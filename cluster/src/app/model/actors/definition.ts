@@ -33,8 +33,8 @@ export interface Context<Timers extends string = string> {
    */
   timer(name: Timers, due: TimerDue): void
   /**
-   * Starts a saga exactly once, shortly after this method or timer commits. Keys are deduplicated as in `tx.run`.
-   * The arguments may have up to 8 KiB.
+   * Starts a saga exactly once, shortly after this method or timer commits. A request that repeats a key and its arguments starts
+   * nothing. One with a used key and other arguments becomes a parked run. The arguments may have up to 8 KiB.
    */
   run<Of extends Steps>(
     saga: Saga<Of> & NotAnActor,
