@@ -76,7 +76,7 @@ export async function* exportLines(
   const header = headerOf(copies, options)
   yield header
   const isWorkflowEntry = workflowEntryFilter(copies)
-  const jumpsMs = clockJumpsIn(key => valueIn(copies, actorKeyspace, key))
+  const jumpsMs = isApplication(copies) ? clockJumpsIn(key => valueIn(copies, actorKeyspace, key)) : 0
   let rows = 0
   for (const { keyspace, key, value, version, clockMs } of rowsIn(copies, header.keyspaces)) {
     if (isCheckpointKey(key)) continue
