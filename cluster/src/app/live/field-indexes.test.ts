@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { start } from '../calls/profiles.fixture.ts'
-import { query } from '../index.ts'
+import { isNull, query } from '../index.ts'
 import { define, keysOf, type LooseState, record } from '../queries/loose-types.fixture.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 
@@ -20,7 +20,7 @@ test.each([
       },
     })
   return playLive(
-    { unassigned: found('owner', null), poor: found('credit', 1) },
+    { unassigned: found('owner', isNull), poor: found('credit', 1) },
     async ({ apps: [old, current], connect }) => {
       await record(old)
       const [client] = connect(at)
