@@ -58,7 +58,8 @@ export const checkLeaveOptions = optionCheck<LeaveOptions>('leave', { forGood: t
 export interface Joined extends App {
   /**
    * Resolves when this member is ready. Calls need not wait for it. If a definition turns out not to fit the stored actors after `join`
-   * has resolved, the member shuts down, and this rejects with `IncompatibleDefinition`.
+   * has resolved, the member shuts down, and this rejects with `IncompatibleDefinition`. While the member rejects all calls, as during an
+   * outage of its bucket, this resolves without that check, and `onFatal` receives the error.
    */
   readonly ready: Promise<void>
   /**
@@ -202,7 +203,11 @@ export class Member {
     const joined = Promise.withResolvers<void>()
     const application = this.#createApplication(options, hosted, started.promise)
     const { wiring } = application
-    const refusal = this.#findRefusal(application)
+    const fenced = Promise.withResolvers<void>()
+    const refusal = this.#findRefusal(application, () => {
+      // The check cannot read behind a fence. The program must still start, so that its calls report the reason.
+      if (hosted.fence.reason !== undefined && !hosted.fence.isRenewing()) fenced.resolve()
+    })
     const accepted = refusal.then(async error => {
       if (error === undefined) return
       await joined.promise
@@ -210,9 +215,12 @@ export class Member {
       await app.leave()
       throw error
     })
+    fenced.promise.then(() => accepted).catch((error: unknown) => this.#onFatal(error))
     const app: Application & Joined = Object.assign(application, {
       // It has no handler, so a program that ignores a refusal ends with that error.
-      ready: Promise.all([hosted.running.whenReady, accepted]).then(() => undefined),
+      ready: Promise.all([hosted.running.whenReady, Promise.race([accepted, fenced.promise])]).then(
+        () => undefined,
+      ),
       leave: (leaveOptions?: LeaveOptions) => this.#leave(hosted, leaveOptions),
       backup: (file: string, backupOptions?: BackupOptions) => this.#backup(hosted, file, backupOptions),
     })
@@ -240,12 +248,18 @@ export class Member {
   }
 
   /** [SC11] It does not wait until the member is ready, because that may need indexes, which wait for this check. */
-  async #findRefusal({ wiring }: Application): Promise<IncompatibleDefinition | undefined> {
+  async #findRefusal(
+    { wiring }: Application,
+    onFailure: () => void,
+  ): Promise<IncompatibleDefinition | undefined> {
     let refusal: IncompatibleDefinition | undefined
     const check = (): Promise<void> =>
       wiring.checkDefinitions().catch((error: unknown) => {
-        if (!(error instanceof IncompatibleDefinition)) throw error
-        refusal = error
+        if (error instanceof IncompatibleDefinition) refusal = error
+        else {
+          onFailure()
+          throw error
+        }
       })
     const { environment } = this.#timers
     await runStartupCheck(check, this.#warn, () => wiring.hasEnded, environment, undefined, maxFitRetryMs)
