@@ -356,7 +356,7 @@ test.for<Fault>(['throttle', 'reset', 'lose-response'])(
 
 test('[BU83] an interrupted multipart upload leaves the previous object, and no parts', async () => {
   const file = `${folder}/shop.synod`
-  const { bytes } = await writeBackup(file, syntheticBackup(0))
+  const { bytes } = await writeBackup(file, syntheticBackup(0), { encryption: false })
   const controller = new AbortController()
   minio.fault = ({ url }) => {
     if (!url?.includes('partNumber=2')) return undefined
