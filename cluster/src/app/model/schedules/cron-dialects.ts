@@ -1,36 +1,33 @@
 /** Recognizes the cron expressions of AWS and Quartz that Croner would read with another meaning (WT26). Pure. */
 
-export interface ForeignCron {
-  /** How the dialect differs. */
-  readonly difference: string
-  /** The expression that has the dialect's meaning here. */
-  readonly equivalent: string
-}
-
 const weekdays = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'] as const
 /** Of the seven fields, from seconds to years. */
 const lastValues = [59, 59, 23, 31, 12, 'SAT', 9999] as const
 
-/** Both dialects require `?` in one of their two day fields, so its position identifies them. */
-export function foreignCron(cron: string): ForeignCron | undefined {
+/**
+ * Returns how the dialect differs and what to write instead, or undefined if the expression has only one meaning. Both dialects
+ * require `?` in one of their two day fields, so its position identifies them.
+ */
+export function dialectProblem(cron: string): string | undefined {
   const fields = cron
     .trim()
     .replace(/^cron\((.*)\)$/, '$1')
     .split(/\s+/)
   if (fields.length === 6 && (fields[2] === '?' || fields[4] === '?')) {
-    const difference = 'AWS starts such an expression with minutes, and Synod with seconds'
-    return { difference, equivalent: translate(['0', ...fields]) }
+    const equivalent = translate(['0', ...fields])
+    return `AWS starts such an expression with minutes, and Synod with seconds. For the schedule of AWS, use '${equivalent}'`
   }
   const isQuartz = [6, 7].includes(fields.length) && (fields[3] === '?' || fields[5] === '?')
   const weekday = fields[5] ?? ''
   if (isQuartz && withNames(weekday) !== weekday) {
-    const difference = 'Quartz counts weekdays from 1 for Sunday, and Synod from 1 for Monday'
-    return { difference, equivalent: translate(fields) }
+    // Spring has the syntax of Quartz and the numbers of Synod, so only the author knows which days are meant.
+    const fromMonday = fields.join(' ').replaceAll('?', '*')
+    return `weekday 1 is Sunday in Quartz, but Monday in Synod and Spring. If you mean Sunday, use '${translate(fields)}'. If you mean Monday, use '${fromMonday}'`
   }
   const timeFields = fields.length === 5 ? 2 : 3
   if (!fields.slice(0, timeFields).includes('?')) return undefined
   const equivalent = fields.map((field, at) => (field === '?' && at < timeFields ? '0' : field)).join(' ')
-  return { difference: 'some libraries read ? in a time as one fixed value, and Synod as *', equivalent }
+  return `some libraries read ? in a time as one fixed value, and Synod as *. For a fixed value, use '${equivalent}'`
 }
 
 /** `fields` start with seconds. The result omits those at either end that have their default. */

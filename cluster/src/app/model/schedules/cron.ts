@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { Cron, CronDate, CronPattern } from 'croner'
-import { foreignCron } from './cron-dialects.ts'
+import { dialectProblem } from './cron-dialects.ts'
 
 /** A recurring schedule for `context.timer`. */
 export interface CronSchedule {
@@ -68,9 +68,8 @@ export function scheduleOf(
   if (typeof cron !== 'string' || cron.length > maxExpressionLength || cron.includes(':')) {
     throw invalid('cron', cron, remedy)
   }
-  const foreign = foreignCron(cron)
-  if (foreign !== undefined)
-    throw invalid('cron', cron, `${foreign.difference}. For the same schedule, use '${foreign.equivalent}'`)
+  const ambiguity = dialectProblem(cron)
+  if (ambiguity !== undefined) throw invalid('cron', cron, ambiguity)
   const schedule = { cron, timeZone, missed }
   const problem = problemOf(schedule)
   if (problem !== undefined) throw invalid('cron', cron, `${remedy} (${problem})`)
