@@ -22,8 +22,8 @@ export const limits = {
   resultBytes: 4 << 20,
   /** A page of a scan ends when it has this many bytes. */
   pageBytes: 1 << 20,
-  /** The responses that a group stores for retries: a week of 100 keys a second, each with a small result. */
-  answerBytes: 128 * 2 ** 30,
+  /** The responses that a group stores for retries: a week of 230 keys a second, each with a small result. */
+  answerBytes: 140 * 2 ** 30,
   /** The transactions that a leader runs at once, and those that may wait for locks in addition. */
   running: 10_000,
   waiting: 5_000,

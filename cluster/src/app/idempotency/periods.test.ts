@@ -5,7 +5,7 @@ import { Impossible, job, saga, simulate, Undone, workflow } from '../index.ts'
 import { applicationMetrics } from '../join/metrics.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import { tombstoneRow } from '../model/erasure/tombstones.ts'
-import { onceType } from '../model/idempotency/records.ts'
+import { defaultPeriodsMs, idempotencyLimits, onceType } from '../model/idempotency/records.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
 import { type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
 
@@ -91,6 +91,10 @@ test.each([
     { idempotency: { retentionMs } },
   ),
 )
+
+test('[IK4] the default limit holds a week of 230 chosen keys a second', () => {
+  expect(idempotencyLimits().maxKeys).toBeGreaterThan((230 * defaultPeriodsMs.chosenKey) / 1_000)
+})
 
 test('[IK5] a record of 0.7.0 gets the rest of its period, also as a tombstone', () =>
   withCluster(async cluster => {

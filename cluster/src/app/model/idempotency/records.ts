@@ -15,7 +15,7 @@ export interface IdempotencyOptions {
    * 1 day, and a failed run 30 days. This option replaces all three. A change affects only later work.
    */
   readonly retentionMs?: number | undefined
-  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 100,000,000. */
+  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 140,000,000. */
   readonly maxKeys?: number | undefined
   /** Above this total, the oldest results over 1 KiB expire before their keys; default 10 % of the data folder's disk. */
   readonly maxResultBytes?: number | undefined
@@ -41,8 +41,8 @@ export type Period = keyof typeof defaultPeriodsMs | number
 
 const defaults: Limits = {
   retentionMs: defaultPeriodsMs.generatedKey,
-  // 100 chosen keys a second stay below the alert at 80%.
-  maxKeys: 100_000_000,
+  // A week of 230 chosen keys a second.
+  maxKeys: 140_000_000,
   maxResultBytes: 32 << 20,
   maxFailedBytes: 32 << 20,
 }
