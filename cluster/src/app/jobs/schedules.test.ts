@@ -26,6 +26,22 @@ test('[JB11] erase removes the schedules of a tenant with their arguments and ru
       await expect(app.schedules.set(Job, { name, cron: yearly })).rejects.toThrow('the name of a schedule')
   }))
 
+test.each([
+  ['the same', 'scheduled', 0],
+  ['other', 'manual', 1],
+])('[JB60] a date whose key was used with %s arguments starts no run', (_, note, parkedRuns) =>
+  withCluster(async cluster => {
+    cluster.deploy(Job)
+    const { app } = cluster
+    await app.schedules.set(Job, { cron: '20 * * * * *', args: { note: 'scheduled' } })
+    const key = `schedule-${new Date((await app.schedules.status(Job)).nextAt).toISOString()}`
+    await app.run(Job, key, { note })
+    await cluster.until(async () => (await app.schedules.status(Job))?.lastKey === key)
+    const states = (await app.sagas.list()).runs.map(({ state }) => state)
+    expect(states.toSorted()).toEqual(['completed', ...range(parkedRuns).map(() => 'parked')])
+  }),
+)
+
 test('[JB12] pages return each schedule once', () =>
   withCluster(async cluster => {
     cluster.deploy(Job)

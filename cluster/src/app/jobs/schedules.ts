@@ -241,9 +241,7 @@ export async function startDueRun(
     return undefined
   }
   const runKey = runKeyOf(name, dueAtMs)
-  // An application may have used the key, with other arguments.
-  if ((await tx.get(journals.actor(type), runKey).read()) === undefined)
-    await tx.run(saga, runKey, schedule.args as never, storedRequest)
+  await tx.run(saga, runKey, schedule.args as never, storedRequest)
   await row.conclude(runKey)
   return undefined
 }
