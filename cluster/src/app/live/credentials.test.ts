@@ -58,9 +58,10 @@ describe.each<[string, SessionOptions]>([
 
 test.each<[string, SessionOptions, () => Promise<never>]>([
   ['throws', { token: 'ann' }, () => Promise.reject(new Unavailable('no session store'))],
+  ['throws for a revoked token', { token: 'ann' }, () => Promise.reject(new Error('revoked'))],
   ['hangs', {}, () => new Promise(() => undefined)],
 ])(
-  '[LQ29] while authenticate %s, access lasts 15 minutes, and the page stays signed in',
+  '[LQ29] while authenticate %s, access ends after five minutes, and the page stays signed in',
   (_, session, fail) =>
     simulate({ actors: [Lot], faults: false }, async app => {
       let isFailing = false
@@ -69,7 +70,7 @@ test.each<[string, SessionOptions, () => Promise<never>]>([
       const price = observe(client.price, 'a')
       await sleep(1_000)
       isFailing = true
-      await stayAwake(14.5 * minuteMs)
+      await stayAwake(4.5 * minuteMs)
       await client.raise('a')
       expect(price.states).toMatchObject([0, 1].map(data => ({ data, isStale: false })))
       await stayAwake(0.5 * minuteMs)

@@ -17,9 +17,9 @@ export interface CredentialsOwner {
   close(failure: Failure): void
 }
 
-/** How long a successful check grants access, normally and while `authenticate` is failing. */
-const accessMs = { normal: 300_000, outage: 900_000 } as const
-const retryMs = { normal: 10_000, outage: 60_000 } as const
+/** How long a successful check grants access. An error does not extend it, because many libraries throw for a revoked token. */
+const accessMs = 300_000
+const retryMs = 10_000
 /** How long before the end of its access a connection is checked. */
 const leadMs = 30_000
 /** A random part of this is added to the lead, because the connections of a restarted process all open at once. */
@@ -64,7 +64,7 @@ export class Credentials {
 
   /** It compares times instead of counting ticks, because the process may have been paused. */
   get areValid(): boolean {
-    return this.#clock.nowMs() < this.#acceptedAtMs + accessMs[this.#mode]
+    return this.#clock.nowMs() < this.#acceptedAtMs + accessMs
   }
 
   onTick(): void {
@@ -79,13 +79,8 @@ export class Credentials {
     this.#awaitsToken = false
   }
 
-  get #mode(): 'normal' | 'outage' {
-    return this.#failure?.code === 'UNAVAILABLE' ? 'outage' : 'normal'
-  }
-
   #attempt(): void {
-    if (this.#started > this.#ended) this.#failure ??= authenticationTimedOut
-    this.#dueAtMs = this.#dueIn(retryMs[this.#mode])
+    this.#dueAtMs = this.#dueIn(retryMs)
     // The token function of a page can fail while its previous token is still valid.
     if (!this.#request.token || this.#awaitsToken) void detached(() => this.#check(this.#request))
     this.#requestToken()
@@ -138,7 +133,7 @@ export class Credentials {
 
   #nextCheckMs(): number {
     const ageMs = this.#clock.nowMs() - this.#acceptedAtMs
-    return this.#dueIn(accessMs.normal - ageMs - leadMs - spreadMs * this.#clock.random())
+    return this.#dueIn(accessMs - ageMs - leadMs - spreadMs * this.#clock.random())
   }
 
   /** Earlier if the token expires. Each further request for its replacement comes after half of the remaining time. */
