@@ -66,6 +66,8 @@ async function socket(token: string, url: string) {
 
 test('[TK10] anonymous callers get only health checks, and the CLI keeps working', async () => {
   for (const path of ['/', '/healthz']) expect(await status('', cluster.url(0) + path)).toBe(200)
+  const home = await fetch(cluster.url(0), { headers: { accept: 'text/html' } })
+  expect(await home.json()).toEqual({ status: 'ready', node: 'n1' })
   for (const url of [
     `${cluster.url(0)}/kv/kv`,
     `${cluster.url(1)}/metrics`,

@@ -255,6 +255,7 @@ export function serve(
     actors: config.isApplication ? actorPorts : undefined,
     cluster,
     statusPage,
+    isPrivate: config.requireToken === true || config.token !== undefined,
     deadlineMs,
     node,
     shop,

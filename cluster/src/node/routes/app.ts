@@ -17,7 +17,7 @@ import { shopRoutes } from './shop.ts'
 import { txRoutes } from './tx.ts'
 
 export interface GatewayOptions
-  extends Pick<Home, 'cluster' | 'statusPage' | 'shop' | 'notReady'>,
+  extends Pick<Home, 'cluster' | 'statusPage' | 'shop' | 'isPrivate' | 'notReady'>,
     Pick<Health, 'restartReason'> {
   readonly node: TransactingNode
   /** Only for the node of an application. */

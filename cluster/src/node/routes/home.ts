@@ -12,6 +12,8 @@ export interface Home extends Pick<Health, 'node' | 'notReady'> {
   readonly statusPage: string | undefined
   /** Whether the node has the shop's services. */
   readonly shop: boolean
+  /** [TK10] The node requires a token, so this route, which needs none, tells no more than `/readyz`. */
+  readonly isPrivate?: boolean
 }
 
 export function homeRoute(home: Home): Route {
@@ -23,7 +25,7 @@ export function homeRoute(home: Home): Route {
     summary: 'Get an overview of the node, with the status code of /readyz',
     result: responses.home,
     answers: {
-      200: 'The node is ready. Browsers receive an HTML page, even if it is not.',
+      200: 'The node is ready. Unless the node requires a token, browsers receive an HTML page, even if it is not.',
       503: 'The node is not ready.',
     },
     page: true,
@@ -31,9 +33,10 @@ export function homeRoute(home: Home): Route {
     handle: c => {
       c.header('Vary', 'Accept')
       const why = home.notReady()
-      if (wantsPage(c)) return c.html(page(home, why, new URL(c.req.url)))
+      if (!home.isPrivate && wantsPage(c)) return c.html(page(home, why, new URL(c.req.url)))
       if (why !== undefined) return unready(c, why)
       const { cluster, node, statusPage } = home
+      if (home.isPrivate) return c.json({ status: 'ready', node: node.node })
       const places = { routes: '/openapi.json', metrics: '/metrics', ...(statusPage ? { statusPage } : {}) }
       return c.json({ status: 'ready', cluster, node: node.node, ...places })
     },

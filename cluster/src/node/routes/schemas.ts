@@ -67,8 +67,13 @@ export const responses = {
   alive: record({ status: status('alive'), node: string }),
   ready: record({ status: status('ready'), node: string }),
   home: record(
-    { status: status('ready'), cluster: string, node: string, routes: string, metrics: string },
-    { statusPage: described(string, 'The URL of the dashboard.') },
+    { status: status('ready'), node: string },
+    {
+      cluster: string,
+      routes: string,
+      metrics: string,
+      statusPage: described(string, 'The URL of the dashboard.'),
+    },
   ),
 } as const
 
