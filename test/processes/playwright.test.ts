@@ -128,9 +128,9 @@ test('[PW6, PW7] env adds to the configuration, and only a beforeAll that would 
       test('after another hook', async ({ request }) => expect(await (await request.get('/')).text()).toBe('config,test,1'))
     })
     test.describe(() => {
-      test.use({ reuseCluster: true })
+      test.extend({}).use({ reuseCluster: true, env: { A: 'group' } })
       test.beforeAll(async ({ request }) => void (await request.get('/')))
-      test('with a shared cluster', async ({ request }) => expect(await (await request.get('/')).text()).toBe('config,test,2'))
+      test('with a shared cluster', async ({ request }) => expect(await (await request.get('/')).text()).toBe('group,test,2'))
     })`,
   )
   const { stdout } = await run(

@@ -46,7 +46,7 @@ class ClusterSlot {
 
 /** `program`: the file of the `synod` command. */
 export function createTest(program: string): ClusterTest {
-  return base.extend<TestFixtures, { _clusterSlot: ClusterSlot }>({
+  const test = base.extend<TestFixtures, { _clusterSlot: ClusterSlot }>({
     app: [undefined, { option: true }],
     nodes: [undefined, { option: true }],
     env: [{}, { option: true }],
@@ -74,7 +74,7 @@ export function createTest(program: string): ClusterTest {
         const { configFile } = info.config
         const cwd = configFile ? dirname(configFile) : process.cwd()
         const startMs = Date.now()
-        // [PW6] Playwright replaces the whole value of an option.
+        // [PW6] For a test object of `mergeTests`, whose `use` replaces the value.
         const configured = (info.project.use as Partial<ClusterOptions>).env
         const launch = { program, args, cwd, env: { ...configured, ...env } }
         const cluster = await _clusterSlot.acquire(launch, reuseCluster)
@@ -91,6 +91,19 @@ export function createTest(program: string): ClusterTest {
     ],
     baseURL: ({ cluster }, use) => use(cluster.url),
   })
+  return mergingEnv(test)
+}
+
+/** [PW6] Playwright replaces the whole value of an option. Only a fixture function receives the value that it overrides. */
+function mergingEnv(test: ClusterTest): ClusterTest {
+  const { use, extend } = test
+  test.use = fixtures => {
+    const added = fixtures.env
+    const isValue = typeof added === 'object' && !Array.isArray(added)
+    use(isValue ? { ...fixtures, env: ({ env }, provide) => provide({ ...env, ...added }) } : fixtures)
+  }
+  test.extend = ((fixtures: never) => mergingEnv(extend(fixtures))) as ClusterTest['extend']
+  return test
 }
 
 /** A test may break its cluster permanently, and still pass. The next test then gets a new one. */
