@@ -54,6 +54,12 @@ export async function openData(
   const stored = hasStore(config.data) ? readLayout(config.data)?.timeline : undefined
   const drill = restore?.isDrill === true || isDrill(config, stored)
   const { data, node, members, later = [] } = config
+  // [HD34] Only the restore pauses the runs.
+  if (drill && hasStore(data) && !stored?.takeover?.isDrill)
+    throw new Failure(
+      `${data} has data that no drill has restored, so a drill there would continue its runs, and end its backups; ` +
+        'nothing was changed. Use an empty data folder for a drill, or remove the drill option',
+    )
   const isAlone = members.length + later.length === 1
   const awaitsContact = mayHaveUnlistedPeers && isAlone
   const mayFound = !hasStore(data) && members.some(({ id }) => id === node)

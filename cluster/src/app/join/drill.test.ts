@@ -101,6 +101,16 @@ test('[HD32, HD33] a drill performs no step until it is resumed, also in a clien
   expect(await resumed.sagas.resumeAll()).toBe(false)
 })
 
+test('[HD34] a drill is refused on the data folder of production, which stays usable', async () => {
+  const { backup, effects, start, expectEffects } = await production()
+  await expect(start('production', { restore: backup, drill: true })).rejects.toThrow(
+    'Use an empty data folder',
+  )
+  expect(effects).toEqual([])
+  await start('production')
+  await expectEffects()
+})
+
 test('[HD32, HD33] the pause of staging follows its backups, and each new copy has its own', async () => {
   const { root, backup, effects, start, expectPaused, expectEffects } = await production()
   const [paused, resumed] = [inFolder(root, 'paused.synod'), inFolder(root, 'resumed.synod')]
