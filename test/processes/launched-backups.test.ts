@@ -11,11 +11,13 @@ const production = {
   backup: { folder: url, momentsMs: 1000, leaseMs: 10_000, handover: true, encryption: false },
 }
 
+const refused = { code: 2, stderr: expect.stringContaining('--real-backups') }
+
 function whenFound(cwd: string, pattern: string): Promise<void> {
   return expect.poll(() => globSync(pattern, { cwd })).not.toEqual([])
 }
 
-test('[LA8] a program with the options of production uses its bucket only with --real-backups', async () => {
+test('[LA8, LA10] a program with the options of production uses its bucket only with --real-backups', async () => {
   const s3 = await startS3Server()
   const options = `...${JSON.stringify(production)}`
   const project = await Project.create({
@@ -34,9 +36,11 @@ test('[LA8] a program with the options of production uses its bucket only with -
   project.write({ options: `server, ${options}, ...optionsFromEnvironment()` })
   await project.run('--nodes', '1', '--fresh', '--real-backups')
   await expect.poll(() => [...s3.objects.keys()]).toContainEqual(expect.stringMatching(/\.synod$/))
+  await project.cli('stop')
+  expect(await project.start()).toMatchObject(refused)
 })
 
-test('[LA9] a standalone cluster needs --real-backups once for its configured location', async () => {
+test('[LA9, LA10] a standalone cluster needs --real-backups once for its configured location', async () => {
   const project = await Project.create()
   const settings = { nodes: 1, shop: false, backup: { folder: 'share' } }
   writeFileSync(join(project.folder, 'cluster.yaml'), JSON.stringify(settings))
@@ -52,6 +56,11 @@ test('[LA9] a standalone cluster needs --real-backups once for its configured lo
   await start('--real-backups')
   await whenFound(project.folder, 'share/*.synod')
   expect(await start()).not.toContain('--real-backups')
+
+  await project.cli('stop')
+  const moved = { ...settings, backup: { folder: 'moved' } }
+  writeFileSync(join(project.folder, 'cluster.yaml'), JSON.stringify(moved))
+  expect(await project.start('--config', 'cluster.yaml')).toMatchObject(refused)
 })
 
 test('[BU140] a start whose members have all lost their data names the backups, and --fresh starts empty', async () => {

@@ -12,6 +12,8 @@ export interface AppFlags {
   readonly port?: number
   readonly config?: string
   readonly restore?: string
+  readonly fresh?: true
+  readonly realBackups?: true
 }
 
 /** Undefined for the shop. Throws `Failure` for flags that do not fit. */
@@ -32,10 +34,14 @@ export function appOf(flags: AppFlags, { data, tls }: ClusterConfig): AppSetting
   if (!existsSync(file)) throw usage(`${file} does not exist; name the main file of the program with --app`)
   if (statSync(file).isDirectory())
     throw usage(`${file} is a folder; name the main file of the program with --app`)
+  if (last?.realBackups && !flags.realBackups && !flags.fresh)
+    throw usage(
+      `the last start of ${data} had --real-backups, and its backups would end without that flag: add it again, or use another --data`,
+    )
   if (flags.app === undefined) printError(`running the application of the last start: ${file}`)
   // Clients know the service by its address, so it moves only when a port is given.
   const servicePort = flags.servicePort ?? (flags.port === undefined ? last?.servicePort : undefined)
-  return { ...app, servicePort }
+  return { ...app, servicePort, realBackups: flags.realBackups }
 }
 
 function usage(message: string): Failure {

@@ -65,8 +65,6 @@ const programHint =
 export interface StartOptions extends DataOptions {
   /** A majority is enough, also for a new cluster. */
   readonly begin?: boolean
-  /** [LA8] The members of an application may use their own `backup` and `restore` options. */
-  readonly realBackups?: boolean
   /** The program of the dashboard, if it is not the usual one. With `false`, no dashboard starts. */
   readonly dashboard?: string | false
   /** Receives each line that the members of an application print. */
@@ -209,12 +207,10 @@ export class Launcher {
   #processOf(id: string, begin?: boolean): NodeProcess {
     const { config, secrets } = this
     const { app } = config
-    const { output, report, realBackups } = this.#options
+    const { output, report } = this.#options
     const layout = (): folder.FolderLayout => this.#layout
     return new NodeProcess(
-      app
-        ? memberSpec(id, { config, app, layout, secrets, begin, realBackups, output, report })
-        : this.#specOf(id, begin),
+      app ? memberSpec(id, { config, app, layout, secrets, begin, output, report }) : this.#specOf(id, begin),
       changed => this.#changed(changed),
       (name, attributes) => this.feed.note(id, name, attributes),
     )

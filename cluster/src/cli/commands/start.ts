@@ -161,7 +161,6 @@ async function act(options: Options, remedy: string): Promise<void> {
   const how: StartOptions = {
     fresh: options.fresh === true,
     begin: options.begin === true,
-    realBackups: options.realBackups === true,
     ...(!options.dashboard && { dashboard: false }),
     restore: hasHead ? restore : await chosen(restore),
     ...(options.config === undefined && { inherit: { tls: options.tls !== false, requireToken: true } }),
@@ -267,18 +266,23 @@ function configOf(options: Options): ClusterConfig {
   new Replacement(config.data).recover()
   const layout = options.config === undefined && options.fresh !== true ? readLayout(config.data) : undefined
   const app = appOf(options, config)
-  const backup = options.realBackups ? config.backup : confinedBackup(config, last.backup?.folder)
+  const backup = options.realBackups ? config.backup : confinedBackup(config, last.backup?.folder, options)
   if (layout === undefined) return { ...config, app, backup }
   return { ...config, app, backup, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
 }
 
-/** [LA9] A deployment keeps the location of its last start, so that a forgotten flag cannot end its backups. */
+/** [LA9, LA10] A deployment keeps the location of its last start, so that a forgotten flag cannot end its backups. */
 function confinedBackup(
   { backup, data }: ClusterConfig,
   lastFolder: string | undefined,
+  { fresh }: Options,
 ): ClusterConfig['backup'] {
   const own = backupFolder(data)
   if (backup === undefined || backup.folder === lastFolder || backup.folder === own) return backup
+  if (lastFolder !== undefined && lastFolder !== own && !fresh)
+    throw new ConfigError([
+      `the backups of ${data} went to ${lastFolder}, and backup.folder is now ${backup.folder}: add --real-backups to confirm that, or use another --data`,
+    ])
   printError(`warning: ${redirectionNotice(backup.folder, own)}`)
   return redirected(backup, own)
 }

@@ -20,7 +20,6 @@ export interface MemberContext {
   layout(): FolderLayout
   readonly secrets: Pick<Secrets, 'files'>
   readonly begin: boolean | undefined
-  readonly realBackups: boolean | undefined
   /** Receives each line of the program's output, after the member's name. */
   readonly output: ((line: string) => void) | undefined
   readonly report: ((line: string) => void) | undefined
@@ -47,8 +46,7 @@ export function memberSpec(id: string, context: MemberContext): NodeSpec {
   }
 }
 
-function settingsOf(id: string, context: MemberContext): MemberSettings {
-  const { config, app, layout, secrets, begin, realBackups } = context
+function settingsOf(id: string, { config, app, layout, secrets, begin }: MemberContext): MemberSettings {
   const { nodes, later } = layout()
   const host = reachable(config.host)
   const portOf = (node: string): number => nodePort(config, [...nodes, ...(later ?? [])].indexOf(node))
@@ -70,7 +68,7 @@ function settingsOf(id: string, context: MemberContext): MemberSettings {
     listen: { host, port: portOf(id) },
     service: serviceUrl(config),
     hasFaults: config.faults,
-    backups: realBackups ? undefined : backupFolder(config.data),
+    backups: app.realBackups ? undefined : backupFolder(config.data),
     logFile: join(data, outputLog),
   }
 }
