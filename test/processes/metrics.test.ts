@@ -65,6 +65,9 @@ async function applicationMetrics() {
   const orders = await startOrders(1, { actors: [Guest] })
   try {
     await orders.park('7')
+    // With a refund that succeeds, the next order fails instead of parking.
+    orders.service.error = ''
+    await orders.park('8')
     const { url, token } = orders
     const scrape = async () =>
       (await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${token}` } })).text()

@@ -56,7 +56,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ),
     gauge(
       'synod_sagas_recently_failed',
-      '1 if a run has failed in the last hour, and was neither restarted nor deleted',
+      '1 if a run has failed in the last hour',
       Array.from(new Set(failedTypes), type => ({ labels: { type }, value: 1 })),
     ),
     ...workerMetrics(wiring),
@@ -95,12 +95,12 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ),
     gauge(
       'synod_app_failed_run_bytes',
-      'Size of the failed runs that count towards maxFailedBytes',
+      'Size of the failed runs that count towards the limit',
       perGroup(group => group.records.bytesIn('failures')),
     ),
     counter(
       'synod_app_failed_runs_expired_total',
-      'Failed runs that expired early because of maxFailedBytes',
+      'Failed runs that expired early',
       retention.counters.expiredEarly.failures,
     ),
   ]
