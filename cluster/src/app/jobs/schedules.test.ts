@@ -34,7 +34,7 @@ test.each([
     cluster.deploy(Job)
     const { app } = cluster
     await app.schedules.set(Job, { cron: '20 * * * * *', args: { note: 'scheduled' } })
-    const key = `schedule-${new Date((await app.schedules.status(Job)).nextAt).toISOString()}`
+    const key = `schedule-${new Date((await app.schedules.status(Job))?.nextAt ?? 0).toISOString()}`
     await app.run(Job, key, { note })
     await cluster.until(async () => (await app.schedules.status(Job))?.lastKey === key)
     const states = (await app.sagas.list()).runs.map(({ state }) => state)
