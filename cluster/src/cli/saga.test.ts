@@ -79,7 +79,7 @@ describe('with a real application', () => {
         'synod_sagas_stuck{type="orders"} 25',
         'synod_sagas_parked_total{type="orders"} 25',
         'synod_app_idempotency_keys{group="app.0"} 26',
-        'synod_app_idempotency_max_keys{group="app.0"} 100000000',
+        'synod_app_idempotency_max_keys{group="app.0"} 140000000',
       ]),
     )
   })
