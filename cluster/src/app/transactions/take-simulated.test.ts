@@ -26,13 +26,13 @@ async function surely<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /** There are as many callers as couriers, and each has one at most. So one is free whenever somebody asks. */
-async function deliver(app: App) {
+async function deliver(app: App, options: { validate?: boolean }) {
   await Promise.all(couriers.map(key => surely(() => app.get(Courier, key).start({ zone: 'north' }))))
   const caller = async (name: string) => {
     for (let round = 0; round < rounds; round++) {
       const order = `${name}/${round}`
       const take = app.transaction(async tx => {
-        const courier = await tx.take(Courier, 'free', 'north')
+        const courier = await tx.take(Courier, 'free', 'north', options)
         await courier?.assign({ order })
         return courier?.key ?? 'nobody'
       })
@@ -51,7 +51,8 @@ async function allAreFree(app: App) {
   expect(await app.find(Courier, 'free', 'north')).toHaveLength(couriers.length)
 }
 
-const play = (seeds: number) => simulate({ actors: [Courier], seeds }, deliver, allAreFree)
+const play = (seeds: number, options = {}) =>
+  simulate({ actors: [Courier], seeds }, app => deliver(app, options), allAreFree)
 
 describe('couriers who are taken under faults', () => {
   afterEach(() => {
@@ -87,6 +88,7 @@ describe('couriers who are taken under faults', () => {
     ],
   ])('[AP51] [AP53] break these promises if %s', async (_, plant) => {
     plant()
-    await expect(play(50)).rejects.toThrow(/^seed .*: expected/)
+    // The query that validates an empty take would find the actor that its search has missed.
+    await expect(play(50, { validate: false })).rejects.toThrow(/^seed .*: expected/)
   })
 })
