@@ -1,6 +1,7 @@
 import { valueAt } from '@synod/actors'
 import { encode } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
+import { clockJumpKeys } from '../app/model/schedules/clock-jumps.ts'
 import { Bank, total } from '../backup/bank.fixture.ts'
 import { collect } from '../backup/collect.ts'
 import type { BackupFrame, Begin } from '../backup/format.ts'
@@ -90,4 +91,17 @@ test('[XP7] buffered signals and erasures are counted, without the names of tena
     ],
   })
   expect(JSON.stringify(header)).not.toContain('acme')
+})
+
+test('[WT29] the end of a delay is converted with the clock jumps of its own group', async () => {
+  const groupWith = async (rows: Record<string, unknown>) =>
+    loadGroupStates(streamOf(applicationBackupOf(rows)))
+  const value = { state: {}, timers: { end: 1 }, steady: { end: 5_000 } }
+  const first = await groupWith({ [clockJumpKeys[0] as string]: 70_000, 'a/carts': value })
+  const second = await groupWith({ 'b/carts': value })
+  const groups = new Map(
+    [...first.groups.values(), ...second.groups.values()].map((copy, at) => [`app.${at}`, copy]),
+  )
+  const rows = (await toArray(exportLines({ ...first, groups }))).filter(line => line.type === 'row')
+  expect(rows.map(row => row.value)).toMatchObject([{ steady: { end: 75_000 } }, { steady: { end: 5_000 } }])
 })

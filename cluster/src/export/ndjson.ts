@@ -9,7 +9,7 @@ import { isMarkerKey, parseEntryKey } from '../app/model/collections/format.ts'
 import { isErasureKey } from '../app/model/erasure/marker-format.ts'
 import { internalTypes } from '../app/model/internal-types.ts'
 import { isJournalState } from '../app/model/sagas/journal-format.ts'
-import { clockJumpKeys, clockJumpsIn } from '../app/model/schedules/clock-jumps.ts'
+import { clockJumpKeys } from '../app/model/schedules/clock-jumps.ts'
 import { tag } from '../app/model/values/tags.ts'
 import { salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
@@ -76,9 +76,8 @@ export async function* exportLines(
   const header = headerOf(copies, options)
   yield header
   const isWorkflowEntry = workflowEntryFilter(copies)
-  const jumpsMs = isApplication(copies) ? clockJumpsIn(key => valueIn(copies, actorKeyspace, key)) : 0
   let rows = 0
-  for (const { keyspace, key, value, version, clockMs } of rowsIn(copies, header.keyspaces)) {
+  for (const { keyspace, key, value, version, clockMs, jumpsMs } of rowsIn(copies, header.keyspaces)) {
     if (isCheckpointKey(key)) continue
     const actor = hasActors && keyspace === actorKeyspace ? actorNameOf(key) : undefined
     if (

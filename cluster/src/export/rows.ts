@@ -1,20 +1,33 @@
 /** Reads the rows of a backup (SPEC.md, XP1 and XP4). */
+import { clockJumpsIn } from '../app/model/schedules/clock-jumps.ts'
 import type { GroupStates, Keys } from '../backup/group-states.ts'
 
 export type Row = Keys[number] & {
   readonly keyspace: string
   /** [XP6] The clock of the row's group. */
   readonly clockMs?: number | undefined
+  /** [WT29] The clock jumps that the row's group has recorded. */
+  readonly jumpsMs?: number | undefined
 }
 
 /** Every row of these keyspaces once, group by group. */
 export function* rowsIn({ groups, keys }: GroupStates, keyspaces: readonly string[]): Generator<Row> {
   for (const keyspace of keyspaces) {
     for (const { store, position } of groups.values()) {
+      const jumpsMs = clockJumpsIn(
+        key => (store.table('v').get(`${keyspace}/${key}`) as Row | undefined)?.value,
+      )
       // `0` is the character after `/`.
       for (const [item, stored] of store.table('v').scan(`${keyspace}/`, `${keyspace}0`)) {
         const { value, version } = stored as Pick<Row, 'value' | 'version'>
-        yield { keyspace, key: item.slice(keyspace.length + 1), value, version, clockMs: position.timeMs }
+        yield {
+          keyspace,
+          key: item.slice(keyspace.length + 1),
+          value,
+          version,
+          clockMs: position.timeMs,
+          jumpsMs,
+        }
       }
     }
     for (const entry of keys.get(keyspace) ?? []) yield { keyspace, ...entry }
