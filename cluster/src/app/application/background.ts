@@ -95,6 +95,8 @@ export class BackgroundWork {
   readonly #memberWorkers: MemberWorkers
   /** A turn of the node can start a poll. In `simulate`, a turn lacks the virtual clock that steps need. */
   readonly #context = detached(currentContext)
+  /** The groups that this member has, and whether it acts as their leader. */
+  readonly #leads = new Map<Group, () => boolean>()
   #hasStarted = false
 
   constructor(ports: BackgroundPorts) {
@@ -134,6 +136,7 @@ export class BackgroundWork {
       return deletion ?? this.#fireOrOffer(group, row)
     }
     const leads = (): boolean => mayLead && replica.leads && !this.#isFenced
+    this.#leads.set(group, leads)
     const dispatch = this.#dispatch(group, leads)
     followActiveRuns(group, {
       leads,
@@ -224,7 +227,7 @@ export class BackgroundWork {
         return
       sweptMs = environment.nowMs()
       exchange.tick()
-      if (leads()) this.#recordClockJumps(group)
+      if (leads()) void this.#recordClockJumps(group)
       // A member polls only while there is ready work, but its limits apply only while it publishes them.
       this.#publishQueues()
       const lanes = (leads() && feed.runs?.lanes()) || []
@@ -239,11 +242,16 @@ export class BackgroundWork {
     }
   }
 
-  #recordClockJumps(group: Group): void {
+  /** [WT28] A jump since the last sweep must not count as downtime. */
+  async leave(): Promise<void> {
+    await Promise.all(Array.from(this.#leads, ([group, leads]) => leads() && this.#recordClockJumps(group)))
+  }
+
+  async #recordClockJumps(group: Group): Promise<void> {
     const { store, groups, log } = this.#ports
     const writes = clockJumpWrites(group, groups)
     if (writes.length === 0) return
-    store
+    await store
       .commit(writes, { dueAt: store.environment.nowMs() + sweepIntervalMs })
       .catch((error: unknown) => log('debug', `a clock jump will be recorded again: ${messageOf(error)}`))
   }

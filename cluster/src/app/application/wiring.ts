@@ -185,6 +185,7 @@ export class Wiring {
   readonly points: ReadPoints['all']
   readonly listPorts: ListPorts
   readonly #leases: LeasedJobs
+  readonly #background: BackgroundWork
   readonly #responder: ResponderPorts
   readonly #transactions: TransactionPorts
   readonly freshness: Freshness
@@ -465,6 +466,7 @@ export class Wiring {
       begin: () => this.#begin(),
       transact: body => this.transact(body),
     })
+    this.#background = background
     this.unserved = background.unserved
     const announcer =
       ports.process &&
@@ -694,9 +696,10 @@ export class Wiring {
     this.hasEnded = true
     const drained = this.engine.drain()
     if (drained !== undefined) await drained
+    const recorded = this.#background.leave()
     for (const { feed } of this.groups.all) feed.end()
     const ended = this.calls.end()
-    await Promise.all([this.#leases.leave(), this.engine.leave()])
+    await Promise.all([this.#leases.leave(), this.engine.leave(), recorded])
     await ended
     this.stats?.flush()
     await this.drops.end()

@@ -1,9 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { Application } from '../application/application.ts'
 import { join } from '../join/join.ts'
-import { clockJumpKeys } from '../model/schedules/clock-jumps.ts'
 import { day, Ledger, Plan, plans } from './plans.fixture.ts'
 
 function newFolder(): string {
@@ -20,7 +18,7 @@ function setDate(date: string): void {
   vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(aheadMs + performance.now()))
 }
 
-test('[WT27, WT28] the first call after a restart sees the downtime, but not an earlier jump', async () => {
+test('[WT27, WT28] the first call after a restart sees the downtime, but not a jump just before the stop', async () => {
   const options = { ...plans, data: newFolder(), deadlineMs: 60_000 }
   setDate('2030-01-01')
   const first = await join(options)
@@ -28,8 +26,6 @@ test('[WT27, WT28] the first call after a restart sees the downtime, but not an 
   await first.get(Plan, 'short').set(['note', day])
   await first.get(Plan, 'long').set(['note', 10 * day])
   setDate('2030-06-01')
-  const { feed } = (first as unknown as Application).wiring.groups.all[0]
-  await expect.poll(() => feed.kept(clockJumpKeys[0] as string)?.row).toBeDefined()
   await first.leave()
 
   setDate('2030-06-03')

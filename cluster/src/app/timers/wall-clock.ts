@@ -19,6 +19,7 @@ export class WallClock {
   #localAheadMs: number | undefined
   #aheadMs = 0
   #isFromPeers = false
+  #isAlone = false
   #refreshAtMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: WallClockPorts) {
@@ -28,13 +29,16 @@ export class WallClock {
   /** In Unix milliseconds. */
   now(): number {
     const nowMs = this.#ports.monotonicMs()
-    if (nowMs >= this.#refreshAtMs) this.#refresh(nowMs)
+    // A single process may leave right after a jump, which it must record first (WT28).
+    const hasJumped = this.#isAlone && Math.abs(this.#ports.localMs() - nowMs - this.#aheadMs) > jumpMs
+    if (nowMs >= this.#refreshAtMs || hasJumped) this.#refresh(nowMs)
     return nowMs + this.#aheadMs
   }
 
   #refresh(nowMs: number): void {
     const { localMs, monotonicMs, offsetsMs } = this.#ports
     const peers = offsetsMs()
+    this.#isAlone = peers.length === 0
     const offsets = peers.filter(offset => offset !== undefined)
     const localAheadMs = localMs() - monotonicMs()
     const hasJumped = Math.abs(localAheadMs - (this.#localAheadMs ?? localAheadMs)) > jumpMs
