@@ -1,4 +1,5 @@
 /** In how many groups the actors lie, and how data gets from one layout into another. */
+
 import { inspect } from 'node:util'
 import { defaultReplication, type ShardMap } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
@@ -6,6 +7,7 @@ import { readLayout, settingsOf } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { isRow } from '../model/actors/row.ts'
+import type { Journal } from '../model/sagas/journal.ts'
 
 /** Throws a `TypeError` if it is no choice. */
 export function checkReplicas(replicas: unknown): void {
@@ -50,13 +52,18 @@ export function refuseOtherLayout(data: string, map: ShardMap): void {
  * timers are due at the same time as before.
  */
 export function carried(value: Json, laterMs: number, steadyLaterMs = 0): Json {
-  if (!isRow(value) || value.timers === undefined) return value
-  const { timers, steady } = value
-  const shifted = (times: typeof timers, byMs: number): Json =>
+  if (!isRow(value)) return value
+  const { state, timers, steady } = value
+  const journal = (state as { readonly $saga?: Journal } | null)?.$saga
+  const offsetMs = journal?.workflow?.steadyOffsetMs
+  if (timers === undefined && offsetMs === undefined) return value
+  const shifted = (times: NonNullable<typeof timers>, byMs: number): Json =>
     Object.fromEntries(Object.entries(times).map(([name, dueMs]) => [name, dueMs + byMs]))
+  const workflow = offsetMs !== undefined && { ...journal?.workflow, steadyOffsetMs: offsetMs - laterMs }
   return {
     ...(value as object),
-    timers: shifted(timers, laterMs),
+    ...(workflow && { state: { ...(state as object), $saga: { ...journal, workflow } as unknown as Json } }),
+    ...(timers && { timers: shifted(timers, laterMs) }),
     ...(steady && { steady: shifted(steady, steadyLaterMs) }),
   }
 }

@@ -3,6 +3,7 @@
 import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { rowKey } from '../model/actors/keys.ts'
+import type { ClusterTime } from '../model/environment.ts'
 import {
   CapacityExceeded,
   type IdempotencyLimits,
@@ -49,12 +50,16 @@ export class Retention implements RecordSettings {
     }
   }
 
+  now(type: string, key: string): ClusterTime {
+    return this.#ports.groups.of(rowKey(type, key)).now()
+  }
+
   nowMs(type: string, key: string): number {
-    return Math.floor(this.#ports.groups.of(rowKey(type, key)).now().earliestMs)
+    return Math.floor(this.now(type, key).earliestMs)
   }
 
   wallMs(type: string, key: string): number | undefined {
-    const { wallMs } = this.#ports.groups.of(rowKey(type, key)).now()
+    const { wallMs } = this.now(type, key)
     return Number.isFinite(wallMs) ? Math.floor(wallMs) : undefined
   }
 

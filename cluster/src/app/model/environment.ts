@@ -1,9 +1,11 @@
 /** What a host provides to the library: clocks, timers, randomness, and the nodes that accept requests. */
+
 import type { Answer } from '@synod/runtime/host'
 import type { Address } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { FenceView } from '../../node/fence.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
+import { jumpToleranceMs } from './schedules/clock-jumps.ts'
 
 export interface Environment {
   /** Monotonic, with an arbitrary origin. */
@@ -102,10 +104,11 @@ export interface ClusterTime {
   readonly steadyOffsetMs?: number | undefined
 }
 
-/** [WT28] The wall clock minus the steady clock. */
+/** [WT28] The wall clock minus the steady clock. It is exactly 0 until a clock has jumped, so that nothing needs to store it. */
 export function jumpsOf(now: ClusterTime | undefined): number | undefined {
   if (now?.steadyOffsetMs === undefined) return undefined
-  return Math.round(now.wallMs - now.earliestMs - now.steadyOffsetMs)
+  const jumpsMs = Math.round(now.wallMs - now.earliestMs - now.steadyOffsetMs)
+  return Math.abs(jumpsMs) > jumpToleranceMs / 4 ? jumpsMs : 0
 }
 
 /** Why the nodes lack the capacity for a change, if they do. `growth`: its class in ../../node/capacity/growth.ts. */

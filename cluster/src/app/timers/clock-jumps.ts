@@ -3,10 +3,7 @@ import type { Operation } from '@synod/actors'
 import type { Group, Groups } from '../groups/groups.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { jumpsOf } from '../model/environment.ts'
-import { clockJumpKeys, clockJumpsIn } from '../model/schedules/clock-jumps.ts'
-
-/** A smaller difference may be an error of measurement. It adds up until it is recorded. */
-const toleranceMs = 1_000
+import { clockJumpKeys, clockJumpsIn, jumpToleranceMs } from '../model/schedules/clock-jumps.ts'
 
 /** For the leader. Returns no operations while the record is current. */
 export function clockJumpWrites(group: Group, groups: Groups): Operation[] {
@@ -16,6 +13,6 @@ export function clockJumpWrites(group: Group, groups: Groups): Operation[] {
   if (value === undefined) return []
   const changeMs = value - clockJumpsIn(key => feed.kept(key)?.row, keys.slice(0, 1))
   // The earlier of two clocks counts (WT2), so one slow clock looks like a jump back while another member is away.
-  const hasJumped = changeMs > toleranceMs || (changeMs < -toleranceMs && feed.hearsAllClocks)
+  const hasJumped = changeMs > jumpToleranceMs || (changeMs < -jumpToleranceMs && feed.hearsAllClocks)
   return hasJumped ? keys.map(key => ({ op: 'put', keyspace, key, value })) : []
 }

@@ -1,5 +1,7 @@
 import { epochMs, seededRandom } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
+import { carried } from '../groups/layout.ts'
+import { RetryAfter, workflow } from '../index.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { job } from '../model/jobs/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
@@ -165,4 +167,87 @@ test('[WT27] the deadline of a run includes downtime, and its lease and its rete
     },
     { runs: [Task, Wait] },
   )
+})
+
+test.each([day, -day])('[WT30] a jump of %i ms moves no delay of a workflow, and downtime counts', jumpMs => {
+  const ended: string[] = []
+  let attempts = 0
+  const Flow = workflow({
+    type: 'flows',
+    async run(ctx, { kind }: { kind: string }) {
+      if (kind === 'sleep') await ctx.sleep(hour)
+      else if (kind === 'receive') await ctx.receive('never', { timeoutMs: hour })
+      else if (kind === 'backoff')
+        await ctx.step('call', () => {
+          if (attempts++ === 0) throw new RetryAfter(hour)
+        })
+      else if (kind === 'beside a date')
+        await ctx.race([ctx.sleep(hour), ctx.sleep({ at: ctx.now() + 9 * day })])
+      else if (kind === 'after a signal') await ctx.receive('poke').then(() => ctx.sleep(hour))
+      else {
+        const end = ctx.sleep(hour).then(() => 'end')
+        while ((await ctx.race([end, ctx.receive('poke')])) !== 'end') await ctx.step('work', () => 0)
+      }
+      await ctx.step('end', () => void ended.push(kind))
+    },
+  })
+  const kinds = ['after a signal', 'backoff', 'beside a date', 'race', 'receive', 'sleep']
+  return play(
+    async world => {
+      const { app, jump } = world
+      // The total of the jumps is not 0 when the runs begin.
+      await jump(3 * day, 3_000)
+      for (const kind of kinds) await app.start(Flow, { kind }, { key: kind })
+      await jump(0)
+      await jump(jumpMs, 3_000)
+      for (const kind of ['race', 'after a signal', 'beside a date'])
+        await app.transaction(tx => tx.signal(Flow, kind, 'poke'))
+      await jump(0)
+      await outage(world, hour - 60_000)
+      expect(ended).toEqual([])
+      await jump(0, 70_000)
+      const isPostponed = (kind: string): boolean => jumpMs < 0 && kind === 'beside a date'
+      expect(ended.toSorted()).toEqual(kinds.filter(kind => !isPostponed(kind)))
+    },
+    { runs: [Flow] },
+  )
+})
+
+test('[WT30] a jump that passes the date of a workflow ends that wait, but not an earlier delay', () => {
+  const Flow = workflow({
+    type: 'flows',
+    run: ctx =>
+      ctx.race([ctx.sleep(hour).then(() => 'delay'), ctx.sleep({ at: ctx.now() + day }).then(() => 'date')]),
+  })
+  return play(
+    async ({ app, jump }) => {
+      const handle = await app.start(Flow, {})
+      await jump(0)
+      await jump(2 * day)
+      expect(await handle.result()).toBe('date')
+    },
+    { runs: [Flow] },
+  )
+})
+
+test('[WT30] a restart with a slow clock, which is then corrected, postpones no sleep', () => {
+  const Flow = workflow({ type: 'flows', run: ctx => ctx.sleep(20_000) })
+  return play(
+    async world => {
+      const { app, jump } = world
+      await app.start(Flow, {}, { key: 'a' })
+      await jump(0)
+      await outage(world, -400 * day)
+      await jump(400 * day, 5_000)
+      expect(await app.sagas.status(Flow, 'a')).toMatchObject({ state: 'waiting' })
+      await jump(0, 20_000)
+      expect(await app.sagas.status(Flow, 'a')).toMatchObject({ state: 'completed' })
+    },
+    { runs: [Flow] },
+  )
+})
+
+test('[WT30, AP75] the offset that a workflow has seen follows it into a group with another clock', () => {
+  const rowWith = (steadyOffsetMs: number) => ({ state: { $saga: { workflow: { steadyOffsetMs } } } })
+  expect(carried(rowWith(5_000), 2_000)).toEqual(rowWith(3_000))
 })

@@ -47,6 +47,12 @@ export type Report =
 /** With one more entry of the largest size, a batch stays within the limits of a method (CO9). */
 const batchLimits = { entries: 400, bytes: 500_000, children: 64 } as const
 
+/** The cluster's wall clock, and how far it has jumped in total (WT28). */
+export interface BatchTime {
+  readonly nowMs: number
+  readonly jumpsMs?: number | undefined
+}
+
 export class Batch {
   /** The journal after the actions so far. */
   readonly view: Run
@@ -68,17 +74,25 @@ export class Batch {
   readonly #run: Run
   readonly #prefersSignals: boolean
   readonly #nowMs: number
+  readonly #jumpsMs: number | undefined
   readonly #pacing: Pacing | undefined
   #rows = 0
 
   /** With `prefersSignals`, stored signals reach the function before timers, steps and children that ended earlier. */
-  constructor(run: Run, replay: Replay, nowMs: number, prefersSignals = false, pacing?: Pacing) {
+  constructor(
+    run: Run,
+    replay: Replay,
+    { nowMs, jumpsMs }: BatchTime,
+    prefersSignals = false,
+    pacing?: Pacing,
+  ) {
     this.#pacing = pacing
     this.view = copyJournal(run)
     this.#replay = replay
     this.#run = run
     this.#prefersSignals = prefersSignals
     this.#nowMs = nowMs
+    this.#jumpsMs = jumpsMs
   }
 
   get event(): Advance {
@@ -225,6 +239,7 @@ export class Batch {
       ...operation,
       ...result,
       closedMs: this.#nowMs,
+      jumpsMs: this.#jumpsMs || undefined,
       requestedAt,
       id,
       undoes,
@@ -423,24 +438,29 @@ export class Batch {
       .sort((a, b) => a[1] - b[1])) {
       if (!this.isForward || this.isFull || this.#isEnding) return
       if (open.size >= workflowLimits.openOperations / (atMs < Math.min(...open.values()) ? 1 : 2)) return
-      this.add({ type: 'open', operation: { name, kind: 'wait', state: 'waiting', atMs } })
+      const jumpsMs = this.#jumpsAtRequest(this.#replay.pending.get(name) as Pending<'wait'>)
+      this.add({ type: 'open', operation: { name, kind: 'wait', state: 'waiting', atMs, jumpsMs } })
       open.set(name, atMs)
     }
+  }
+
+  /** [WT30] For a wait whose delay counts from `requestedMs`. */
+  #jumpsAtRequest({ delayMs, requestedMs, requestedSteadyMs }: Pending<'wait'>): number | undefined {
+    if (delayMs === undefined || this.#jumpsMs === undefined) return undefined
+    const { beganMs, beganJumpsMs = 0 } = this.#run.workflow
+    const beganSteadyMs = this.#replay.beganMs - (beganMs === undefined ? this.#jumpsMs : beganJumpsMs)
+    return requestedMs - Math.max(beganSteadyMs, requestedSteadyMs)
   }
 
   #operationFor(name: string, request: Pending<'call' | 'wait' | 'child'>): Operation {
     if (request.kind === 'wait') {
       const { accepts, delayMs, atMs, settle, requestedMs, branch } = request
       // A `receive` that opens again must not restart its timeout.
-      const fromMs =
-        branch || this.#replay.promises.isAwaitedAgain(settle.promise) ? requestedMs : this.#nowMs
-      return {
-        name,
-        kind: 'wait',
-        state: 'waiting',
-        accepts,
-        atMs: delayMs === undefined ? atMs : fromMs + delayMs,
-      }
+      const mayReopen = branch || this.#replay.promises.isAwaitedAgain(settle.promise)
+      const wait = { name, kind: 'wait', state: 'waiting', accepts, atMs } as const
+      if (delayMs === undefined) return wait
+      if (mayReopen) return { ...wait, atMs: requestedMs + delayMs, jumpsMs: this.#jumpsAtRequest(request) }
+      return { ...wait, atMs: this.#nowMs + delayMs, jumpsMs: this.#jumpsMs }
     }
     const { generation, earlierStarts } = this.#replay.earlier.nextAttempt(name)
     if (request.kind === 'child') {

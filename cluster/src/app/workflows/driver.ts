@@ -15,7 +15,13 @@ import {
 import type { SagaEvent } from '../model/sagas/events.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
-import { isCompleted, nextDateMs, type Operation, workflowLimits } from '../model/workflows/state.ts'
+import {
+  isCompleted,
+  jumpsFor,
+  nextDateMs,
+  type Operation,
+  workflowLimits,
+} from '../model/workflows/state.ts'
 import { bodyOf, isCancelling, isStopping } from '../model/workflows/transitions.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { isInterruption } from '../sagas/attempts.ts'
@@ -24,7 +30,7 @@ import type { JournalStore, SagaName } from '../sagas/journal-store.ts'
 import type { LeaseScope } from '../sagas/planner.ts'
 import type { SagaRequests } from '../sagas/requests.ts'
 import type { Drafts } from '../transactions/drafts.ts'
-import { Batch } from './batch.ts'
+import { Batch, type BatchTime } from './batch.ts'
 import { requirePayload } from './context.ts'
 import type { WorkflowPlanner } from './planner.ts'
 import type { Pending, Replay, Run } from './replay.ts'
@@ -126,7 +132,7 @@ export class Driver {
     this.#calls.update(replay)
     const run = this.#run
     const pace = new Pace(this.#ports.pacer.functions)
-    const batch = new Batch(run, replay, this.#ports.wallMs(this.#name), this.#prefersSignals, pace)
+    const batch = new Batch(run, replay, this.#time, this.#prefersSignals, pace)
     this.#planner.retain(undefined)
     try {
       await batch.absorb(this.#calls.reports)
@@ -307,7 +313,7 @@ export class Driver {
       )
       // A body that has timed out may still return.
       if (own !== attemptCount) throw new Fenced('the attempt is over')
-      const batch = new Batch(run, replay, this.#ports.wallMs(this.#name))
+      const batch = new Batch(run, replay, this.#time)
       const entry = batch.record({ ...operation, undo: request.undo && 'change' }, { state: 'done', result })
       last = { batch, after: undefined }
       if (before.entries !== undefined) {
@@ -336,7 +342,7 @@ export class Driver {
         return
       }
       await rewind()
-      const batch = new Batch(run, replay, this.#ports.wallMs(this.#name))
+      const batch = new Batch(run, replay, this.#time)
       batch.record(operation, { state: 'rejected', thrown: storedError(error) })
       last = { batch, after: undefined }
       await client.commit(this.#eventsOf(batch))
@@ -367,6 +373,14 @@ export class Driver {
     batch.add({ type: 'cancelledChildren' })
   }
 
+  get #time(): BatchTime {
+    const { journals, wallMs } = this.#ports
+    return {
+      nowMs: wallMs(this.#name),
+      jumpsMs: jumpsFor(this.#run.workflow, journals.locate(this.#name).group.now()),
+    }
+  }
+
   /** Waits for a running call, or for a change of the journal. */
   async #idle(): Promise<void> {
     const { client, attempts } = this.#scope
@@ -374,10 +388,10 @@ export class Driver {
     const { workflow } = this.#run
     if (workflow.open.some(({ isRunning }) => !isRunning))
       this.#unfollow ??= journals.follow(this.#name, attempts.ports.onError)
-    const dateMs = nextDateMs(workflow)
+    const dateMs = nextDateMs(workflow, this.#time.jumpsMs)
     await client.wait(environment.nowMs() + Math.max(minDateWaitMs, dateMs - wallMs(this.#name)))
     // An empty commit fires the due timers.
-    if (nextDateMs(this.#run.workflow) <= wallMs(this.#name)) await client.commit([])
+    if (nextDateMs(this.#run.workflow, this.#time.jumpsMs) <= wallMs(this.#name)) await client.commit([])
   }
 }
 

@@ -635,6 +635,6 @@ test.each([
   await replay.deliver({ name: 'sleep#1', kind: 'wait', state: 'done', closedMs: 1 })
   for (const result of consumed) await replay.deliver({ ...received, name: 'event#1', result, closedMs: 2 })
   replay.checkOpen(open)
-  await new Batch(run, replay, 3).plan(false)
+  await new Batch(run, replay, { nowMs: 3 }).plan(false)
   expect([replay.problem, replay.ending]).toEqual([undefined, { type: 'complete', result: 'yes' }])
 })

@@ -48,6 +48,8 @@ export type Pending<Kind = Request['kind']> = Extract<Request, { readonly kind: 
     readonly origin: Origin
     /** `ctx.now()` at the request. */
     readonly requestedMs: number
+    /** [WT30] The same by the steady clock. Negative infinity before the first entry. */
+    readonly requestedSteadyMs: number
     readonly followsClockRead: boolean
     readonly settle: PromiseWithResolvers<unknown>
     readonly requestedAt: number
@@ -134,6 +136,7 @@ export class Replay {
   /** The outcomes of shielded operations that arrived between the function's error and its cleanup. */
   readonly #withheld: (readonly [HistoryEntry, Pending])[] = []
   #nowMs: number
+  #steadyMs = Number.NEGATIVE_INFINITY
   #undoing: ReadonlySet<string> = new Set()
   /** The requests that never start, because they followed the function's return, or the loss of their branch. */
   readonly #ignored = new Map<string, Pending>()
@@ -251,6 +254,7 @@ export class Replay {
       sequence: this.#requests++,
       branch: this.promises.branch,
       requestedMs: this.#nowMs,
+      requestedSteadyMs: this.#steadyMs,
       followsClockRead: this.#hasReadClock && this.#isChecked,
       origin: {},
       handles: this.#handles,
@@ -345,7 +349,7 @@ export class Replay {
     this.compensable.onEntry(entry, index, request)
     if (request === undefined) return
     this.#forget(name)
-    this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
+    this.#advanceClock(entry)
     // The function gets `Cancelled` instead of such an outcome, even if a deployment has shielded the operation since.
     if (entry.isCancelled || (entry.resultError !== undefined && this.#parksWithoutResult(entry)))
       return void this.#unsettled.set(name, { ...request, cancellable: true })
@@ -445,12 +449,17 @@ export class Replay {
     return this.#unwindsOnCancel && this.#cleanup === undefined && this.#unsettled.size > 0
   }
 
+  #advanceClock({ closedMs, jumpsMs = 0 }: HistoryEntry): void {
+    this.#nowMs = Math.max(this.#nowMs, closedMs)
+    this.#steadyMs = Math.max(this.#steadyMs, closedMs - jumpsMs)
+  }
+
   /** Rejects the operations that the function is waiting for, unless they are shielded (WF20). */
   async #cancel(entry: HistoryEntry): Promise<void> {
     // A cancellation is the alternative to a confirmation.
     this.#dismissConfirmation()
     this.#cleanup = new Cleanup(entry.thrown?.message, this.position, this.#awaitedSignals, this.promises)
-    this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
+    this.#advanceClock(entry)
     this.#matcher?.onShown(entry)
     await this.#interrupt(this.#cleanup, [...this.#unsettled.values()])
     for (const outcome of this.#withheld.splice(0)) await this.#show(...outcome)

@@ -31,7 +31,7 @@ export async function planTurn(
   const replay = await Replay.start(saga, 'key', run, 0)
   for (const entry of history) await replay.deliver(entry)
   replay.checkOpen(run.workflow.open)
-  const batch = new Batch(run, replay, 0, prefersSignals)
+  const batch = new Batch(run, replay, { nowMs: 0 }, prefersSignals)
   const { workflow } = batch.view
   const complete = async (mayStartChildren: boolean): Promise<void> => {
     await batch.plan(mayStartChildren)

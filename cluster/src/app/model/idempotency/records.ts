@@ -3,6 +3,7 @@
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { DefiniteError, SynodError } from '../../../client/errors.ts'
+import type { ClusterTime } from '../environment.ts'
 
 export const onceType = 'synod.once'
 /** Follows the user in the keys of the records that the mutations of browsers store. */
@@ -74,6 +75,8 @@ export interface RecordSettings {
   nowMs(type: string, key: string): number
   /** The cluster's wall clock. Undefined while it is unknown. */
   wallMs(type: string, key: string): number | undefined
+  /** All clocks of the record's group. */
+  now(type: string, key: string): ClusterTime
   /** [QU4] The same in microseconds, but higher than in the previous call. */
   order(wallMs: number): number
 }

@@ -1,5 +1,6 @@
 /** The inputs and effects of the saga state machine (transitions.ts). */
 import type { Json } from '@synod/runtime/protocol'
+import type { ClusterTime } from '../environment.ts'
 import type { Period } from '../idempotency/records.ts'
 import type { Advance, ChildEnded, HistoryEntry, StreamEntry } from '../workflows/state.ts'
 import type { Parent, RunRetention, Signal, StepSpec, Task } from './journal.ts'
@@ -185,7 +186,9 @@ export interface SagaEffects {
   retain(period: Period): void
   /** The cluster's wall clock. Previews and models have none. */
   readonly wallMs?: number | undefined
-  /** The same in microseconds. Each call in a process returns a higher number. */
+  /** All clocks of the run's group. Only for a workflow (WT30). */
+  readonly now?: ClusterTime | undefined
+  /** The wall clock in microseconds. Each call in a process returns a higher number. */
   order?(): number
   /** The collections of a workflow. */
   readonly history?: { append(entry: HistoryEntry): unknown; clear(): void } | undefined

@@ -132,6 +132,7 @@ export function journalActor(
       cancelTimer: name => cancelTimer(timerNames[name]),
       retain: period => retain(state, { timer }, period, settings),
       wallMs,
+      now: hasHistory ? settings.now(type, key) : undefined,
       order: () => settings.order(wallMs ?? 0),
       history: history && journal && bufferedHistory(journal, history),
       stream,

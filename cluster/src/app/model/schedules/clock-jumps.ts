@@ -8,6 +8,9 @@ export const clockJumpKeys: readonly string[] = Array.from(
   digit => `${digit}0000000~clock/#jumps`,
 )
 
+/** A smaller difference between two totals may be an error of measurement. */
+export const jumpToleranceMs = 1_000
+
 export function clockJumpsIn(read: (key: string) => unknown, keys = clockJumpKeys): number {
   return keys.map(read).find(value => typeof value === 'number') ?? 0
 }

@@ -1,6 +1,8 @@
 import type { Json } from '@synod/runtime/protocol'
+import { type ClusterTime, jumpsOf } from '../environment.ts'
 import type { Failed } from '../sagas/events.ts'
 import { type SagaFailure, type StepRecord, sagaLimits } from '../sagas/journal.ts'
+import { jumpToleranceMs } from '../schedules/clock-jumps.ts'
 import { storedSizeOf } from '../values/tags.ts'
 
 /** The first five keep a journal within the size of a row. */
@@ -45,6 +47,8 @@ export interface StoredError {
 
 /** Its `name` is its ID, like `model#3`. `atMs` ends a sleep, a receive, or the backoff of a call. */
 export interface Operation extends StepRecord {
+  /** [WT30] Set if `atMs` ends a delay: the total of the clock jumps to which that date refers. */
+  jumpsMs?: number | undefined
   /** A receive takes the first signal with one of these names. */
   readonly accepts?: readonly string[] | undefined
   /** The name of the signal in `result`. */
@@ -94,6 +98,8 @@ export interface HistoryEntry extends Operation {
   readonly thrown?: StoredError | undefined
   /** `ctx.now()` after this entry. */
   readonly closedMs: number
+  /** [WT30] The total of the clock jumps at `closedMs`. Default: 0. */
+  readonly jumpsMs?: number | undefined
   /** [WF14] The length of the history when the function requested it, and the number of earlier restarts. */
   readonly requestedAt?: number | undefined
   readonly execution?: number | undefined
@@ -153,6 +159,10 @@ export interface WorkflowState {
   startDigest?: string | undefined
   /** `ctx.now()` before the first entry. */
   beganMs?: number | undefined
+  /** [WT30] The total of the clock jumps at `beganMs`. Default: 0. */
+  beganJumpsMs?: number | undefined
+  /** [WT30] The highest offset of the steady clock that the run has seen. */
+  steadyOffsetMs?: number | undefined
   /** [WF12] The entries from this index on have been passed to compensation. */
   undoneFrom?: number | undefined
   /** [SG7] By ID: the attempts that are still outstanding. It overrides the history entry, which cannot change. */
@@ -267,9 +277,27 @@ export function resultBytes({ open }: WorkflowState, kind: Operation['kind']): n
   )
 }
 
-/** Infinite if no operation has a date. */
-export function nextDateMs({ open }: WorkflowState): number {
-  return Math.min(...open.flatMap(one => (isCompleted(one) ? [] : (one.atMs ?? []))))
+/** [WT30] The total of the clock jumps. A restart with a slow clock sets the steady clock back, which must not postpone the run. */
+export function jumpsFor(
+  { steadyOffsetMs }: WorkflowState,
+  now: ClusterTime | undefined,
+): number | undefined {
+  if (now?.steadyOffsetMs === undefined) return undefined
+  return jumpsOf({
+    ...now,
+    steadyOffsetMs: Math.max(now.steadyOffsetMs, steadyOffsetMs ?? now.steadyOffsetMs),
+  })
+}
+
+/** [WT30] When an operation is due by the wall clock, which has jumped by `jumpsMs` in total. Infinite if it awaits no time. */
+export function dateOf(operation: Operation, jumpsMs: number | undefined): number {
+  if (operation.atMs === undefined || isCompleted(operation)) return Number.POSITIVE_INFINITY
+  const jumpMs = jumpsMs === undefined ? 0 : jumpsMs - (operation.jumpsMs ?? jumpsMs)
+  return operation.atMs + (Math.abs(jumpMs) > jumpToleranceMs ? jumpMs : 0)
+}
+
+export function nextDateMs({ open }: WorkflowState, jumpsMs: number | undefined): number {
+  return Math.min(...open.map(one => dateOf(one, jumpsMs)))
 }
 
 /** [WF3] */

@@ -22,6 +22,7 @@ import {
   park,
   recordStack,
 } from '../sagas/step-transitions.ts'
+import { jumpToleranceMs } from '../schedules/clock-jumps.ts'
 import { storedSizeOf } from '../values/tags.ts'
 import { countSignals, onWithdraw, returnSignals, takeSignal } from './inbox.ts'
 import { setArgs } from './moved-args.ts'
@@ -32,10 +33,12 @@ import {
   bodyName,
   type ChildEnded,
   confirmableError,
+  dateOf,
   isCompleted,
   isDroppable,
   isExhausted,
   isStartable,
+  jumpsFor,
   nextDateMs,
   type Operation,
   type Release,
@@ -86,7 +89,13 @@ export function onAdvance(journal: Journal, event: Advance, out: SagaEffects): b
   if (event.sequence !== workflow.sequence || event.hasFailed !== (journal.failure !== null)) return false
   if ((event.isCancelling ?? false) !== isCancelling(journal)) return false
   if (event.signals && countSignals(journal, event.signals.names) !== event.signals.count) return false
-  if (workflow.beganMs === undefined) workflow.checkedFrom = 0
+  if (workflow.beganMs === undefined) {
+    workflow.checkedFrom = 0
+    workflow.beganJumpsMs = jumpsFor(workflow, out.now) || undefined
+  }
+  const offsetMs = out.now?.steadyOffsetMs
+  if (offsetMs !== undefined)
+    workflow.steadyOffsetMs = Math.max(offsetMs, workflow.steadyOffsetMs ?? offsetMs)
   workflow.sequence += 1
   workflow.writer = journal.attempt
   workflow.beganMs ??= event.beganMs
@@ -109,7 +118,7 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
       break
     }
     case 'failed':
-      onAttemptFailed(journal, action, nowMs)
+      onAttemptFailed(journal, action, nowMs, jumpsFor(workflow, out.now))
       break
     case 'close':
       trackAbandoned(workflow, action.entry)
@@ -177,13 +186,13 @@ function onOpen(journal: WorkflowJournal, operation: Operation, nowMs: number, o
   takeSignal(journal, operation)
 }
 
-function onAttemptFailed(journal: WorkflowJournal, failed: Failed, nowMs: number): void {
+function onAttemptFailed(journal: WorkflowJournal, failed: Failed, nowMs: number, jumpsMs?: number): void {
   const operation = operationNamed(journal.workflow, failed.steps[0])
   stop(operation, nowMs)
   countFailure(operation, failed, true, operation.starts ?? 0, nowMs)
   operation.error = shortened(failed.message)
   if (failed.backoffMs > 0)
-    Object.assign(operation, { backoffMs: failed.backoffMs, atMs: nowMs + failed.backoffMs })
+    Object.assign(operation, { backoffMs: failed.backoffMs, atMs: nowMs + failed.backoffMs, jumpsMs })
   recordStack(journal, failed.stack)
 }
 
@@ -301,13 +310,17 @@ export function wakeBody(journal: Journal): boolean {
 export function onDates(journal: Journal, out: SagaEffects): boolean {
   if (!isWorkflow(journal)) return false
   const { workflow } = journal
-  const nowMs = Math.max(nextDateMs(workflow), out.wallMs ?? 0)
-  const due = workflow.open.filter(one => !isCompleted(one) && one.atMs !== undefined && one.atMs <= nowMs)
-  for (const operation of due.sort((a, b) => (a.atMs as number) - (b.atMs as number))) {
+  const [wallMs, jumpsMs] = [out.wallMs ?? 0, jumpsFor(workflow, out.now)]
+  const nextMs = nextDateMs(workflow, jumpsMs)
+  if (!Number.isFinite(nextMs)) return false
+  // [WT30] A jump of the clock can fire the timer before any delay has ended.
+  const isEarly = jumpsMs !== undefined && nextMs > wallMs + jumpToleranceMs
+  const due = workflow.open.filter(one => !isEarly && dateOf(one, jumpsMs) <= Math.max(nextMs, wallMs))
+  for (const operation of due.sort((a, b) => dateOf(a, jumpsMs) - dateOf(b, jumpsMs))) {
     if (operation.kind === 'call') endBackoff(operation)
     else complete(workflow, operation, { state: operation.accepts === undefined ? 'done' : 'timedOut' }, out)
   }
-  if (due.length > 0) armDates(workflow, out)
+  armDates(workflow, out)
   return due.length > 0
 }
 
@@ -390,12 +403,16 @@ function stop(operation: Operation, wallMs: number | undefined): void {
 function endBackoff(operation: Operation): void {
   delete operation.backoffMs
   delete operation.atMs
+  delete operation.jumpsMs
 }
 
+/** [WT30] A run has one timer for its operations. That must follow the wall clock if any of them awaits a date. */
 function armDates(workflow: WorkflowState, out: SagaEffects): void {
-  const at = nextDateMs(workflow)
-  if (Number.isFinite(at)) out.setTimer('wait', { at })
-  else out.cancelTimer('wait')
+  const [wallMs, jumpsMs] = [out.wallMs ?? 0, jumpsFor(workflow, out.now)]
+  const at = nextDateMs(workflow, jumpsMs)
+  const awaitsDate = workflow.open.some(one => one.jumpsMs === undefined && Number.isFinite(dateOf(one, 0)))
+  if (!Number.isFinite(at)) out.cancelTimer('wait')
+  else out.setTimer('wait', awaitsDate || jumpsMs === undefined || at <= wallMs ? { at } : at - wallMs)
 }
 
 export function operationNamed({ open }: WorkflowState, name: string | undefined): Operation {
