@@ -48,6 +48,8 @@ const termsSchema = z.object({
   named: z.string().exactOptional(),
   /** The node has no data. */
   isNew: z.literal(true).exactOptional(),
+  /** Such a node was started as a drill. */
+  isDrill: z.literal(true).exactOptional(),
   members: z.array(z.string()).readonly().exactOptional(),
   keyspaces: z.record(z.string(), settingsSchema).exactOptional(),
 })
@@ -140,6 +142,8 @@ interface Side {
 /** Must be short to fit the reason of a close frame, so the remedy comes first. */
 function difference(own: Side, other: Side): string | undefined {
   const apart =
+    drillDiffers(own, other) ??
+    drillDiffers(other, own) ??
     clustersDiffer(own, other) ??
     levelsDiffer(own, other) ??
     levelsDiffer(other, own) ??
@@ -161,6 +165,12 @@ function levelsDiffer({ terms: { level, levels } }: Side, other: Side): string |
   if (numbers.length > 0 && level < oldest)
     return `run ${theirs[oldest]} on ${other.node} first: its release is too far ahead`
   return `this cluster has finalized ${levels[level]}: run that or a later release on ${other.node}`
+}
+
+/** [HD35] An empty node would otherwise adopt the history of production, as after the loss of its disk. */
+function drillDiffers(drill: Side, { node, terms }: Side): string | undefined {
+  if (!drill.terms.isDrill || terms.isNew || terms.timeline?.takeover?.isDrill) return undefined
+  return `give the drill its own members, or remove that option: ${drill.node} is a drill, and ${node} is not`
 }
 
 /** [LV8] */

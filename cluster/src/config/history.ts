@@ -61,6 +61,8 @@ export interface HistoryTerms {
   readonly id?: string | undefined
   readonly timeline?: RestoredTimeline | undefined
   readonly isNew?: true
+  /** [HD35] With `isNew`: the node was started as a drill. */
+  readonly isDrill?: true
   readonly restore?: RestoreOffer | undefined
 }
 

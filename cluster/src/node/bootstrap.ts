@@ -78,12 +78,18 @@ export class Bootstrap implements History {
     return this.#data.isNew && this.#storage?.identity() === undefined
   }
 
+  get #emptyTerms(): HistoryTerms {
+    return { isNew: true, ...(this.#data.isDrill && { isDrill: true }) }
+  }
+
   announced(): HistoryTerms {
-    return this.#isEmpty ? { isNew: true, restore: this.#offers.get(this.#config.node) } : this.required()
+    return this.#isEmpty
+      ? { ...this.#emptyTerms, restore: this.#offers.get(this.#config.node) }
+      : this.required()
   }
 
   required(): HistoryTerms {
-    return this.#history ?? (this.#isEmpty ? { isNew: true } : {})
+    return this.#history ?? (this.#isEmpty ? this.#emptyTerms : {})
   }
 
   met(peer: string, { id, timeline, isNew, restore }: HistoryTerms): void {

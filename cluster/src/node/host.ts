@@ -103,7 +103,11 @@ async function startOnData(
   const joins = config.later?.find(({ id }) => id === config.node)
   // Also one that they know: they may have forgotten it while it was away, or look for it at an earlier address.
   if (joins !== undefined) {
-    const self = { ...joins, clusterId: actors.level.clusterId.current?.id }
+    const self = {
+      ...joins,
+      clusterId: actors.level.clusterId.current?.id,
+      isDrill: data.isNew && data.isDrill,
+    }
     void announce(
       { ...config, tlsAgent },
       self,

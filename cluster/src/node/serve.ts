@@ -122,6 +122,7 @@ export function serve(
     isApplication: config.isApplication === true,
     room: (id: NodeId) => capacity.freeBytesOn(id),
     whyNoJoins: () => actors.membership.secondCluster.reason,
+    isDrill: () => actors.records.data.isDrill || actors.timeline()?.takeover?.isDrill === true,
     surveyor: new Surveyor(running),
   }
   const part = new AppMember(running.node, ports, latest => {

@@ -1,6 +1,6 @@
 /** The runs of production in a drill and in a staging copy. */
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join as inFolder } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -154,4 +154,29 @@ test('[HD32, HD33] members learn of the pause and of its end from each other', a
   await expectPaused(worker)
   expect(await first.sagas.resumeAll()).toBe(true)
   await expectEffects('new')
+})
+
+test('[HD35] a drill with the members of production neither replaces one nor joins them', async () => {
+  const { Clock, logger, backup, start } = await production()
+  const servers = [0, 1, 2, 3].map(() => createServer().listen(0, '127.0.0.1'))
+  onTestFinished(() => void servers.map(server => server.close()))
+  await Promise.all(servers.map(server => once(server, 'listening')))
+  const addresses = servers.map(server => `127.0.0.1:${(server.address() as AddressInfo).port}`)
+  const members = Object.fromEntries(addresses.slice(0, 3).map((address, at) => [`n${at}`, address]))
+  const member = (at: number, folder: string, options: Partial<JoinOptions> = {}): Promise<Joined> =>
+    start(folder, { name: `n${at}`, members, server: servers[at] as Server, ...options })
+  const [, stopped] = await Promise.all([0, 1, 2].map(at => member(at, `n${at}`)))
+  await stopped?.get(Clock, 'clock').rings()
+  await stopped?.leave()
+
+  const drill = { restore: backup, drill: true }
+  const logged = () => JSON.stringify([logger.warn.mock.calls, logger.error.mock.calls])
+  const replacement = await member(1, 'replacement', drill)
+  await expect.poll(logged, polling).toContain('n1 is a drill, and n0 is not')
+  await replacement.leave()
+  await member(3, 'addition', { ...drill, later: { n3: addresses[3] as string } })
+  await expect.poll(logged, polling).toContain('n3 is a drill, and this cluster is not')
+
+  await (await member(1, 'n1')).ready
+  expect(logged()).not.toContain('lost durable state')
 })

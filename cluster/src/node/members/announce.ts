@@ -32,14 +32,24 @@ export async function announce(
     secret,
     tlsAgent,
   }: NodeConfig & { readonly tlsAgent?: Agent | undefined },
-  { id: node, clusterId, ...at }: Member & { readonly clusterId: string | undefined },
+  {
+    id: node,
+    clusterId,
+    isDrill,
+    ...at
+  }: Member & { readonly clusterId: string | undefined; readonly isDrill?: boolean },
   log: Log,
   ended: AbortSignal,
   hopeless: (why: string) => void = () => undefined,
   membership: Membership = { peers: () => [], isRunning: () => false, isConfirmed: () => false },
 ): Promise<void> {
   const headers = { Authorization: `Bearer ${adminToken(secret)}`, 'Content-Type': 'application/json' }
-  const body = JSON.stringify({ node, at, readReplica, of: { cluster, id: clusterId } })
+  const body = JSON.stringify({
+    node,
+    at,
+    readReplica,
+    of: { cluster, id: clusterId, ...(isDrill && { isDrill }) },
+  })
   const beganMs = performance.now()
   /** Member → its last refusal. */
   const last = new Map<string, string>()

@@ -30,8 +30,14 @@ const schema = z.strictObject({
   /** The role of a node that joins. Ignored if the map already lists the node. */
   readReplica: z.literal(true).exactOptional(),
   promote: z.literal(true).exactOptional(),
-  /** The cluster in the configuration of a node that joins, and the id that its data has (LV8). */
-  of: z.strictObject({ cluster: z.string(), id: z.string().exactOptional() }).exactOptional(),
+  /** The cluster in the configuration of a node that joins, the id that its data has (LV8), and whether it is a drill (HD35). */
+  of: z
+    .strictObject({
+      cluster: z.string(),
+      id: z.string().exactOptional(),
+      isDrill: z.literal(true).exactOptional(),
+    })
+    .exactOptional(),
 })
 export type NodeOrder = z.output<typeof schema>
 
@@ -45,6 +51,7 @@ export interface NodesPorts extends MembersPorts {
   readonly ids: () => readonly NodeId[]
   /** [ME22] A cluster that was created by accident must not admit new nodes. */
   readonly whyNoJoins?: () => string | undefined
+  readonly isDrill?: () => boolean
 }
 
 type Receiver = NodesPorts & { readonly cluster: string }
@@ -58,10 +65,15 @@ export async function changeNode(c: Context, options: Receiver): Promise<Respons
 }
 
 /** [ME9] */
-function whyStranger({ node, of }: NodeOrder, { cluster, level, first }: Receiver): string | undefined {
+function whyStranger(
+  { node, of }: NodeOrder,
+  { cluster, level, first, isDrill }: Receiver,
+): string | undefined {
   if (of === undefined) return undefined
   if (of.cluster !== cluster)
     return `${node} is set up for the cluster ${of.cluster}, and this is ${cluster}: correct the name, or the addresses`
+  if (of.isDrill && !isDrill?.())
+    return `${node} is a drill, and this cluster is not: give the drill its own members, or remove that option`
   const { identity } = level.report()
   if (of.id === undefined || identity === undefined || of.id === identity.id) return undefined
   // [ME21] The stranger may hold the original data, and this request can precede member discovery.
