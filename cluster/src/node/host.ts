@@ -10,6 +10,7 @@ import type { Fence } from './fence.ts'
 import { meshPath, type NodeServer } from './http/server.ts'
 import { announce, type Membership } from './members/announce.ts'
 import { type OpenData, openData } from './open-data.ts'
+import { isDrill } from './open-prefix.ts'
 import { checkOrphanedState } from './orphaned-state.ts'
 import { type Logs, type Served, serve } from './serve.ts'
 import { clientPath } from './socket/client-socket.ts'
@@ -26,6 +27,8 @@ export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 
   flushBackups(why: string): Promise<void>
   /** Undefined if the cluster was never restored. */
   readonly timeline: StartedActors['timeline']
+  /** A member that was started without the option learns it from its peers. */
+  readonly isDrill: () => boolean
   /** The latest that this node knows. */
   readonly map: () => ShardMap
   readonly capacityError: CapacityMonitor['capacityError']
@@ -143,6 +146,7 @@ async function startOnData(
     map,
     fence: actors.fence,
     timeline: () => actors.timeline(),
+    isDrill: () => data.isDrill || isDrill(config, actors.timeline()),
     calls,
     part,
     capacityError: capacity.capacityError,

@@ -1,11 +1,13 @@
 /** The runs of production in a drill and in a staging copy. */
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join as inFolder } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { findCluster } from '../../admin-client/find-cluster.ts'
 import { resumeAllRuns } from '../../admin-client/sagas.ts'
+import { startS3Server } from '../../backup/storage/s3-server.fixture.ts'
 import { temporaryFolder } from '../../config/tls.fixture.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { actor, connect, type Joined, type JoinOptions, job, join, queue, saga } from '../index.ts'
@@ -179,4 +181,13 @@ test('[HD35] a drill with the members of production neither replaces one nor joi
 
   await (await member(1, 'n1')).ready
   expect(logged()).not.toContain('lost durable state')
+})
+
+test('[HD36] a manual backup of a drill stays out of the bucket', async () => {
+  const s3 = await startS3Server()
+  const { root, backup, start } = await production()
+  const drill = await start('drill', { restore: backup, drill: true })
+  await drill.backup('s3://backups/latest.synod', { encryption: false })
+  expect(s3.requests).toEqual([])
+  expect(existsSync(inFolder(root, 'drill/backups/manual.latest.synod'))).toBe(true)
 })

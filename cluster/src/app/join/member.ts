@@ -2,6 +2,7 @@
 
 import type { Server } from 'node:http'
 import { hostname } from 'node:os'
+import { join as inFolder } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { pendingRebuild, replicaAddress } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
@@ -44,7 +45,7 @@ import { MemberTls } from './member-tls.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined } from './open-applications.ts'
 import { publishToken } from './publish-token.ts'
-import { Rehearsal } from './rehearsal.ts'
+import { confine, confineTarget, rehearsalFolder } from './rehearsal.ts'
 
 /** The options of `leave`. */
 export interface LeaveOptions {
@@ -126,7 +127,7 @@ export class Member {
   #server: Server | undefined
   #attachments: (() => void)[] = []
   #hosted: HostedNode | undefined
-  #rehearsal: Rehearsal | undefined
+  #rehearsalFolder: string | undefined
   #app: (Application & Joined) | undefined
   #ending: Promise<void> | undefined
   /** The number of checks that have started. A later one ends the retries of the earlier ones. */
@@ -194,8 +195,8 @@ export class Member {
       restore: restoreOf(options),
       ...launched?.parts(),
     }
-    this.#rehearsal = Rehearsal.of(this.#config, launched !== undefined)
-    const [config, parts] = this.#rehearsal?.confine(this.#config, given, this.#log) ?? [this.#config, given]
+    this.#rehearsalFolder = rehearsalFolder(this.#config, launched !== undefined)
+    const [config, parts] = confine(this.#rehearsalFolder, this.#config, given, this.#log)
     const hosted = await startHost(config, this.#nodeServer, logging, error => reportFatal(error), parts)
     this.#hosted = hosted
     this.#resources.add(() => hosted.stop(stopReason))
@@ -398,12 +399,13 @@ export class Member {
   }
 
   /** One at a time, so that calls to a hanging share cannot fill libuv's thread pool. */
-  #backup({ running, backups }: HostedNode, file: string, options: unknown): Promise<void> {
+  #backup({ running, backups, isDrill }: HostedNode, file: string, options: unknown): Promise<void> {
     const write = async (): Promise<void> => {
       const { encryption } = backupOptionsOf(options)
       const target = locationOf('the target of backup', file)
       await running.whenReady
-      await backups.writeTo(this.#rehearsal?.targetOf(target) ?? target, encryption).catch(operationFailed)
+      const folder = this.#rehearsalFolder ?? (isDrill() ? inFolder(this.#config.data, 'backups') : undefined)
+      await backups.writeTo(confineTarget(folder, target, this.#log), encryption).catch(operationFailed)
     }
     this.#lastBackup = this.#lastBackup.then(write, write)
     return this.#lastBackup

@@ -1,4 +1,4 @@
-/** [LA8] Where a program that runs under the launcher keeps its backups. */
+/** [LA8, HD36] Where a program keeps its backups under the launcher, and in a drill. */
 import { mkdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { hashOf } from '../../backup/head/folder-record.ts'
@@ -9,32 +9,37 @@ import { redirected, redirectionNotice, rehearsalVariable } from '../../config/r
 import type { Parts } from '../../node/host.ts'
 import type { Log } from '../../node/logging/log.ts'
 
-export class Rehearsal {
-  readonly #folder: string
+/** Undefined without a launcher, and with `--real-backups`. A further cluster of the program gets a folder of its own. */
+export function rehearsalFolder({ data }: NodeConfig, isLaunchedMember: boolean): string | undefined {
+  const folder = process.env[rehearsalVariable]
+  if (!folder) return undefined
+  return isLaunchedMember ? folder : join(folder, hashOf(data))
+}
 
-  /** Undefined without a launcher, and with `--real-backups`. A further cluster of the program gets a folder of its own. */
-  static of({ data }: NodeConfig, isLaunchedMember: boolean): Rehearsal | undefined {
-    const folder = process.env[rehearsalVariable]
-    return folder ? new Rehearsal(isLaunchedMember ? folder : join(folder, hashOf(data))) : undefined
-  }
+/** The settings with which the node starts instead. */
+export function confine(
+  folder: string | undefined,
+  config: NodeConfig,
+  parts: Parts,
+  log: Log,
+): [NodeConfig, Parts] {
+  if (folder === undefined) return [config, parts]
+  const { backup } = config
+  const { restore, ...others } = parts
+  if (restore) log('warn', 'restore is ignored, unless synod start has --real-backups', {})
+  if (backup) log('warn', redirectionNotice(backup.folder, folder), {})
+  return [{ ...config, backup: backup && redirected(backup, folder) }, others]
+}
 
-  private constructor(folder: string) {
-    this.#folder = folder
-  }
-
-  /** The settings with which the node starts instead. */
-  confine(config: NodeConfig, parts: Parts, log: Log): [NodeConfig, Parts] {
-    const { backup } = config
-    const { restore, ...others } = parts
-    if (restore) log('warn', 'restore is ignored, unless synod start has --real-backups', {})
-    if (backup) log('warn', redirectionNotice(backup.folder, this.#folder), {})
-    return [{ ...config, backup: backup && redirected(backup, this.#folder) }, others]
-  }
-
-  /** For `app.backup`. A local file stays where the program expects to read it. */
-  targetOf(location: string): string {
-    if (!isBucket(location)) return location
-    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
-    return join(this.#folder, `manual.${namesObject(location) ? basename(location) : 'synod'}`)
-  }
+/** For `app.backup`. A local file stays where the program expects to read it. */
+export function confineTarget(folder: string | undefined, target: string, log: Log): string {
+  if (folder === undefined || !isBucket(target)) return target
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  const file = join(folder, `manual.${namesObject(target) ? basename(target) : 'synod'}`)
+  log(
+    'warn',
+    `the backup goes to ${file} instead of ${target}, because this cluster is a test or a drill`,
+    {},
+  )
+  return file
 }
