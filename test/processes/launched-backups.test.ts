@@ -63,6 +63,22 @@ test('[LA9, LA10] a standalone cluster needs --real-backups once for its configu
   expect(await project.start('--config', 'cluster.yaml')).toMatchObject(refused)
 })
 
+test('[BU140] a standalone cluster without a name does not start empty beside its backups', async () => {
+  const project = await Project.create()
+  const settings = { nodes: 1, shop: false, backup: { folder: 'share' } }
+  writeFileSync(join(project.folder, 'cluster.yaml'), JSON.stringify(settings))
+  const start = (...flags: string[]) => project.start('--config', 'cluster.yaml', '--real-backups', ...flags)
+  expect(await start()).toMatchObject({ code: 0 })
+  await whenFound(project.folder, 'share/*.synod')
+  await project.cli('stop')
+  rmSync(project.data, { recursive: true })
+  expect(await start()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('no new cluster was created'),
+  })
+  expect(await start('--fresh')).toMatchObject({ code: 0 })
+})
+
 test('[BU140] a start whose members have all lost their data names the backups, and --fresh starts empty', async () => {
   const project = await Project.create({
     options: "server, backup: { folder: 'share' }, ...optionsFromEnvironment()",

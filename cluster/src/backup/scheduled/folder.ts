@@ -428,9 +428,10 @@ export class BackupFolder {
   }
 }
 
-/** Whether this is the name of a scheduled backup of a cluster with that name. */
-export function isBackupOf(cluster: string, name: string): boolean {
-  return name.startsWith(`${cluster}-`) && backupName.test(name.slice(cluster.length + 1))
+/** The name of the cluster, if this is the name of a scheduled backup. */
+export function clusterOfBackup(name: string): string | undefined {
+  const [, cluster, suffix = ''] = /^(.+)-(\d{8}T.*)$/.exec(name) ?? []
+  return backupName.test(suffix) ? cluster : undefined
 }
 
 function timeOf(suffix: string): number {

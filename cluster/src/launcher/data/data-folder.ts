@@ -22,6 +22,7 @@ import { EventLog } from '@synod/runtime/host'
 import { isSystemEntry, restrictFolder } from '@synod/runtime/private-files'
 import { clusterLine } from '../../config/command.ts'
 import type { AppSettings, ClusterConfig, KeyspaceSettings } from '../../config/config.ts'
+import { generateName } from '../../config/generated-name.ts'
 import { changedSettings, written } from '../../config/keyspaces.ts'
 import { firstPort } from '../../config/schema.ts'
 import { createDurably, writeDurably } from '../../process/durable-file.ts'
@@ -193,7 +194,7 @@ export function settleLayout(data: string, config: ClusterConfig): FolderLayout 
   const layout = readLayout(data)
   if (layout === undefined) {
     refuseApplicationFolders(data, nodes)
-    const cluster = config.cluster ?? `synod-${randomBytes(4).toString('hex')}`
+    const cluster = config.cluster ?? generateName()
     const made: FolderLayout =
       config.app === undefined
         ? { format: 1, cluster, nodes, keyspaces: config.keyspaces }

@@ -5,7 +5,7 @@ import { openSqlite } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../../backup/file.ts'
 import type { Begin } from '../../backup/format.ts'
-import { markFresh } from '../../backup/founding-check.ts'
+import { foundingRefusal, markFresh } from '../../backup/founding-check.ts'
 import type { GroupStates } from '../../backup/group-states.ts'
 import { emptyRecord, saveFolderRecord } from '../../backup/head/folder-record.ts'
 import { BackupPrefix } from '../../backup/head/prefix.ts'
@@ -61,7 +61,13 @@ export async function prepareData(
   const { data } = config
   const { fresh, restore } = options
   replacement.rollBack()
-  if (!fresh && restore === undefined) return config
+  if (!fresh && restore === undefined) {
+    // [BU140] The nodes check only the name that they get.
+    const isUnnamed = config.cluster === undefined && readLayout(data) === undefined
+    const refusal = isUnnamed ? await foundingRefusal(config) : undefined
+    if (refusal !== undefined) throw new Failure(refusal)
+    return config
+  }
   if (!fresh && readLayout(data) !== undefined) {
     throw new Failure(
       `${data} already contains data: specify an empty folder with --data, or add --fresh`,
