@@ -12,8 +12,8 @@ import { type Declared, declaredBy } from '../model/actors/shapes.ts'
 import type { Caller } from '../model/environment.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
-import { listQuery } from '../queries/query.ts'
-import { type ListPorts, select } from '../queries/sources.ts'
+import type { ListPorts } from '../queries/sources.ts'
+import { hasRows } from '../queries/stored-rows.ts'
 
 interface Verdict {
   readonly actor: Actor
@@ -111,17 +111,9 @@ export class DefinitionCheck {
     const history = historyOf(actor, records, entriesOfRecord<StoredConstraint>(constraints?.value))
     const declared = declaredBy(actor, sample)
     const withRows = misfitsOf(actor, declared, history, true)
-    const needsEmptyType = withRows.length > 0 && !(await this.#hasRows(actor, caller))
+    const needsEmptyType = withRows.length > 0 && !(await hasRows(this.#lists, actor.type, caller))
     const misfits = needsEmptyType ? misfitsOf(actor, declared, history, false) : withRows
     return { actor, declared, history, misfits, needsEmptyType }
-  }
-
-  /** The stand-in runs no code of the application, and reads a row of any version. */
-  async #hasRows({ type }: Actor, caller: Caller): Promise<boolean> {
-    const definition = { type, version: Number.MAX_SAFE_INTEGER, state: () => ({}), on: {} }
-    const query = listQuery({ type, definition }, '', {})
-    const { selections } = await select(this.#lists, { query, limit: 1, bound: undefined, caller })
-    return selections.some(({ items }) => items.length > 0)
   }
 }
 

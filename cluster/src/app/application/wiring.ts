@@ -2,6 +2,7 @@
 
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
+import { getOrCreate } from '@synod/runtime/lookup'
 import {
   type Budget,
   errorMessage,
@@ -197,6 +198,7 @@ export class Wiring {
   readonly #deadlineMs: number
   readonly #warn: NonNullable<ApplicationPorts['warn']>
   readonly cluster: object
+  readonly #recordings = new WeakMap<Actor, Promise<void>>()
   #lastReload: Promise<unknown> = Promise.resolve()
   /** Whether `end` was called. */
   hasEnded = false
@@ -530,8 +532,26 @@ export class Wiring {
     const { replicas, checksDefinitions } = this.#ports
     const bound = withEarlierDefaults(actor, replicas, checksDefinitions)
     if (checksDefinitions && bound.earlierDefaults !== undefined)
-      bound.earlierDefaults.check ??= caller => this.definitions.require(bound, caller)
+      bound.earlierDefaults.check ??= async caller => {
+        await this.definitions.require(bound, caller)
+        if (!this.registry.actors.has(bound.type))
+          await getOrCreate(this.#recordings, bound, () => this.#recordUnregistered(bound))
+      }
     return bound
+  }
+
+  /** [SC2] A transaction can write such a type. A read must not depend on the record, so after a while it continues in the background. */
+  #recordUnregistered(actor: Actor): Promise<void> {
+    const { environment } = this.store
+    const record = (): Promise<void> =>
+      this.#record([actor], true, message => this.#warn('SYNOD_INITIAL_STATE_CHANGED', message)).catch(
+        (error: unknown) => {
+          // A client that cannot write stores no actor either.
+          if (!(error instanceof AccessDenied)) throw error
+        },
+      )
+    const recorded = runStartupCheck(record, this.#warn, () => this.hasEnded, environment)
+    return Promise.race([recorded, environment.sleep(checkTimeoutMs)])
   }
 
   #register(actors: readonly Actor[], runs: readonly Saga[] = []): boolean {
@@ -565,13 +585,13 @@ export class Wiring {
     // A reload during the check must not be recorded unchecked.
     const actors = [...this.registry.actors.values()]
     await this.checkDefinitions()
+    await this.#record(actors, this.#ports.access !== undefined, report)
+  }
+
+  #record(actors: readonly Actor[], isClient: boolean, report: (message: string) => void): Promise<void> {
     const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
     const { needsEmptyType } = this.definitions
-    await checkInitialStates(
-      this.store,
-      { actors, isClient: this.#ports.access !== undefined, needsEmptyType, report },
-      caller,
-    )
+    return checkInitialStates(this.store, { actors, isClient, needsEmptyType, report }, caller)
   }
 
   /** [UQ3] Records the constraints of types that this process has not written yet. */

@@ -4,7 +4,7 @@ import { Refused } from '../../client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import { checkValueSizes } from '../../client/size-limits.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { only, without } from '../model/actors/earlier-defaults.ts'
+import { only } from '../model/actors/earlier-defaults.ts'
 import {
   compare,
   type InitialState,
@@ -14,6 +14,7 @@ import {
   varyingFields,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
+import { isRecorded } from '../model/actors/misfits.ts'
 import { declaredBy } from '../model/actors/shapes.ts'
 import { warningsFor } from '../model/actors/state-warnings.ts'
 import type { Caller } from '../model/environment.ts'
@@ -25,6 +26,7 @@ import {
   recordRows,
   type VersionRecord,
   versionRecordOf,
+  versionRecordPrefix,
   withDefinition,
 } from './version-record.ts'
 
@@ -43,7 +45,7 @@ interface Start {
 
 export interface InitialStateCheck {
   readonly actors: readonly Actor[]
-  /** [SC2] A client records only the types that no member has defined. */
+  /** [SC2] A client only adds fields to the types that a member has defined. */
   readonly isClient: boolean
   /** [SC5] Whether the definition was accepted only because its type had no rows. */
   needsEmptyType(actor: Actor): boolean
@@ -70,8 +72,7 @@ export async function checkInitialStates(
     const found = (await store.read(recordRows(start.actor.type), caller)) as Records
     const stored = decodeRecord<InitialStateRecord | null>(found[0].value)
     if (isClient && stored !== null && stored.isFromClient !== true) {
-      for (const warning of unrecordedDefaults(start, stored, found)) report(warning)
-      return { result: undefined, operations: [] }
+      return { result: undefined, operations: planClientStart(start, found, report) }
     }
     hasOlderData ??= hasRows('').then(async hasData => hasData && !(await hasRows(initialStateKey(''))))
     const { warnings, operations } = planStart(start, found, await hasOlderData)
@@ -81,19 +82,36 @@ export async function checkInitialStates(
   await Promise.all(starts.map(start => untilCommitted(() => check(start), store.committer(caller))))
 }
 
-/** [SC2] A client must not change the record of a member, because it may run code that is never released. */
-function unrecordedDefaults({ actor, sample }: Start, stored: InitialStateRecord, found: Records): string[] {
+/**
+ * [SC2] A client stores its own fields in each actor that it writes, so it adds them to the record of a member's type. It adds no version
+ * and no step, because it may run code that is never released, and it never replaces a field.
+ */
+function planClientStart(
+  { actor, sample, isEmpty }: Start,
+  [initialState, versions]: Records,
+  report: InitialStateCheck['report'],
+): Operation[] {
   const { version = 1 } = actor.definition
-  if (version < stored.version) return []
-  const latest = initialStateOf(actor)
-  const entry = recordedVersions(found[0].value, found[1].value, actor).find(one => one.version === version)
-  const recorded = [...Object.keys(entry?.fields ?? {}), ...(entry?.excluded ?? [])]
-  const names = Object.keys(without(latest.fields, [...varyingFields(latest, sample), ...recorded]))
-  if (names.length === 0) return []
-  return [
-    `this client defines actor type ${actor.type} with defaults that no member has recorded, so stored actors will not keep them: ` +
-      `${names.join(', ')}. Deploy this definition on the members.`,
-  ]
+  const known = recordedVersions(initialState.value, versions.value, actor)
+  const declared = declaredBy(actor, sample)
+  if (known.every(entry => entry.version < version))
+    report(
+      `this client defines version ${version} of actor type ${actor.type}, which no member has recorded. Deploy it on the members.`,
+    )
+  if (isEmpty || known.at(-1)?.version !== version || isRecorded(actor, declared, known)) return []
+  const value = encodeRecord(versionRecordOf(withDefinition(known, actor, declared)))
+  const put: Operation = { op: 'put', ...recordRows(actor.type)[1], value, version: versions.version }
+  return [put].filter(isStorable)
+}
+
+function isStorable(put: Operation): boolean {
+  try {
+    checkValueSizes([put])
+    return true
+  } catch (error) {
+    if (error instanceof Refused) return false
+    throw error
+  }
 }
 
 function planStart(
@@ -121,16 +139,15 @@ function planStart(
       : [{ op: 'put', ...row, value: encodeRecord(next), version }]
   })
   const warnings = warningsFor(actor, comparison)
-  try {
-    checkValueSizes(operations)
-    return { warnings, operations }
-  } catch (error) {
-    if (!(error instanceof Refused)) throw error
-    const warning =
-      `the defaults of actor type ${actor.type} are too large to record, so stored actors will not keep them, and later changes are not checked. ` +
-      'Set large values in a method instead of the initial state.'
-    return { warnings: [...warnings, warning], operations: [] }
-  }
+  // The record of the initial state has each default twice, but only the other one decides whether a definition fits.
+  const omitted = operations.filter(put => !isStorable(put))
+  const lacksVersions = omitted.some(put => 'key' in put && put.key.startsWith(versionRecordPrefix))
+  if (lacksVersions || (omitted.length > 0 && record.mayOmit))
+    warnings.push(
+      `the defaults of actor type ${actor.type} are too large to record, so later changes are not fully checked. ` +
+        'Set large values in a method instead of the initial state.',
+    )
+  return { warnings, operations: lacksVersions ? [] : operations.filter(put => !omitted.includes(put)) }
 }
 
 /** Clients can start very often, so another sample of a random default must not cause a write. */

@@ -99,3 +99,17 @@ test('[SC13] a removed field is hidden from all reads, and stays stored for olde
         .get(),
     ).toEqual({ ...state, phone: '1' })
   }))
+
+test('[SC13] deleting the field that was added last hides it, unless an index or the schema still names it', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const read = async (state: LooseState, more = {}) =>
+      app.get(await start(app, release(state, more)), 'ann').update({ name: 'Ann' })
+    await start(app, release({ name: '' }))
+    await app.get(await start(app, release({ name: '', phone: '' })), 'ann').create({ phone: '1' })
+    expect(await read({ name: '' })).toEqual({ name: 'Ann' })
+    expect(await app.check()).toMatchObject({ problems: [], notes: [] })
+    const schema = { state: z.object({ phone: z.string().optional() }) }
+    for (const more of [{ schema }, { index: { phone: 'phone' } }])
+      expect(await read({ name: '' }, more)).toEqual({ name: 'Ann', phone: '1' })
+    expect(await read({ name: '', phone: '' })).toEqual({ name: 'Ann', phone: '1' })
+  }))

@@ -150,18 +150,37 @@ test('[SC2, SC5] clients record and check a type until a member defines it', () 
     await expect(start(app, changed())).rejects.toThrow('name has changed')
 
     await start(app, second())
-    const others = [
-      { name: '', isPrivate: false },
-      { name: '', isPrivate: true, age: 0 },
-    ]
-    for (const type of [first(), second(), ...others.map(state => profiles(() => state))])
+    for (const type of [first(), second(), profiles(() => ({ name: '', isPrivate: false }))])
       await start(client(), type, warnings)
-    expect(warnings).toEqual([expect.stringMatching(/no member has recorded.*: age\./)])
-    await start(
-      app,
-      profiles(() => ({ name: '', isPrivate: true, rank: 0 })),
-    )
     expect(await visibilityIn(client(), third())).toBe('private')
+    await start(client(), third(), warnings)
+    expect(warnings).toEqual([expect.stringMatching(/version 2 .* no member has recorded/)])
+    await start(app, second({ migrations: { 2: emptyStep } }))
+  }))
+
+test('[SC2, SC5, SC9] a field that only a client declares keeps its type and its default', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const use = async (total: unknown) => {
+      const client = connect({ actors: [] })
+      const type = await start<Profile>(
+        client,
+        profiles(() => ({ name: '', total })),
+      )
+      return client.get(type, 'ann').get()
+    }
+    await createAnn(app)
+    for (const total of ['20', '30']) expect(await use(total)).toMatchObject({ total: '20' })
+    await start(app, first())
+    await expect(use(0)).rejects.toThrow('total has changed')
+  }))
+
+test('[SC2, SC5] a type is checked even if its initial state is too large to record twice', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const release = (name: unknown) => profiles(() => ({ name, text: 'x'.repeat(600_000) }))
+    const warnings: string[] = []
+    await app.get(await start<Profile>(app, release(''), warnings), 'ann').create({})
+    await expect(start(app, release(0))).rejects.toThrow('name has changed')
+    expect(warnings).toEqual([])
   }))
 
 test("[SC2, SC5] a member replaces a client's record of a higher version, and checks its own changes", () =>

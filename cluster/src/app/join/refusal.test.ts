@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
-import { connect, type JoinOptions, join } from '../index.ts'
+import { connect, counter, type JoinOptions, join } from '../index.ts'
 import { IncompatibleDefinition } from '../model/actors/misfits.ts'
 import { define, keysOf, type LooseState } from '../queries/loose-types.fixture.ts'
 
@@ -69,6 +69,26 @@ test('[SC11] a refused start or reload records nothing, and leaves the running c
   await next.transaction(tx => tx.get(Text, 'a').delete())
   await start([Sum])
   expect(await next.get(Sum, 'a').create({})).toEqual({ total: 0 })
+})
+
+test('[SC2, SC5] a type that only transactions have written is recorded', async () => {
+  const app = await start([])
+  await app.transaction(tx => tx.get(Text, 'a').create({ total: '20' }))
+  await expect(app.transaction(tx => tx.get(Sum, 'a').get())).rejects.toThrow(IncompatibleDefinition)
+})
+
+test('[SC5] an actor that has only counters counts as stored', async () => {
+  const counting = (name: string) =>
+    define({
+      state: () => ({ [name]: counter(0) }),
+      alwaysStore: false,
+      on: { create: (state: Record<string, { add(amount: number): void }>) => void state[name]?.add(5) },
+    })
+  const [Views, Visits] = [counting('views'), counting('visits')]
+  const app = await start([Views])
+  await app.get(Views, 'a').create({})
+  expect((await app.check({ actors: [Visits] })).problems).toMatchObject([{ kind: 'definition' }])
+  await expect(start([Visits])).rejects.toThrow('A counter cannot be renamed')
 })
 
 test('[SC11] a client is refused, and so is a definition that is added to it', async () => {

@@ -16,6 +16,7 @@ import { requirePositions } from '../model/indexes/index-values.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
+import { hasRows } from '../queries/stored-rows.ts'
 import type { SagaControl } from '../sagas/control.ts'
 import { checkConstraints } from './constraints.ts'
 import { type CurrentRow, currentRow, kindOfUnreadable, requireValidState } from './current-row.ts'
@@ -148,14 +149,16 @@ class Checker {
     for (const [type] of types)
       await compareIndexes(this.#actors.get(type) as Actor, members, lists, this.#scanner, this.#problems)
     await lists.store.environment.sleep(Math.max(...types.map(([, one]) => one.delayMs)))
-    return types.flatMap(([type, one]) => {
+    const effects: DeploymentEffects[] = []
+    for (const [type, one] of types) {
+      const isStored = await this.#scanner.call(caller => hasRows(lists, type, caller))
       try {
-        return [one.finish(members, (this.#checked.get(type)?.count ?? 0) > 0)]
+        effects.push(one.finish(members, isStored))
       } catch (error) {
         this.#problems.add({ kind: 'definition', type }, [], error)
-        return []
       }
-    })
+    }
+    return effects
   }
 
   #visit(row: ScannedRow): Promise<void> | undefined {

@@ -45,12 +45,9 @@ const removed: Release = [() => ({ name: '' }), { removed: ['size', 'box', 'log'
 const numeric = () => ({ name: '', size: 0 })
 
 describe('[MG15] undeclared fields', () => {
-  test('a removed field is listed, unless it is hidden or deleted', async () => {
-    const { problems, notes } = await checkAfter(sized, [removed[0]])
-    expect(problems).toMatchObject([{ kind: 'definition' }])
+  test('a removed field is a problem, unless it is hidden or deleted', async () => {
+    expect(await findingsAfter(sized, [removed[0]])).toEqual(['definition: 1'])
     expect(await findingsAfter(sized, removed)).toEqual([])
-    expect(notes).toMatchObject([{ kind: 'undeclared', name: 'size', count: 2 }])
-    expect(notes?.[0]?.examples[0]?.message).toContain("migrations: { 2: { from: ['size'], to: [] } }")
     expect(
       await findingsAfter(sized, [removed[0], { migrations: { 2: { from: ['size'], to: [] } } }]),
     ).toEqual([])
@@ -66,11 +63,11 @@ describe('[MG15] undeclared fields', () => {
     expect(await findingsAfter(log, removed)).toEqual(['note undeclared log: 1'])
   })
 
-  test('the keys of a map are limited, and do not hide a removed field', async () => {
+  test('the keys of a map are limited', async () => {
     const maps = Object.fromEntries(numbered('a', 100).map(key => [key, { [key]: 1, [`${key}x`]: 1 }]))
-    const findings = await findingsAfter(sized, [removed[0], removed[1] ?? {}, maps], [removed[0]])
-    expect(findings).toHaveLength(23)
-    expect(findings.slice(-2)).toEqual(['note undeclared *: 90', 'note undeclared size: 2'])
+    const { notes = [] } = await checkAfter([removed[0], {}, maps], [removed[0]])
+    expect(lines(notes).slice(20)).toEqual(['undeclared *: 90'])
+    expect(notes[0]?.examples[0]?.message).toMatch(/migrations: { 2: { from: \['a\w+'\], to: \[\] } }/)
   })
 
   test('a field that the schema knows, one without an initial value, and an empty map are declared', async () => {

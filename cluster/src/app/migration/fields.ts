@@ -3,7 +3,7 @@
 import type { Actor } from '../model/actors/definition.ts'
 import type { Fields } from '../model/actors/earlier-defaults.ts'
 import { hasFields, type InitialState, typeOf } from '../model/actors/initial-state.ts'
-import { convertedState, firstState, type Row, storableState } from '../model/actors/row.ts'
+import { convertedState, firstState, hiddenFields, type Row, storableState } from '../model/actors/row.ts'
 import {
   consumedFields,
   describeConsumed,
@@ -174,7 +174,7 @@ export class FieldCheck {
       else if (typeOf(value) !== typeOf(initial) && !has(validated, name))
         this.#checkType(place, [...path, name], value, initial)
     }
-    const hidden = (path.length === 0 && this.#actor.definition.removed) || []
+    const hidden = (path.length === 0 && hiddenFields(this.#actor)) || []
     const others = Object.keys(state).filter(
       name => !Object.hasOwn(defaults, name) && !has(validated, name) && !hidden.includes(name),
     )

@@ -45,6 +45,11 @@ export async function seekRows(
   return mergePages(pages, limit)
 }
 
+/** [SC5] An actor that has only counters counts too. */
+export async function hasRows(ports: TargetPorts, type: string, caller: Caller): Promise<boolean> {
+  return (await seekRows(ports, { type, limit: 1 }, caller)).entries.length > 0
+}
+
 export function targetsOf(
   ports: TargetPorts,
   prefix: string,

@@ -46,6 +46,8 @@ function withShapes(entry: VersionDefaults, initialState: InitialStateRecord | n
     partialDigest: digestOf(
       Object.fromEntries(Object.entries(started).filter(([name]) => !excluded.includes(name))),
     ),
+    // [SC13] Its programs may use such a field as an optional one.
+    visible: [...retired, ...excluded],
     ...(shapes === undefined && { impliesEmptySteps: true }),
   }
 }

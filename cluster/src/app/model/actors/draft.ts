@@ -37,6 +37,7 @@ import { definitionForCall, type Registry } from './registry.ts'
 import {
   captureState,
   firstState,
+  hiddenFields,
   hideRemoved,
   holdsActor,
   isPresent,
@@ -284,8 +285,7 @@ export class Draft {
   #open({ appended, span }: RunOptions): Run {
     const { actor, row } = this
     const registry = this.#registry
-    const state = copyValue(row?.state ?? this.#initialState) as object
-    if (actor.definition.removed !== undefined) hideRemoved(actor, state)
+    const state = hideRemoved(actor, copyValue(row?.state ?? this.#initialState) as object)
     const counters = this.#counters?.open() ?? noCounters
     for (const [name, counter] of counters) defineCounter(actor, state, name, counter)
     const collections = this.#collections && new MethodChanges(actor, state, row?.collections, appended)
@@ -324,11 +324,12 @@ export class Draft {
     options: RunOptions,
   ): void {
     const { actor } = this
-    const { alwaysStore = true, removed } = actor.definition
+    const { alwaysStore = true } = actor.definition
     collections?.requireFields(changed)
     const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
     const fields = rowFields(actor, changed, counters)
     // [SC13] Older code may still use the removed fields.
+    const removed = hiddenFields(actor)
     const hidden = removed && only((this.#row?.state ?? {}) as Fields, removed)
     this.#captured = captureState(actor, hidden ? { ...hidden, ...fields } : fields)
     const state = this.#captured.value

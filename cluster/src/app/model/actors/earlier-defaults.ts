@@ -41,6 +41,8 @@ export type VersionDefaults = {
   readonly digests?: readonly number[]
   /** Of the definition that an earlier release started last. It omits the excluded fields, whose types that release did not record. */
   readonly partialDigest?: number
+  /** [SC13] The fields that an earlier release has shown, although its last definition may have lacked them. */
+  readonly visible?: readonly string[]
   /** [MT5] An earlier release has run this version. It treated each version without a step as an empty step. */
   readonly impliesEmptySteps?: true
 }
@@ -53,6 +55,8 @@ export class EarlierDefaults {
 
   /** [SC9] The defaults of the rows that lack a field. Undefined until `load`. */
   kept: Fields | undefined
+  /** [SC13] The fields of `removed`, and those that only other definitions declare. Undefined if there are none. */
+  hidden: readonly string[] | undefined
   isLoaded = false
   /** [SC11] In a member or a client: loads the record if the definition fits it, and otherwise throws. */
   check: ((caller: Caller) => Promise<void>) | undefined
@@ -65,10 +69,11 @@ export class EarlierDefaults {
   }
 
   /** Only the first call counts, because a migration must have one result for the life of an index entry. */
-  load(versions: readonly VersionDefaults[], kept: Fields): void {
+  load(versions: readonly VersionDefaults[], kept: Fields, hidden: readonly string[]): void {
     if (this.kept !== undefined) return
     this.#versions = versions
     this.kept = kept
+    if (hidden.length > 0) this.hidden = hidden
     this.isLoaded = true
   }
 

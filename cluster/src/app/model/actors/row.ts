@@ -63,8 +63,14 @@ export function stateOf(actor: Actor, key: string, row: Row | undefined): object
   return withLengths(actor, hideRemoved(actor, state), row?.collections)
 }
 
-/** [SC13] Deletes the fields of `removed` from a copy of a state, and returns that copy. */
-export function hideRemoved({ definition: { removed } }: Actor, copy: object): object {
+/** [SC13] The stored fields that this definition does not see. Undefined if there are none. */
+export function hiddenFields({ earlierDefaults, definition }: Actor): readonly string[] | undefined {
+  return earlierDefaults?.hidden ?? definition.removed
+}
+
+/** Deletes the hidden fields from a copy of a state, and returns that copy. */
+export function hideRemoved(actor: Actor, copy: object): object {
+  const removed = hiddenFields(actor)
   if (removed !== undefined) for (const name of removed) Reflect.deleteProperty(copy, name)
   return copy
 }
