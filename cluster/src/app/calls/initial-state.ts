@@ -16,7 +16,6 @@ import {
 } from '../model/actors/initial-state.ts'
 import { isRecorded } from '../model/actors/misfits.ts'
 import { declaredBy } from '../model/actors/shapes.ts'
-import { warningsFor } from '../model/actors/state-warnings.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
 import { valuesEqual } from '../model/values/value.ts'
@@ -32,6 +31,7 @@ import {
 
 /** A default such as `new Date()` differs from its sample after this time. */
 export const sampleDelayMs = 2
+const maxReportedFields = 10
 
 export type Records = readonly [initialState: Found, versions: Found]
 
@@ -138,7 +138,14 @@ function planStart(
       ? []
       : [{ op: 'put', ...row, value: encodeRecord(next), version }]
   })
-  const warnings = warningsFor(actor, comparison)
+  const warnings: string[] = []
+  if (comparison.changes.length > 0)
+    warnings.push(
+      `the initial state of actor type ${actor.type} changed: ${comparison.changes.slice(0, maxReportedFields).join(', ')}. ` +
+        'Actors whose state equalled the old initial state were not stored, and now have the new values. To keep their ' +
+        'values, restore the old initial state, and set the new values in a method. To accept the change, set ' +
+        `initialStateRevision: ${comparison.record.revision + 1} in the definition. alwaysStore: true protects later writes.`,
+    )
   // The record of the initial state has each default twice, but only the other one decides whether a definition fits.
   const omitted = operations.filter(put => !isStorable(put))
   const lacksVersions = omitted.some(put => 'key' in put && put.key.startsWith(versionRecordPrefix))

@@ -1,14 +1,14 @@
 /** [MG21] What deploying a definition would do: which indexes the members build, and whether a rollback is possible. */
 import type { DefinitionSummary } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import type { History } from '../model/actors/misfits.ts'
 import type { Row } from '../model/actors/row.ts'
+import { shapeIn } from '../model/actors/shapes.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
-import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { lacksField, pathOf } from '../model/indexes/field-values.ts'
 import { declaredIndex, uniqueIndexesOf } from '../model/indexes/markers.ts'
 import { recordedFields } from '../model/indexes/recorded-indexes.ts'
 import { indexDefinitionOf } from '../replica/index-definitions.ts'
-import type { TypeHistory } from './history.ts'
 import type { MemberDefinitions } from './members.ts'
 
 /** The effects of deploying the definition of one actor type. */
@@ -26,16 +26,14 @@ export interface DeploymentEffects {
 
 export class DeploymentCheck {
   readonly #actor: Actor
-  readonly #constraints: readonly StoredConstraint[]
   /** The number of stored actors that lack each field of the field indexes. */
   readonly #lacking: Map<string, number>
 
-  constructor(actor: Actor, constraints: readonly StoredConstraint[] = []) {
+  constructor(actor: Actor) {
     const fields = Object.keys(actor.definition.index ?? {}).flatMap(
       name => declaredIndex(actor, name).fields ?? [],
     )
     this.#actor = actor
-    this.#constraints = constraints
     this.#lacking = new Map(fields.map(field => [field, 0]))
   }
 
@@ -44,7 +42,7 @@ export class DeploymentCheck {
       if (lacksField(row, pathOf(field))) this.#lacking.set(field, count + 1)
   }
 
-  effects(members: MemberDefinitions, history: TypeHistory): DeploymentEffects {
+  effects(members: MemberDefinitions, history: History): DeploymentEffects {
     const { type, definition } = this.#actor
     const running = [...members.values()].flatMap(all => all?.filter(one => one.type === type) ?? [])
     const isKnown = ![...members.values()].includes(undefined)
@@ -55,7 +53,7 @@ export class DeploymentCheck {
     return {
       type,
       indexes,
-      rollbackObstacles: rollbackObstacles(this.#actor, running, history, this.#constraints),
+      rollbackObstacles: rollbackObstacles(this.#actor, running, history),
     }
   }
 
@@ -85,16 +83,15 @@ export class DeploymentCheck {
 function rollbackObstacles(
   actor: Actor,
   running: readonly DefinitionSummary[],
-  { record, versions }: TypeHistory,
-  constraints: readonly StoredConstraint[],
+  { versions, constraints }: History,
 ): string[] {
   const { version = 1 } = actor.definition
   const oldest = Math.min(...(running.length > 0 ? running : versions.slice(-1)).map(one => one.version))
-  const arrays = collectionsOf(actor).filter(name => Array.isArray(record?.latest.fields[name]))
+  const arrays = collectionsOf(actor).filter(name => shapeIn(versions.at(-1)?.shapes, name) === 'array')
   const isNew = (name: string): boolean =>
     running.length > 0
       ? running.some(({ uniqueIndexes }) => !uniqueIndexes.includes(name))
-      : record !== null && !constraints.some(({ index }) => index === name)
+      : versions.length > 0 && !constraints.some(({ index }) => index === name)
   // [UQ9, UQ11] Other code can check only a list of stored fields.
   const computed = uniqueIndexesOf(actor).filter(name => isNew(name) && !recordedFields(actor, name))
   return [

@@ -6,7 +6,6 @@ import { type Collection, collection, unique } from '../index.ts'
 import { deploy, numbered } from '../queries/deployments.fixture.ts'
 import type { DataCheck } from './check.ts'
 import { DeploymentCheck } from './deployment.ts'
-import { TypeHistory } from './history.ts'
 import type { DataProblem } from './problems.ts'
 import { insert } from './releases.fixture.ts'
 
@@ -340,10 +339,11 @@ test('[MG3] null is no duplicate', async () => {
 
 test('[MG21] the indexes of a member that does not respond are unknown', () => {
   const type = define([sized[0], { index: { size: 'size' } }])
-  const effects = new DeploymentCheck(type).effects(
-    new Map([['n1', undefined]]),
-    new TypeHistory(type, null, []),
-  )
+  const effects = new DeploymentCheck(type).effects(new Map([['n1', undefined]]), {
+    versions: [],
+    revision: 1,
+    constraints: [],
+  })
   expect(effects).toMatchObject({ indexes: [{ name: 'size', change: 'unknown' }], rollbackObstacles: [] })
 })
 

@@ -217,10 +217,10 @@ export class FieldCheck {
     this.#add(true, 'missingField', key, name, message)
   }
 
-  /** [MG15] `*` stands for the names beyond the limit. The keys of a map cannot displace a field that was once declared. */
+  /** [MG15] `*` stands for the names beyond the limit. */
   #undeclaredName(path: readonly string[]): string {
     const name = path.join('.')
-    if (this.#undeclared.has(name) || this.#history.wasDeclared(path)) return name
+    if (this.#undeclared.has(name)) return name
     if (this.#undeclared.size === undeclaredLimits.names || name.length > undeclaredLimits.nameLength)
       return '*'
     this.#undeclared.add(name)

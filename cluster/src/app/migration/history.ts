@@ -3,69 +3,58 @@
  * have, so a stored value is evidence of a mistake only if the declaration of the field has changed.
  */
 import type { Actor } from '../model/actors/definition.ts'
-import type { Fields, VersionDefaults } from '../model/actors/earlier-defaults.ts'
-import { hasFields, type InitialStateRecord, typeOf } from '../model/actors/initial-state.ts'
+import type { Fields, Shape, Shapes } from '../model/actors/earlier-defaults.ts'
+import { type History, nextVersion } from '../model/actors/misfits.ts'
+import { isOpen, shapeIn, shapeOf, shapesOf, typeName } from '../model/actors/shapes.ts'
 
 export class TypeHistory {
-  /** Null if no process has recorded the type. Nothing then counts as changed. */
-  readonly record: InitialStateRecord | null
-  /** In the order of their last starts. */
-  readonly versions: readonly VersionDefaults[]
   /** The definition accepts its changes with a higher `initialStateRevision`. */
   readonly isRevised: boolean
   readonly nextRevision: number
-  /** The lowest version that no release has used. */
   readonly nextVersion: number
+  readonly #versions: History['versions']
   readonly #revision: number
-  /** The initial state of the release that started last. */
-  readonly #running: Fields | undefined
-  /** The last default of each field, including those that were removed. */
-  readonly #lastDefaults: Fields
+  /** The last type of each field, including those that were removed. */
+  readonly #shapes: Shapes
 
-  constructor(actor: Actor, record: InitialStateRecord | null, versions: readonly VersionDefaults[]) {
-    const { version = 1, initialStateRevision = 1 } = actor.definition
-    this.record = record
-    this.versions = versions
-    this.isRevised = record !== null && initialStateRevision > record.revision
-    this.nextRevision = (record?.revision ?? 1) + 1
-    this.nextVersion = Math.max(version, ...versions.map(entry => entry.version)) + 1
-    this.#revision = initialStateRevision
-    const isRolledBack =
-      record?.rollback !== undefined && record.rollback.version === versions.at(-1)?.version
-    this.#running = (isRolledBack ? record.rollback : record)?.latest.fields
-    this.#lastDefaults = Object.assign({}, ...versions.map(({ fields }) => fields), this.#running)
+  constructor(actor: Actor, { versions, revision }: History) {
+    this.#revision = actor.definition.initialStateRevision ?? 1
+    this.#versions = versions
+    this.#shapes = Object.assign({}, ...versions.map(({ shapes }) => shapes))
+    this.isRevised = versions.length > 0 && this.#revision > revision
+    this.nextRevision = revision + 1
+    this.nextVersion = nextVersion(actor, versions)
   }
 
   /** Whether the last release lacks this top-level field. */
-  readonly isNew = (name: string): boolean =>
-    this.#running !== undefined &&
-    !Object.hasOwn(this.#running, name) &&
-    !this.versions.at(-1)?.optional?.includes(name)
+  isNew(name: string): boolean {
+    const last = this.#versions.at(-1)
+    if (last === undefined || last.optional?.includes(name)) return false
+    return last.retired?.includes(name) || shapeIn(last.shapes, name) === undefined
+  }
 
-  /** Whether the recorded initial state has the parent of this field, but not the field. */
+  /** Whether the record has the parent of this field, but no default for the field. */
   isNewNested(path: readonly string[]): boolean {
-    const parent = valueAt({ ...this.#lastDefaults, ...this.record?.accepted.fields }, path.slice(0, -1))
-    return !this.isRevised && hasFields(parent) && valueAt(parent, path.slice(-1)) === undefined
+    const [parent, own = 'undefined'] = [
+      shapeAt(this.#shapes, path.slice(0, -1)),
+      shapeAt(this.#shapes, path),
+    ]
+    return !this.isRevised && typeof parent === 'object' && own === 'undefined'
   }
 
-  wasDeclared(path: readonly string[]): boolean {
-    return valueAt(this.#lastDefaults, path) !== undefined
-  }
-
-  /** Whether the last default of this field was not null. */
+  /** Whether this field has had a default that was not null. */
   hadValue(name: string): boolean {
-    return (valueAt(this.#lastDefaults, [name]) ?? null) !== null
+    return !isOpen(shapeIn(this.#shapes, name) ?? 'null')
   }
 
   /** Whether a row of this version was stored while the field had no default with the type of `initial`. */
   isRedeclared(path: readonly string[], initial: unknown, version: number): boolean {
-    if (this.record === null) return false
     // A new revision accepts a changed default, but says nothing about the values of a field that the last release lacks.
-    if (this.isRevised && valueAt(this.#running, path) !== undefined) return false
-    if (typeOf(valueAt(this.#lastDefaults, path)) !== typeOf(initial)) return true
+    if (this.#versions.length === 0 || (this.isRevised && !this.isNew(path[0] ?? ''))) return false
+    if (!hasType(this.#shapes, path, initial)) return true
     // The records of versions have no revision, so any revision may have accepted the change.
-    const earlier = valueAt(this.versions.find(entry => entry.version === version)?.fields, path) ?? initial
-    return this.#revision === 1 && typeOf(earlier) !== typeOf(initial)
+    const earlier = this.#versions.find(entry => entry.version === version)?.shapes
+    return this.#revision === 1 && shapeAt(earlier, path) !== undefined && !hasType(earlier, path, initial)
   }
 
   /** Whether a migration may have moved this value from another field of `stored`, whose default had the type of `initial` too. */
@@ -76,11 +65,8 @@ export class TypeHistory {
     stored: Fields,
   ): boolean {
     const matches = (path: readonly string[]): boolean =>
-      typeOf(valueAt(stored, path)) === typeOf(value) &&
-      typeOf(valueAt(this.#lastDefaults, path)) === typeOf(initial)
-    return (
-      !Object.hasOwn(stored, field) && Object.keys(this.#lastDefaults).some(name => matches([name, ...rest]))
-    )
+      hasType(this.#shapes, path, initial) && hasType(shapesOf(stored), path, value)
+    return !Object.hasOwn(stored, field) && Object.keys(this.#shapes).some(name => matches([name, ...rest]))
   }
 
   /** Whether a revision has accepted that this field has no fixed value (SC5). */
@@ -89,9 +75,10 @@ export class TypeHistory {
   }
 }
 
-function valueAt(state: unknown, path: readonly string[]): unknown {
-  return path.reduce(
-    (part, name) => (hasFields(part) && Object.hasOwn(part, name) ? part[name] : undefined),
-    state,
-  )
+function shapeAt(shapes: Shapes | undefined, path: readonly string[]): Shape | undefined {
+  return path.reduce<Shape | undefined>(shapeIn, shapes)
+}
+
+function hasType(shapes: Shapes | undefined, path: readonly string[], value: unknown): boolean {
+  return typeName(shapeAt(shapes, path) ?? 'undefined') === typeName(shapeOf(value))
 }

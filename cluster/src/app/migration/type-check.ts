@@ -2,12 +2,11 @@
 import { previewWarnings, type Records, sampleDelayMs } from '../calls/initial-state.ts'
 import { historyOf, withDefinition } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import type { InitialState, InitialStateRecord } from '../model/actors/initial-state.ts'
+import type { InitialState } from '../model/actors/initial-state.ts'
 import { loadVersions } from '../model/actors/kept-defaults.ts'
 import { type History, misfitsOf } from '../model/actors/misfits.ts'
 import { type Declared, declaredBy } from '../model/actors/shapes.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
-import { decodeRecord } from '../model/values/tags.ts'
 import type { CurrentRow } from './current-row.ts'
 import { DeploymentCheck, type DeploymentEffects } from './deployment.ts'
 import { FieldCheck, type Findings } from './fields.ts'
@@ -24,7 +23,6 @@ export class TypeCheck {
   readonly #records: Records
   readonly #recorded: History
   readonly #findings: Findings
-  readonly #history: TypeHistory
   readonly #fields: FieldCheck
   readonly #deployment: DeploymentCheck
 
@@ -42,15 +40,9 @@ export class TypeCheck {
     this.#records = records
     this.#recorded = historyOf(actor, records, constraints)
     this.#findings = findings
-    const { versions } = this.#recorded
-    loadVersions(actor, withDefinition(versions, actor, this.#declared))
-    this.#history = new TypeHistory(
-      actor,
-      decodeRecord<InitialStateRecord | null>(records[0].value),
-      versions,
-    )
-    this.#fields = new FieldCheck(actor, this.#sample, this.#history, findings)
-    this.#deployment = new DeploymentCheck(actor, this.#recorded.constraints)
+    loadVersions(actor, withDefinition(this.#recorded.versions, actor, this.#declared))
+    this.#fields = new FieldCheck(actor, sample, new TypeHistory(actor, this.#recorded), findings)
+    this.#deployment = new DeploymentCheck(actor)
   }
 
   visit(key: string, current: CurrentRow, validated: unknown): void {
@@ -71,7 +63,7 @@ export class TypeCheck {
       this.#findings.problems.add({ kind: 'definition', type: actor.type }, [], warning)
     const { kept = {} } = actor.earlierDefaults ?? {}
     this.#fields.reportLacking(this.#declared.varying.filter(name => !Object.hasOwn(kept, name)))
-    return this.#deployment.effects(members, this.#history)
+    return this.#deployment.effects(members, this.#recorded)
   }
 
   #warnings(): readonly string[] {

@@ -24,7 +24,7 @@ export type InitialStateRecord = {
   readonly accepted: InitialState
   /** Of the process that started last, to detect a rollback. */
   readonly latest: InitialState
-  /** After a rollback, the one of the two releases that the other fields do not describe. Both have stored actors. */
+  /** Only 0.7.0 writes and reads it, for its warnings. */
   readonly rollback?: Release
   /** [UQ3] Those that every definition of the type has had. */
   readonly uniqueIndexes?: readonly string[]
@@ -100,18 +100,7 @@ export function compare(
   const latest = initialStateOf(actor)
   const mayOmit = !alwaysStore || (stored?.mayOmit ?? hasOlderData)
   const record = { version, revision, mayOmit, accepted: latest, latest }
-  if (stored === null || revision > stored.revision) return { record, changes: [] }
-  const isOlder = version < stored.version || revision < stored.revision
-  const follows = (release: Release): boolean => version >= release.version && revision === release.revision
-  const withRollback = (next: InitialStateRecord, rollback: Release | undefined): InitialStateRecord =>
-    rollback === undefined || follows(rollback) ? next : { ...next, rollback }
-  if (!stored.mayOmit) {
-    const { version, revision, latest } = stored
-    return {
-      changes: [],
-      record: withRollback(record, isOlder ? { version, revision, latest } : stored.rollback),
-    }
-  }
+  if (stored === null || revision > stored.revision || !stored.mayOmit) return { record, changes: [] }
   const before = comparable(actor, stored.accepted, stored.version, versions)
   const fixed = without(latest.fields, clockFieldsOf(versions, latest.fields, varyingFields(latest, sample)))
   const changesFrom = ({ fields, counters }: InitialState): Map<string, string> =>
@@ -122,12 +111,12 @@ export function compare(
   ])
   for (const path of changesFrom(sample).keys()) changed.delete(path)
   const changes = Array.from(changed, ([path, change]) => `${path} ${change}`)
-  if (isOlder) return { record: { ...stored, rollback: { version, revision, latest } }, changes }
+  if (version < stored.version || revision < stored.revision) return { record: stored, changes }
   const accepted = {
     fields: { ...latest.fields, ...before.fields },
     counters: { ...latest.counters, ...before.counters },
   }
-  return { record: withRollback({ ...record, accepted }, stored.rollback), changes }
+  return { record: { ...record, accepted }, changes }
 }
 
 /** The part of a recorded initial state that the definition should still have. A step may change its fields. */

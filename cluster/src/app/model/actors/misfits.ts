@@ -6,7 +6,7 @@ import { declaredIndex, uniqueIndexesOf } from '../indexes/markers.ts'
 import type { Actor } from './definition.ts'
 import type { Shape, Shapes, VersionDefaults } from './earlier-defaults.ts'
 import { knowsField } from './schema.ts'
-import { type Declared, digestOf, isOpen, shapeIn, storedShapes } from './shapes.ts'
+import { type Declared, digestOf, isOpen, shapeIn, storedShapes, typeName } from './shapes.ts'
 import {
   consumedFields,
   describeConsumed,
@@ -161,8 +161,12 @@ function changesOf(before: Shape | undefined, after: Shape, path: string): Chang
   if (typeof before === 'object' && typeof after === 'object') return nestedChanges(before, after, path)
   const isNullable = [before, after].some(isOpen) && ![before, after].some(hasOwnRows)
   if (isNullable || (before === 'array' && after === 'collection')) return []
-  const [old, current] = [before, after].map(shape => (typeof shape === 'object' ? 'object' : shape))
-  return [{ text: `the type of ${path} has changed from ${old} to ${current}`, isRetyped: true }]
+  return [
+    {
+      text: `the type of ${path} has changed from ${typeName(before)} to ${typeName(after)}`,
+      isRetyped: true,
+    },
+  ]
 }
 
 /** Only a top-level field gets its default when a row lacks it. An empty object is a map, which may have any field. */
@@ -218,7 +222,7 @@ function stepMisfits(actor: Actor, { shapes }: Declared, versions: readonly Vers
 }
 
 /** A version that was rolled back may have stored actors, which a new step for that version would skip. */
-function nextVersion(actor: Actor, versions: readonly VersionDefaults[]): number {
+export function nextVersion(actor: Actor, versions: readonly VersionDefaults[]): number {
   const { version = 1 } = actor.definition
   const used = [...versions, ...stepsOf(actor)].map(one => one.version)
   return Math.max(version, Math.max(...used) + 1)

@@ -32,13 +32,17 @@ export function shapesOf(fields: object): Shapes {
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, shapeOf(value)]))
 }
 
-function shapeOf(value: unknown): Shape {
+export function shapeOf(value: unknown): Shape {
   if (value instanceof Counter) return 'counter'
   if (value instanceof Collection) return 'collection'
   if (hasFields(value)) return shapesOf(value)
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'array'
   return isDate(value) ? 'Date' : typeof value
+}
+
+export function typeName(shape: Shape): string {
+  return typeof shape === 'object' ? 'object' : shape
 }
 
 export function shapeIn(parent: Shape | undefined, name: string): Shape | undefined {
