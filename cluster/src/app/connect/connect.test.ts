@@ -308,6 +308,13 @@ test('[SC2] a client that closes at once records a type that no member defines, 
   expect(await read()).toEqual(recorded)
 })
 
+test('[SC2] a client that cannot write reads an unregistered type without a warning', async () => {
+  const logger = { info: () => undefined, warn: vi.fn(), error: vi.fn() }
+  const app = await open({ token: await tokens('PUT', 'reader', { read: ['app'] }), logger })
+  expect(await app.list(actor({ type: 'notes', state: () => ({ text: '' }) }), '')).toEqual([])
+  expect([...logger.warn.mock.calls, ...logger.error.mock.calls]).toEqual([])
+})
+
 test('[CN5] a revocation ends calls and subscriptions', async () => {
   const app = await open({ token: await tokens('PUT', 'old', { write: ['app'] }) })
   const updates = app.watch(Wallet, 'revoked')
