@@ -55,3 +55,12 @@ test('[BU32] a node restores into an existing timeline only at its first start',
   expect(action({ existing, offers: offering('b') })).toBe('join')
   expect(action({ existing: { restorePoint: undefined }, offers: offering('-') })).toBe('join')
 })
+
+test('[BU141] a founder without the backup does not join on reports from before the restore', () => {
+  const discovered = { offers: offering(''), existing: { restorePoint: 'a' }, isUnseen: true }
+  expect(action(discovered)).toBe('wait')
+  expect(action({ ...discovered, isUnseen: false })).toBe('join')
+  expect(action({ ...discovered, node: 'n4' })).toBe('join')
+  expect(action({ ...discovered, existing: { restorePoint: undefined } })).toBe('join')
+  expect(action({ ...discovered, offers: offering('a') })).toBe('follow')
+})

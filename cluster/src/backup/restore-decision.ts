@@ -17,6 +17,8 @@ export interface RestoreView {
   readonly offers: ReadonlyMap<string, RestoreOffer>
   /** Present if a peer has data. `restorePoint`: where its timeline started. */
   readonly existing: { readonly restorePoint: string | undefined } | undefined
+  /** Whether no peer has reported any incarnation of this node. */
+  readonly isUnseen?: boolean
   /** Whether a peer has seen this node with data. */
   readonly hadData: boolean
   /** Whether absent nodes that are running have had the time to connect. */
@@ -35,6 +37,24 @@ export type RestoreDecision =
   | { readonly action: 'wait'; readonly reason: string }
 
 export function decideRestore(view: RestoreView): RestoreDecision {
+  const decision = decideByOffers(view)
+  return decision.action === 'join' && hasOutdatedReports(view)
+    ? { action: 'wait', reason: 'the cluster has been restored, and this node waits for a connection to it' }
+    : decision
+}
+
+/** [BU141] Every restored store has a sighting of each founder, so reports without one are older than the restore. */
+function hasOutdatedReports({
+  node,
+  founders,
+  existing,
+  isUnseen = false,
+  hasWitness,
+}: RestoreView): boolean {
+  return existing?.restorePoint !== undefined && founders.includes(node) && isUnseen && !hasWitness
+}
+
+function decideByOffers(view: RestoreView): RestoreDecision {
   const { node, founders, absent, offers, existing, hadData, isGraceOver, begin } = view
   if (view.awaitsContact && !begin && !isGraceOver)
     return { action: 'wait', reason: 'checking whether a cluster already lists this node as a member' }

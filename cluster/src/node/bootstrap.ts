@@ -171,6 +171,7 @@ export class Bootstrap implements History {
       hasWitness: remembering.length > 0,
       offers: this.#offers,
       existing: exists ? { restorePoint: timeline?.restorePoint } : undefined,
+      isUnseen: seen.length === 0,
       hadData: seen.some(({ incarnation, turn }) => incarnation !== first || turn > 0),
       isGraceOver: nowMs - this.#responses.sinceMs >= graceMs,
       awaitsContact: this.#data.awaitsContact,
