@@ -109,3 +109,22 @@ test.for([{ leaseMs: 10_000 }, { handover: true }])(
     await expectRefused({ restore: url })
   },
 )
+
+test('[SC11] during an outage of its bucket, a member becomes ready, and refuses its code afterwards', async () => {
+  const s3 = await startS3Server()
+  const backup = { folder: url, leaseMs: 10_000, encryption: false } as const
+  const options = { data: temporaryFolder(), restore: url, backup }
+  const first = await start(options)
+  await add(first)
+  await first.leave()
+
+  s3.intercept = () => failure(403, 'AccessDenied')
+  const Retyped = actor({ type: 'counters', state: () => ({ count: '' }) })
+  const onFatal = vi.fn()
+  const next = await start({ ...options, actors: [Retyped], onFatal })
+  await next.ready
+  s3.intercept = () => undefined
+  await expect
+    .poll(() => onFatal.mock.calls, polling)
+    .toMatchObject([[{ code: 'SYNOD_INCOMPATIBLE_DEFINITION' }]])
+})
