@@ -212,6 +212,8 @@ test('[HD29, HD30] the old process resumes before the restart of a broken releas
   await platform.write(old)
   expect(await restarted.whenExited()).toBe(1)
   await until('the second failure is recorded', async () => (await platform.head()).backoff?.failures === 2)
+  // The head shows that claim before its writer has received the response.
+  await expect.poll(() => old.stderr.match(/has the claim on its backups again/g)).toHaveLength(2)
   await platform.write(old)
   await old.stop()
   await platform.write(platform.launch())
