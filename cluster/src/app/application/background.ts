@@ -6,7 +6,7 @@ import { detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
-import type { CallRunner } from '../calls/call-runner.ts'
+import { type CallRunner, inBackground } from '../calls/call-runner.ts'
 import type { FenceGuard } from '../calls/fence-guard.ts'
 import { GarbageCollector } from '../collections/garbage.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
@@ -403,7 +403,9 @@ export class BackgroundWork {
       const parent = trace && restoredSpan(trace)
       // A process without an SDK has no span of its own, and passes the trace on.
       const traced = (caller: Caller): Caller => ({ ...caller, spans: caller.spans ?? (parent && [parent]) })
-      return inSpan(parent, () => calls.run(`${type} outbox`, key, caller => transact(body)(traced(caller))))
+      return inSpan(parent, () =>
+        calls.run(`${type} outbox`, key, caller => transact(body)(traced(caller)), inBackground),
+      )
     }
     const ports = { sagas: registry.sagas, transaction }
     const failure = stored?.outbox && (await drainOutbox(ports, actor, key, stored.outbox))

@@ -33,6 +33,7 @@ export interface CallDetails extends CallCost {
 
 type Call<Result> = (caller: Caller) => Promise<Result>
 
+export const inBackground: CallDetails = { isBackground: true }
 const runKinds: ReadonlySet<FunctionName['kind']> = new Set(['job', 'workflow', 'saga'])
 
 export class CallRunner {
@@ -68,9 +69,9 @@ export class CallRunner {
     fire: Call<TimerFailure | undefined>,
   ): Promise<TimerFailure | undefined> {
     const attributes = this.#ports.spanAttributes
-    if (attributes === undefined || !isTracing()) return this.admit(name, key, fire)
+    if (attributes === undefined || !isTracing()) return this.admit(name, key, fire, undefined, inBackground)
     return traceCall(name, { kind: SpanKind.INTERNAL, root: true, attributes }, async span => {
-      const failure = await this.admit(name, key, fire, span)
+      const failure = await this.admit(name, key, fire, span, inBackground)
       if (failure !== undefined) span?.fail(failure.error)
       return failure
     })
@@ -92,7 +93,7 @@ export class CallRunner {
 
   /** Like `admit`, for Synod's own work. `purpose` names its trace. */
   background<Result>(name: string, key: string, purpose: string, call: Call<Result>): Promise<Result> {
-    return this.admit(name, key, call, undefined, { label: `internal ${purpose}` })
+    return this.admit(name, key, call, undefined, { ...inBackground, label: `internal ${purpose}` })
   }
 
   /** Like `admit`, but also works while the process leaves. */

@@ -140,3 +140,19 @@ test('[CQ1, CQ2] dates and bigints in arguments count with their heap size', () 
   expect(argumentBytesOf(Array(100).fill(new Date(0)))).toBeGreaterThan(100 * 96)
   expect(argumentBytesOf({ amount: 256n ** 1_000n })).toBeGreaterThan(1_000)
 })
+
+test('[AP15] a shutdown waits for every call of the application, but only briefly for background work', async () => {
+  for (const hasOwnCall of [false, true]) {
+    const { calls, call, finish, tick } = setUp(256 << 20)
+    for (const name of 'ab') void call(name, { isBackground: true })
+    if (hasOwnCall) void call('c')
+    let hasEnded = false
+    void calls.end().then(() => (hasEnded = true))
+    await finish('a')
+    expect(hasEnded).toBe(false)
+    await tick(2_000)
+    expect(hasEnded).toBe(!hasOwnCall)
+    await finish('c')
+    expect(hasEnded).toBe(true)
+  }
+})

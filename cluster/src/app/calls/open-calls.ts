@@ -26,6 +26,8 @@ export interface CallCost {
   readonly argumentBytes?: number
   /** Both take twice the memory of other calls. A saga may depend on later calls. */
   readonly kind?: 'transaction' | 'saga'
+  /** [AP15] No caller waits for it, and another process repeats it if necessary. */
+  readonly isBackground?: true
 }
 
 /** Arguments that could not be stored count as empty. */
@@ -51,6 +53,8 @@ const shares = {
   rejectAbove: 0.5,
 } as const
 const tickMs = 10
+/** How long a shutdown waits for background calls. */
+const backgroundGraceMs = 2_000
 const maxCalls = 100_000
 const heapBytesPerCall = 5 << 10
 /** A call that started later would probably end with an unknown outcome. */
@@ -84,6 +88,9 @@ export class OpenCalls {
   readonly #sagas: Lane
   readonly #ended = Promise.withResolvers<void>()
   #count = 0
+  /** The part of `#count` that has started at once, and is background work. */
+  #background = 0
+  #isGraceOver = false
   /** The lowest heap usage since calls began to wait. */
   #minUsedBytes = 0
   #isOver = false
@@ -107,14 +114,19 @@ export class OpenCalls {
     const isAdmitted = lane.waitingBytes === 0 && lane.tryAcquire(bytes)
     if (!isAdmitted && this.#isHeapFull()) return this.#reject()
     this.#count += 1
-    return isAdmitted ? this.#execute(lane, bytes, call, 0) : this.#enqueue(lane, bytes, call)
+    return isAdmitted ? this.#execute(lane, bytes, call, 0, cost) : this.#enqueue(lane, bytes, call)
   }
 
   /** Rejects later calls. Resolves when the others have ended, which each does by its deadline. */
   end(): Promise<void> {
     this.#isOver = true
-    if (this.#count === 0) this.#ended.resolve()
-    return this.#ended.promise
+    this.#resolveIfEnded()
+    if (this.#background === 0) return this.#ended.promise
+    const cancel = this.#ports.environment.schedule(backgroundGraceMs, () => {
+      this.#isGraceOver = true
+      this.#resolveIfEnded()
+    })
+    return this.#ended.promise.finally(cancel)
   }
 
   #reject(): Promise<never> {
@@ -148,10 +160,17 @@ export class OpenCalls {
     })
   }
 
-  async #execute<Result>(lane: Lane, bytes: number, call: Call<Result>, waitedMs: number): Promise<Result> {
+  async #execute<Result>(
+    lane: Lane,
+    bytes: number,
+    call: Call<Result>,
+    waitedMs: number,
+    cost?: CallCost,
+  ): Promise<Result> {
     const { fence, pacer } = this.#ports
     const turn = pacer.turn()
     let hasFailed = true
+    if (cost?.isBackground) this.#background += 1
     try {
       const result = await call(waitedMs)
       fence?.requireStillOpen()
@@ -160,6 +179,7 @@ export class OpenCalls {
     } finally {
       if (lane.waiting > 0) this.#expire(lane)
       lane.release(bytes)
+      if (cost?.isBackground) this.#background -= 1
       this.#onEnded()
       const pause = turn === pacer.turn() ? pacer.pause(hasFailed) : undefined
       if (pause !== undefined) await pause
@@ -212,7 +232,11 @@ export class OpenCalls {
 
   #onEnded(): void {
     this.#count -= 1
-    if (this.#isOver && this.#count === 0) this.#ended.resolve()
+    this.#resolveIfEnded()
+  }
+
+  #resolveIfEnded(): void {
+    if (this.#isOver && this.#count === (this.#isGraceOver ? this.#background : 0)) this.#ended.resolve()
   }
 }
 
