@@ -1,6 +1,6 @@
 /** The runs of production in a drill and in a staging copy. */
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join as inFolder } from 'node:path'
@@ -183,11 +183,14 @@ test('[HD35] a drill with the members of production neither replaces one nor joi
   expect(logged()).not.toContain('lost durable state')
 })
 
-test('[HD36] a manual backup of a drill stays out of the bucket', async () => {
+test('[HD36] a manual backup of a drill replaces no backup of production', async () => {
   const s3 = await startS3Server()
   const { root, backup, start } = await production()
   const drill = await start('drill', { restore: backup, drill: true })
   await drill.backup('s3://backups/latest.synod', { encryption: false })
   expect(s3.requests).toEqual([])
   expect(existsSync(inFolder(root, 'drill/backups/manual.latest.synod'))).toBe(true)
+  const { ino } = statSync(backup)
+  await drill.backup(backup)
+  expect(statSync(backup).ino).toBe(ino)
 })

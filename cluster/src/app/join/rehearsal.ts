@@ -31,11 +31,11 @@ export function confine(
   return [{ ...config, backup: backup && redirected(backup, folder) }, others]
 }
 
-/** For `app.backup`. A local file stays where the program expects to read it. */
+/** For `app.backup`. A local path can be a share that production uses too. */
 export function confineTarget(folder: string | undefined, target: string, log: Log): string {
-  if (folder === undefined || !isBucket(target)) return target
+  if (folder === undefined) return target
   mkdirSync(folder, { recursive: true, mode: 0o700 })
-  const file = join(folder, `manual.${namesObject(target) ? basename(target) : 'synod'}`)
+  const file = join(folder, `manual.${!isBucket(target) || namesObject(target) ? basename(target) : 'synod'}`)
   log(
     'warn',
     `the backup goes to ${file} instead of ${target}, because this cluster is a test or a drill`,
