@@ -98,8 +98,13 @@ function planClientStart(
     report(
       `this client defines version ${version} of actor type ${actor.type}, which no member has recorded. Deploy it on the members.`,
     )
-  if (isEmpty || known.at(-1)?.version !== version || isRecorded(actor, declared, known)) return []
-  const value = encodeRecord(versionRecordOf(withDefinition(known, actor, declared)))
+  const last = known.at(-1)
+  if (isEmpty || last?.version !== version || isRecorded(actor, declared, known)) return []
+  const { shapes = {}, clientFields = [] } = last
+  const next = withDefinition(known, actor, declared).at(-1) ?? last
+  const added = Object.keys(declared.shapes).filter(name => !Object.hasOwn(shapes, name))
+  const entry = { ...next, shapes: { ...next.shapes, ...shapes }, clientFields: [...clientFields, ...added] }
+  const value = encodeRecord(versionRecordOf(known.with(-1, entry)))
   const put: Operation = { op: 'put', ...recordRows(actor.type)[1], value, version: versions.version }
   return [put].filter(isStorable)
 }

@@ -113,3 +113,16 @@ test('[SC13] deleting the field that was added last hides it, unless an index or
       expect(await read({ name: '' }, more)).toEqual({ name: 'Ann', phone: '1' })
     expect(await read({ name: '', phone: '' })).toEqual({ name: 'Ann', phone: '1' })
   }))
+
+test('[SC5, SC9] the step that a refusal shows keeps the default of a field that becomes optional', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const state = (day: string, more = {}) => ({ visits: { [day]: 0 }, ...more })
+    await app.get(await start(app, release(state('2030-01-01'))), 'ann').create({})
+    await start(app, release(state('2030-01-02', { isPrivate: true })))
+    const optional = state('2030-01-03', { isPrivate: undefined })
+    await expect(start(app, release(optional))).rejects.toThrow('isPrivate no longer has a default')
+    const migrations = { 2: { from: ['isPrivate'], to: ['isPrivate'], run: Object } }
+    const type = await start(app, release(optional, { migrations }))
+    expect((await app.read(type, 'ann')).state.isPrivate).toBe(true)
+    expect((await app.check()).problems).toEqual([])
+  }))

@@ -68,6 +68,9 @@ describe('[SC5] fields', () => {
     ['box.size is stored, but no longer declared', [changed({ box: { width: undefined } })]],
     ['box.width is new', [changed({ box: { size: 0, width: null } })]],
     ['id is new, and its default varies', [withRandomId]],
+    ['note had the default null', [changed({ note: 0 })]],
+    ['nick had the default undefined', [changed({ nick: '' })]],
+    ['due no longer has a default', [changed({ due: undefined })]],
   ])('a refusal says: %s', (refusal, next) => {
     expectLast([first, next], refusal)
     expect(refusals([first, next, next, first]).map(Boolean)).toEqual([false, true, true, false])
@@ -78,9 +81,14 @@ describe('[SC5] fields', () => {
     ['a new field', [changed({ age: 0, visits: counter(0), log: collection() })]],
     ['another default', [changed({ name: 'anonymous', box: { size: 1 } })]],
     ['a default that starts to vary', [() => changed({ due: Math.random() })]],
+    ['a field that becomes nullable', [changed({ name: null, nick: null, note: undefined })]],
     [
-      'a field that becomes nullable or optional, or stops being so',
-      [changed({ note: '', name: null, due: undefined, nick: '' })],
+      'a field that becomes optional, or gets a value, with a revision',
+      [changed({ note: '', due: undefined, nick: '' }), revised],
+    ],
+    [
+      'the same with a step',
+      [changed({ note: '', due: undefined }), stepped(2, ['note', 'due'], ['note', 'due'])],
     ],
     ['an optional nested field', [changed({ box: { size: 0, width: undefined } })]],
     ['an object that becomes a map', [changed({ box: {} })]],
@@ -103,6 +111,14 @@ describe('[SC5] fields', () => {
       'a type is remembered while its field is nullable',
       [[changed({ due: null })], [changed({ due: '' })]],
       'due has changed',
+    ],
+    [
+      'a field that has become optional stays accepted',
+      [
+        [changed({ due: undefined }), revised],
+        [changed({ due: undefined, age: 0 }), revised],
+      ],
+      '',
     ],
     ['and while it is hidden', [hidden, [changed({ due: '' })]], 'due has changed'],
     ['a hidden field must stay hidden', [hidden, [hidden[0]]], "removed: ['due']"],
@@ -140,6 +156,12 @@ describe('[SC5] fields', () => {
       'from collection to array',
     ],
   ])('%s', (_, releases, refusal) => expectLast([first, ...releases], refusal))
+
+  test('a nested key that is the current date does not make a definition new', () => {
+    const on = (day: string, total: unknown = 0): Release => [{ visits: { total, [day]: 0 } }]
+    expectLast([on('2030-01-01'), on('2030-01-02'), on('Thu Jan 03 2030')], '')
+    expectLast([on('2030-01-01'), on('2030-01-02', '')], 'visits.total has changed')
+  })
 
   test('random keys and a default of the current day do not make a definition new', () => {
     const on = (day: string): Release => [() => ({ day, seen: { [Math.random()]: true } })]

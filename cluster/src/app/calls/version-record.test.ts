@@ -231,3 +231,16 @@ test('[SC3] a read with maxAgeMs needs no quorum, even as the first use of a typ
     expect(readRows).not.toHaveBeenCalled()
   })
 })
+
+test('[SC2] the fields of a script neither stop the next deployment nor become hidden, until a member declares them', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const release = (more: object) => profiles(() => ({ name: '', box: { size: 0 }, ...more }))
+    await start(app, release({}))
+    const client = connect({ actors: [] })
+    const script = await start<Profile>(client, release({ note: 'a', box: { size: 0, mark: undefined } }))
+    await client.get(script, 'ann').create({})
+    await start(connect({ actors: [] }), release({ rank: 0 }))
+    const next = await start<Profile>(app, release({ rank: 0, age: 0 }))
+    expect(await app.get(next, 'ann').get()).toMatchObject({ note: 'a' })
+    await expect(start(app, release({ age: 0 }))).rejects.toThrow("removed: ['rank']")
+  }))

@@ -97,6 +97,7 @@ export function withDefinition(
   const retired = Object.keys(without(fields, Object.keys(initial.fields))).sort()
   const optional = Object.keys(shapes).filter(name => shapes[name] === 'undefined')
   const digest = digestOf(shapes, removed)
+  const clientFields = versions.at(-1)?.clientFields?.filter(name => !Object.hasOwn(shapes, name))
   const { unmigrated: _, partialDigest, digests = [], ...others }: Partial<VersionDefaults> = known ?? {}
   // The full digest replaces a partial one of the same definition.
   const isCompleted = !digests.includes(digest) && isRecorded(actor, declared, versions)
@@ -109,6 +110,7 @@ export function withDefinition(
     clockFields,
     retired,
     ...((optional.length > 0 || known?.optional) && { optional }),
+    ...(clientFields && { clientFields }),
     ...recordOfSteps(actor, known),
     shapes: mergeShapes(storedShapes(actor, history) ?? {}, shapes),
     digests: digests.includes(digest) ? digests : [...digests, digest].slice(-maxDigests),

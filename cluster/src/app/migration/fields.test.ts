@@ -143,7 +143,7 @@ describe('[MG16] values of another type', () => {
         [() => ({ box: { due: null } }), {}, { ann: { box: { due: 'today' } }, bob: { box: { due: null } } }],
         [() => ({ box: { due: new Date(0) } })],
       ],
-      ['fieldType box.due: 1', 'note fieldType box.due: 1'],
+      ['fieldType box.due: 1', 'definition: 1', 'note fieldType box.due: 1'],
     ],
   ])('it is a problem if %s', async (_, releases, expected) => {
     expect(await findingsAfter(...releases)).toEqual(expected)

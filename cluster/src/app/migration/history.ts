@@ -5,7 +5,7 @@
 import type { Actor } from '../model/actors/definition.ts'
 import type { Fields, Shape, Shapes } from '../model/actors/earlier-defaults.ts'
 import { type History, nextVersion } from '../model/actors/misfits.ts'
-import { isOpen, shapeIn, shapeOf, shapesOf, typeName } from '../model/actors/shapes.ts'
+import { isMapKey, isOpen, shapeIn, shapeOf, shapesOf, typeName } from '../model/actors/shapes.ts'
 
 export class TypeHistory {
   /** The definition accepts its changes with a higher `initialStateRevision`. */
@@ -39,7 +39,9 @@ export class TypeHistory {
       shapeAt(this.#shapes, path.slice(0, -1)),
       shapeAt(this.#shapes, path),
     ]
-    return !this.isRevised && typeof parent === 'object' && own === 'undefined'
+    return (
+      !this.isRevised && typeof parent === 'object' && own === 'undefined' && !path.slice(1).some(isMapKey)
+    )
   }
 
   /** Whether this field has had a default that was not null. */

@@ -43,6 +43,8 @@ export type VersionDefaults = {
   readonly partialDigest?: number
   /** [SC13] The fields that an earlier release has shown, although its last definition may have lacked them. */
   readonly visible?: readonly string[]
+  /** [SC2] The fields that only clients have declared for the type of a member. Only the last entry counts. */
+  readonly clientFields?: readonly string[]
   /** [MT5] An earlier release has run this version. It treated each version without a step as an empty step. */
   readonly impliesEmptySteps?: true
 }

@@ -35,6 +35,7 @@ function foreignFields(actor: Actor, versions: readonly VersionDefaults[], initi
       name => declaredIndex(actor, name).fields?.map(one => pathOf(one)[0]) ?? [],
     ),
     ...versions.flatMap(({ visible = [] }) => visible),
+    ...(versions.at(-1)?.clientFields ?? []),
   ]
   return Object.keys(storedShapes(actor, versions) ?? {}).filter(
     name => !named.includes(name) && !knowsField(schema?.state, initial, [name]),

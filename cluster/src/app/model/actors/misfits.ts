@@ -108,7 +108,7 @@ function declares({ definition }: Actor, { shapes, initial }: Declared, path: re
 function fieldMisfits(actor: Actor, declared: Declared, { versions, revision }: History): string[] {
   const stored = storedShapes(actor, versions)
   if (stored === undefined) return []
-  const { removed = [], initialStateRevision = 1 } = actor.definition
+  const { version = 1, removed = [], initialStateRevision = 1 } = actor.definition
   const { shapes, varying } = declared
   const next = nextVersion(actor, versions)
   const step = (from: string, to: string, value: string): string =>
@@ -116,9 +116,14 @@ function fieldMisfits(actor: Actor, declared: Declared, { versions, revision }: 
   const orAccept = `If that is intended, set initialStateRevision: ${revision + 1}`
   const isRevised = initialStateRevision > revision
   const added = Object.keys(shapes).filter(name => shapeIn(stored, name) === undefined)
+  const { fields = {}, optional = [] } = versions.findLast(entry => entry.version <= version) ?? {}
+  const hadDefault = (name: string): boolean =>
+    Object.hasOwn(fields, name) && !optional.includes(name) && !isOpen(shapeIn(stored, name) ?? 'unknown')
 
+  // [SC2] The field of a script that ran once must not stop the next deployment.
+  const omissible = [...removed, ...(versions.at(-1)?.clientFields ?? [])]
   const gone = Object.keys(stored).filter(
-    name => !removed.includes(name) && !declares(actor, declared, [name]),
+    name => !omissible.includes(name) && !declares(actor, declared, [name]),
   )
   const messages = gone.map(name => {
     const hide = `${name} is stored, but no longer declared. To hide it, add removed: ['${name}']`
@@ -137,6 +142,12 @@ function fieldMisfits(actor: Actor, declared: Declared, { versions, revision }: 
       else if (isRetyped) messages.push(`${text}. ${convert}`)
       else if (!isRevised) messages.push(`${text}. ${convert}. ${orAccept}`)
     }
+    // [SC9] No default can be kept, because new rows will lack the field too.
+    if (shape === 'undefined' && hadDefault(name) && !isRevised)
+      messages.push(
+        `${name} no longer has a default, so the stored actors that lack it would lose its value. ` +
+          `Store it with ${step(name, name, `old.${name}`)}. ${orAccept}`,
+      )
     if (varying.includes(name) && (before ?? 'undefined') === 'undefined' && !isRevised)
       messages.push(
         `${name} is new, and its default varies, so a stored actor would get another value on each read. ` +
@@ -152,7 +163,7 @@ function hasOwnRows(shape: Shape | undefined): boolean {
 
 interface Change {
   readonly text: string
-  /** False for a nested field that was added or removed, which is harmless if its object is a map. */
+  /** False if the change may be harmless, like another key of a map. */
   readonly isRetyped: boolean
 }
 
@@ -160,6 +171,14 @@ function changesOf(before: Shape | undefined, after: Shape, path: string): Chang
   if (before === undefined || before === after || [before, after].includes('unknown')) return []
   if (typeof before === 'object' && typeof after === 'object') return nestedChanges(before, after, path)
   const isNullable = [before, after].some(isOpen) && ![before, after].some(hasOwnRows)
+  // The record cannot tell which type the stored values have.
+  if (isNullable && !isOpen(after))
+    return [
+      {
+        text: `${path} had the default ${typeName(before)}, so stored actors may hold that, or a value of any type`,
+        isRetyped: false,
+      },
+    ]
   if (isNullable || (before === 'array' && after === 'collection')) return []
   return [
     {

@@ -4,7 +4,7 @@ import { Collection } from '../collections/collection.ts'
 import { isDate, valuesEqual } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
-import type { Shape, Shapes, VersionDefaults } from './earlier-defaults.ts'
+import { type Shape, type Shapes, type VersionDefaults, without } from './earlier-defaults.ts'
 import { hasFields, type InitialState, initialStateOf, varyingFields } from './initial-state.ts'
 import { stepsBetween } from './steps.ts'
 
@@ -32,10 +32,15 @@ export function shapesOf(fields: object): Shapes {
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, shapeOf(value)]))
 }
 
+/** A nested name with a year or a timestamp can change with the clock, which must not make the same code a new definition. */
+export function isMapKey(name: string): boolean {
+  return /\d{4}/.test(name)
+}
+
 export function shapeOf(value: unknown): Shape {
   if (value instanceof Counter) return 'counter'
   if (value instanceof Collection) return 'collection'
-  if (hasFields(value)) return shapesOf(value)
+  if (hasFields(value)) return shapesOf(without(value, Object.keys(value).filter(isMapKey)))
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'array'
   return isDate(value) ? 'Date' : typeof value
