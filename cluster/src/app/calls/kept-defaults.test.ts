@@ -114,6 +114,17 @@ test('[SC13] deleting the field that was added last hides it, unless an index or
     expect(await read({ name: '', phone: '' })).toEqual({ name: 'Ann', phone: '1' })
   }))
 
+test('[SC13] after a rollback, a method cannot replace the value of a field that it no longer sees', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const on = { visit: (state: { visits?: number }) => (state.visits = (state.visits ?? 0) + 1) }
+    const visit = async (state: LooseState) =>
+      (app.get(await start(app, release(state, { on })), 'ann') as unknown as { visit(): number }).visit()
+    expect(await visit({ name: '' })).toBe(1)
+    expect(await visit({ name: '', visits: undefined })).toBe(2)
+    await expect(visit({ name: '' })).rejects.toThrow('would replace the stored visits')
+    expect(await visit({ name: '', visits: undefined })).toBe(3)
+  }))
+
 test('[SC5, SC9] the step that a refusal shows keeps the default of a field that becomes optional', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const state = (day: string, more = {}) => ({ visits: { [day]: 0 }, ...more })

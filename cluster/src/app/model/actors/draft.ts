@@ -44,6 +44,7 @@ import {
   migratedState,
   missingIn,
   type Row,
+  requireUnchanged,
   rowOf,
   type StoredActor,
   storableState,
@@ -331,6 +332,7 @@ export class Draft {
     // [SC13] Older code may still use the removed fields.
     const removed = hiddenFields(actor)
     const hidden = removed && only((this.#row?.state ?? {}) as Fields, removed)
+    if (hidden) requireUnchanged(actor, hidden, fields as Fields)
     this.#captured = captureState(actor, hidden ? { ...hidden, ...fields } : fields)
     const state = this.#captured.value
     // A removed field would be indistinguishable from one that newer code has added (AP36).

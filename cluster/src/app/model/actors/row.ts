@@ -7,7 +7,7 @@ import { type Heads, headIn } from '../collections/format.ts'
 import type { ClusterTime } from '../environment.ts'
 import { delaysIn, type Scheduled } from '../schedules/timers.ts'
 import { asJson } from '../values/tags.ts'
-import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
+import { type Captured, capture, copyValue, isDate, valuesEqual } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import type { Fields } from './earlier-defaults.ts'
@@ -73,6 +73,19 @@ export function hideRemoved(actor: Actor, copy: object): object {
   const removed = hiddenFields(actor)
   if (removed !== undefined) for (const name of removed) Reflect.deleteProperty(copy, name)
   return copy
+}
+
+/** [SC13] After a rollback, a method may use a hidden field as an optional one, and would replace a value that it has not seen. */
+export function requireUnchanged({ type, definition }: Actor, hidden: Fields, written: Fields): void {
+  for (const [name, value] of Object.entries(hidden))
+    if (
+      Object.hasOwn(written, name) &&
+      !definition.removed?.includes(name) &&
+      !valuesEqual(written[name], value)
+    )
+      throw usageError(
+        `${type}: this call would replace the stored ${name}, which is hidden because only another release declares it: add it to the state`,
+      )
 }
 
 /** Like `stateOf`, but it has the removed fields, and a collection field is absent, or an array that has yet to be converted (CO6). */
