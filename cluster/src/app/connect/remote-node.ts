@@ -31,6 +31,7 @@ type ClientPorts = Pick<
   | 'isPartial'
   | 'memberLimits'
   | 'clusterId'
+  | 'clusterVersion'
   | 'access'
   | 'expectsHandover'
   | 'runPause'
@@ -54,6 +55,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     isPartial: true,
     memberLimits: () => (pool.latest ?? info).idempotency,
     clusterId: () => (pool.latest ?? info).clusterId,
+    clusterVersion: () => (pool.latest ?? info).level,
     access: () => pool.access,
     flush: () => pool.flush(),
     clockReading: group => pool.clockReading(group),
