@@ -27,6 +27,8 @@ export const newestClusterVersion: number = 8
 export const featureVersions = {
   /** The cursor of a range identifies its index (OQ37). */
   cursorIdentity: 8,
+  /** Jobs share chunks, and an admission claims jobs for their workers (JB70, QU15). */
+  chunks: 8,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

@@ -73,6 +73,7 @@ const upgradesOfModel = [
   'app/upgrade/adapter-indexes.ts',
   'app/upgrade/flat-journal.ts',
   'app/upgrade/journals.ts',
+  'app/upgrade/queue-leases.ts',
   'app/upgrade/retention.ts',
   'app/upgrade/step-list.ts',
   'app/upgrade/workflow-state.ts',

@@ -190,7 +190,8 @@ export class Application {
   #startAll<Of extends Steps>(type: Saga<Of>, given: readonly StartInput<Of>[]): Promise<string[]> {
     // The transaction runs later. Until then, the caller may change its objects.
     const inputs = copyOf(given)
-    const start = this.#wiring.transact(tx => Promise.all(inputs.map(input => tx.start(type, ...input))))
+    const start = (caller: Caller): Promise<string[]> =>
+      this.#wiring.sagaRequests.startAll(type, inputs as never, caller)
     const cost = { argumentBytes: argumentBytesOf(inputs), kind: 'transaction' } as const
     return withCallSite(() => this.#wiring.calls.run(`${typeOf('start', type)} start`, '', start, cost))
   }

@@ -24,6 +24,8 @@ import type { Caller, SessionNode } from '../model/environment.ts'
 import { isErasureKey } from '../model/erasure/marker-format.ts'
 import { type OnceActor, onceType } from '../model/idempotency/once.ts'
 import { internalTypes, purposeOf } from '../model/internal-types.ts'
+import { changeChunk } from '../model/jobs/chunk-actor.ts'
+import { chunkType } from '../model/jobs/chunks.ts'
 import { dedupeType, parseScheduleKey, scheduleType } from '../model/jobs/rows.ts'
 import { queueActor, queueType } from '../model/queues/queue-actor.ts'
 import { messageOf } from '../model/sagas/errors.ts'
@@ -38,9 +40,9 @@ import type { QueueStore } from '../queues/queue-store.ts'
 import { checkDedupeId } from '../sagas/dedupe.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
 import { RunExpiry } from '../sagas/expiry.ts'
+import type { GrantedJobs } from '../sagas/granted-jobs.ts'
 import { followActiveRuns } from '../sagas/handovers.ts'
 import type { JournalStore } from '../sagas/journal-store.ts'
-import type { LeasedJobs } from '../sagas/leased-jobs.ts'
 import type { RunPause } from '../sagas/run-pause.ts'
 import type { Store } from '../store/store.ts'
 import { clockJumpWrites } from '../timers/clock-jumps.ts'
@@ -68,7 +70,7 @@ export interface BackgroundPorts {
   readonly retention: Retention
   readonly once: OnceActor
   readonly queues: QueueStore
-  readonly leases: LeasedJobs
+  readonly grants: GrantedJobs
   /** Absent in a simulation, which reports no missing workers. */
   readonly workers: WorkerDirectory | undefined
   readonly erasure: Omit<ErasurePorts, 'call'>
@@ -282,7 +284,7 @@ export class BackgroundWork {
         this.#publishQueues()
         return types()
       },
-      leases: this.#ports.leases,
+      grants: this.#ports.grants,
       lanes: () => engine.lanes(),
       isPaused: () => this.#isFenced,
       onFreeSlot: listener => engine.limiter.onFreeSlot(listener),
@@ -339,7 +341,7 @@ export class BackgroundWork {
     const stored = unattended ?? group.feed.kept(row)?.row
     // [HD32] The row stays due, and no worker receives it.
     const belongsToRun = (): boolean =>
-      actorIn(row)?.type === scheduleType || group.journals.isJournal(row, stored)
+      [scheduleType, chunkType].includes(actorIn(row)?.type ?? '') || group.journals.isJournal(row, stored)
     if (this.#ports.runPause.isActive && belongsToRun()) return undefined
     const isSagaDue = (): boolean =>
       group.journals.isJournal(row, stored) &&
@@ -378,7 +380,11 @@ export class BackgroundWork {
   async #fireWithJournal(type: string, key: string): Promise<undefined> {
     const { calls, transact, journals, log } = this.#ports
     const fire = transact<unknown>(tx =>
-      type === scheduleType ? startDueRun(this.#ports, tx, key) : checkDedupeId(tx, journals, key),
+      type === chunkType
+        ? changeChunk(tx, journals, key, {})
+        : type === scheduleType
+          ? startDueRun(this.#ports, tx, key)
+          : checkDedupeId(tx, journals, key),
     )
     const warning = await calls.background(`${type} timer`, key, purposeOf(type), fire)
     if (typeof warning === 'string') log('warn', warning)
@@ -389,7 +395,8 @@ export class BackgroundWork {
     const { groups, registry, engine, calls, actorCalls, once, transact, onTimerError } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
-    if (type === scheduleType || type === dedupeType) return this.#fireWithJournal(type, key)
+    if (type === scheduleType || type === dedupeType || type === chunkType)
+      return this.#fireWithJournal(type, key)
     const actor = type === onceType ? once : type === queueType ? queueActor : registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)

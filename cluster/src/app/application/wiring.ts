@@ -51,6 +51,7 @@ import {
   type IdempotencyOptions,
   idempotencyLimits,
 } from '../model/idempotency/records.ts'
+import { chunkType } from '../model/jobs/chunks.ts'
 import { queueActor } from '../model/queues/queue-actor.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import type { DropReport } from '../model/schedules/timer-pass.ts'
@@ -61,8 +62,9 @@ import { QueueStore } from '../queues/queue-store.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { SagaEngine } from '../sagas/engine.ts'
+import { GrantedJobs } from '../sagas/granted-jobs.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
-import { LeasedJobs } from '../sagas/leased-jobs.ts'
+import { OutcomeSender } from '../sagas/outcome-sender.ts'
 import { renewLeases } from '../sagas/overdue-leases.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import { RunPause } from '../sagas/run-pause.ts'
@@ -185,7 +187,7 @@ export class Wiring {
   readonly readPoints: ReadPoints
   readonly points: ReadPoints['all']
   readonly listPorts: ListPorts
-  readonly #leases: LeasedJobs
+  readonly #grants: GrantedJobs
   readonly #background: BackgroundWork
   readonly #responder: ResponderPorts
   readonly #transactions: TransactionPorts
@@ -347,12 +349,14 @@ export class Wiring {
       store,
       groups,
       remote: this.remote,
-      journals: type => journals.actor(type),
+      journals,
+      settings: retention,
+      clusterVersion,
       latest: queue => registry.queue(queue),
       points: readPoints.all,
       pointOf: readPoints.of,
       isWorker,
-      read: row => this.#readRow(row),
+      read: async row => (await this.#readRows([row]))[0],
       publish: (key, limits, role) => this.#internalRef(queueActor, key).publish({ limits, role }),
       transact: (body, caller) => this.transact(body)(caller),
     })
@@ -398,19 +402,25 @@ export class Wiring {
       transaction: (name, key, body, span, label) =>
         calls.record(name, key, this.transact(body), span, 0, { label }),
     })
-    this.#leases = new LeasedJobs({
+    this.#grants = new GrantedJobs({
       engine: this.engine,
       registry,
       journals,
       queues: this.queues,
+      outcomes: new OutcomeSender({ groups, remote: this.remote, defer: store.defer, log }),
       environment,
+      defer: store.defer,
       log,
     })
     this.sagaRequests = new SagaRequests(registry, this.engine, {
       once: this.once,
       queues: this.queues,
       store: journals,
+      settings: retention,
       environment,
+      defer: store.defer,
+      clusterVersion,
+      syncClock: row => groups.of(row).timeFor(undefined, { dueAt: environment.nowMs() + deadlineMs }),
       transact: (body, caller, skipsQueue = false) => this.transact(body, { skipsQueue })(caller),
     })
     this.histories = new Histories({
@@ -459,7 +469,7 @@ export class Wiring {
       retention,
       once: this.once,
       queues: this.queues,
-      leases: this.#leases,
+      grants: this.#grants,
       erasure: this.erasure,
       workers: ports.process && this.workers,
       onTimerError: ports.onTimerError,
@@ -479,7 +489,7 @@ export class Wiring {
         registry,
         environment,
         isWorker,
-        workerId: () => this.#leases.workerId,
+        workerId: () => this.#grants.workerId,
         leaseMs: () => this.engine.leaseMs,
       })
     const startTimers = (): void => {
@@ -655,16 +665,20 @@ export class Wiring {
       actorCalls: this.actorCalls,
       definitionOf: type => this.registry.sagas.get(type)?.specs,
       get: (actor, key) => this.#internalRef(actor, key),
-      read: row => this.#readRow(row),
+      read: rows => this.#readRows(rows),
+      defer: this.store.defer,
       transact: body => this.#transactInternally(body),
       watch:
         remoteClient && ((journal, key, signal) => this.subscriptions.watch(journal, key, { signal }, true)),
     })
   }
 
-  async #readRow(key: string): Promise<Row | undefined> {
-    const [found] = await this.store.readRows([{ keyspace, key }], { dueAt: await this.#begin() })
-    return (found?.value ?? undefined) as Row | undefined
+  async #readRows(keys: readonly string[]): Promise<(Row | undefined)[]> {
+    const found = await this.store.readRows(
+      keys.map(key => ({ keyspace, key })),
+      { dueAt: await this.#begin() },
+    )
+    return found.map(({ value }) => (value ?? undefined) as Row | undefined)
   }
 
   async #transactInternally<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> {
@@ -678,9 +692,10 @@ export class Wiring {
     )
   }
 
-  #expireResult(row: string): Promise<void> {
+  #expireResult(row: string): Promise<unknown> {
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (type === onceType) return this.#internalRef(this.once, key).expireResult()
+    if (type === chunkType) return this.journals.changeChunk(key, { expires: true })
     const isWorkflow = this.groups.of(row).journals.current(row)?.workflow !== undefined
     return this.#internalRef(this.journals.actor(type, isWorkflow), key).expireResult()
   }
@@ -719,7 +734,7 @@ export class Wiring {
     const recorded = this.#background.leave()
     for (const { feed } of this.groups.all) feed.end()
     const ended = this.calls.end()
-    await Promise.all([this.#leases.leave(), this.engine.leave(), recorded])
+    await Promise.all([this.#grants.leave(), this.engine.leave(), recorded])
     await ended
     this.stats?.flush()
     await this.drops.end()

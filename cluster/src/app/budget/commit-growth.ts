@@ -6,6 +6,7 @@ import { isRow, type Row } from '../model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../model/collections/format.ts'
 import { mutationKeyInfix, onceType } from '../model/idempotency/records.ts'
 import { internalTypes } from '../model/internal-types.ts'
+import { placeOf } from '../model/jobs/chunks.ts'
 import { queueIn, slotsRow } from '../model/queues/queue-actor.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
 import { storedSizeOf } from '../model/values/tags.ts'
@@ -29,9 +30,15 @@ export function growthOfChanges(changes: readonly RowChange[]): number {
   }
   // Each queue has one row for its slots, whose size is limited, so an operator can always control it.
   const others = changes.filter(({ rowKey: row }) => row !== slotsRow(queueIn(row) ?? ''))
-  if (others.some(({ isLarger }) => isLarger)) return storageGrowth.rows
+  const larger = others.filter(({ isLarger }) => isLarger)
+  if (larger.length > 0) return larger.every(isPromotion) ? storageGrowth.backlog : storageGrowth.rows
   if (others.length === 0 || others.some(({ isSmaller }) => isSmaller)) return storageGrowth.nothing
   return others.some(({ actor }) => actor.isInternal) ? storageGrowth.backlog : storageGrowth.change
+}
+
+/** [SG18] A job that leaves its chunk has started already. */
+function isPromotion({ rowKey: row, actor }: RowChange): boolean {
+  return actor.isInternal === true && placeOf(actorIn(row)?.key ?? '') !== undefined
 }
 
 function isMutationRecord(row: string): boolean {

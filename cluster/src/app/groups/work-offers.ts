@@ -33,7 +33,8 @@ export interface Exchange {
   /** The lanes in which the steps of a queue wait, in any group. */
   waitingLanes(queue: string): readonly string[]
   onPoll(poll: WorkQuery & { readonly worker: string }): void
-  leasesFor(poll: WorkQuery & { readonly worker: string }): Required<Pick<WorkResponse, 'items' | 'leases'>>
+  grantsFor(poll: WorkQuery & { readonly worker: string }): Required<Pick<WorkResponse, 'items' | 'grants'>>
+  complete(completed: NonNullable<WorkQuery['completed']>): Promise<NonNullable<WorkResponse['recorded']>>
 }
 
 /** The offers of one group on a member. */
@@ -114,8 +115,8 @@ export class WorkOffers {
         const share = Math.ceil(Math.min(limit, workLimits.batch) / waiting.length)
         const due = waiting.flatMap(queue => this.#take(queue, share, workLimits.batchBytes / waiting.length))
         const items = [...(ready?.items ?? []), ...due]
-        const leased = worker === undefined ? undefined : this.exchange?.leasesFor({ ...query, worker })
-        if (leased?.leases.length) return { ...ready, ...leased, items: [...items, ...leased.items] }
+        const granted = worker === undefined ? undefined : this.exchange?.grantsFor({ ...query, worker })
+        if (granted?.grants.length) return { ...ready, ...granted, items: [...items, ...granted.items] }
         if (items.length > 0 || pull.isOver) return { ...ready, items }
         cancel ??= this.#environment.schedule(maxQueryWaitMs, resolve)
         await new Promise<void>(resume => {

@@ -16,7 +16,7 @@ export interface RetentionPorts {
   /** In a client, they change when the members are deployed. */
   readonly limits: IdempotencyLimits
   readonly log: Log
-  expireResult(row: string): Promise<void>
+  expireResult(row: string): Promise<unknown>
 }
 
 const maxConcurrentExpiries = 64

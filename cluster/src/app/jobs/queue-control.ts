@@ -4,6 +4,8 @@ import { usageError } from '@synod/runtime/protocol'
 import { rejectOptions, requireKnownOptions } from '../../config/unknown-options.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
+import { changeChunk } from '../model/jobs/chunk-actor.ts'
+import { chunkKeyIn } from '../model/jobs/chunks.ts'
 import { isQueue, type Queue, type QueueLimits, queue } from '../model/queues/definition.ts'
 import { type QueueSettings, queueRow } from '../model/queues/queue-actor.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
@@ -12,6 +14,7 @@ import type { Transaction } from '../model/transaction.ts'
 import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
 import { leadingNumber, sortableLength } from '../replica/timer-index.ts'
 import type { ControlPorts, RunCall } from '../sagas/control.ts'
+import type { SagaName } from '../sagas/journal-store.ts'
 import { allOrFirstError, type PurgeOptions, type PurgeResult, purge, purgeRequest } from './purge.ts'
 
 /** The result of `queues.drain`. */
@@ -119,7 +122,7 @@ async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Pro
     }
     for (let before: string | undefined = '~'; before !== undefined; ) {
       const items: readonly string[] = await ticketsBefore(before)
-      const outcomes = await allOrFirstError(
+      const counts = await allOrFirstError(
         items.map(position =>
           run(
             'queues drain',
@@ -128,7 +131,7 @@ async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Pro
           ),
         ),
       )
-      cancelled += outcomes.filter(Boolean).length
+      for (const count of counts) cancelled += count
       before = items.at(-1)
     }
   })
@@ -136,24 +139,33 @@ async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Pro
   return { cancelled }
 }
 
+/** Resolves to the number of cancelled runs. */
 async function cancelIfWaiting(
   { journals }: QueueControlPorts,
   tx: Transaction,
   queue: string,
   position: string,
-): Promise<boolean> {
-  const { type = '', key = '' } = actorIn(position.slice(sortableLength)) ?? {}
-  const journal = await tx.get(journals.actor(type), key).read()
+): Promise<number> {
+  const cancel = async (name: SagaName, id: string): Promise<number> => {
+    const event = { type: 'cancel', message: `queue ${queue} was drained`, isAutomatic: true } as const
+    return Number((await journals.apply(name, { id, events: [event] }, tx)).isAccepted)
+  }
+  const row = position.slice(sortableLength)
+  const chunkKey = chunkKeyIn(row)
+  if (chunkKey !== undefined) {
+    const changed = await changeChunk(tx, journals, chunkKey, { promoted: 'waiting' })
+    const waiting = changed?.promoted.filter(({ lease }) => lease === undefined) ?? []
+    await Promise.all(waiting.map(({ start: { type }, key }) => cancel({ type, key }, key)))
+    return waiting.length
+  }
+  const name = actorIn(row) as SagaName
+  const journal = await tx.get(journals.actor(name.type), name.key).read()
   const queuedAt = leadingNumber(position)
-  if (
-    !journal ||
-    !ticketsOf(journal).some(
+  const isWaiting =
+    journal !== undefined &&
+    ticketsOf(journal).some(
       ({ step, ticket, status }) =>
         status === 'waiting' && ticket.name === queue && step.queuedAt === queuedAt,
-    ) ||
-    (await journals.unrecordedClaim(tx, journal)) !== undefined
-  )
-    return false
-  const cancel = { type: 'cancel', message: `queue ${queue} was drained`, isAutomatic: true } as const
-  return (await journals.apply({ type, key }, { id: journal.id, events: [cancel] }, tx)).isAccepted
+    )
+  return isWaiting && (await journals.leasedClaim(tx, journal)).length === 0 ? cancel(name, journal.id) : 0
 }

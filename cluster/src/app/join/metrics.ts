@@ -5,10 +5,8 @@ import { counter, gauge, type Metric, type Sample } from '../../node/metrics/met
 import type { Application } from '../application/application.ts'
 import { missingConstraintMetric } from '../application/constraint-status.ts'
 import type { Group } from '../groups/groups.ts'
-import { unrecordedIn } from '../groups/remote/run-queries.ts'
 import { telemetryOf } from '../live/telemetry.ts'
-import { queueIn, queueRow, queueType, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
-import { withLeased } from '../queues/queue-store.ts'
+import { queueIn, queueRow, queueType, stateIn } from '../model/queues/queue-actor.ts'
 import { scanMetric } from '../replica/scan-reports.ts'
 import { scheduleDelays } from '../replica/schedule-index.ts'
 import { tryRead } from '../replica/try-read.ts'
@@ -169,20 +167,10 @@ function scheduleMetrics(groups: readonly Group[]): Metric[] {
 
 /** [QU7] A group has samples only for the queues in which it has steps. */
 function queueMetrics(groups: readonly Group[]): Metric[] {
-  const queues = groups.flatMap(own => {
-    const {
-      name: group,
-      feed: { runs },
-      now,
-    } = own
+  const queues = groups.flatMap(({ name: group, feed: { runs }, now }) => {
     return (
       runs?.queues().map(queue => {
-        const leases = groups.flatMap(({ feed }) => stateIn(feed.kept(slotsRow(queue))?.row)?.leases ?? [])
-        const leased = unrecordedIn(
-          own,
-          leases.flatMap(({ jobs }) => jobs),
-        )
-        const counts = withLeased(runs.counts(queue, true), leased.length)
+        const counts = runs.counts(queue, true)
         const ageMs = counts.oldestMs === null ? 0 : Math.max(0, now().wallMs - counts.oldestMs)
         return { ...counts, ageSeconds: Math.round(ageMs) / 1_000, labels: { group, queue } }
       }) ?? []

@@ -1,13 +1,22 @@
 import { onceType } from './idempotency/records.ts'
+import { chunkArgsType, chunkType } from './jobs/chunks.ts'
 import { dedupeType, scheduleType } from './jobs/rows.ts'
 import { queueType } from './queues/queue-actor.ts'
 
 /** The types of the library's own rows. An application cannot define them. */
-export const internalTypes: readonly string[] = [onceType, queueType, dedupeType, scheduleType]
+export const internalTypes: readonly string[] = [
+  onceType,
+  queueType,
+  dedupeType,
+  scheduleType,
+  chunkType,
+  chunkArgsType,
+]
 
 const purposes = new Map([
   [onceType, 'retention of idempotency keys'],
   [queueType, 'queue admission'],
+  [chunkType, 'leases and retention of jobs'],
   [dedupeType, 'deduplication of runs'],
   [scheduleType, 'schedules'],
 ])

@@ -1,14 +1,15 @@
 /** [LQ22] Reads a run through the rows of a snapshot. */
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
-import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
+import { checkKey, keyspace } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { decodeRow } from '../model/actors/row-encoding.ts'
+import { chunkedJournal, rowsOfRun } from '../model/jobs/chunks.ts'
 import { typeOf } from '../model/jobs/definition.ts'
-import { claimEvents, leaseOf, mayBeLeased, queueOf } from '../model/queues/leases.ts'
 import { slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { decodeJournal, type StoredJournal } from '../model/sagas/journal-format.ts'
 import { type RunSnapshot, snapshotOf } from '../model/sagas/run-outcome.ts'
 import { preview } from '../model/sagas/transitions.ts'
+import { leasedClaim, leasingQueue } from '../upgrade/queue-leases.ts'
 
 export async function readRunStatus(
   rows: (keys: readonly OnKey[]) => Promise<readonly Found[]>,
@@ -17,22 +18,22 @@ export async function readRunStatus(
 ): Promise<RunSnapshot | undefined> {
   const type = typeOf('runStatus', definition)
   checkKey(type, key, `the key of a run of ${type}`)
-  const read = async (row: string): Promise<Row | undefined> => {
-    const value: unknown = (await rows([{ keyspace, key: row }]))[0]?.value
-    return isRow(value) ? value : undefined
-  }
+  const read = async (keys: readonly string[]): Promise<(Row | undefined)[]> =>
+    (await rows(keys.map(row => ({ keyspace, key: row })))).map(({ value }) =>
+      isRow(value) ? value : undefined,
+    )
   // Keys can be used again, so the successors can form a cycle.
   const keys = new Set([key])
   let journal: StoredJournal | undefined
   for (const next of keys) {
-    const row = await read(rowKey(type, next))
-    journal = (row && decodeJournal(decodeRow(row).state as object)) ?? journal
+    const [own, head, args] = await read(rowsOfRun(type, next))
+    journal =
+      (own ? decodeJournal(decodeRow(own).state as object) : chunkedJournal(type, next, head, args)) ??
+      journal
     if (journal?.failure && journal.supersededBy !== undefined) keys.add(journal.supersededBy)
   }
   if (journal === undefined) return undefined
-  if (!mayBeLeased(journal)) return snapshotOf(journal)
-  const lease = leaseOf(stateIn(await read(slotsRow(queueOf(journal))))?.leases, journal.id)
-  return snapshotOf(
-    lease === undefined ? journal : (preview(journal, ...claimEvents(lease, journal)) ?? journal),
-  )
+  const queue = leasingQueue(journal)
+  const claim = queue === undefined ? [] : leasedClaim(journal, stateIn((await read([slotsRow(queue)]))[0]))
+  return snapshotOf(preview(journal, ...claim) ?? journal)
 }

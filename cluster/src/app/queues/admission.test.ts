@@ -8,7 +8,6 @@ const flow = '100key'
 function groupWith(steps: readonly WaitingStep[]): TicketSource {
   return {
     id: steps[0]?.row ?? '',
-    has: () => false,
     counts: async () => ({
       unrecorded: [],
       waiting: steps.length,
@@ -42,7 +41,7 @@ test('[QU4] a step does not overtake a predecessor that a lagging group has not 
   const ports = {
     missing: [],
     demand: () => 1,
-    hasExpired: () => false,
+    isSettled: () => false,
     sources: [groupWith(lagging), groupWith([second])],
     now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }),
     pause: async () => undefined,

@@ -4,10 +4,11 @@
  */
 import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
-import type { WorkResponse } from '../groups/remote/client-protocol.ts'
+import type { WorkItem, WorkQuery, WorkResponse } from '../groups/remote/client-protocol.ts'
 import type { Caller, Environment } from '../model/environment.ts'
+import { argsIn, chunkArgsRow, chunkIn, chunkKeyIn } from '../model/jobs/chunks.ts'
 import { withinBytes } from '../model/queues/bounded-list.ts'
-import type { QueueLease } from '../model/queues/leases.ts'
+import type { Grant, GrantedRow } from '../model/queues/grants.ts'
 import { queueIn, queueType, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { allSteps, sagaLimits } from '../model/sagas/journal.ts'
@@ -15,6 +16,7 @@ import { codeOf, codeText, currentJournalIn } from '../model/sagas/lanes.ts'
 import { tryRead } from '../replica/try-read.ts'
 import { isCompensationLane } from './abandoned-compensations.ts'
 import { idleMs } from './idle-slots.ts'
+import { OutcomeReports } from './outcome-reports.ts'
 import type { QueueStore, Workers } from './queue-store.ts'
 import { freeSlotsIn, type Poll, unreceived, WorkerPolls } from './worker-polls.ts'
 
@@ -42,7 +44,7 @@ interface Tracked {
   waitingLanes: readonly string[]
   /** When its latest admission began. */
   checkedMs?: number
-  /** When this leader first saw each lease, by its sequence number. */
+  /** When this leader first saw each grant, by its sequence number. */
   seenMs: Map<number, number>
   onPoll?: (() => void) | undefined
 }
@@ -65,6 +67,7 @@ const maxGapMs = 15_000
 export class QueueExchange {
   readonly #ports: ExchangePorts
   readonly #polls = new WorkerPolls()
+  readonly #reports = new OutcomeReports()
   readonly #queues = new Map<string, Tracked>()
   #isComparing = false
   #hasEnded = false
@@ -74,7 +77,7 @@ export class QueueExchange {
     ports.group.feed.follow({
       changed: ({ changes }) => {
         for (const { row, kept } of changes) {
-          const name = row.startsWith(queueType) ? queueIn(row) : undefined
+          const name = row.startsWith(queueType) ? queueIn(row) : chunkIn(kept)?.start.step.queue.name
           const journal = currentJournalIn(kept)
           if (name !== undefined) this.request(name)
           if (journal === undefined || !ports.group.replica.leads) continue
@@ -90,7 +93,7 @@ export class QueueExchange {
     })
   }
 
-  /** Call it about once a second. It covers a change of leader, lost notifications, and the expiry of leases. */
+  /** Call it about once a second. It covers a change of leader, lost notifications, and the expiry of grants. */
   tick(): void {
     const { group, environment, isActive } = this.#ports
     this.#polls.expire(environment.nowMs())
@@ -124,22 +127,37 @@ export class QueueExchange {
     return this.#queues.get(queue)?.waitingLanes ?? []
   }
 
-  /** The worker reads those rows itself of which this process has no replica. */
-  leasesFor(poll: Poll): Required<Pick<WorkResponse, 'items' | 'leases'>> {
-    const leases = [...this.#queues.keys()].flatMap(queue =>
-      unreceived(poll, queue, this.#leasesOf(queue)).map(lease => ({ queue, lease })),
-    )
-    const items = leases.flatMap(({ lease }) =>
-      lease.jobs.flatMap(([row]) => {
-        const found = this.#ports.groups.of(row).feed.kept(row)
-        return found?.row === undefined ? [] : { row, kept: found.row, leasedVersion: found.version }
-      }),
-    )
-    return { leases, items }
+  /** [JB74] Resolves after the commit that has recorded the outcomes, and may have granted their slots again. */
+  complete({ queue, outcomes }: NonNullable<WorkQuery['completed']>): Promise<(readonly number[])[]> {
+    const recorded = this.#reports.add(queue, outcomes)
+    this.request(queue)
+    if (this.#queues.get(queue)?.hasChanged === undefined) this.#reports.rejectAll(queue)
+    return recorded
   }
 
-  #leasesOf(queue: string): readonly QueueLease[] {
-    return stateIn(this.#ports.group.feed.kept(slotsRow(queue))?.row)?.leases ?? []
+  /** The worker reads those rows itself of which this process has no replica. */
+  grantsFor(poll: Poll): Required<Pick<WorkResponse, 'items' | 'grants'>> {
+    const grants = [...this.#queues.keys()].flatMap(queue =>
+      unreceived(poll, queue, this.#grantsOf(queue)).map(grant => ({ queue, grant })),
+    )
+    return { grants, items: grants.flatMap(({ grant }) => grant.rows.flatMap(row => this.#itemsOf(row))) }
+  }
+
+  /** Of the arguments of a chunk, a worker gets only those of its own jobs. */
+  #itemsOf([row, , positions = []]: GrantedRow): WorkItem[] {
+    const { feed } = this.#ports.groups.of(row)
+    const found = feed.kept(row)
+    if (found?.row === undefined) return []
+    const item = { row, kept: found.row, grantedVersion: found.version }
+    const chunkKey = chunkKeyIn(row)
+    if (chunkKey === undefined) return [item]
+    const all = argsIn(feed.kept(chunkArgsRow(chunkKey))?.row)
+    const args = positions.map(position => all[position] ?? '')
+    return [{ ...item, args }]
+  }
+
+  #grantsOf(queue: string): readonly Grant[] {
+    return stateIn(this.#ports.group.feed.kept(slotsRow(queue))?.row)?.grants ?? []
   }
 
   async #compareHeld(): Promise<void> {
@@ -167,6 +185,7 @@ export class QueueExchange {
     for (let failures = 0; tracked.hasChanged && isActive() && !this.#hasEnded; ) {
       tracked.hasChanged = false
       failures = (await this.#admit(queue, tracked)) ? 0 : failures + 1
+      tracked.hasChanged ||= this.#reports.has(queue)
       if (failures === 0) continue
       tracked.hasChanged = true
       await environment.sleep(
@@ -174,7 +193,8 @@ export class QueueExchange {
       )
     }
     tracked.hasChanged = undefined
-    if (tracked.held + tracked.waitingLanes.length + this.#leasesOf(queue).length === 0)
+    this.#reports.rejectAll(queue)
+    if (tracked.held + tracked.waitingLanes.length + this.#grantsOf(queue).length === 0)
       this.#queues.delete(queue)
   }
 
@@ -186,30 +206,32 @@ export class QueueExchange {
     tracked.checkedMs = nowMs
     tracked.held = this.#heldIn(queue)
     tracked.seenMs = new Map(
-      this.#leasesOf(queue).map(({ sequence }) => [sequence, tracked.seenMs.get(sequence) ?? nowMs]),
+      this.#grantsOf(queue).map(({ sequence }) => [sequence, tracked.seenMs.get(sequence) ?? nowMs]),
     )
     const waitingLanes: string[] = []
     const workers = this.#workers(queue, tracked, waitingLanes)
-    const leases = await call(caller => queues.exchange(queue, group, workers, caller)).catch(
+    const result = await call(caller => queues.exchange(queue, group, workers, caller)).catch(
       (error: unknown) => {
+        this.#reports.rejectAll(queue)
         if (!this.#hasEnded)
           log('warn', `queue ${queue} could not admit steps, and will retry: ${messageOf(error)}`, { queue })
         return undefined
       },
     )
-    if (leases === undefined) return false
+    if (result === undefined) return false
+    this.#reports.resolve(queue, result.recorded)
     tracked.waitingLanes = waitingLanes
-    if (leases.length > 0) await this.#deliver(queue, tracked, leases)
+    if (result.grants.length > 0) await this.#deliver(queue, tracked, result.grants)
     if (this.#count(queue, 'admitted') >= batching.minUnclaimed) await environment.sleep(batching.delayMs)
     return true
   }
 
   /** Without the wait, these workers would seem to have no free slots, and lower priorities of other workers would overtake. */
-  async #deliver(queue: string, tracked: Tracked, leases: readonly QueueLease[]): Promise<void> {
+  async #deliver(queue: string, tracked: Tracked, grants: readonly Grant[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const cancel = this.#ports.environment.schedule(receiptTimeoutMs, resolve)
     tracked.onPoll = () => {
-      if (leases.every(lease => this.#polls.isReceived(queue, lease))) resolve()
+      if (grants.every(grant => this.#polls.isReceived(queue, grant))) resolve()
     }
     tracked.onPoll()
     this.#ports.group.offers.wake()
@@ -250,9 +272,12 @@ export class QueueExchange {
             .sort(),
         ),
       onWaitingLanes: lanes => void waitingLanes.push(...lanes),
-      lessees: state => this.#polls.lessees(queue, state, environment.nowMs()),
-      hasExpired: ({ sequence, durationMs }) =>
-        environment.nowMs() >= (tracked.seenMs.get(sequence) ?? Number.POSITIVE_INFINITY) + durationMs,
+      grantees: state => this.#polls.grantees(queue, state, environment.nowMs()),
+      outcomes: () => this.#reports.begin(queue),
+      isSettled: grant =>
+        this.#polls.isReceived(queue, grant) ||
+        environment.nowMs() >=
+          (tracked.seenMs.get(grant.sequence) ?? Number.POSITIVE_INFINITY) + grant.durationMs,
     }
   }
 

@@ -1,14 +1,20 @@
 /** Reads and updates the queues of an application, across its groups. */
 
+import { supports } from '@synod/runtime/protocol'
 import type { Found } from '../../client/optimistic-retry.ts'
 import type { QueueStatus } from '../../node/admin/saga-messages.ts'
 import type { Group, Points } from '../groups/groups.ts'
+import { copyTree } from '../model/actors/copy.ts'
 import type { Actor, Ref } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
+import type { RecordSettings } from '../model/idempotency/records.ts'
+import { type ChunkActors, changeChunk, retentionOf } from '../model/jobs/chunk-actor.ts'
+import { type ChunkOutcome, onComplete, recordable } from '../model/jobs/chunk-transitions.ts'
+import { type Chunk, chunkIn, chunkRow } from '../model/jobs/chunks.ts'
 import type { Queue, QueueLimits } from '../model/queues/definition.ts'
-import { filterJobs, type QueueLease } from '../model/queues/leases.ts'
+import type { Grant } from '../model/queues/grants.ts'
 import { type PublisherRole, publishedLimits } from '../model/queues/publications.ts'
 import {
   initialState,
@@ -26,22 +32,25 @@ import type { JournalActor } from '../model/sagas/journal-actor.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { valuesEqual } from '../model/values/value.ts'
 import type { QueueCounts } from '../replica/run-index.ts'
+import { leasedClaim } from '../upgrade/queue-leases.ts'
 import { parkingEvents, stepsIn } from './abandoned-compensations.ts'
-import { type Admission, type AdmissionPorts, planAdmission, sum } from './admission.ts'
-import { grant } from './grants.ts'
+import { type AdmissionPorts, planAdmission, sum } from './admission.ts'
+import { type Exchanged, grant } from './grants.ts'
 import { MissingWorkers } from './missing-workers.ts'
 import { Publisher } from './publisher.ts'
 import type { TicketSource } from './selection.ts'
 import { sourceId, type TicketSourcePorts, TicketSources } from './ticket-sources.ts'
 import { unavailableGroup, waitReasons } from './wait-reasons.ts'
-import type { LeaseState, Lessee } from './worker-polls.ts'
+import type { Grantee, GrantState } from './worker-polls.ts'
 
 export type { QueueStatus }
 
 export interface QueueStorePorts extends TicketSourcePorts {
   /** Whether this process runs steps. */
   readonly isWorker: boolean
-  journals(type: string): JournalActor
+  readonly journals: ChunkActors
+  readonly settings: RecordSettings
+  clusterVersion(): number
   /** [AP90] The latest registered definition of a queue. It throws for one that conflicts. */
   latest(queue: Queue): Queue
   /** A linearizable read, also from within a transaction. */
@@ -52,14 +61,22 @@ export interface QueueStorePorts extends TicketSourcePorts {
 }
 
 /** What a leader knows about the workers of a queue. */
-export interface Workers extends Pick<AdmissionPorts, 'demand' | 'hasExpired'> {
-  lessees(state: LeaseState): readonly Lessee[]
+export interface Workers extends Pick<AdmissionPorts, 'demand' | 'isSettled'> {
+  grantees(state: GrantState): readonly Grantee[]
+  /** The next outcomes that workers have reported. */
+  outcomes(): readonly ChunkOutcome[]
   /** After the calls of `demand`: the lanes of compensations that have had no worker for a minute. */
   abandoned(): readonly string[]
   /** After the calls of `demand`: the lanes that have had no worker for some seconds, or since they were `recorded`. */
   unserved(recorded: readonly string[]): readonly string[]
   /** Receives the lanes of the waiting steps from the leader that admits them. */
   onWaitingLanes(lanes: readonly string[]): void
+}
+
+export interface ExchangeResult {
+  readonly grants: readonly Grant[]
+  /** For each outcome: the part that its chunk has recorded. */
+  readonly recorded: readonly ChunkOutcome[]
 }
 
 type RefOf<Type> = Type extends Actor<infer On> ? Ref<On> : never
@@ -121,12 +138,13 @@ export class QueueStore {
     return slots
   }
 
-  depart(name: string, worker: string, received: number, caller: Caller): Promise<void> {
-    return this.#ports.transact(tx => tx.get(queueActor, slotsKey(name)).depart({ worker, received }), caller)
+  /** Resolves to the grants of the worker. */
+  depart(name: string, worker: string, caller: Caller): Promise<readonly Grant[]> {
+    return this.#ports.transact(tx => tx.get(queueActor, slotsKey(name)).depart(worker), caller)
   }
 
   /**
-   * One admission by the leader of `group` (QU1). Resolves to the new leases, or to undefined if it must be retried. The
+   * One admission by the leader of `group` (QU1). Resolves to undefined if it must be retried. The
    * leaders of other groups only notify the one that has the queue's state.
    */
   async exchange(
@@ -134,48 +152,83 @@ export class QueueStore {
     group: Group,
     workers: Workers,
     caller: Caller,
-  ): Promise<QueueLease[] | undefined> {
-    const { store, groups, remote, transact } = this.#ports
+  ): Promise<ExchangeResult | undefined> {
+    const { store, groups, remote, transact, clusterVersion } = this.#ports
+    const nothing = { grants: [], recorded: [] }
     const home = groups.of(slotsRow(name))
     if (home !== group) {
       const query = { type: 'work', types: [], limit: 0, changedQueue: name } as const
       workers.onWaitingLanes((await remote.ask(home, query, caller)).waitingLanes ?? [])
-      return []
+      return nothing
     }
     const key = slotsKey(name)
     const found = await this.#load(name, caller)
     const state = stateIn(found.value)
-    if (!state?.limits) return []
+    if (!state?.limits) return nothing
+    if (state.leases !== undefined) return transact(tx => this.#recordLeases(tx, key), caller)
     const sources = await this.#sources.open(name, state, found.version, caller)
     await home.timeFor(undefined, caller)
-    const admission = await planAdmission(state, timersOf(found), {
-      ...sources,
-      ...workers,
-      now: home.now,
-      pause: () => store.environment.sleep(pagePauseMs),
-    })
+    const recorded = this.#recordable(home, workers.outcomes())
+    const completed = recorded.filter(({ positions }) => positions.length > 0)
+    const admission = await planAdmission(
+      state,
+      timersOf(found),
+      { ...sources, ...workers, now: home.now, pause: () => store.environment.sleep(pagePauseMs) },
+      completed.reduce((total, { positions }) => total + positions.length, 0),
+    )
     const unserved = workers.unserved(state.unserved ?? [])
     if (!valuesEqual(unserved, state.unserved ?? []))
       await transact(tx => tx.get(queueActor, key).setUnserved(unserved), caller)
     const abandoned = workers.abandoned()
     if (abandoned.length > 0)
       await Promise.all(sources.sources.map(one => this.#park(one, abandoned, caller)))
-    if (admission === undefined) return []
-    // The rate log needs the time at which each attempt starts, which only a claim in the journal shows.
-    const mayLease = limitsOf(state).rate === undefined
-    const lessees = mayLease ? workers.lessees({ ...state, leases: admission.update.leases }) : []
+    if (admission === undefined) return nothing
+    // The rate log needs the time at which each attempt starts, which only the claim of its worker shows.
+    const mayGrant = limitsOf(state).rate === undefined && supports(clusterVersion(), 'chunks')
+    const grantees = mayGrant ? workers.grantees({ ...state, grants: admission.update.grants }) : []
     try {
       return await transact(async tx => {
-        const leases = await this.#grant(tx, key, admission, lessees, home.now().wallMs)
+        const grants = await this.#grant(tx, key, {
+          ...admission,
+          completed,
+          grantees,
+          wallMs: home.now().wallMs,
+        })
         // An admission must not depend on another group. There, `#load` copies the count about once a second.
         if (home === groups.of(queueRow(name)))
           await tx.get(queueActor, queueKey(name)).copyAdmitted(admission.update.admitted)
-        return leases
+        return { grants, recorded }
       }, caller)
     } catch (error) {
       if (error instanceof Fenced) return undefined
       throw error
     }
+  }
+
+  /** By the local replica. The commit checks them again. */
+  #recordable({ feed, now }: Group, outcomes: readonly ChunkOutcome[]): ChunkOutcome[] {
+    const chunks = new Map<string, Chunk | undefined>()
+    return outcomes.map(outcome => {
+      const { chunkKey } = outcome
+      if (!chunks.has(chunkKey)) chunks.set(chunkKey, copyTree(chunkIn(feed.kept(chunkRow(chunkKey))?.row)))
+      const chunk = chunks.get(chunkKey)
+      if (chunk === undefined) return { ...outcome, positions: [] }
+      const part = recordable(chunk, outcome, now().wallMs, retentionOf(chunk, this.#ports.settings))
+      if (part.positions.length > 0) onComplete(chunk, part, now().wallMs)
+      return part
+    })
+  }
+
+  /** [QU25] */
+  async #recordLeases(tx: Transaction, key: string): Promise<undefined> {
+    const state = await tx.get(queueActor, key).takeLeases()
+    const record = async (ref: RefOf<JournalActor>): Promise<void> => {
+      const journal = await ref.read()
+      if (journal) await ref.apply({ id: journal.id, events: leasedClaim(journal, state) })
+    }
+    await Promise.all(
+      (state.leases ?? []).flatMap(({ jobs }) => jobs.map(([row]) => record(this.#journal(tx, row)))),
+    )
   }
 
   async #park(source: TicketSource, lanes: readonly string[], caller: Caller): Promise<void> {
@@ -191,7 +244,7 @@ export class QueueStore {
 
   #journal(tx: Transaction, row: string): RefOf<JournalActor> {
     const { type = '', key = '' } = actorIn(row) ?? {}
-    return tx.get(this.#ports.journals(type), key)
+    return tx.get(this.#ports.journals.actor(type), key)
   }
 
   /** Reads the row that has the state, after it has received the published limits. */
@@ -217,29 +270,22 @@ export class QueueStore {
     return read(slotsRow(name))
   }
 
-  async #grant(
-    tx: Transaction,
-    key: string,
-    admission: Admission,
-    lessees: readonly Lessee[],
-    wallMs: number,
-  ): Promise<QueueLease[]> {
-    const { groups } = this.#ports
+  async #grant(tx: Transaction, key: string, exchanged: Exchanged): Promise<Grant[]> {
+    const { groups, journals } = this.#ports
     const queue = tx.get(queueActor, key)
-    const journal = (row: string): RefOf<JournalActor> => this.#journal(tx, row)
     // The group of the first row coordinates the commit, so the failure of another group cannot leave this row locked.
-    const isCurrent = (await queue.sequence()) === admission.update.sequence
-    const leases =
+    const isCurrent = (await queue.sequence()) === exchanged.update.sequence
+    const grants =
       isCurrent &&
-      (await grant(admission, lessees, wallMs, {
-        read: row => journal(row).read(),
-        apply: async (row, id, events) => (await journal(row).apply({ id, events })).isAccepted,
-        admit: ({ row, queuedAt }) => journal(row).admit(queuedAt),
+      (await grant(exchanged, {
+        admit: (row, admission) => this.#journal(tx, row).admit(admission),
+        changeChunk: async (chunkKey, change) =>
+          (await changeChunk(tx, journals, chunkKey, change)) !== undefined,
         update: update => queue.update(update),
         sourceOf: row => sourceId(groups.of(row)),
       }))
-    if (!leases) throw new Fenced('the queue changed during this admission')
-    return leases
+    if (!grants) throw new Fenced('the queue changed during this admission')
+    return grants
   }
 
   /** All queues that were ever used, by name. */
@@ -271,14 +317,10 @@ export class QueueStore {
       stateIn(moved?.value) ??
       (listed.movedAt === undefined ? listed : { ...initialState(), admitted: listed.admitted })
     const state = { ...stored, limits: publishedLimits(listed) }
-    const leased = state.leases?.flatMap(({ jobs }) => jobs) ?? []
-    const running = new Set<string>()
     const counts = await Promise.all(
       Array.from(points, async ([group, point]) => {
-        const query = { type: 'queueCounts', point, queues: [name], withAge: true, leased } as const
-        const { items, unrecorded } = await remote.ask(group, query, caller)
-        for (const id of unrecorded) running.add(id)
-        return withLeased(items[0] as QueueCounts, unrecorded.length)
+        const query = { type: 'queueCounts', point, queues: [name], withAge: true } as const
+        return (await remote.ask(group, query, caller)).items[0] as QueueCounts
       }),
     )
     const clock = points.has(home) ? home : groups.of(queueRow(name))
@@ -286,11 +328,10 @@ export class QueueStore {
     const stopsQueue = (group: Group): boolean => group === home || limitsOf(state).perKey !== undefined
     const missing = groups.all.filter(group => !points.has(group))
     const reasons = missing.map(group => unavailableGroup(group.name, stopsQueue(group)))
-    const leases = filterJobs(state.leases ?? [], ([, id]) => running.has(id))
     const sources = this.#sources.at(points, name, caller)
     if (!missing.some(stopsQueue))
       reasons.push(
-        ...(await waitReasons({ ...state, leases }, counts, clock.now(), {
+        ...(await waitReasons(state, counts, clock.now(), {
           sources,
           pause: () => store.environment.sleep(pagePauseMs),
         })),
@@ -302,17 +343,6 @@ export class QueueStore {
 
 function timersOf({ value }: Found): string[] {
   return Object.keys((value as unknown as Row).timers ?? {})
-}
-
-/** The index counts a leased job as waiting. @internal */
-export function withLeased(counts: QueueCounts, leased: number): QueueCounts {
-  const waiting = Math.max(0, counts.waiting - leased)
-  return {
-    ...counts,
-    waiting,
-    running: counts.running + leased,
-    oldestMs: waiting > 0 ? counts.oldestMs : null,
-  }
 }
 
 function queueStatus(

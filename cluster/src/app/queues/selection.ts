@@ -1,11 +1,12 @@
 /** Chooses the steps of an admission: by priority, by the turns of keys and of retries, and by arrival (QU4, QU5, QU20). */
-import type { LeasedJob } from '../model/queues/leases.ts'
 import type { QueueState } from '../model/queues/queue-actor.ts'
 import { afterTurn, type Contender, nextInTurn, retryPriorities, type Turns } from '../model/queues/turns.ts'
 import {
   afterFlow,
   type FlowHead,
   inFlowOrder,
+  maxHeadEntries,
+  maxHeadSteps,
   priorityLength,
   type QueueCounts,
   type TicketFilter,
@@ -15,9 +16,7 @@ import {
 /** The tickets of one queue in one group, read no earlier than the queue's row. */
 export interface TicketSource {
   readonly id: string
-  has(row: string): boolean
-  /** `unrecorded` has the journal IDs of those `leased` jobs that the counts include as waiting. */
-  counts(leased: readonly LeasedJob[]): Promise<QueueCounts & { readonly unrecorded: readonly string[] }>
+  counts(): Promise<QueueCounts>
   flows(from: string, to: string, limit: number, filter: TicketFilter): Promise<readonly string[]>
   heads(
     flows: readonly string[],
@@ -28,8 +27,10 @@ export interface TicketSource {
 }
 
 export const admissionLimits = {
-  /** Admitted steps that no worker has claimed. Further ones stay subject to priority and fairness. */
-  unclaimed: 128,
+  /** Admitted steps that no worker has claimed. Further ones stay subject to priority and fairness. A chunk counts as one. */
+  unclaimed: maxHeadEntries,
+  /** Of one admission. Each may need a journal of its own, and a transaction has at most 1,000 operations. */
+  steps: maxHeadSteps,
   /** Of the rows in one admission. */
   bytes: 1 << 20,
   flowsPerPage: 64,
@@ -47,18 +48,19 @@ export interface SelectionPorts {
 
 export interface Bounds extends Pick<QueueState, 'cursors' | 'turns'> {
   readonly free: number
+  /** Like `free`, but a chunk counts as one step. */
+  readonly freeEntries: number
   /** Beyond this many, retries get only the slots that no first attempt can use. */
   readonly retryShare: number
   /** The free slots of the workers, by lane. */
   readonly demand: Map<string, number>
   readonly perKey: number | null
-  readonly leased: readonly LeasedJob[]
 }
 
 interface Candidate extends Contender {
   readonly step: WaitingStep
   readonly key: string
-  /** How many steps of its key may be selected or leased. */
+  /** How many steps of its key may be selected. */
   readonly keyLimit: number
 }
 
@@ -75,7 +77,7 @@ export class Selection {
   turns: Turns | undefined
   readonly #ports: SelectionPorts
   readonly #perKey: number | null
-  /** The selected and the leased steps by key. A key can have several priorities. */
+  /** The selected steps by key. A key can have several priorities. */
   readonly #selected = new Map<string, number>()
   readonly #rows = new Set<string>()
   /** By the name of their cursor. Each is read when it is first needed. */
@@ -83,16 +85,17 @@ export class Selection {
   readonly #demand: Map<string, number>
   readonly #filter: TicketFilter
   #free: number
+  #freeEntries: number
   #retryShare: number
   #bytes = 0
 
-  constructor(ports: SelectionPorts, { free, retryShare, demand, perKey, cursors, turns, leased }: Bounds) {
+  constructor(
+    ports: SelectionPorts,
+    { free, freeEntries, retryShare, demand, perKey, cursors, turns }: Bounds,
+  ) {
     this.#demand = demand
-    this.#filter = {
-      starved: [...demand].flatMap(([lane, slots]) => (slots > 0 ? [] : lane)),
-      leased: leased.map(([row]) => row),
-    }
-    for (const [, , key] of leased) this.#selected.set(key, (this.#selected.get(key) ?? 0) + 1)
+    this.#filter = { starved: [...demand].flatMap(([lane, slots]) => (slots > 0 ? [] : lane)) }
+    this.#freeEntries = freeEntries
     this.#ports = ports
     this.#free = free
     this.#retryShare = retryShare
@@ -108,7 +111,7 @@ export class Selection {
   async fill(counts: readonly QueueCounts[]): Promise<void> {
     const priorities = [...new Set(counts.flatMap(one => one.priorities))].sort()
     const retried = [...new Set(counts.flatMap(one => one.retries.priorities))].sort()
-    while (this.#free > 0) {
+    while (this.#free > 0 && this.#freeEntries > 0) {
       const first = await this.#peek(priorities, false)
       const mayRetry = first === undefined || this.#retryShare > 0
       const retry = await this.#peek(mayRetry ? retryPriorities(this.turns, retried, first) : [], true)
@@ -149,6 +152,7 @@ export class Selection {
     this.turns = afterTurn(this.turns, candidate)
     if (isRetry) this.#retryShare -= 1
     this.#selected.set(key, (this.#selected.get(key) ?? 0) + 1)
+    if (step.position === undefined || !this.#rows.has(step.row)) this.#freeEntries -= 1
     if (!this.#rows.has(step.row)) this.#bytes += step.bytes
     this.#rows.add(step.row)
     this.#free = this.#bytes < admissionLimits.bytes ? this.#free - 1 : 0

@@ -111,19 +111,12 @@ export class TicketSources {
     const point = (): number => points.get(group) as number
     return {
       id: groups.all.length > 1 ? sourceId(group) : '',
-      has: row => groups.of(row) === group,
-      async counts(leased) {
-        const query = {
-          type: 'queueCounts',
-          point: point(),
-          queues: [queue],
-          withAge: false,
-          leased,
-        } as const
-        const { items, unrecorded, readAt } = await remote.ask(group, query, caller)
-        // An older replica would show a job as waiting although its lease has ended.
+      async counts() {
+        const query = { type: 'queueCounts', point: point(), queues: [queue], withAge: false } as const
+        const { items, readAt } = await remote.ask(group, query, caller)
+        // An older replica would show a step as waiting although its slot is no longer counted.
         points.set(group, Math.max(point(), readAt))
-        return { ...(items[0] as QueueCounts), unrecorded }
+        return items[0] as QueueCounts
       },
       flows: async (from, to, limit, filter) =>
         (

@@ -169,7 +169,6 @@ export class UndoModel implements Model<World> {
     const index = indexOver(world.runs.map(({ journal }, at) => [rowOf(at), journal]))
     const source: TicketSource = {
       id: '',
-      has: () => true,
       counts: async () => ({ ...index.counts(queue, false), unrecorded: [] }),
       flows: async (...args) => index.flows(queue, ...args),
       heads: async (flows, depth, perKey) => flows.map(flow => index.head(queue, flow, depth, perKey)),
@@ -180,7 +179,7 @@ export class UndoModel implements Model<World> {
       {
         missing: [],
         demand: () => Number.POSITIVE_INFINITY,
-        hasExpired: () => false,
+        isSettled: () => false,
         sources: [source],
         now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }),
         pause: async () => undefined,

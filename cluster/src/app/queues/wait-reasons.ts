@@ -16,7 +16,6 @@ export function unavailableGroup(group: string, stopsQueue: boolean): QueueWaitR
   }
 }
 
-/** The leases of `state` have only the jobs whose journals lack their claim. `counts` include those as running. */
 export async function waitReasons(
   state: QueueState,
   counts: readonly QueueCounts[],
@@ -24,7 +23,7 @@ export async function waitReasons(
   ports: SelectionPorts,
 ): Promise<QueueWaitReason[]> {
   if (sum(counts, 'waiting') === 0) return []
-  const { isPaused, throttledUntilMs = 0, unserved = [], leases = [] } = state
+  const { isPaused, throttledUntilMs = 0, unserved = [] } = state
   if (isPaused) return [{ cause: 'paused', message: 'an operator has paused the queue' }]
   if (throttledUntilMs > now.wallMs) {
     const message = `RetryAfter has paused the queue until ${new Date(throttledUntilMs).toISOString()}`
@@ -38,11 +37,11 @@ export async function waitReasons(
   // A trial admission finds out whether a step could start if its workers had capacity.
   const trial = new Selection(ports, {
     free: 1,
+    freeEntries: 1,
     retryShare: 1,
     demand: new Map(lanes.map(lane => [lane, unserved.includes(lane) ? 0 : 1])),
     perKey,
     cursors: state.cursors,
-    leased: leases.flatMap(({ jobs }) => jobs),
   })
   await trial.fill(counts)
   if (trial.steps.length > 0)

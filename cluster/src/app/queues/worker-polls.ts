@@ -1,16 +1,16 @@
 /** What the latest polls say about the workers of a group's leader (QU14). Pure: the time is a parameter. */
 import type { LaneCapacity, WorkQuery } from '../groups/remote/client-protocol.ts'
 import { maxQueryWaitMs } from '../groups/remote/protocol.ts'
-import { leaseLimits, type QueueLease } from '../model/queues/leases.ts'
+import type { Grant } from '../model/queues/grants.ts'
 import type { QueueState } from '../model/queues/queue-actor.ts'
 
-/** A worker that can take a lease now. */
-export interface Lessee extends Pick<QueueLease, 'worker' | 'sinceMs' | 'durationMs'> {
+/** A worker that can take a grant now. */
+export interface Grantee extends Pick<Grant, 'worker' | 'sinceMs' | 'durationMs'> {
   freeSlots(lane: string): number
 }
 
-export type Poll = Pick<WorkQuery, 'lanes' | 'leasing'> & { readonly worker: string }
-export type LeaseState = Pick<QueueState, 'sequence' | 'leases' | 'departed'>
+export type Poll = Pick<WorkQuery, 'lanes' | 'grantee'> & { readonly worker: string }
+export type GrantState = Pick<QueueState, 'sequence' | 'grants' | 'departed'>
 
 /** A worker is absent this long after its latest poll. */
 const presenceMs = 3 * maxQueryWaitMs
@@ -40,55 +40,49 @@ export class WorkerPolls {
   }
 
   /** How many steps of a lane the workers can start. Undefined if none has the code. */
-  demand(queue: string, lane: string, state: LeaseState): number | undefined {
+  demand(queue: string, lane: string, state: GrantState): number | undefined {
     let total: number | undefined
     for (const poll of this.#polls.values()) {
       const free = freeSlotsIn(poll, lane)
-      if (free !== undefined) total = (total ?? 0) + Math.min(free, allowanceOf(poll, queue, state))
+      if (free !== undefined) total = (total ?? 0) + (isCurrent(poll, queue, state) ? free : 0)
     }
     return total
   }
 
   /** The worker that has waited longest is first. One whose poll has ended may have crashed, and would waste attempts. */
-  lessees(queue: string, state: LeaseState, nowMs: number): Lessee[] {
+  grantees(queue: string, state: GrantState, nowMs: number): Grantee[] {
     return [...this.#polls.values()].flatMap(poll => {
-      const { worker, leasing, atMs } = poll
-      // After a restore, the worker would take the lease for one that it has received.
-      if (!leasing || nowMs > atMs + maxQueryWaitMs || receivedBy(poll, queue) > state.sequence) return []
-      const allowance = allowanceOf(poll, queue, state)
+      const { worker, grantee, atMs } = poll
+      // After a restore, the worker would take the grant for one that it has received.
+      if (!grantee || nowMs > atMs + maxQueryWaitMs || receivedBy(poll, queue) > state.sequence) return []
+      if (!isCurrent(poll, queue, state)) return []
       return {
         worker,
-        sinceMs: Math.floor(leasing.nowMs + nowMs - atMs),
-        durationMs: leasing.durationMs,
-        freeSlots: lane => Math.min(freeSlotsIn(poll, lane) ?? 0, allowance),
+        sinceMs: Math.floor(grantee.nowMs + nowMs - atMs),
+        durationMs: grantee.durationMs,
+        freeSlots: lane => freeSlotsIn(poll, lane) ?? 0,
       }
     })
   }
 
-  isReceived(queue: string, { worker, sequence }: QueueLease): boolean {
+  isReceived(queue: string, { worker, sequence }: Grant): boolean {
     const poll = this.#polls.get(worker)
     return poll !== undefined && receivedBy(poll, queue) >= sequence
   }
 }
 
 /** Every response repeats these until the worker acknowledges them, because a response can be lost (QU16). */
-export function unreceived(poll: Poll, queue: string, leases: readonly QueueLease[]): QueueLease[] {
-  return leases.filter(({ worker, sequence }) => worker === poll.worker && sequence > receivedBy(poll, queue))
+export function unreceived(poll: Poll, queue: string, grants: readonly Grant[]): Grant[] {
+  return grants.filter(({ worker, sequence }) => worker === poll.worker && sequence > receivedBy(poll, queue))
 }
 
-function receivedBy({ leasing }: Poll, queue: string): number {
-  return leasing?.received.find(([name]) => name === queue)?.[1] ?? 0
+function receivedBy({ grantee }: Poll, queue: string): number {
+  return grantee?.received.find(([name]) => name === queue)?.[1] ?? 0
 }
 
-/** The free slots of a poll are outdated once its worker has a newer lease. */
-function allowanceOf(poll: Poll, queue: string, { leases = [], departed }: LeaseState): number {
-  if (departed?.includes(poll.worker) || unreceived(poll, queue, leases).length > 0) return 0
-  const own = leases.filter(({ worker }) => worker === poll.worker)
-  if (own.length === 0) return Number.POSITIVE_INFINITY
-  return Math.max(
-    0,
-    own.reduce((left, { jobs }) => left - jobs.length, leaseLimits.jobsPerWorker),
-  )
+/** The free slots of a poll are outdated once its worker has a newer grant. */
+function isCurrent(poll: Poll, queue: string, { grants = [], departed }: GrantState): boolean {
+  return !departed?.includes(poll.worker) && unreceived(poll, queue, grants).length === 0
 }
 
 /** Undefined if the worker cannot run the steps of this lane, which includes its version. */

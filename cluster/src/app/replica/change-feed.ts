@@ -266,7 +266,7 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
   /** Undefined unless the index is ready. */
   get runs(): RunIndex | undefined {
     const index = this.index(runIndex.name)
-    return index && new RunIndex(index)
+    return index && new RunIndex(index, row => this.read(row).kept)
   }
 
   /** It may still be building. */

@@ -6,6 +6,7 @@ import { isRow, type Row } from '../model/actors/row.ts'
 import { decodeRow } from '../model/actors/row-encoding.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
+import { chunkedJournal, chunkIn, chunkKeyIn, chunkRow, placeOf } from '../model/jobs/chunks.ts'
 import { awaitsReporter, isTerminal, outstanding, type SagaState, sagaState } from '../model/sagas/journal.ts'
 import {
   decodeJournal,
@@ -16,6 +17,7 @@ import {
 import { type RunPhase, runPhase } from '../model/sagas/phase.ts'
 import { stalledMs, stalledSinceMs, waitingFor } from '../model/sagas/status.ts'
 import type { ChangeFeed } from './change-feed.ts'
+import { chunkEntry, chunkKeyOfEntry, jobRows, listsOf } from './chunk-lists.ts'
 import { sortable, sortableLength } from './timer-index.ts'
 
 export interface OpenSaga {
@@ -33,6 +35,8 @@ export interface OpenSaga {
 /** Undefined: the replica has no journal with this key. */
 export type JournalListener = (journal: StoredJournal | undefined) => void
 
+type ChunkListener = (head: Row | undefined) => void
+
 /** The unfinished sagas of one type in one state. */
 export interface SagaClass {
   readonly type: string
@@ -47,19 +51,26 @@ const maxCountedEntries = 5_000
 /** [SG30] Positions are `type/state/`, the time of the last progress, and the row. */
 export const journalIndex: IndexDefinition = rowIndex({
   name: 'sagas',
-  version: 2,
+  version: 3,
   isForBackgroundWork: true,
-  position(row, kept) {
+  entries(row, kept) {
+    const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(kept)]
+    if (chunkKey !== undefined && chunk !== undefined) {
+      // A job leaves its chunk before it can be stuck.
+      const suffix = sortable(Number.POSITIVE_INFINITY) + chunkEntry(chunkKey)
+      const open = listsOf(chunk).filter(({ state }) => state !== 'completed')
+      const tally = open.map(
+        ({ state, positions }) => [`${chunk.start.type}/${state}`, positions.length] as const,
+      )
+      return { positions: [...new Set(tally.map(([counter]) => `${counter}/${suffix}`))], tally }
+    }
     const journal = unfinishedIn(row, kept)
     if (journal === undefined) return undefined
     const state = listedState(journal)
     const isPartlyParked = state !== 'parked' && hasParkedStep(journal)
     const sinceMs = isPartlyParked ? 0 : 1 + stalledSinceMs(journal, kept.timers?.[timerNames.wake])
-    return `${actorIn(row)?.type}/${state}/${sortable(sinceMs)}${row}`
-  },
-  tally(row, kept) {
-    const journal = unfinishedIn(row, kept)
-    return journal && [[`${actorIn(row)?.type}/${listedState(journal)}`, 1]]
+    const counter = `${actorIn(row)?.type}/${state}`
+    return { positions: [`${counter}/${sortable(sinceMs)}${row}`], tally: [[counter, 1]] }
   },
 })
 
@@ -67,17 +78,23 @@ export class JournalIndex {
   readonly #feed: ChangeFeed
   readonly #isActorType: (type: string) => boolean
   readonly #listeners = new Map<string, Set<JournalListener>>()
+  /** By the row of a head. */
+  readonly #chunkListeners = new Map<string, Set<ChunkListener>>()
 
   constructor(feed: ChangeFeed, isActorType: (type: string) => boolean) {
     this.#feed = feed
     this.#isActorType = isActorType
     feed.follow({
       changed: ({ changes }) => {
-        for (const { row, kept } of changes)
+        for (const { row, kept } of changes) {
           if (this.#listeners.has(row)) this.publish(row, this.decode(row, kept))
+          for (const listener of this.#chunkListeners.get(row) ?? []) listener(kept)
+        }
       },
       skipped: () => {
         for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
+        for (const [row, listeners] of this.#chunkListeners)
+          for (const listener of listeners) listener(feed.kept(row)?.row)
       },
       ended: () => undefined,
     })
@@ -96,18 +113,32 @@ export class JournalIndex {
     return this.isJournal(row, kept) ? decodeJournal(decodeRow(kept).state as object) : undefined
   }
 
-  /** The replica's copy, which may be out of date. */
+  /** The replica's copy, which may be out of date. A job in a chunk lacks its arguments. */
   current(row: string): StoredJournal | undefined {
-    return this.decode(row, this.#feed.kept(row)?.row)
+    return this.#find(row, one => this.#feed.kept(one)?.row)
+  }
+
+  /** Like `current`, but it throws a `StorageError` if a row cannot be read. */
+  read(row: string): StoredJournal | undefined {
+    return this.#find(row, one => this.#feed.read(one).kept)
+  }
+
+  #find(row: string, read: (row: string) => Row | undefined): StoredJournal | undefined {
+    const own = read(row)
+    if (own !== undefined) return this.decode(row, own)
+    const { type = '', key = '' } = actorIn(row) ?? {}
+    const place = placeOf(key)
+    return place && chunkedJournal(type, key, read(chunkRow(place.chunkKey)))
   }
 
   /** Listeners run within a turn of the node, so they must only schedule work. Returns the function that unsubscribes. */
   subscribe(row: string, listener: JournalListener): () => void {
-    const listeners = this.#listeners.get(row) ?? new Set()
-    this.#listeners.set(row, listeners.add(listener))
-    return () => {
-      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(row)
-    }
+    return addListener(this.#listeners, row, listener)
+  }
+
+  /** The same for the head of a chunk. */
+  subscribeToChunk(chunkKey: string, listener: ChunkListener): () => void {
+    return addListener(this.#chunkListeners, chunkRow(chunkKey), listener)
   }
 
   /** Also for copies from other replicas, and from the commits of this process. */
@@ -134,11 +165,9 @@ export class JournalIndex {
 
   /** The stuck ones first. Reads only the journals that the caller consumes. */
   *sagasOf({ type, state }: SagaClass, nowMs: number): Generator<OpenSaga> {
-    const from = `${type}/${state}/`
-    for (const position of this.#index?.scan({ from, to: `${from}~` }) ?? []) {
-      const row = position.slice(from.length + sortableLength)
+    for (const row of this.#rowsOf(type, state)) {
       const kept = this.#feed.kept(row)?.row
-      const journal = this.decode(row, kept)
+      const journal = this.current(row)
       const name = actorIn(row)
       if (journal === undefined || name === undefined) continue
       const stalled = stalledMs(journal, kept?.timers?.[timerNames.wake], nowMs)
@@ -150,6 +179,21 @@ export class JournalIndex {
         stalledMs: stalled,
         isStuck: stalled > stuckAfterMs || hasParkedStep(journal),
       }
+    }
+  }
+
+  *#rowsOf(type: string, state: SagaState): Generator<string> {
+    const from = `${type}/${state}/`
+    for (const position of this.#index?.scan({ from, to: `${from}~` }) ?? []) {
+      const entry = position.slice(from.length + sortableLength)
+      const chunkKey = chunkKeyOfEntry(entry)
+      if (chunkKey === undefined) yield entry
+      else
+        yield* jobRows(
+          chunkKey,
+          chunkIn(this.#feed.kept(chunkRow(chunkKey))?.row),
+          one => one.state === state,
+        )
     }
   }
 
@@ -172,6 +216,14 @@ export class JournalIndex {
 
   get #index(): IndexReader | undefined {
     return this.#feed.index(journalIndex.name)
+  }
+}
+
+function addListener<Listener>(all: Map<string, Set<Listener>>, row: string, listener: Listener): () => void {
+  const listeners = all.get(row) ?? new Set()
+  all.set(row, listeners.add(listener))
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0) all.delete(row)
   }
 }
 

@@ -13,6 +13,8 @@ import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { decodeOnce, onceType } from '../model/idempotency/once.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
+import { isSettled } from '../model/jobs/chunk-transitions.ts'
+import { chunkIn, chunkKeyIn } from '../model/jobs/chunks.ts'
 import { isFinished } from '../model/sagas/journal.ts'
 import {
   decodeJournal,
@@ -21,7 +23,7 @@ import {
   timerNames,
 } from '../model/sagas/journal-format.ts'
 import { payloadBytes } from '../model/sagas/results.ts'
-import { isUnhandledFailure, periodOfRun } from '../model/sagas/retention.ts'
+import { expiresWhole, isUnhandledFailure, periodOfRun } from '../model/sagas/retention.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { JournalIndex } from './journal-index.ts'
 import { sortable, sortableLength } from './timer-index.ts'
@@ -41,22 +43,21 @@ const maxSmallResultBytes = 1_024
 const minResultAgeMs = 60_000
 const maxSkippedRows = 1_000
 const samplePeriodMs = 500
-const onlyKey = { positions: [], tally: [['keys', 1]] } as const
 
 export const recordIndex: IndexDefinition = rowIndex({
   name: 'records',
-  version: 3,
+  version: 4,
   isForBackgroundWork: true,
   entries(row, kept) {
     if (!isRow(kept)) return undefined
     const isOnce = isOnceKey(row)
-    if (isOnce ? kept.timers === undefined : !isJournalState(kept.state as object)) return undefined
+    const isKey = isOnce ? kept.timers !== undefined : isJournalState(kept.state as object)
+    if (!isKey && chunkKeyIn(row) === undefined) return undefined
     const journal = isOnce ? undefined : decodeJournal(kept.state as object)
     const entry = poolEntryOf(row, kept, journal)
     const isFailure = journal !== undefined && isUnhandledFailure(journal)
-    if (entry === undefined && !isFailure) return onlyKey
     const positions: string[] = []
-    const tally: (readonly [string, number])[] = [...onlyKey.tally]
+    const tally: (readonly [string, number])[] = isKey && !journal?.hasGeneratedKey ? [['keys', 1]] : []
     if (entry !== undefined) {
       positions.push(`${entry.pool}/${sortable(entry.order)}${row}`)
       tally.push([byteCounters[entry.pool], entry.bytes])
@@ -136,7 +137,8 @@ export class RecordIndex {
         continue
       }
       if (isRow(kept)) total -= poolEntryOf(row, kept, decodeJournal(kept.state as object))?.bytes ?? 0
-      if (isOnceKey(row) || this.#journals.isJournal(row, kept)) rows.push(row)
+      if (isOnceKey(row) || chunkKeyIn(row) !== undefined || this.#journals.isJournal(row, kept))
+        rows.push(row)
       if (total <= maxBytes || rows.length >= maxRows) break
     }
     return rows
@@ -147,16 +149,22 @@ function isOnceKey(row: string): boolean {
   return row.includes(onceType) && actorIn(row)?.type === onceType
 }
 
-/** Failed runs are ordered by their end, and large results by the expiry of their keys. A row with early signals has no journal. */
+/** Failed runs are ordered by their end, and results by their expiry. A row with early signals has no journal. */
 function poolEntryOf(row: string, kept: Row, journal: StoredJournal | undefined): PoolEntry | undefined {
-  const asResult = (bytes: number): PoolEntry | undefined =>
-    bytes > maxSmallResultBytes
+  const asResult = (bytes: number, maxKeptBytes = maxSmallResultBytes): PoolEntry | undefined =>
+    bytes > maxKeptBytes
       ? { pool: 'results', order: kept.timers?.[timerNames.expire] ?? 0, bytes }
       : undefined
   if (isOnceKey(row)) return asResult(sizeOf(decodeOnce(kept.state as object)?.result ?? null))
+  const chunk = chunkIn(kept)
+  if (chunk !== undefined) {
+    const mayExpire = isSettled(chunk) && chunk.start.retention?.completedMs === undefined
+    return mayExpire ? asResult(sizeOf(kept.state) + chunk.argsLength, 0) : undefined
+  }
   if (journal === undefined || !isFinished(journal)) return undefined
   const { failure, workflow, endedAtMs = 0 } = journal
   const historyBytes = (workflow?.bytes ?? 0) + (workflow?.stream?.bytes ?? 0)
+  if (expiresWhole(journal)) return asResult(sizeOf(kept.state) + historyBytes, 0)
   if (failure === null) return asResult(payloadBytes(journal) + historyBytes)
   if (periodOfRun(journal) !== 'failedRun') return undefined
   const bytes = sizeOf(kept.state) + (workflow?.movedArgs?.heapBytes ?? 0) + historyBytes

@@ -12,30 +12,45 @@
  *
  * `a` has the waiting steps, and `k` counts all others. `q` has the first attempts among the waiting steps. Retries are in `s` by
  * arrival, and in `t` by the end of their latest attempt. `y` counts the ready retries, and `h` the retries that hold a slot.
- * A priority and a key together are a _flow_.
+ * A priority and a key together are a _flow_. A chunk has one entry in `a`, and one in `q` for each of its flows (JB77).
  */
 import { type IndexDefinition, type IndexReader, sizeOf } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
+import {
+  type Chunk,
+  chunkIn,
+  chunkKeyIn,
+  chunkRow,
+  placeOf,
+  queuedAtOf,
+  queueKeyOf,
+} from '../model/jobs/chunks.ts'
 import { maxPriority } from '../model/queues/definition.ts'
+import { awaitsGrant, grantLimits } from '../model/queues/grants.ts'
 import { type SagaState, sagaState } from '../model/sagas/journal.ts'
 import { decodeJournal, isJournalState } from '../model/sagas/journal-format.ts'
 import {
   isReadyForRetry,
   laneAfterAdmission,
+  laneName,
   lastAttemptEndMs,
   type QueuedStep,
   readinessOf,
   ticketsOf,
 } from '../model/sagas/lanes.ts'
+import { chunkEntry, chunkKeyOfEntry, jobRows, listsOf } from './chunk-lists.ts'
 import { leadingNumber, sortable, sortableLength } from './timer-index.ts'
 
 export const priorityLength = 3
+/** The head of a flow has at most this many steps, from this many entries of each lane. */
+export const maxHeadSteps = 300
+export const maxHeadEntries = 128
 /** The size of a row is one base-36 digit of this unit. */
 const sizeUnit = 64 << 10
-/** In place of the size of a job that may be leased, which is always small. */
+/** In place of the size of a job that may be granted, or of a chunk, which is always small. */
 const leasableMark = '-'
 /** It sorts after all priorities. */
 const retryMark = 'r'
@@ -45,7 +60,37 @@ function priorityText(priority = 0): string {
   return String(maxPriority - priority).padStart(priorityLength, '0')
 }
 
-function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefinition['entries']>> {
+type Entries = ReturnType<NonNullable<IndexDefinition['entries']>>
+
+function chunkEntries(chunkKey: string, chunk: Chunk): Entries {
+  const { type, step } = chunk.start
+  const queue = step.queue.name
+  const positions = new Set<string>()
+  const tally = new Map<string, number>()
+  const add = (counter: string, amount: number): unknown =>
+    tally.set(counter, (tally.get(counter) ?? 0) + amount)
+  for (const { state, atMs, positions: jobs } of listsOf(chunk)) {
+    positions.add(`l/${type}/${state}/${sortable(atMs)}${chunkEntry(chunkKey)}`)
+    add(`l/${type}/${state}`, jobs.length)
+    if (state !== 'completed') add(`q/${queue}/${state}`, jobs.length)
+    if (state !== 'running') continue
+    if (chunk.queueKeys === undefined) add(`k/${queue}/`, jobs.length)
+    else for (const job of jobs) add(`k/${queue}/${queueKeyOf(chunk, job)}`, 1)
+  }
+  if (chunk.waiting.length > 0) {
+    const row = chunkRow(chunkKey)
+    const line = `${queue}/${laneName(type, 'execute', step)}@0/${priorityText(step.queue.priority)}`
+    positions.add(`a/${queue}/${sortable(chunk.queuedAt)}${row}`)
+    add(`p/${line}`, chunk.waiting.length)
+    for (const [key, [first = 0]] of Map.groupBy(chunk.waiting, job => queueKeyOf(chunk, job)))
+      positions.add(`q/${line}${key}/${sortable(queuedAtOf(chunk, first))}${leasableMark}${row}`)
+  }
+  return { positions: [...positions], tally: [...tally] }
+}
+
+function entriesOf(row: string, stored: Row): Entries {
+  const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(stored)]
+  if (chunkKey !== undefined && chunk !== undefined) return chunkEntries(chunkKey, chunk)
   if (!isRow(stored) || !isJournalState(stored.state as object)) return undefined
   const type = actorIn(row)?.type ?? onceType
   const journal = type === onceType ? undefined : decodeJournal(stored.state as object)
@@ -65,7 +110,7 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
     counters.push(lane)
     if (isRetry) counters.push(`y/${ready.lane}@${ready.version}/${priority}`)
   }
-  let size = journal.isLeasable ? leasableMark : undefined
+  let size: string | undefined
   for (const { step, ticket, status } of tickets) {
     const [queue, priority, order] = [
       ticket.name,
@@ -79,7 +124,7 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
       if (status !== 'paused' && endMs !== undefined) counters.push(`h/${queue}`)
       continue
     }
-    size ??= Math.min(35, Math.round(sizeOf(stored.state) / sizeUnit)).toString(36)
+    size ??= sizeMark(sizeOf(stored.state), awaitsGrant(journal))
     const line = `${queue}/${laneAfterAdmission(type, journal, step)}/${priority}`
     const [flow, entry] = [`${line}${ticket.key}`, `${order}${size}${row}`]
     positions.push(`a/${queue}/${order}${row}`)
@@ -90,9 +135,14 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
   return { positions, tally: counters.map(counter => [counter, 1]) }
 }
 
+function sizeMark(bytes: number, isGrantable: boolean): string {
+  if (isGrantable && bytes <= grantLimits.jobBytes) return leasableMark
+  return Math.min(35, Math.round(bytes / sizeUnit)).toString(36)
+}
+
 export const runIndex: IndexDefinition = rowIndex({
   name: 'runs',
-  version: 3,
+  version: 4,
   isForBackgroundWork: true,
   entries: entriesOf,
 })
@@ -135,19 +185,22 @@ export interface QueueCounts extends Readonly<Record<QueuedStep['status'], numbe
 export interface TicketFilter {
   /** The lanes for which no worker has a free slot. */
   readonly starved: readonly string[]
-  /** The rows that are leased, although they look as if they wait. */
-  readonly leased: readonly string[]
+  /** Only from 0.7.0: the rows that are leased, although they look as if they wait (QU25). */
+  readonly leased?: readonly string[]
   /** Selects either the retries or the first attempts. */
   readonly isRetry?: boolean
 }
 
 export interface WaitingStep {
   readonly row: string
+  /** Of a job in the chunk whose head is `row`. */
+  readonly position?: number
   readonly queuedAt: number
   /** Of the row, roughly. */
   readonly bytes: number
   /** With its version. */
   readonly lane: string
+  /** Whether it may be granted (QU15). */
   readonly isLeasable?: boolean
   readonly isRetry?: true
   /** Present if the end of its latest attempt, and not its arrival, decides its place. In Unix milliseconds. */
@@ -178,7 +231,10 @@ export class RunIndex {
   readonly #index: IndexReader
   #waiting: { readonly queue: string; readonly lines: readonly Line[] } | undefined
 
-  constructor(index: IndexReader) {
+  readonly #read: (row: string) => Row | undefined
+
+  constructor(index: IndexReader, read: (row: string) => Row | undefined) {
+    this.#read = read
     this.#index = index
   }
 
@@ -194,9 +250,36 @@ export class RunIndex {
       const [, ownType = '', ownState] = counter.split('/')
       if ((state ?? ownState) !== ownState || !isSagaType(ownType)) continue
       if (isOpen && (ownState === 'completed' || ownState === 'compensated')) continue
-      positions.push(...this.#scan(`${counter}/`, limit, sortable(sinceMs), end, true))
+      positions.push(...this.#listed(counter, ownState, sortable(sinceMs), end, limit))
     }
     return positions.sort().reverse().slice(0, limit)
+  }
+
+  /** At least the newest `limit` runs of one list. */
+  #listed(list: string, state: string | undefined, from: string, end: string, limit: number): string[] {
+    // The entry of a chunk follows its jobs, so a page that ends within a chunk must be continued after that entry.
+    const place = placeOf(actorIn(end.slice(sortableLength))?.key ?? '')
+    const to = place === undefined ? end : `${end.slice(0, sortableLength)}${chunkEntry(place.chunkKey)}~`
+    const positions: string[] = []
+    for (const entry of this.#scan(`${list}/`, Number.POSITIVE_INFINITY, from, to, true)) {
+      if (positions.length >= limit && entry < (positions.sort().at(-limit) as string)) break
+      const time = entry.slice(0, sortableLength)
+      const chunkKey = chunkKeyOfEntry(entry.slice(sortableLength))
+      const rows =
+        chunkKey === undefined
+          ? [entry.slice(sortableLength)]
+          : jobRows(
+              chunkKey,
+              this.#chunkAt(chunkRow(chunkKey)),
+              one => one.state === state && sortable(one.atMs) === time,
+            )
+      for (const row of rows) if (time + row < end) positions.push(time + row)
+    }
+    return positions
+  }
+
+  #chunkAt(row: string): Chunk | undefined {
+    return chunkIn(this.#read(row))
   }
 
   runCounts(isSagaType: (type: string) => boolean): RunCount[] {
@@ -288,7 +371,7 @@ export class RunIndex {
     const flows = new Set<string>()
     for (const line of this.#linesOf(queue, from, filter)) {
       for (let [start, count] = [from, 0]; count < limit; count++) {
-        const [position] = this.#unleased(byArrival(queue, line), start, to, 1, leased)
+        const [position] = this.#unleased(byArrival(queue, line), start, to, leased)
         if (position === undefined) break
         const flow = position.slice(0, position.indexOf('/'))
         flows.add(flow)
@@ -309,10 +392,7 @@ export class RunIndex {
     const leased = new Set(filter?.leased)
     const steps = this.#linesOf(queue, flow, isOrdered ? undefined : filter).flatMap(
       (line): WaitingStep[] => {
-        if (isOrdered || !filter?.isRetry)
-          return this.#unleased(byArrival(queue, line), `${flow}/`, afterFlow(flow), limit, leased).map(
-            position => stepAt(position.slice(flow.length + 1), line),
-          )
+        if (isOrdered || !filter?.isRetry) return this.#firstIn(queue, line, flow, limit, leased)
         return Array.from(this.#scan(`t/${queue}/${line.lane}/${flow}/`, limit), position => ({
           ...stepAt(position.slice(sortableLength), line),
           endMs: leadingNumber(position),
@@ -320,6 +400,42 @@ export class RunIndex {
       },
     )
     return { held, steps: steps.sort(inFlowOrder).slice(0, limit) }
+  }
+
+  /** At least the first `limit` steps of a flow in one line, by arrival. The tickets of chunks can interleave with others. */
+  #firstIn(
+    queue: string,
+    line: Line,
+    flow: string,
+    limit: number,
+    leased: ReadonlySet<string>,
+  ): WaitingStep[] {
+    const key = flow.slice(priorityLength)
+    const steps: WaitingStep[] = []
+    let entries = 0
+    for (const entry of this.#unleased(byArrival(queue, line), `${flow}/`, afterFlow(flow), leased)) {
+      const step = stepAt(entry.slice(flow.length + 1), line)
+      if (
+        steps.length >= limit &&
+        step.queuedAt >= (steps.sort(inFlowOrder)[limit - 1] as WaitingStep).queuedAt
+      )
+        break
+      const chunk = chunkKeyIn(step.row) === undefined ? undefined : this.#chunkAt(step.row)
+      if (chunk === undefined) steps.push(step)
+      else
+        for (const position of chunk.waiting)
+          if (queueKeyOf(chunk, position) === key)
+            steps.push({
+              row: step.row,
+              position,
+              queuedAt: queuedAtOf(chunk, position),
+              bytes: 0,
+              lane: line.lane,
+              isLeasable: true,
+            })
+      if (++entries >= maxHeadEntries) break
+    }
+    return steps
   }
 
   /** Retries take turns with lower priorities, which must not pass them within their key (QU5). */
@@ -351,13 +467,9 @@ export class RunIndex {
     )
   }
 
-  #unleased(prefix: string, from: string, to: string, limit: number, leased: ReadonlySet<string>): string[] {
-    const positions: string[] = []
-    for (const position of this.#scan(prefix, Number.POSITIVE_INFINITY, from, to)) {
-      const row = position.slice(position.indexOf('/') + sortableLength + 2)
-      if (!leased.has(row) && positions.push(position) >= limit) break
-    }
-    return positions
+  *#unleased(prefix: string, from: string, to: string, leased: ReadonlySet<string>): Generator<string> {
+    for (const position of this.#scan(prefix, Number.POSITIVE_INFINITY, from, to))
+      if (!leased.has(position.slice(position.indexOf('/') + sortableLength + 2))) yield position
   }
 
   /** The positions have no `prefix`. */

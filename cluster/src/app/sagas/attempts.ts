@@ -2,13 +2,10 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { isCausedByFullStorage, isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
-import type { CallPacer } from '../calls/call-pacer.ts'
 import { NewerState } from '../model/actors/row.ts'
-import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
 import { isCausedByMissingConstraint, MissingConstraint } from '../model/indexes/constraints.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
-import type { JobContext } from '../model/jobs/definition.ts'
 import { backoffMs, defaultTimeoutMs, type StepContext, type StepOptions } from '../model/sagas/definition.ts'
 import {
   Fenced,
@@ -34,30 +31,21 @@ import { AccessDenied } from '../store/access-errors.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
-import type { OverdueLeases } from './overdue-leases.ts'
 import type { Planner } from './planner.ts'
-import type { RunStats } from './run-stats.ts'
-import { RunningAttempt, type StepTransactions } from './step-transactions.ts'
+import { type CallPorts, Postponed, RunningCall } from './running-call.ts'
+import { RunningAttempt } from './step-transactions.ts'
 
-export interface AttemptPorts {
-  readonly environment: Environment
+export interface AttemptPorts extends CallPorts {
   readonly log: Log
   readonly planner: Pick<Planner, 'idempotencyKey'>
-  readonly transactions: StepTransactions
   readonly storage: Pick<StoragePause, 'rejectsNewData'>
-  readonly pacer: Pick<CallPacer, 'pause'>
   /** The option `exclusiveAttempts` of the definition. */
   readonly isExclusive: boolean
   /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
   shutdownMs(): number
   throttle(queue: string, delayMs: number): Promise<void>
-  /** Records a call in the node's traces. */
-  traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
   startSpan(task: Task): CallSpan | undefined
-  /** [SG54] Keeps the leases of this process while calls block its event loop. */
-  readonly overdueLeases: OverdueLeases
   count(event: 'completed' | 'failedAttempt'): void
-  readonly stats?: RunStats | undefined
   onError(error: unknown): void
 }
 
@@ -73,9 +61,6 @@ const shuttingDown = 'its process was shutting down'
 const never = Number.POSITIVE_INFINITY
 /** Each check for space takes two commits, and a whole backlog can be waiting. */
 const spaceBackoffMs = { first: 5_000, max: 300_000 } as const
-
-/** Ends an attempt before the user's code has started. */
-class Postponed extends Error {}
 
 export class Attempts {
   readonly ports: AttemptPorts
@@ -105,38 +90,50 @@ export class Attempts {
    * [SG4, SG7] Resolves when the call has returned, or must be abandoned. `onWake` runs whenever the worker wakes, and may
    * return a reason to abort it.
    */
-  async call(
+  call(
     attempt: Attempt,
     fence: Fence,
     run: (context: StepContext) => unknown,
     onWake: () => string | undefined,
   ): Promise<Invocation> {
     const client = this.#client
-    const { task, step, options } = attempt
-    const { environment, shutdownMs, traced, startSpan, planner, transactions } = this.ports
-    const span = startSpan(task)
-    const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(step)
-    const startMs = environment.nowMs()
-    let timeoutAtMs = startMs + timeoutMs
-    let overdueAtMs: number | undefined
-    const onProgress = (): void => {
-      if (options.timeoutMs === undefined && overdueAtMs === undefined)
-        timeoutAtMs = environment.nowMs() + timeoutMs
-    }
-    const running = new RunningAttempt(this.#name, client, fence, step, planner.idempotencyKey(step))
-    this.ports.overdueLeases.onCallStarted()
-    const call = new Invocation(client, ({ signal }) =>
-      this.#mustAwaitSpace(attempt)
-        ? Promise.reject(new Postponed('storage is full, so the call waits for space'))
-        : traced(this.label(task), span, () =>
-            transactions.during(running, () => run(this.#contextFor(attempt, running, signal, onProgress))),
-          ),
+    const { task, step } = attempt
+    const { id: journalId, workflow } = client.journal
+    const key = this.ports.planner.idempotencyKey(step)
+    const running = new RunningCall(
+      this.ports,
+      new RunningAttempt(
+        { run: this.#name, journalId, fence, step, key, epoch: workflow?.epoch },
+        () => client,
+      ),
+      1 + earlierAttempts(step, task.type === 'execute'),
+      this.ports.startSpan(task),
     )
+    running.start(client, this.label(task), this.#mustAwaitSpace(attempt) ? undefined : run)
+    return this.supervise(running, attempt, fence, onWake)
+  }
+
+  /** Like `call`, for one that has started. */
+  async supervise(
+    running: RunningCall,
+    attempt: Attempt,
+    fence: Fence,
+    onWake: () => string | undefined,
+  ): Promise<Invocation> {
+    const client = this.#client
+    const { step, options } = attempt
+    const { environment, shutdownMs } = this.ports
+    const call = running.invocation
+    const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(step)
+    let timeoutAtMs = running.startMs + timeoutMs
+    let overdueAtMs: number | undefined
     const timedOut = `it timed out after ${timeoutMs} ms`
     while (call.end === undefined) {
       const nowMs = environment.nowMs()
       const graceEndsMs = nowMs + sagaLimits.leaseMs
       const leaveAtMs = shutdownMs() - shutdownGraceMs
+      if (options.timeoutMs === undefined && overdueAtMs === undefined)
+        timeoutAtMs = running.progressMs + timeoutMs
       if (nowMs >= timeoutAtMs) {
         overdueAtMs ??= graceEndsMs
         call.abort(
@@ -159,40 +156,10 @@ export class Attempts {
       const times = [timeoutAtMs, overdueAtMs ?? never, leaveAtMs, client.abortAtMs, call.abandonAtMs]
       await client.waitRenewing(fence, Math.min(...times.filter(ms => ms > nowMs)))
     }
-    this.ports.overdueLeases.onCallEnded()
-    if (step.isJob && !(call.error instanceof Postponed))
-      this.ports.stats?.onJobAttempt(call, environment.nowMs() - startMs, earlierAttempts(step, true) > 0)
-    if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
-    span?.end()
+    running.end()
     if (call.error instanceof RetryAfter && call.error.pauseQueue && step.queue !== undefined)
       await this.#pauseQueue(step.queue.name, call.error.delayMs, fence)
     return call
-  }
-
-  #contextFor(
-    { task, step }: Attempt,
-    running: RunningAttempt,
-    signal: AbortSignal,
-    onProgress: () => void,
-  ): StepContext {
-    const attempt = 1 + earlierAttempts(step, task.type === 'execute')
-    const context = { signal, attempt, idempotencyKey: running.uniqueKey }
-    if (!step.isJob) return context
-    const jobContext: Omit<JobContext, 'key'> = {
-      ...context,
-      progress: value => {
-        this.#client.setProgress(running.fence, value)
-        onProgress()
-        this.ports.overdueLeases.renewIfBlocked()
-        // Its type is void, but a loop may await it (CY1).
-        return this.ports.pacer.pause(signal.aborted)
-      },
-      transaction: (name, body, options) => {
-        this.ports.overdueLeases.renewIfBlocked()
-        return this.ports.transactions.transaction(running, name, body, options) as never
-      },
-    }
-    return jobContext
   }
 
   /** [BW5] A rejected write would fail a call that has only one attempt, or make one repeat its external effects again. */

@@ -66,6 +66,18 @@ export class ConcurrencyLimiter {
     return (slots?.holders.size ?? 0) < pool.size && !slots?.queue.size && !this.hasBacklog(pool)
   }
 
+  /** Whether `acquire` would give a slot to a small job at once, without reserving memory for its result. */
+  fitsAtOnce(pool: Pool): boolean {
+    return this.hasFreeSlot(pool) && (this.#pools.get(pool.name)?.resultBytes ?? 0) <= smallRowBytes
+  }
+
+  /** Passes a slot on, if `from` still has it. */
+  transfer({ name }: Pool, from: SlotHolder, to: SlotHolder): void {
+    const holders = this.#pools.get(name)?.holders
+    const bytes = holders?.get(from)
+    if (holders?.delete(from)) holders.set(to, bytes as number)
+  }
+
   /** [SG43] */
   hasBacklog({ name }: Pool): boolean {
     for (const lanes of this.#backlogs.values()) if (lanes.includes(name)) return true

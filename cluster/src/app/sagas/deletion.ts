@@ -7,12 +7,12 @@ import {
   type PrefetchedRows,
   untilCommitted,
 } from '../../client/optimistic-retry.ts'
-import { keyspace, rowKey } from '../model/actors/keys.ts'
+import { keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { foundIn } from '../model/actors/stored-actor.ts'
 import { garbageMarker } from '../model/collections/writes.ts'
 import type { Caller } from '../model/environment.ts'
-import { leaseOf, mayBeLeased } from '../model/queues/leases.ts'
+import { type ChunkPlace, chunkedJournal, placeOf, rowsOfRun } from '../model/jobs/chunks.ts'
 import { slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { type Obstacle, obstacleOf, owesCompensation } from '../model/sagas/deletion.ts'
 import { isTerminal, type StepSpec } from '../model/sagas/journal.ts'
@@ -21,6 +21,7 @@ import { storedSizeOf } from '../model/values/tags.ts'
 import type { HistoryEntry } from '../model/workflows/state.ts'
 import { isWorkflow, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import type { Store } from '../store/store.ts'
+import { leasedClaim, leasingQueue } from '../upgrade/queue-leases.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
 export interface DeletionPorts {
@@ -53,6 +54,7 @@ const maxRounds = 4
 interface Candidate<Name extends SagaName = SagaName> {
   readonly name: Name
   readonly key: string
+  /** It is 0 for a job in a chunk, whose `row` is the head. */
   readonly version: number
   readonly row: Row
   readonly journal: StoredJournal
@@ -73,13 +75,35 @@ export async function deleteRuns<Name extends SagaName>(
       if (obstacle === undefined) candidates.push(run)
       else outcomes.push(obstacle)
     }
-    const results: (DeletionOutcome | 'changed')[] = []
-    for (const batch of batchesOf(candidates))
-      results.push(...(await call(caller => commit(ports, batch, caller))))
+    const { chunked = [], own = [] } = Object.groupBy(candidates, ({ version }) =>
+      version === 0 ? 'chunked' : 'own',
+    )
+    const results = chunked.length === 0 ? [] : await call(() => deleteChunked(ports, chunked))
+    for (const batch of batchesOf(own)) results.push(...(await call(caller => commit(ports, batch, caller))))
     outcomes.push(...results.filter(result => result !== 'changed'))
-    pending = candidates.filter((_, at) => results[at] === 'changed').map(({ name }) => name)
+    pending = [...chunked, ...own].filter((_, at) => results[at] === 'changed').map(({ name }) => name)
   }
   return [...outcomes, ...pending.map(() => 'running' as const)]
+}
+
+/** It needs no space, unlike a promotion. A job is deleted only if it is still waiting, or still completed. */
+async function deleteChunked(
+  { journals }: DeletionPorts,
+  candidates: readonly Candidate[],
+): Promise<(DeletionOutcome | 'changed')[]> {
+  const jobs = candidates.map(({ name, journal }) => ({
+    ...(placeOf(name.key) as ChunkPlace),
+    isWaiting: !isTerminal(journal),
+  }))
+  const deletions = Array.from(
+    Map.groupBy(jobs, ({ chunkKey }) => chunkKey),
+    async ([chunkKey, own]) => {
+      const { deleted } = await journals.changeChunk(chunkKey, { deleted: own })
+      return own.filter(({ position }) => deleted.includes(position))
+    },
+  )
+  const deleted = new Set((await Promise.all(deletions)).flat())
+  return jobs.map(job => (deleted.has(job) ? 'deleted' : 'changed'))
 }
 
 function* batchesOf(candidates: readonly Candidate[]): Generator<readonly Candidate[]> {
@@ -103,13 +127,20 @@ async function readRuns<Name extends SagaName>(
 ): Promise<Candidate<Name>[]> {
   // Separate reads share requests as far as their size permits.
   const found = await Promise.all(
-    names.map(({ type, key }) => store.readRows([{ keyspace, key: rowKey(type, key) }], caller)),
+    names.map(({ type, key }) =>
+      store.readRows(
+        rowsOfRun(type, key)
+          .slice(0, 2)
+          .map(row => ({ keyspace, key: row })),
+        caller,
+      ),
+    ),
   )
   return names.flatMap((name, at) => {
     const { row: key, group } = journals.locate(name)
-    const [{ value, version }] = found[at] as [Found]
-    const row = value as unknown as Row
-    const journal = group.journals.decode(key, row)
+    const [{ value, version }, head] = found[at] as [Found, Found?]
+    const row = (version === 0 ? head?.value : value) as unknown as Row
+    const journal = version === 0 ? chunkedJournal(name.type, name.key, row) : group.journals.decode(key, row)
     return journal === undefined ? [] : { name, key, version, row, journal }
   })
 }
@@ -123,7 +154,7 @@ async function examine(ports: DeletionPorts, { name, journal }: Candidate): Prom
   return undefined
 }
 
-/** Deletes the candidates that still have the version that was examined, and that no worker has leased (QU18). */
+/** Deletes the candidates that still have the version that was examined, and that 0.7.0 has not leased (QU25). */
 async function commit(
   { store, journals }: DeletionPorts,
   candidates: readonly Candidate[],
@@ -146,7 +177,7 @@ async function commit(
     const leases = queues.flatMap(({ value }) => stateIn(value)?.leases ?? [])
     const result = candidates.map((run, at) => {
       if (current[at]?.version !== run.version) return 'changed'
-      return mayBeLeased(run.journal) && leaseOf(leases, run.journal.id) ? 'running' : 'deleted'
+      return leasedClaim(run.journal, { leases }).length > 0 ? 'running' : 'deleted'
     })
     const deletions = candidates
       .filter((_, at) => result[at] === 'deleted')
@@ -166,7 +197,8 @@ async function commit(
 
 /** The row that may have the only record of the run's claim. */
 function leaseRowOf({ journal }: Candidate): string | undefined {
-  return mayBeLeased(journal) ? slotsRow(journal.steps[0]?.queue?.name ?? '') : undefined
+  const queue = leasingQueue(journal)
+  return queue && slotsRow(queue)
 }
 
 function deletionOf({ name, key, version, row }: Candidate, nowMs: number): Operation[] {

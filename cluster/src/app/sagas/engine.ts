@@ -1,20 +1,23 @@
 /** Gives a worker to the sagas that this process has started, or whose timer it fires. */
 
 import type { Attributes } from '@opentelemetry/api'
-import { type CallSpan, inSpan } from '../../client/tracing.ts'
+import { type CallSpan, inSpan, isTracing } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { originAttributes } from '../../recording/origin.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import type { FunctionStats } from '../calls/function-stats.ts'
 import type { LaneCapacity } from '../groups/remote/client-protocol.ts'
+import { rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { labelOf, runName } from '../model/function-names.ts'
+import { chunkType } from '../model/jobs/chunks.ts'
+import type { Grant } from '../model/queues/grants.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
-import type { Claim, SagaEvent } from '../model/sagas/events.ts'
+import type { Claim } from '../model/sagas/events.ts'
 import { awaitsReporter, hasIncident, nounOf, sagaLimits, type Task } from '../model/sagas/journal.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
 import { readinessOf } from '../model/sagas/lanes.ts'
@@ -28,17 +31,19 @@ import { CallerContexts } from './caller-contexts.ts'
 import { notifyParent } from './children.ts'
 import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
 import type { DeferredStart } from './deferred-start.ts'
-import { JournalClient } from './journal-client.ts'
+import { JournalClient, renewIntervalOf } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
+import { type ChunkGrant, LeasedChunk } from './leased-chunk.ts'
 import { Outcomes } from './outcomes.ts'
 import { OverdueLeases, type RenewalSender } from './overdue-leases.ts'
 import { type Planner, stepListPlanner } from './planner.ts'
 import { Quarantine } from './quarantine.ts'
 import type { RunPause } from './run-pause.ts'
 import { RunStats } from './run-stats.ts'
+import type { CallPorts } from './running-call.ts'
 import { firstTask, queuesOf } from './start-request.ts'
 import type { StepTransactions } from './step-transactions.ts'
-import { Worker } from './worker.ts'
+import { type AdoptedCall, Worker } from './worker.ts'
 import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-options.ts'
 
 export interface SagaEnginePorts extends WorkerOptions {
@@ -88,10 +93,18 @@ export interface Assignment extends StepOrigin {
   readonly sinceMs: number
   /** [SG36] Set if `journal` is only a preview. */
   readonly deferred?: DeferredStart
-  /** The events of a leased claim, of which `journal` is a preview (QU15). */
-  readonly unrecorded?: readonly SagaEvent[]
+  /** [JB75] Whether the job may have no journal yet. */
+  readonly isInChunk?: boolean
+  readonly adopted?: AdoptedCall
   /** [SG41] The leader has sent it. */
   readonly isPulled?: boolean
+}
+
+interface WorkerEntry {
+  readonly name: SagaName
+  readonly worker: Worker
+  readonly ended: Promise<void>
+  next?: Assignment
 }
 
 /** What the workers of this process have seen since it started. */
@@ -116,10 +129,9 @@ export class SagaEngine {
   readonly overdueLeases: OverdueLeases
   readonly #settings: Record<keyof WorkerOptions, number>
   /** By row. One worker per saga, so that a process never takes over its own running call. */
-  readonly #workers = new Map<
-    string,
-    { readonly name: SagaName; readonly worker: Worker; readonly ended: Promise<void>; next?: Assignment }
-  >()
+  readonly #workers = new Map<string, WorkerEntry>()
+  /** The leases whose jobs run without a worker. */
+  readonly #chunks = new Set<LeasedChunk>()
   #shutdownMs = Number.POSITIVE_INFINITY
   #publishAtMs = Number.NEGATIVE_INFINITY
   #isLeaving = false
@@ -135,8 +147,7 @@ export class SagaEngine {
       environment: ports.environment,
       log: ports.log,
       leaseMs: this.#settings.leaseMs,
-      workers: () =>
-        Array.from(this.#workers.values(), ({ name, worker }) => ({ name, client: worker.client })),
+      workers: () => this.#allWorkers().map(({ name, worker }) => ({ name, client: worker.client })),
       sender: ports.renewalSender,
     })
     this.outcomes = new Outcomes(ports.store, ports.environment)
@@ -278,30 +289,92 @@ export class SagaEngine {
     }
   }
 
+  /** [JB76] Undefined while the leases of this process permit no new calls. */
+  leaseChunk(
+    granted: Omit<ChunkGrant, 'renewalDueMs'>,
+    { sinceMs, durationMs }: Grant,
+    onOutcome: (leased: LeasedChunk) => void,
+  ): LeasedChunk | undefined {
+    if (this.#isNodeFenced) return undefined
+    const { saga, chunkKey, fence } = granted
+    const renewalDueMs = sinceMs + renewIntervalOf(Math.min(durationMs, this.#settings.leaseMs))
+    return new LeasedChunk(
+      { ...granted, renewalDueMs },
+      {
+        ...this.#callPorts(saga),
+        limiter: this.limiter,
+        replica: this.#ports.store.locate({ type: chunkType, key: chunkKey }).group.journals,
+        active: this.#chunks,
+        startSpan: (journal, task) => this.#startSpan(saga, journal, task, {}),
+        handOver: (journal, adopted) =>
+          this.#startWorker({
+            saga,
+            key: journal.id,
+            journal,
+            owner: fence.owner,
+            sinceMs,
+            isInChunk: true,
+            adopted,
+          }),
+        onOutcome,
+        onCompleted: count => {
+          this.#countersOf(saga.type).completed += count
+        },
+      },
+    )
+  }
+
+  #callPorts(saga: Saga): CallPorts {
+    const { environment, transactions, pacer, traced } = this.#ports
+    const label = labelOf(runName(saga))
+    return {
+      environment,
+      transactions,
+      pacer,
+      overdueLeases: this.overdueLeases,
+      stats: this.#statsOf(saga),
+      traced: (step, key, span, run) => inSpan(span, () => traced(step, key, run, span, label)),
+    }
+  }
+
+  #startSpan(saga: Saga, journal: StoredJournal, task: Task, origin: StepOrigin): CallSpan | undefined {
+    const { spanAttributes } = this.#ports
+    if (spanAttributes === undefined || !isTracing()) return undefined
+    return startStepSpan(saga.type, journal, task, origin, {
+      ...spanAttributes,
+      ...originAttributes(runName(saga)),
+    })
+  }
+
   assign(assignment: Assignment, isLastResort = false): void {
-    const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred, isPulled = false } = assignment
+    const { saga, key, journal, owner, isPulled = false } = assignment
     if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
     if (this.#ports.runPause.isActive && journal.lease?.owner !== owner) return
-    const { store, environment, log, traced, transaction, spanAttributes } = this.#ports
-    const name = { type: saga.type, key }
-    const { row, group } = store.locate(name)
-    const current = this.#workers.get(row)
+    const current = this.#workers.get(rowKey(saga.type, key))
     if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
       if (current === undefined || !isPulled || current.worker.client.isAheadOf(journal)) return
       // The hint must not be lost, because the leader would wait before it sends the row again.
       if (!current.worker.takeHint(journal)) current.next = assignment
       return
     }
+    this.#startWorker(assignment, isLastResort)
+  }
+
+  #startWorker(assignment: Assignment, isLastResort = false): JournalClient {
+    const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred, adopted } = assignment
+    const { store, environment, log, transaction } = this.#ports
+    const name = { type: saga.type, key }
+    const { row, group } = store.locate(name)
     const onError = (error: unknown): void => {
       const text = `its journal could not be updated, and another worker will retry: ${messageOf(error)}`
       log('warn', `${nounOf(client.journal)} ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
     }
-    const named = runName(saga)
-    const label = labelOf(named)
+    const label = labelOf(runName(saga))
     const client = new JournalClient(
       {
         environment,
         apply: (batch, tx) => store.apply(name, batch, tx),
+        promote: () => store.promote(name),
         readWithArgs: () => store.readWithArgs(name),
         transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span, label)),
         onCommitted: committed => group.journals.publish(row, committed),
@@ -317,17 +390,14 @@ export class SagaEngine {
       owner,
       sinceMs,
       deferred,
-      assignment.unrecorded,
     )
+    client.isInChunk = assignment.isInChunk === true
     const worker = new Worker(saga, key, client, {
-      environment,
+      ...this.#callPorts(saga),
       log,
       limiter: this.limiter,
       quarantine: this.#quarantine,
-      transactions: this.#ports.transactions,
-      pacer: this.#ports.pacer,
       isExclusive: saga.exclusiveAttempts === true,
-      overdueLeases: this.overdueLeases,
       planner:
         saga.workflow === undefined
           ? stepListPlanner(saga, key)
@@ -338,24 +408,18 @@ export class SagaEngine {
       storage: this.#ports.budget.storage,
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,
-      traced: (step, span, run) => inSpan(span, () => traced(step, key, run, span, label)),
-      startSpan: task =>
-        spanAttributes &&
-        startStepSpan(
-          saga.type,
-          client.journal,
-          task,
-          { context, isAwaited },
-          { ...spanAttributes, ...originAttributes(named) },
-        ),
+      startSpan: task => this.#startSpan(saga, client.journal, task, { context, isAwaited }),
       report: (failed, span) => this.#report(saga, key, failed, span),
-      stats: this.#statsOf(saga),
       count: event => void this.#countersOf(saga.type)[event]++,
       onError,
     })
     const unsubscribe = store.subscribe(name, newer => client.observe(newer))
     const unpin = store.pin(name)
-    const running = this.callers.runWorker(journal.id, () => worker.run(isLastResort, isPulled))
+    const running = this.callers.runWorker(journal.id, () => {
+      const adoption =
+        adopted && worker.adopt(adopted, journal.lease?.task as Task, { owner, attempt: journal.attempt })
+      return worker.run(isLastResort, assignment.isPulled === true, adoption)
+    })
     const ended = running.then(() => {
       unsubscribe()
       unpin()
@@ -367,6 +431,7 @@ export class SagaEngine {
       if (entry.next !== undefined && !client.isAheadOf(entry.next.journal)) this.assign(entry.next)
     })
     this.#workers.set(row, { name, worker, ended })
+    return client
   }
 
   /** Lets running calls end as at a shutdown, so that a handover does not repeat them. Returns a function that resumes. */
@@ -376,7 +441,7 @@ export class SagaEngine {
     this.#wakeWorkers()
     await this.#waitAtMost(
       drainMs + shutdown.commitMs,
-      Array.from(this.#workers.values(), ({ ended }) => ended),
+      this.#allWorkers().map(({ ended }) => ended),
     )
     return () => {
       if (!this.#isLeaving) this.#shutdownMs = Number.POSITIVE_INFINITY
@@ -392,13 +457,13 @@ export class SagaEngine {
     this.#wakeWorkers()
     return this.#waitAtMost(
       drainMs - defaultDrainMs,
-      Array.from(this.#workers.values(), ({ ended }) => ended),
+      this.#allWorkers().map(({ ended }) => ended),
     )
   }
 
   /** [SG10] */
   async leave(): Promise<void> {
-    const workers = (): Promise<void>[] => Array.from(this.#workers.values(), ({ ended }) => ended)
+    const workers = (): Promise<void>[] => this.#allWorkers().map(({ ended }) => ended)
     await this.#waitAtMost(shutdown.finishMs, [...workers(), ...this.outcomes.pending])
     this.outcomes.close()
     const callsMs = Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
@@ -409,8 +474,14 @@ export class SagaEngine {
     this.#wakeWorkers()
   }
 
+  /** It first gives a worker to each job of a chunk, because only a worker can renew a lease or abort a call. */
+  #allWorkers(): WorkerEntry[] {
+    for (const leased of this.#chunks) leased.handOverAll()
+    return [...this.#workers.values()]
+  }
+
   #wakeWorkers(): void {
-    for (const { worker } of this.#workers.values()) worker.client.wake()
+    for (const { worker } of this.#allWorkers()) worker.client.wake()
   }
 
   async #waitAtMost(timeoutMs: number, all: readonly Promise<unknown>[]): Promise<void> {

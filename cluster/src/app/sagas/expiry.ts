@@ -4,8 +4,11 @@ import { Refused } from '../../client/errors.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Group } from '../groups/groups.ts'
 import { keyspace } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { PeriodSettings } from '../model/idempotency/periods.ts'
+import { isSettled } from '../model/jobs/chunk-transitions.ts'
+import { chunkArgsRow, chunkIn, chunkKeyIn } from '../model/jobs/chunks.ts'
 import { isDeletable } from '../model/sagas/journal.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
@@ -37,21 +40,35 @@ export class RunExpiry {
     this.#caller = caller
   }
 
-  /** Undefined unless the row is a small expired run without collections. Resolves to false if its timer must fire after all. */
+  /**
+   * Undefined unless the row is a small expired run without collections, or a chunk of which nothing else is left. Resolves to false
+   * if its timer must fire after all.
+   */
   delete(key: string): Promise<boolean> | undefined {
-    const { feed, journals, now } = this.#group
+    const { feed, now } = this.#group
     const { row, version = 0 } = feed.kept(key) ?? {}
-    const journal = currentJournalIn(row)
-    if (journal === undefined || !journals.isJournal(key, row) || row.collections !== undefined)
+    if (row === undefined || !(overdueMs(row, timerNames.expire, now()) >= 0)) return undefined
+    const [chunkKey, chunk] = [chunkKeyIn(key), chunkIn(row)]
+    if (!(chunkKey !== undefined && chunk !== undefined ? isSettled(chunk) : this.#isDeletable(key, row)))
       return undefined
-    if (!(overdueMs(row, timerNames.expire, now()) >= 0) || !isDeletable(journal)) return undefined
-    if (missingRetentionMs(row.state as object, periodOfRun(journal), this.#settings) > 0) return undefined
-    // Large rows fire a few at a time, so each would wait for the whole delay.
-    if (heapSizeOf(row) > smallRowBytes) return undefined
     this.#batch ??= this.#open()
     const batch = this.#batch
+    if (chunkKey !== undefined) batch.operations.push({ op: 'delete', keyspace, key: chunkArgsRow(chunkKey) })
     if (batch.operations.push({ op: 'delete', keyspace, key, version }) >= batchLimits.rows) batch.send()
     return batch.isDeleted.then(isDeleted => isDeleted || feed.kept(key)?.version !== version)
+  }
+
+  #isDeletable(key: string, row: Row): boolean {
+    const journal = currentJournalIn(row)
+    if (journal === undefined || !this.#group.journals.isJournal(key, row) || row.collections !== undefined)
+      return false
+    if (
+      !isDeletable(journal) ||
+      missingRetentionMs(row.state as object, periodOfRun(journal), this.#settings) > 0
+    )
+      return false
+    // Large rows fire a few at a time, so each would wait for the whole delay.
+    return heapSizeOf(row) <= smallRowBytes
   }
 
   #open(): Batch {

@@ -14,7 +14,7 @@ export class Invocation {
   /** Created on demand, because only calls need a signal, and it is expensive. */
   #controller: AbortController | undefined
 
-  constructor(supervisor: { wake(): void }, run: (self: Pick<Invocation, 'signal'>) => Promise<unknown>) {
+  constructor(supervisor: { wake(): void }, run: (self: Invocation) => Promise<unknown>) {
     const finish = (end: CallResult<unknown>): void => {
       this.end = end
       supervisor.wake()

@@ -26,6 +26,7 @@ export interface JournalPorts {
   handoverLeaseMs?(): number | undefined
   /** Within `tx`, or in a commit of its own. */
   apply(batch: EventBatch, tx?: Transaction): Promise<Applied>
+  promote(): Promise<unknown>
   readWithArgs(): Promise<StoredJournal | undefined>
   /** `name`: for the trace, like `orders.hold`. */
   transaction<Result>(
@@ -57,18 +58,22 @@ const progressIntervalMs = 500
 const commitRetryMs = 200
 const maxFullRetryMs = 5_000
 
+export function renewIntervalOf(leaseMs: number): number {
+  return Math.min(0.3 * leaseMs, maxRenewIntervalMs)
+}
+
 export class JournalClient {
   /** [BW9] For the parallel calls of a workflow. */
   callBytes = 0
   readonly owner: string
+  /** [JB75] Whether the job may have no journal yet. */
+  isInChunk = false
   readonly #ports: JournalPorts
   /** While a write is deferred, a preview of its result, with the revision of the stored journal. */
   #journal: StoredJournal
   #deferred: Deferred | undefined
   /** When the last acknowledged claim or renewal was sent. The lease cannot have started earlier. */
   #leaseFromMs: number
-  /** The events of a leased claim, which precede every batch until one has committed, and when a renewal records them. */
-  #unrecorded: { readonly events: readonly SagaEvent[]; readonly recordAtMs: number } | undefined
   #isRenewing = false
   /** [SG54] When a member was last asked to renew the lease, before it had ended. */
   #delegatedMs = Number.NEGATIVE_INFINITY
@@ -78,19 +83,14 @@ export class JournalClient {
   #unloaded: { readonly journal: StoredJournal; readonly bytes: number } | undefined
   readonly #waiters = new Set<() => void>()
 
-  /** With `start` or `unrecorded`, the journal is a preview. */
+  /** With `start`, the journal is a preview. */
   constructor(
     ports: JournalPorts,
     journal: StoredJournal,
     owner: string,
     leaseFromMs: number,
     start?: DeferredStart,
-    unrecorded?: readonly SagaEvent[],
   ) {
-    this.#unrecorded = unrecorded && {
-      events: unrecorded,
-      recordAtMs: ports.environment.nowMs() + maxDeferralMs,
-    }
     this.#deferred = start && { start }
     this.#ports = ports
     this.#journal = journal
@@ -151,7 +151,7 @@ export class JournalClient {
   }
 
   get renewIntervalMs(): number {
-    return Math.min(0.3 * this.#ports.leaseMs, maxRenewIntervalMs)
+    return renewIntervalOf(this.#ports.leaseMs)
   }
 
   get renewalDueMs(): number {
@@ -202,7 +202,7 @@ export class JournalClient {
   }
 
   #accept(stored: StoredJournal): void {
-    const events = (this.#deferred ?? this.#unrecorded)?.events
+    const events = this.#deferred?.events
     this.#journal = withArgsFrom((events && preview(stored, ...events)) ?? stored, this.#journal)
   }
 
@@ -263,8 +263,7 @@ export class JournalClient {
   waitRenewing(fence: Fence, untilMs: number): Promise<void> {
     if (this.#isRenewing || !this.holds(fence)) return this.wait(untilMs)
     // [SG37] A renewal first commits the deferred write.
-    const flushAtMs =
-      this.#deferred?.start?.flushAtMs ?? this.#unrecorded?.recordAtMs ?? Number.POSITIVE_INFINITY
+    const flushAtMs = this.#deferred?.start?.flushAtMs ?? Number.POSITIVE_INFINITY
     const progress =
       this.#progress?.attempt === fence.attempt ? { progress: this.#progress.value } : undefined
     const intervalMs = Math.min(
@@ -291,6 +290,11 @@ export class JournalClient {
     return this.wait(untilMs)
   }
 
+  async promote(): Promise<void> {
+    await this.#ports.promote()
+    this.isInChunk = false
+  }
+
   commit(events: readonly SagaEvent[]): Promise<void> {
     return this.#deferred === undefined ? this.#send(events) : this.flush().then(() => this.#send(events))
   }
@@ -302,6 +306,7 @@ export class JournalClient {
     while (!hasStopped()) {
       const sentMs = environment.nowMs()
       try {
+        if (this.isInChunk) await this.promote()
         return this.#onResponse(await apply(this.#batchOf(events)), events, sentMs)
       } catch (error) {
         if (isStorageFull(error)) await this.#awaitSpace(rejections++)
@@ -317,9 +322,7 @@ export class JournalClient {
     const journal = this.#journal
     const { id, args, workflow } = journal
     const after = workflow?.mayMoveArgs && !lacksArgs(journal) && preview(journal, ...events.slice(0, 1))
-    return after && isTerminal(after)
-      ? { id, events, args }
-      : { id, events, deferred: this.#unrecorded?.events }
+    return after && isTerminal(after) ? { id, events, args } : { id, events }
   }
 
   /** [BW5] */
@@ -364,7 +367,6 @@ export class JournalClient {
   }
 
   #onResponse({ journal, isAccepted }: Applied, events: readonly SagaEvent[], sentMs: number): void {
-    this.#unrecorded = undefined
     if (isAccepted && events.some(({ type }) => type === 'claim' || type === 'renew' || type === 'advance')) {
       this.#leaseFromMs = Math.max(this.#leaseFromMs, sentMs)
     }

@@ -7,12 +7,26 @@ import type { Actor, Methods, Ref } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
 import { type EntryRow, entryKey, entryPrefix, headIn } from '../model/collections/format.ts'
-import type { Caller } from '../model/environment.ts'
+import type { Caller, Defer } from '../model/environment.ts'
 import { tombstoneRow } from '../model/erasure/tombstones.ts'
-import { claimEvents, leaseOf, mayBeLeased, queueOf } from '../model/queues/leases.ts'
+import {
+  type ChunkActor,
+  type ChunkChange,
+  type ChunkChanged,
+  changeChunk,
+  chunkActor,
+} from '../model/jobs/chunk-actor.ts'
+import {
+  type ChunkPlace,
+  chunkedJournal,
+  chunkIn,
+  isOpenIn,
+  placeOf,
+  rowsOfRun,
+} from '../model/jobs/chunks.ts'
 import { queueActor, slotsKey, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import type { SagaEvent } from '../model/sagas/events.ts'
-import type { StepSpec } from '../model/sagas/journal.ts'
+import { isFinished, type StepSpec } from '../model/sagas/journal.ts'
 import {
   type Applied,
   type EventBatch,
@@ -25,6 +39,7 @@ import type { Transaction } from '../model/transaction.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import type { JournalListener } from '../replica/journal-index.ts'
+import { leasedClaim, leasingQueue } from '../upgrade/queue-leases.ts'
 import type { Update } from '../watch/update.ts'
 
 export interface SagaName {
@@ -41,8 +56,9 @@ export interface JournalStorePorts {
   definitionOf(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
   transact<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result>
-  /** Linearizable. Fires no timers. */
-  read(row: string): Promise<Row | undefined>
+  /** Linearizable, and atomic within a group. Fires no timers. */
+  read(rows: readonly string[]): Promise<readonly (Row | undefined)[]>
+  readonly defer: Defer
   /** Undefined if every process has a replica of every group. */
   readonly watch:
     | ((actor: Actor, key: string, signal: AbortSignal) => AsyncIterable<Update<object>>)
@@ -50,11 +66,18 @@ export interface JournalStorePorts {
 }
 
 export class JournalStore {
+  readonly chunks: ChunkActor
+  /** By chunk: the promotions that the next transaction includes. */
+  readonly #promotions = new Map<
+    string,
+    { readonly promoted: number[]; readonly committed: Promise<unknown> }
+  >()
   readonly #ports: JournalStorePorts
   readonly #actors = new Map<string, { readonly actor: JournalActor; readonly hasHistory: boolean }>()
 
   constructor(ports: JournalStorePorts) {
     this.#ports = ports
+    this.chunks = chunkActor(ports.settings)
   }
 
   get retentionMs(): number {
@@ -89,19 +112,23 @@ export class JournalStore {
 
   async read(name: SagaName): Promise<StoredJournal | undefined> {
     const { row, group } = this.locate(name)
-    return group.journals.decode(row, await this.#ports.read(row))
+    const [own, head, args] = await this.#ports.read(rowsOfRun(name.type, name.key))
+    return own === undefined
+      ? chunkedJournal(name.type, name.key, head, args)
+      : group.journals.decode(row, own)
   }
 
   /** Like `read`, but includes moved arguments (SG48). The result lacks them only if their row is lost. */
   async readWithArgs(name: SagaName): Promise<StoredJournal | undefined> {
     const { row, group } = this.locate(name)
     for (let missing: string | undefined; ; ) {
-      const stored = await this.#ports.read(row)
+      const [stored, ...chunk] = await this.#ports.read(rowsOfRun(name.type, name.key))
+      if (stored === undefined) return chunkedJournal(name.type, name.key, chunk[0], chunk[1])
       const journal = group.journals.decode(row, stored)
       const head = headIn(stored?.collections, 'input')
       if (journal === undefined || !lacksArgs(journal) || head === undefined || head.generation === missing)
         return journal
-      const entry = await this.#ports.read(entryKey(entryPrefix(name.type, name.key, 'input'), head, 0))
+      const [entry] = await this.#ports.read([entryKey(entryPrefix(name.type, name.key, 'input'), head, 0)])
       const args = decodeRecord<Partial<EntryRow> | undefined>(entry)?.entries?.[0]
       if (args !== undefined) return { ...journal, args }
       // The run may have ended or continued between the two reads.
@@ -130,34 +157,59 @@ export class JournalStore {
     return (tx ?? this.#ports).get(this.actor(type, batch.args !== undefined), key).apply(batch)
   }
 
-  /** Like `apply`, for a command on the run that the caller has `found`. It first records a leased claim (QU18). */
-  command(name: SagaName, found: StoredJournal, command: Omit<EventBatch, 'id'>): Promise<Applied> {
+  /** Like `apply`, for a command on the run that the caller has `found`, in whichever form it is stored. */
+  async command(name: SagaName, found: StoredJournal, command: Omit<EventBatch, 'id'>): Promise<Applied> {
     const batch = { ...command, id: found.id }
-    if (!found.isLeasable) return this.apply(name, batch)
+    if (placeOf(name.key) !== undefined) {
+      // A promotion would restart the retention period.
+      if (found.failure === null && isFinished(found)) return { journal: found, isAccepted: false }
+      await this.promote(name)
+    }
+    if (leasingQueue(found) === undefined) return this.apply(name, batch)
     return this.#ports.transact(async tx => {
       const journal = await tx.get(this.actor(name.type), name.key).read()
-      return this.apply(
-        name,
-        { ...batch, deferred: journal && (await this.unrecordedClaim(tx, journal)) },
-        tx,
-      )
+      return this.apply(name, { ...batch, deferred: journal && (await this.leasedClaim(tx, journal)) }, tx)
     })
   }
 
-  /** Resolves to the events of a claim that only the queue of the job knows. */
-  async unrecordedClaim(tx: Transaction, journal: StoredJournal): Promise<SagaEvent[] | undefined> {
-    if (!mayBeLeased(journal)) return undefined
-    const lease = await tx.get(queueActor, slotsKey(queueOf(journal))).leaseOf(journal.id)
-    return lease && claimEvents(lease, journal)
+  /** [JB75] Gives a job its journal, if it is still in a chunk. Jobs that fail or renew together share a commit. */
+  promote({ key }: SagaName): Promise<unknown> {
+    const place = placeOf(key)
+    if (place === undefined) return Promise.resolve()
+    const { chunkKey, position } = place
+    let next = this.#promotions.get(chunkKey)
+    if (next === undefined) {
+      const promoted: number[] = []
+      const committed = new Promise<void>(this.#ports.defer).then(() => {
+        this.#promotions.delete(chunkKey)
+        return this.changeChunk(chunkKey, { promoted })
+      })
+      next = { promoted, committed }
+      this.#promotions.set(chunkKey, next)
+    }
+    next.promoted.push(position)
+    return next.committed
   }
 
-  /** Like `readWithArgs`, but a leased job appears as claimed. */
+  /** For a change that cannot be rejected. It also does the work of the chunk's due timers. */
+  changeChunk(chunkKey: string, change: Omit<ChunkChange, 'leased' | 'completed'>): Promise<ChunkChanged> {
+    return this.#ports.transact(tx => changeChunk(tx, this, chunkKey, change) as Promise<ChunkChanged>)
+  }
+
+  /** [QU25] */
+  async leasedClaim(tx: Transaction, journal: StoredJournal): Promise<SagaEvent[]> {
+    const queue = leasingQueue(journal)
+    return queue === undefined ? [] : leasedClaim(journal, await tx.get(queueActor, slotsKey(queue)).leases())
+  }
+
+  /** Like `readWithArgs`, but a job that 0.7.0 has leased appears as claimed (QU25). */
   async readForStatus(name: SagaName): Promise<StoredJournal | undefined> {
     const journal = await this.readWithArgs(name)
-    if (journal === undefined || !mayBeLeased(journal)) return journal
-    const lease = leaseOf(stateIn(await this.#ports.read(slotsRow(queueOf(journal))))?.leases, journal.id)
+    const queue = journal && leasingQueue(journal)
+    if (journal === undefined || queue === undefined) return journal
+    const claim = leasedClaim(journal, stateIn((await this.#ports.read([slotsRow(queue)]))[0]))
     // The claim may have moved to the journal between the two reads.
-    return lease === undefined ? this.readWithArgs(name) : preview(journal, ...claimEvents(lease, journal))
+    return claim.length === 0 ? this.readWithArgs(name) : preview(journal, ...claim)
   }
 
   /** Saves the next commit of a pinned row its read. */
@@ -170,7 +222,20 @@ export class JournalStore {
     const { row, group } = this.locate(name)
     const journal = group.journals.current(row)
     if (journal !== undefined) listener(journal)
-    return group.journals.subscribe(row, listener)
+    const unsubscribe = group.journals.subscribe(row, listener)
+    const place = placeOf(name.key)
+    if (place === undefined) return unsubscribe
+    // In a chunk, only the end of a job matters to a listener. After a promotion, its own row reports the changes.
+    const unsubscribeFromChunk = group.journals.subscribeToChunk(place.chunkKey, head => {
+      if (isOpenIn(chunkIn(head), place.position)) return
+      const completed = chunkedJournal(name.type, name.key, head)
+      if (completed !== undefined) listener(completed)
+      else queueMicrotask(() => listener(group.journals.current(row)))
+    })
+    return () => {
+      unsubscribe()
+      unsubscribeFromChunk()
+    }
   }
 
   /** Makes all changes reach this process, which may have no replica. Returns the function that stops it. */
@@ -184,7 +249,15 @@ export class JournalStore {
         for (const { state } of actors) group.journals.publish(row, decodeJournal(state))
       }
     }
-    forward().catch(onError)
+    const forwardEnd = async ({ chunkKey, position }: ChunkPlace): Promise<void> => {
+      for await (const { actors } of watch(this.chunks, chunkKey, controller.signal)) {
+        const head = { state: actors[0]?.state } as Row
+        if (isOpenIn(chunkIn(head), position)) continue
+        return group.journals.publish(row, chunkedJournal(name.type, name.key, head))
+      }
+    }
+    const place = placeOf(name.key)
+    Promise.all([forward(), place && forwardEnd(place)]).catch(onError)
     return () => controller.abort()
   }
 }

@@ -5,6 +5,7 @@ import type { Journal, StepRecord, Task } from '../model/sagas/journal.ts'
 import { inputFor } from '../model/sagas/results.ts'
 import type { Attempts } from './attempts.ts'
 import type { JournalClient } from './journal-client.ts'
+import type { SagaName } from './journal-store.ts'
 
 /** What a worker lends to a workflow while it holds the lease of its body. */
 export interface LeaseScope {
@@ -35,11 +36,14 @@ export function stepListPlanner(saga: Saga, key: string): Planner {
   return {
     work: task => workOf(saga, task),
     input: (journal, step, unstored) => inputFor(saga, journal, step, unstored),
-    idempotencyKey: step => `${saga.type}/${key}/${step.name}${keySuffix(step)}`,
+    idempotencyKey: step => stepKey({ type: saga.type, key }, step),
   }
 }
 
-/** [SG45] Empty until a restart. */
-function keySuffix({ generation }: StepRecord): string {
-  return generation ? `~${generation}` : ''
+/** [SG45] It has a suffix only after a restart. */
+export function stepKey(
+  { type, key }: SagaName,
+  { name, generation }: Pick<StepRecord, 'name' | 'generation'>,
+): string {
+  return `${type}/${key}/${name}${generation ? `~${generation}` : ''}`
 }

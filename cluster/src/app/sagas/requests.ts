@@ -11,8 +11,10 @@ import { KeyErased } from '../model/erasure/errors.ts'
 import { requireNotErased, requireSagaNotErased } from '../model/erasure/tombstones.ts'
 import type { OnceActor } from '../model/idempotency/once.ts'
 import { storedRequest } from '../model/jobs/arguments.ts'
+import { placeOf } from '../model/jobs/chunks.ts'
 import { type StartOptions, startOptionNames, typeOf } from '../model/jobs/definition.ts'
 import { dedupeActor } from '../model/jobs/rows.ts'
+import { slotsRow } from '../model/queues/queue-actor.ts'
 import {
   type RescheduleOptions,
   type RunOptions,
@@ -33,6 +35,8 @@ import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
+import { type ChunkStartPorts, ChunkStarts } from './chunk-starts.ts'
+import { type NewJob, newJob } from './chunk-writer.ts'
 import { dedupeKey, follow, latestRunOf, maxDedupeIdLength } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
@@ -40,9 +44,13 @@ import { maxDeferralMs } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
 import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
 import { inCallOrder } from './start-order.ts'
-import { checkedStart, firstTask, isDeferrable, isSmallAndQueued, queuesOf } from './start-request.ts'
+import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
 
-export interface SagaRequestPorts extends StartPorts {
+export interface SagaRequestPorts
+  extends StartPorts,
+    Pick<ChunkStartPorts, 'settings' | 'defer' | 'clusterVersion'> {
+  /** Undefined if this process knows the clock of the row's group. */
+  syncClock(row: string): Promise<void> | undefined
   readonly once: OnceActor
   readonly queues: Pick<QueueStore, 'publish'>
 }
@@ -59,11 +67,17 @@ export class SagaRequests implements SagaCommands {
   readonly #registry: Registry
   readonly #engine: SagaEngine
   readonly #ports: SagaRequestPorts
+  readonly #chunks: ChunkStarts
 
   constructor(registry: Registry, engine: SagaEngine, ports: SagaRequestPorts) {
     this.#registry = registry
     this.#engine = engine
     this.#ports = ports
+    const prepare = async (saga: Saga): Promise<void> => {
+      await this.#publishQueues(saga)
+      for (const { name } of queuesOf(saga)) await ports.syncClock(slotsRow(name))
+    }
+    this.#chunks = new ChunkStarts({ ...ports, prepare })
   }
 
   /** Starts a saga, or finds the one with this key, and resolves to the results of its steps. */
@@ -206,9 +220,33 @@ export class SagaRequests implements SagaCommands {
     return this.#registry.require(given)
   }
 
+  /** Implements `start` and `startMany`, and resolves to the keys of the runs. */
+  startAll(
+    requested: Saga,
+    inputs: readonly (readonly [args?: object, options?: StartOptions])[],
+    caller: Caller,
+  ): Promise<string[]> {
+    const saga = this.#require('start', requested)
+    const jobs = inputs.every(([, options = {}]) => this.#mayShareChunk(saga, options))
+      ? inputs.map(([args, options]) =>
+          newJob(saga, checkedStart(saga, '', args, undefined, options?.priority), caller.spans?.[0]),
+        )
+      : [undefined]
+    if (!jobs.includes(undefined)) return this.#chunks.start(saga, jobs as NewJob[], caller)
+    return this.#ports.transact(
+      tx => Promise.all(inputs.map(input => tx.start(requested, ...(input as [never])))),
+      caller,
+    )
+  }
+
+  #mayShareChunk(saga: Saga, options: StartOptions): boolean {
+    requireKnownOptions('start', options, startOptionNames)
+    return this.#chunks.accepts(saga, options)
+  }
+
   /** Implements `tx.start`, and resolves to the key of the run. */
   async enqueue(
-    { tx, saga: requested, afterCommit }: Omit<SagaTarget, 'key'>,
+    { tx, saga: requested, afterCommit, beforeEnd }: Omit<SagaTarget, 'key'>,
     args?: object,
     options: StartOptions = {},
     span?: CallSpan,
@@ -216,7 +254,7 @@ export class SagaRequests implements SagaCommands {
     const { environment, store } = this.#ports
     const type = typeOf('start', requested)
     const saga = this.#registry.require(requested)
-    requireKnownOptions('start', options, startOptionNames)
+    const mayShareChunk = this.#mayShareChunk(saga, options)
     const { key: given, priority, dedupe, debounce, maxWaitMs, ...timing } = options
     const names = Object.entries({ key: given, dedupe, debounce }).filter(([, name]) => name !== undefined)
     if (names.length > 1) throw usageError(`the start of ${type}: use only one of key, dedupe and debounce`)
@@ -235,6 +273,8 @@ export class SagaRequests implements SagaCommands {
     // The prefix keeps a command line from taking a generated key for an option.
     const key = given ?? `${id === undefined ? '' : `${id}/`}r${environment.unique()}`
     const start = { ...checkedStart(saga, key, args, timing, priority), hasGeneratedKey: given === undefined }
+    const job = mayShareChunk ? newJob(saga, start, span) : undefined
+    if (job !== undefined) return this.#chunks.startIn({ tx, beforeEnd }, job)
     const read = async (one: string): Promise<void> => {
       await Promise.all([requireNotErased(tx, type, one), tx.get(store.actor(type), one).read()])
     }
@@ -297,9 +337,8 @@ export class SagaRequests implements SagaCommands {
       mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(saga)
         ? this.#engine.claimFor(saga, owner)
         : undefined
-    // A later request must not be merged into a run that has read its arguments, so its journal must show the claim.
-    const allowsLease = mode === 'claim' && isSmallAndQueued(start)
-    const request = { ...start, id: owner, claim, allowsLease, trace: span && storedTraceOf(span) }
+    const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
+    if (placeOf(key) !== undefined) await this.#chunks.promoteIn(tx, key)
     await requireSagaNotErased(tx, store.actor(saga.type), key)
     const journal = linked(
       span,
@@ -330,6 +369,7 @@ export class SagaRequests implements SagaCommands {
 
   /** [SG27] */
   async reschedule({ tx, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
+    await this.#chunks.promoteIn(tx, key)
     await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
   }
 

@@ -117,8 +117,3 @@ export function isDeferrable({ args, definition, delayMs, withinMs, atMs }: Star
     heapSizeOf(args) <= smallRowBytes
   )
 }
-
-/** A lease carries many rows to a worker before that has reserved memory for them. */
-export function isSmallAndQueued({ args, definition }: Start): boolean {
-  return definition.some(({ queue }) => queue !== undefined) && heapSizeOf(args) <= smallRowBytes
-}

@@ -49,27 +49,47 @@ export interface StepTransactionPorts {
   ): Promise<Result>
 }
 
-/** An attempt of a call, for as long as its function runs. */
-export class RunningAttempt {
+interface AttemptIdentity {
   readonly run: SagaName
-  readonly client: JournalClient
+  readonly journalId: string
   readonly fence: Fence
   readonly step: Pick<StepRecord, 'name' | 'isJob'>
   readonly key: string
-  readonly uniqueKey: string
+  readonly epoch: number | undefined
+}
+
+/** An attempt of a call, for as long as its function runs. */
+export class RunningAttempt {
+  readonly run: SagaName
+  readonly fence: Fence
+  readonly step: AttemptIdentity['step']
+  readonly key: string
   readonly epoch: number | undefined
   /** The names of the transactions that have committed or are in progress. */
   readonly names = new Set<string>()
   readonly pending = new Set<Promise<unknown>>()
+  readonly #journalId: string
+  readonly #client: () => JournalClient
+  #uniqueKey: string | undefined
 
-  constructor(run: SagaName, client: JournalClient, fence: Fence, { name, isJob }: StepRecord, key: string) {
+  constructor({ run, journalId, fence, step, key, epoch }: AttemptIdentity, client: () => JournalClient) {
     this.run = run
-    this.client = client
     this.fence = fence
-    this.step = { name, isJob }
+    this.step = { name: step.name, isJob: step.isJob }
     this.key = key
-    this.uniqueKey = uniqueKeyOf(client.journal.id, key)
-    this.epoch = client.journal.workflow?.epoch
+    this.epoch = epoch
+    this.#journalId = journalId
+    this.#client = client
+  }
+
+  /** A job in a chunk gets its worker on first use (JB76). */
+  get client(): JournalClient {
+    return this.#client()
+  }
+
+  get uniqueKey(): string {
+    this.#uniqueKey ??= uniqueKeyOf(this.#journalId, this.key)
+    return this.#uniqueKey
   }
 
   get label(): string {
@@ -86,8 +106,10 @@ export class RunningAttempt {
   }
 
   hasRecordOf(key: string): boolean {
-    const { journal } = this.client
-    return this.hasKey(key) && findTransaction(journal, uniqueKeyOf(journal.id, key)) !== undefined
+    return (
+      this.hasKey(key) &&
+      findTransaction(this.client.journal, uniqueKeyOf(this.#journalId, key)) !== undefined
+    )
   }
 
   track<Result>(transaction: Promise<Result>): Promise<Result> {
@@ -289,6 +311,7 @@ export class StepTransactions {
       if (outcome.status === 'rejected') throw outcome.reason
       return actor.recordTransaction(await toRecord(outcome.value, journal, tx))
     }
+    if (client.isInChunk) await client.promote()
     const journal = await run(name, key, commit, attempt.origin).catch((error: unknown) => {
       if (error instanceof AlreadyRecorded) return error.journal
       throw error

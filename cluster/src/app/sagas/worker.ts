@@ -6,7 +6,7 @@ import { heapSizeOf } from '@synod/actors'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import type { Saga } from '../model/sagas/definition.ts'
+import type { Saga, StepContext } from '../model/sagas/definition.ts'
 import { Fenced, messageOf, ResultUnavailable, stackOf } from '../model/sagas/errors.ts'
 import { evaluate } from '../model/sagas/evaluation.ts'
 import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from '../model/sagas/events.ts'
@@ -39,11 +39,12 @@ import {
   isInterruption,
   rejectsStep,
 } from './attempts.ts'
-import { type ConcurrencyLimiter, type Pool, poolOf, queueLimits } from './concurrency.ts'
+import { type ConcurrencyLimiter, type Pool, poolOf, queueLimits, type SlotHolder } from './concurrency.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { Planner } from './planner.ts'
 import { gapMsOf, type Quarantine, quarantineLimits, type Suspect } from './quarantine.ts'
+import type { RunningCall } from './running-call.ts'
 
 export interface WorkerPorts extends AttemptPorts {
   readonly limiter: ConcurrencyLimiter
@@ -55,6 +56,12 @@ export interface WorkerPorts extends AttemptPorts {
   report(journal: StoredJournal, span: CallSpan | undefined): Promise<void>
   /** [WF9] Resolves to false if the parent cannot take the outcome yet. */
   notify(tx: Transaction, journal: StoredJournal): Promise<boolean>
+}
+
+/** [JB76] The call of a job that has started in a chunk, and the holder of its slot. */
+export interface AdoptedCall {
+  readonly call: RunningCall
+  readonly holder: SlotHolder
 }
 
 /** A task needs these, in this order. The quarantine has its own queue, and the limiter has the others. */
@@ -99,12 +106,13 @@ export class Worker {
   }
 
   /** Never rejects. If it stops early, its lease expires, and another worker continues. `isPulled`: it has had its turn in its lane. */
-  async run(isLastResort: boolean, isPulled: boolean): Promise<void> {
+  async run(isLastResort: boolean, isPulled: boolean, adoption?: Promise<void>): Promise<void> {
     const { client } = this
     // Other processes have had their time only for the task that was due at the start.
     const firstAttempt = leaseOf(client).attempt
     if (isPulled) this.#pulledAttempt = firstAttempt
     try {
+      if (adoption !== undefined) await adoption
       for (;;) {
         const { lease, attempt } = leaseOf(client)
         const fence = { owner: client.owner, attempt }
@@ -122,6 +130,17 @@ export class Worker {
       this.#ports.planner.close?.()
       this.#releaseExcept([])
     }
+  }
+
+  /** Supervises a call that is already running, even if its lease has ended. Pass the result to `run`. */
+  async adopt({ call, holder }: AdoptedCall, task: Task, fence: Fence): Promise<void> {
+    const pool = poolOf(this.#saga, task)
+    this.#pools.add(pool.name)
+    this.#ports.limiter.transfer(pool, holder, this.client)
+    // The function may have caused the adoption before its first `await`.
+    await undefined
+    await this.#call(task, fence, call)
+    this.#afterTask(task, fence)
   }
 
   /** [SG41] Returns whether this worker takes the hint. Only a waiting one does, because any other may end without a claim. */
@@ -230,6 +249,11 @@ export class Worker {
     else if (task.type === 'notify')
       await this.#underLease(fence, new Invocation(client, () => this.#notify(fence)))
     else await this.#execute(task, fence)
+    this.#afterTask(task, fence)
+  }
+
+  #afterTask(task: Task, fence: Fence): void {
+    const { client } = this
     const { attempt, failure, workflow } = client.journal
     // [BW2] Later runs reserve for a history like this one.
     if (workflow !== undefined && task.type === 'execute')
@@ -333,23 +357,23 @@ export class Worker {
   }
 
   /** [SG4, SG7] */
-  async #call(task: Task, fence: Fence): Promise<void> {
+  async #call(task: Task, fence: Fence, adopted?: RunningCall): Promise<void> {
     const { client } = this
     const { planner } = this.#ports
     const attempt = this.#attemptOf(task)
     const isForward = task.type === 'execute'
-    const input = planner.input(client.journal, attempt.step.name, this.#unstored)
-    const hadFailed = client.journal.failure !== null
+    const hadFailed = adopted === undefined && client.journal.failure !== null
     let rollback: Invocation | undefined
-    const call = await this.#attempts.call(
-      attempt,
-      fence,
-      context => planner.work(task).call?.(input, planner.idempotencyKey(attempt.step), context),
-      () => {
-        if (rollback === undefined || rollback.hasSucceeded) rollback = this.#startRollback(fence)
-        return hadFailed ? undefined : client.journal.failure?.message
-      },
-    )
+    const onWake = (): string | undefined => {
+      if (rollback === undefined || rollback.hasSucceeded) rollback = this.#startRollback(fence)
+      return hadFailed ? undefined : client.journal.failure?.message
+    }
+    const input = planner.input(client.journal, attempt.step.name, this.#unstored)
+    const run = (context: StepContext): unknown =>
+      planner.work(task).call?.(input, planner.idempotencyKey(attempt.step), context)
+    const call = await (adopted === undefined
+      ? this.#attempts.call(attempt, fence, run, onWake)
+      : this.#attempts.supervise(adopted, attempt, fence, onWake))
     if (rollback !== undefined) await this.#underLease(fence, rollback)
     // The steps of a workflow are replaced as its compensation proceeds.
     if (!client.journal.steps.some(({ name }) => name === attempt.step.name)) return

@@ -37,8 +37,6 @@ function canAdmit(queue: string, feeds: readonly ChangeFeed[]): boolean {
   )
   const state = stateIn(row)
   if (state === undefined || sum(counts, 'waiting') === 0) return false
-  // A leased job counts as waiting, and only the leader measures the duration of its lease.
-  if (state.leases?.length) return true
   // The lease timer of a running step limits each skip to a few seconds.
   if (state.isPaused || row?.timers?.refill !== undefined || sum(counts, 'running') > 0) return false
   const perKey = limitsOf(state).perKey?.concurrency

@@ -18,8 +18,8 @@ export interface WorkPollPorts {
   readonly environment: Environment
   readonly log: Log
   types(): readonly string[]
-  readonly leases: {
-    request(): Pick<WorkQuery, 'worker' | 'leasing' | 'journalVersion'>
+  readonly grants: {
+    request(): Pick<WorkQuery, 'worker' | 'grantee' | 'journalVersion'>
     receive(response: WorkResponse): Promise<void>
   }
   activeSagas(): number
@@ -74,14 +74,14 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
         })
       : undefined
     const poll = async (): Promise<void> => {
-      const work = await remote.round(group, { type: 'work', types, limit, lanes, ...ports.leases.request() })
+      const work = await remote.round(group, { type: 'work', types, limit, lanes, ...ports.grants.request() })
       isOpen = false
       if (hasEnded) return
       if (work?.backlog !== undefined) ports.onBacklog(work.backlog)
       if (work === undefined) return environment.sleep(pollPauseMs)
       ports.onStorage(work.isStorageFull === true)
-      const due = work.items.filter(({ leasedVersion }) => leasedVersion === undefined)
-      await Promise.all([ports.leases.receive(work), ...due.map(fire)])
+      const due = work.items.filter(({ grantedVersion }) => grantedVersion === undefined)
+      await Promise.all([ports.grants.receive(work), ...due.map(fire)])
     }
     await Promise.race([poll(), next.promise]).finally(stop)
   }

@@ -51,12 +51,19 @@ const maxLateCalls = 10_000
 /** `mayBeStale`: as for `guess`. */
 type ReadRows = (rows: readonly OnKey[], mayBeStale?: boolean) => Promise<readonly Found[]>
 
+interface WriteBuffer {
+  /** It must call its methods before it awaits anything. */
+  flush(): Promise<unknown>
+}
+
 export interface SagaTarget {
   readonly tx: Transaction
   readonly saga: Saga
   readonly key: string
   /** Registers work that starts if `tx` commits. */
   afterCommit(work: () => void): void
+  /** Registers writes that are buffered until the body has returned. Throws if it has. */
+  beforeEnd(buffer: WriteBuffer): void
 }
 
 /** The saga engine implements the saga methods of `Transaction`. */
@@ -104,6 +111,7 @@ export class Drafts implements Transaction {
   /** The drafts that are open, which `#queries` needs when it is created. */
   readonly #opened: Draft[] = []
   #queries: TransactionQueries | undefined
+  #buffer: WriteBuffer | undefined
   #hasEnded = false
   #usesTake = false
   /** [VD5] Whether the commit checks a `take` only because the transaction writes. `end` sets it. */
@@ -331,7 +339,11 @@ export class Drafts implements Transaction {
   }
 
   target(saga: Saga, key: string): SagaTarget {
-    return { tx: this, saga, key, afterCommit: work => void this.afterCommit.push(work) }
+    const beforeEnd = (buffer: WriteBuffer): void => {
+      this.#requireOpen()
+      this.#buffer = buffer
+    }
+    return { tx: this, saga, key, beforeEnd, afterCommit: work => void this.afterCommit.push(work) }
   }
 
   /** [TB4] Counters and the search of `take` do not reflect the uncommitted writes of a batch. */
@@ -362,7 +374,9 @@ export class Drafts implements Transaction {
 
   /** [UQ1] Unique indexes are checked only now, so that two actors can swap their values. */
   async end(): Promise<readonly Draft[]> {
+    const flushed = this.#buffer?.flush()
     this.close()
+    if (flushed !== undefined) await flushed
     const drafts = await Promise.all(this.#drafts.values())
     if (this.#queries !== undefined && drafts.some(draft => draft.isChanged))
       this.checksEmptyTake = this.#queries.validateEmptyTakes()

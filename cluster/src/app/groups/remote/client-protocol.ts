@@ -9,7 +9,8 @@ import type { WorkerProcess, WorkerType } from '../../../node/admin/worker-messa
 import type { FunctionCounts } from '../../../node/metrics/function-counts.ts'
 import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
-import type { QueueLease } from '../../model/queues/leases.ts'
+import type { ChunkOutcome } from '../../model/jobs/chunk-transitions.ts'
+import type { Grant } from '../../model/queues/grants.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
 import type { QueryResponses } from './protocol.ts'
 import type { ResponseChunk, ServerRequest } from './server.ts'
@@ -93,14 +94,16 @@ export interface WorkQuery {
   readonly worker?: string
   /** [SG53] A poll without it gets no work. */
   readonly journalVersion?: number
-  /** Present if the worker accepts leases (QU15). */
-  readonly leasing?: {
+  /** Present if the worker accepts grants (QU15). */
+  readonly grantee?: {
     /** By the clock of the worker. */
     readonly nowMs: number
     readonly durationMs: number
-    /** The latest lease that it has received from each queue. */
+    /** The latest grant that it has received from each queue. */
     readonly received: readonly (readonly [queue: string, sequence: number])[]
   }
+  /** [JB74] The leader responds with `recorded`, once it has committed them. */
+  readonly completed?: { readonly queue: string; readonly outcomes: readonly ChunkOutcome[] }
   /** From the leader of another group: the steps of this queue have changed there. */
   readonly changedQueue?: string
   /** [SG54] From a worker whose event loop is blocked. Any member renews these leases. */
@@ -133,14 +136,18 @@ export interface LaneCapacity {
 }
 
 export interface WorkItem extends Change {
-  /** The version of the row, if it belongs to one of the `leases`. */
-  readonly leasedVersion?: number
+  /** The version of the row, if it belongs to one of the `grants`. */
+  readonly grantedVersion?: number
+  /** Of a chunk: the encoded arguments of the granted positions. */
+  readonly args?: readonly string[]
 }
 
 export interface WorkResponse {
   readonly items: readonly WorkItem[]
   /** Those of a queue are in order. */
-  readonly leases?: readonly { readonly queue: string; readonly lease: QueueLease }[]
+  readonly grants?: readonly { readonly queue: string; readonly grant: Grant }[]
+  /** For each outcome of `completed`: the positions that its chunk has recorded. The other jobs need a journal. */
+  readonly recorded?: readonly (readonly number[])[]
   /** [SG43] The requested lanes in which more sagas wait. */
   readonly backlog?: readonly string[]
   /** [BW5] Present while storage rejects new data. */

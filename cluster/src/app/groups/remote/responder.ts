@@ -55,6 +55,8 @@ async function responseTo(
     offers.exchange?.request(query.changedQueue)
     return { items: [], waitingLanes: offers.exchange?.waitingLanes(query.changedQueue) ?? [] }
   }
+  if (replica.leads && query.completed !== undefined)
+    return { items: [], recorded: (await offers.exchange?.complete(query.completed)) ?? [] }
   const isPoll = query.limit > 0 || query.lanes !== undefined
   if (isPoll && query.journalVersion === undefined) return undefined
   if (isPoll && replica.leads) return await offers.poll(query)

@@ -3,21 +3,22 @@
 import { heapSizeOf } from '@synod/actors'
 import { withoutUndefined } from '@synod/runtime/protocol'
 import { actorIn } from '../../model/actors/keys.ts'
-import { isUnrecorded, type LeasedJob } from '../../model/queues/leases.ts'
 import { type SagaFailure, type SagaState, sagaState } from '../../model/sagas/journal.ts'
 import type { StoredJournal } from '../../model/sagas/journal-format.ts'
 import { type AwaitedLane, awaitedLanes, currentJournalIn } from '../../model/sagas/lanes.ts'
 import { type RunPhase, runPhase } from '../../model/sagas/phase.ts'
 import { waitingFor } from '../../model/sagas/status.ts'
-import type {
-  FlowHead,
-  QueueCounts,
-  RunCount,
-  RunFilter,
-  RunIndex,
-  TicketFilter,
+import {
+  type FlowHead,
+  maxHeadSteps,
+  type QueueCounts,
+  type RunCount,
+  type RunFilter,
+  type RunIndex,
+  type TicketFilter,
 } from '../../replica/run-index.ts'
 import { sortableLength } from '../../replica/timer-index.ts'
+import { type LeasedJob, unrecordedAmong } from '../../upgrade/queue-leases.ts'
 import type { Group } from '../groups.ts'
 
 /** A run of a saga or workflow in a list. `sagas.status` has its details. */
@@ -48,6 +49,7 @@ export type RunQuery = { readonly point: number } & (
       readonly type: 'queueCounts'
       readonly queues: readonly string[]
       readonly withAge: boolean
+      /** Only from 0.7.0 (QU25). */
       readonly leased?: readonly LeasedJob[]
     }
   | { readonly type: 'queueTickets'; readonly queue: string; readonly before: string; readonly limit: number }
@@ -119,7 +121,7 @@ export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunRes
     case 'queueCounts':
       return {
         items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)),
-        unrecorded: unrecordedIn(group, query.leased ?? []),
+        unrecorded: unrecordedAmong(query.leased ?? [], row => currentJournalIn(group.feed.read(row).kept)),
         readAt: group.feed.point,
       }
     case 'queueTickets':
@@ -133,19 +135,14 @@ export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunRes
         items: query.flows
           .slice(0, maxHeads)
           .map(flow =>
-            index.head(query.queue, flow, Math.min(query.depth, maxHeads), query.perKey, query.filter),
+            index.head(query.queue, flow, Math.min(query.depth, maxHeadSteps), query.perKey, query.filter),
           ),
       }
   }
 }
 
-/** @internal */
-export function unrecordedIn({ feed }: Group, leased: readonly LeasedJob[]): string[] {
-  return leased.filter(job => isUnrecorded(job, currentJournalIn(feed.read(job[0]).kept))).map(([, id]) => id)
-}
-
 function listRuns(
-  { feed, journals }: Group,
+  { journals }: Group,
   index: RunIndex,
   filter: RunFilter,
   limit: number,
@@ -155,7 +152,7 @@ function listRuns(
   for (const position of index.list(filter, limit + 1, journals.isSagaType)) {
     if (items.length === limit || bytes > maxListedBytes) return { items, more: true }
     const row = position.slice(sortableLength)
-    const journal = journals.decode(row, feed.read(row).kept)
+    const journal = journals.read(row)
     if (journal === undefined) continue
     bytes += heapSizeOf(journal)
     const run = runSummary(row, journal)

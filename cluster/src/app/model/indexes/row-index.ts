@@ -12,7 +12,7 @@ export interface RowIndex {
   /** The results depend only on the key of the row, and on the result of `kindOf`. */
   readonly byName?: boolean
   kindOf?(kept: Row): unknown
-  /** Only rows with timers, saga requests or a journal have results. */
+  /** Only rows with timers, saga requests, a journal or a chunk have results. */
   readonly isForBackgroundWork?: boolean
   position?(row: string, kept: Row): string | undefined
   tally?(row: string, kept: Row): Tally | undefined
@@ -59,5 +59,6 @@ export function coversType(type: string): (item: string) => boolean {
 
 function hasBackgroundWork({ value }: { readonly value: Row | null }): boolean {
   if (!isFields(value?.state)) return false
-  return (value.timers ?? value.dates ?? value.outbox) !== undefined || isJournalState(value.state)
+  const { timers, dates, outbox, state } = value
+  return (timers ?? dates ?? outbox) !== undefined || isJournalState(state) || '$chunk' in state
 }

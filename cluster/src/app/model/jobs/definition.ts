@@ -177,9 +177,9 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
       throw new Impossible(messageOf(cause), { cause })
     }
   }
-  // The worker adds `progress` and `transaction` for a step with `isJob`.
-  const call = (args: never, key: string, context: StepContext): unknown =>
-    run(parse(args), { ...context, key } as JobContext)
+  // The worker passes a `JobContext` to a step with `isJob`.
+  const call = (args: never, _key: string, context: StepContext): unknown =>
+    run(parse(args), context as JobContext)
   checkWork(where, { ...options, call })
   const defined: Saga = saga({
     type,

@@ -1,12 +1,13 @@
 /** The rows of a queue (../../queues/SPEC.md), and what its rate log permits. */
 
+import type { QueueLease } from '../../upgrade/queue-leases.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { actorIn, rowKey } from '../actors/keys.ts'
 import { isRow } from '../actors/row.ts'
 import type { ClusterTime } from '../environment.ts'
 import { valuesEqual } from '../values/value.ts'
 import type { QueueLimits } from './definition.ts'
-import { leaseLimits, leaseOf, type QueueLease } from './leases.ts'
+import { type Grant, grantLimits } from './grants.ts'
 import { afterPublication, type Published, type PublisherRole, publishedLimits } from './publications.ts'
 import type { Turns } from './turns.ts'
 
@@ -76,7 +77,9 @@ export interface QueueState extends Published {
   turns?: Turns | undefined
   /** In both rows: the sequence number at which the state moved to `slotsRow`. */
   movedAt?: number | undefined
-  /** The oldest first. */
+  /** [QU16] The oldest first. */
+  grants?: readonly Grant[] | undefined
+  /** [QU25] */
   leases?: readonly QueueLease[] | undefined
   /** The latest workers that have left. Their last polls may still be open. */
   departed?: readonly string[] | undefined
@@ -103,9 +106,9 @@ export function limitsOf({ limits, overrides }: QueueState): QueueLimits {
 export interface QueueUpdate
   extends Pick<
     QueueState,
-    'sequence' | 'admitted' | 'unclaimed' | 'log' | 'cursors' | 'turns' | 'leases' | 'usage'
+    'sequence' | 'admitted' | 'unclaimed' | 'log' | 'cursors' | 'turns' | 'grants' | 'usage'
   > {
-  /** Whether to start the timer after which ended leases and outdated usage are removed. */
+  /** Whether to start the timer after which received grants and outdated usage are removed. */
   readonly schedulesCleanup: boolean
   /** When the rate limit permits more. */
   readonly refillMs: number | undefined
@@ -115,14 +118,16 @@ const cleanupDelayMs = 1_000
 
 export const queueActor: Actor<{
   sequence(state: QueueState): number
-  leaseOf(state: QueueState, journalId: string): QueueLease | undefined
+  leases(state: QueueState): Pick<QueueState, 'leases'>
+  /** [QU25] The caller records their claims in the same transaction. */
+  takeLeases(state: QueueState): Pick<QueueState, 'leases'>
   /** Returns the state for `moveIn`, or undefined if no process has published the queue. */
   moveOut(state: QueueState): QueueState | undefined
   moveIn(state: QueueState, moved: QueueState): void
   /** The status reads this copy while the group that has the state is unavailable. */
   copyAdmitted(state: QueueState, admitted: number): void
-  /** The worker will start no lease above the sequence number `received`. */
-  depart(state: QueueState, departure: { readonly worker: string; readonly received: number }): void
+  /** Returns the grants of a worker that leaves. It gets no further ones. */
+  depart(state: QueueState, worker: string): Grant[]
   publish(
     state: QueueState,
     publication: { readonly limits: QueueLimits; readonly role: PublisherRole },
@@ -145,7 +150,13 @@ export const queueActor: Actor<{
     timers: { refill(): void {}, cleanup(): void {} },
     on: {
       sequence: ({ sequence }): number => sequence,
-      leaseOf: ({ leases }, journalId: string): QueueLease | undefined => leaseOf(leases, journalId),
+      leases: ({ leases }): Pick<QueueState, 'leases'> => ({ leases }),
+      takeLeases(state): Pick<QueueState, 'leases'> {
+        const { leases } = state
+        // The slots move to the groups of the journals, so the next admission counts all groups again.
+        Object.assign(state, { leases: undefined, usage: undefined, sequence: state.sequence + 1 })
+        return { leases }
+      },
       moveOut(state): QueueState | undefined {
         if (state.limits === null) return undefined
         // The new number rejects the admissions that were planned on this row.
@@ -158,11 +169,11 @@ export const queueActor: Actor<{
       copyAdmitted(state, admitted: number): void {
         state.admitted = Math.max(state.admitted, admitted)
       },
-      depart(state, { worker, received }: { readonly worker: string; readonly received: number }): void {
-        if (state.limits === null) return
-        state.leases = state.leases?.filter(lease => lease.worker !== worker || lease.sequence <= received)
-        state.departed = [...(state.departed ?? []), worker].slice(-leaseLimits.departedWorkers)
+      depart(state, worker: string): Grant[] {
+        if (state.limits === null) return []
+        state.departed = [...(state.departed ?? []), worker].slice(-grantLimits.departedWorkers)
         state.sequence += 1
+        return state.grants?.filter(grant => grant.worker === worker) ?? []
       },
       publish(
         state,

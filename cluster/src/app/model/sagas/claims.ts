@@ -13,6 +13,7 @@ import {
   type Lease,
   nextTask,
   outstanding,
+  type StepRecord,
   sagaLimits,
   stepNamed,
   supports,
@@ -108,6 +109,14 @@ export function extendLease(journal: Journal, out: SagaEffects): true {
   journal.isDue = false
   out.setTimer('wake', journal.lease?.durationMs ?? sagaLimits.leaseMs, true)
   return true
+}
+
+/** [QU16] Undoes the first claim of a job. It keeps its slot, unless it was cancelled meanwhile. */
+export function onDecline(journal: Journal, out: SagaEffects): true {
+  const step = journal.steps[0] as StepRecord
+  Object.assign(step, { state: 'pending', times: undefined, slot: journal.failure ? undefined : 'admitted' })
+  journal.lease = null
+  return schedule(journal, out)
 }
 
 export function onRelease(journal: Journal, out: SagaEffects): boolean {

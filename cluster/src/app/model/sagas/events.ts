@@ -159,12 +159,14 @@ export type SagaEvent =
       (
         | TaskOutcome
         | Overdue
+        /** Worker: it has not started the job that an admission has claimed for it (QU16). */
+        | { readonly type: 'decline' }
         | { readonly type: 'renew'; readonly leaseMs?: number; readonly progress?: Json }
       ))
   /** Worker: an abandoned attempt has returned. */
   | { readonly type: 'returned'; readonly attempt: number; readonly step?: string }
-  /** Gives a slot to the step with this ticket (QU1). With `isLeased`, the slot comes from a lease of its queue. */
-  | { readonly type: 'admit'; readonly queuedAt: number; readonly isLeased?: true }
+  /** Gives a slot to the step with this ticket (QU1). */
+  | { readonly type: 'admit'; readonly queuedAt: number }
   /** Leader: frees the slots of a run that no worker continues (QU14). */
   | { readonly type: 'release' }
   | ChildEnded

@@ -4,7 +4,8 @@ import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type Collection, collection } from '../collections/collection.ts'
 import { markOf, retain } from '../idempotency/periods.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
-import { isSimpleJob } from '../queues/leases.ts'
+import { type ChunkedJob, journalOf } from '../jobs/chunks.ts'
+import { awaitsGrant } from '../queues/grants.ts'
 import { userDelay } from '../schedules/agenda.ts'
 import { storedSizeOf } from '../values/tags.ts'
 import { hasInboxSpace } from '../workflows/inbox.ts'
@@ -36,7 +37,7 @@ import {
 import { readinessOf } from './lanes.ts'
 import { keepPlaceIfOverdue, limitWait } from './max-wait.ts'
 import { requireSignalSpace } from './results.ts'
-import { periodOfKey, periodOfRun } from './retention.ts'
+import { expiresWhole, periodOfKey, periodOfRun } from './retention.ts'
 import { dropRecordsIfCompleted, type RecordedTransaction } from './step-transactions.ts'
 import { endAttempt } from './step-transitions.ts'
 import { startSaga, transition } from './transitions.ts'
@@ -47,8 +48,6 @@ export interface StartRequest extends Start {
   /** Saves the first step a commit. */
   readonly claim: Claim | undefined
   readonly trace?: StoredTrace | undefined
-  /** Whether the run may be leased if it is a simple job (QU15). */
-  readonly allowsLease?: boolean
 }
 
 export interface EventBatch {
@@ -61,6 +60,16 @@ export interface EventBatch {
   readonly deferred?: readonly SagaEvent[] | undefined
   /** The moved arguments of a workflow, which return to its row if the events end it (SG49). */
   readonly args?: Json | undefined
+}
+
+interface Promotion {
+  readonly job: ChunkedJob
+  readonly encodedArgs: string
+}
+
+export interface StepAdmission {
+  readonly queuedAt: number
+  readonly claim?: Pick<Claim, 'owner' | 'leaseMs'> | undefined
 }
 
 export interface Applied {
@@ -82,14 +91,16 @@ export type JournalActor = Actor<{
   replace(state: object, request: StartRequest): StoredJournal
   apply(state: object, batch: EventBatch): Applied
   signal(state: object, signal: Signal): Signalled
-  /** [QU1] Returns whether the step was waiting. */
-  admit(state: object, queuedAt: number): boolean
+  /** [JB75] Stores the journal of a job that leaves its chunk. */
+  adopt(state: object, promotion: Promotion): void
+  /** [QU1] Returns whether the step was waiting. With `claim`, it also returns false unless the job can be granted (QU15). */
+  admit(state: object, admission: StepAdmission): boolean
   /** [WF9] Returns whether the run with this ID no longer waits for the child. */
   notify(state: object, notice: ChildEnded & { readonly id: string }): boolean
   /** The caller has read the journal in the same transaction, and checked the record against it (SG50). */
   recordTransaction(state: object, record: RecordedTransaction): StoredJournal
   read(state: object): StoredJournal | undefined
-  /** Drops the arguments and results of a finished run. A failed run with a generated key is deleted (IK3, IK6). */
+  /** Drops the arguments and results of a finished run. A run with a generated key is deleted (IK3, IK6, IK8). */
   expireResult(state: object): void
 }>
 
@@ -178,8 +189,8 @@ export function journalActor(
     replaced?: Journal,
   ): StoredJournal => {
     const signals = replaced?.signals ?? bufferedSignals(state)
-    if (signals === undefined && replaced === undefined) settings.requireCapacity(type, context.key)
-    else context.cancelTimer(timerNames.expire)
+    if (signals !== undefined || replaced !== undefined) context.cancelTimer(timerNames.expire)
+    else if (!request.hasGeneratedKey) settings.requireCapacity(type, context.key)
     const wallMs = settings.wallMs(type, context.key)
     const timed = limitWait(request, replaced, wallMs)
     const journal = newJournal(timed, effectsOn(state, context), signals)
@@ -267,9 +278,18 @@ export function journalActor(
         update(state, journal, [{ type: 'signal', signal }], context)
         return { journal, outcome }
       },
-      admit(state, queuedAt: number, context: Context): boolean {
+      adopt(state, { job, encodedArgs }: Promotion, context: Context): void {
+        const out = effectsOn(state, context)
+        const journal = journalOf(job, encodedArgs, out)
+        journal.progressMs = settings.nowMs(type, context.key)
+        save(state, journal, out)
+      },
+      admit(state, { queuedAt, claim }: StepAdmission, context: Context): boolean {
         const journal = decodeJournal(state)
-        return journal !== undefined && update(state, journal, [{ type: 'admit', queuedAt }], context)
+        if (journal === undefined || (claim !== undefined && !awaitsGrant(journal))) return false
+        const claims =
+          claim === undefined ? [] : [{ ...claim, type: 'claim', definition: journal.steps } as const]
+        return update(state, journal, [{ type: 'admit', queuedAt }, ...claims], context)
       },
       notify(state, notice: ChildEnded & { readonly id: string }, context: Context): boolean {
         const journal = decodeJournal(state)
@@ -287,6 +307,7 @@ export function journalActor(
       expireResult(state, _, context: Context): void {
         const journal = decodeJournal(state)
         if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
+        if (expiresWhole(journal)) return void context.deleteActor()
         const out = effectsOn(state, context, journal)
         if (journal.failure !== null) {
           if (periodOfRun(journal) !== 'failedRun') return
@@ -318,7 +339,6 @@ export function newJournal(
   const started = startSaga(signals === undefined ? request : { ...request, signals }, out)
   const journal: StoredJournal = Object.assign(started, { id: request.id, revision: 0 })
   if (request.trace !== undefined) journal.trace = request.trace
-  if (request.allowsLease && isSimpleJob(journal)) journal.isLeasable = true
   if (request.claim !== undefined) transition(journal, request.claim, out)
   return journal
 }

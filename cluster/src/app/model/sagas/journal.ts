@@ -175,10 +175,10 @@ export interface RunRetention {
 }
 
 export interface Journal {
-  /** Its first claim may be in the row of its queue (QU15). The first admission that reaches the journal removes this. */
+  /** Only 0.7.0 sets it (QU25). The first admission that reaches the journal removes it. */
   isLeasable?: true | undefined
   retention?: RunRetention | undefined
-  /** No caller can repeat the start with this key, so the run is kept for a shorter time (IK2). */
+  /** No caller can repeat the start with this key, so it is not an idempotency key (IK2, IK8). */
   hasGeneratedKey?: true | undefined
   /** A saga or workflow whose outcome `run` returns to its caller (IK7). */
   isAwaited?: true | undefined

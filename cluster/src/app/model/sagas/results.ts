@@ -12,10 +12,11 @@ import { stepFor } from './waits.ts'
 
 /** The depth of a row is limited, and a value lies this many levels down. */
 const enclosingLevels = 5
+export const maxValueDepth: number = maxDepth - enclosingLevels
 
 /** Returns a copy. Throws a `TypeError` if a record cannot store the value. `what` names it. */
 export function requireStorable(value: unknown, what: string): Json | undefined {
-  return storableCopy(value, what, maxDepth - enclosingLevels) as Json | undefined
+  return storableCopy(value, what, maxValueDepth) as Json | undefined
 }
 
 /** The limit for arguments and results together. The rest of the row is reserved, so that errors can always be recorded. */

@@ -18,6 +18,11 @@ export function periodOfKey({ hasGeneratedKey, parent }: Journal): Period {
   return hasGeneratedKey || parent !== undefined ? 'generatedKey' : 'chosenKey'
 }
 
+/** [IK8] Whether a finished run may be deleted early, to keep the results within their limit. */
+export function expiresWhole(journal: StoredJournal): boolean {
+  return journal.hasGeneratedKey === true && periodOfRun(journal) === 'generatedKey'
+}
+
 /** A parent handles the failure of its child, and a caller of `run` handles a rejection, such as that of a sold-out seat. */
 export function isUnhandledFailure(journal: Journal): boolean {
   const { failure, parent, isAwaited } = journal

@@ -1,7 +1,6 @@
 /** The record of the transactions that the calls of a run have committed (../../sagas/SPEC.md, SG50 to SG53). Pure. */
 import { hash } from 'node:crypto'
 import type { Json } from '@synod/runtime/protocol'
-import { mayBeLeased } from '../queues/leases.ts'
 import { storedSizeOf } from '../values/tags.ts'
 import type { Advance } from '../workflows/state.ts'
 import type { Fence } from './events.ts'
@@ -43,10 +42,8 @@ export function acceptsRecordsOf(journal: Journal, step: string, epoch: number |
   return allSteps(journal).some(({ name }) => name === step)
 }
 
-/** Whether this attempt is the current one. The first claim of a simple job may be only in the row of its queue (QU15). */
 export function isCurrentAttempt(journal: Journal, { owner, attempt }: Fence): boolean {
-  if (journal.failure !== null) return false
-  return (journal.lease?.owner === owner && journal.attempt === attempt) || mayBeLeased(journal)
+  return journal.failure === null && journal.lease?.owner === owner && journal.attempt === attempt
 }
 
 /** A completed run makes no further attempts, and cannot be restarted. */

@@ -1,6 +1,5 @@
 /** The saga state machine (../../sagas/SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (../../sagas/worker.ts). */
 
-import { mayBeLeased } from '../queues/leases.ts'
 import { setArgs } from '../workflows/moved-args.ts'
 import { newWorkflow } from '../workflows/state.ts'
 import {
@@ -15,7 +14,7 @@ import {
   wakeBody,
 } from '../workflows/transitions.ts'
 import { activeSteps } from './adoption.ts'
-import { extendLease, onClaim, onRelease } from './claims.ts'
+import { extendLease, onClaim, onDecline, onRelease } from './claims.ts'
 import type { Abort, Cancel, Fence, SagaEffects, SagaEvent, Start } from './events.ts'
 import {
   allSteps,
@@ -117,7 +116,7 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
     case 'returned':
       return onReturned(journal, event.attempt, event.step, out)
     case 'admit':
-      return (!event.isLeased || mayBeLeased(journal)) && onAdmit(journal, event.queuedAt, out)
+      return onAdmit(journal, event.queuedAt, out)
     case 'release':
       return onRelease(journal, out)
     case 'childEnded':
@@ -126,6 +125,8 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
       if (!holdsLease(journal, event) || !onAdvance(journal, event, out)) return false
       dropRecordsOfClosedSteps(journal, event)
       return extendLease(journal, out) && schedule(journal, out)
+    case 'decline':
+      return holdsLease(journal, event) && onDecline(journal, out)
     case 'overdue':
       return holdsLease(journal, event) && onOverdue(journal, journal.lease, event)
     case 'notified':

@@ -1,0 +1,132 @@
+/** Collects the jobs that one transaction starts, and writes them as chunks (../jobs/SPEC.md, JB70). */
+import { defaultSessionLimits } from '@synod/actors'
+import { Refused } from '../../client/errors.ts'
+import type { CallSpan } from '../../client/tracing.ts'
+import type { Environment } from '../model/environment.ts'
+import type { RecordSettings } from '../model/idempotency/records.ts'
+import { type ChunkActors, createChunk } from '../model/jobs/chunk-actor.ts'
+import {
+  type Chunk,
+  type ChunkStart,
+  chunkKeyFor,
+  chunkLimits,
+  chunkType,
+  encodePayload,
+  jobKey,
+} from '../model/jobs/chunks.ts'
+import type { StartOptions } from '../model/jobs/definition.ts'
+import { grantLimits, isGrantable } from '../model/queues/grants.ts'
+import type { Saga, Step } from '../model/sagas/definition.ts'
+import type { Start } from '../model/sagas/events.ts'
+import { storedTraceOf } from '../model/sagas/step-spans.ts'
+import type { Transaction } from '../model/transaction.ts'
+
+/** A start that was validated, and fits into a chunk. */
+export interface NewJob {
+  readonly saga: Saga
+  readonly start: Start
+  readonly encodedArgs: string
+}
+
+/** Whether the definition and the options permit a chunk. A rate limit needs the claim of each worker (QU3). */
+export function mayShareChunk({ specs: [step], steps }: Saga, options: StartOptions): boolean {
+  if (step === undefined || !isGrantable(step) || (steps[step.name] as Step).queue?.limits.rate) return false
+  for (const name in options) if (name !== 'priority' && options[name as 'key'] !== undefined) return false
+  return true
+}
+
+/** Undefined if the arguments are too large. */
+export function newJob(saga: Saga, start: Start, span: CallSpan | undefined): NewJob | undefined {
+  const encodedArgs = encodePayload({ value: start.args, trace: span && storedTraceOf(span) })
+  return encodedArgs.length <= grantLimits.jobBytes ? { saga, start, encodedArgs } : undefined
+}
+
+export interface ChunkWriterPorts {
+  readonly store: ChunkActors
+  readonly settings: RecordSettings
+  readonly environment: Pick<Environment, 'unique'>
+}
+
+interface OpenChunk {
+  readonly key: string
+  readonly first: NewJob
+  readonly wallMs: number
+  readonly orders: number[]
+  readonly queueKeys: string[]
+  readonly args: string[]
+  argsLength: number
+}
+
+export class ChunkWriter {
+  readonly #tx: Transaction
+  readonly #ports: ChunkWriterPorts
+  #chunks: OpenChunk[] = []
+  #jobs = 0
+
+  constructor(tx: Transaction, ports: ChunkWriterPorts) {
+    this.#tx = tx
+    this.#ports = ports
+  }
+
+  /** Returns the key of the job. The clock of its queue's group must be known. */
+  add(job: NewJob): string {
+    const { saga, start, encodedArgs } = job
+    const { operations } = defaultSessionLimits
+    if (++this.#jobs > operations)
+      throw new Refused('tooLarge', 0, `a transaction can start at most ${operations} runs`)
+    const last = this.#chunks.findLast(
+      ({ first }) => first.saga === saga && first.start.priority === start.priority,
+    )
+    const fits =
+      last &&
+      last.args.length < chunkLimits.jobs &&
+      last.argsLength + encodedArgs.length <= chunkLimits.argsLength
+    const chunk = fits ? last : this.#open(job)
+    chunk.orders.push(this.#ports.settings.order(chunk.wallMs))
+    chunk.queueKeys.push(start.definition[0]?.queue?.key ?? '')
+    chunk.argsLength += encodedArgs.length
+    return jobKey(chunk.key, chunk.args.push(encodedArgs) - 1)
+  }
+
+  #open(first: NewJob): OpenChunk {
+    const { settings, environment } = this.#ports
+    const key = chunkKeyFor(first.start.definition[0]?.queue?.name as string, environment.unique())
+    const wallMs = settings.wallMs(chunkType, key) ?? 0
+    const chunk = { key, first, wallMs, orders: [], queueKeys: [], args: [], argsLength: 0 }
+    this.#chunks.push(chunk)
+    return chunk
+  }
+
+  /** Later jobs go into further chunks. */
+  flush(): Promise<unknown> {
+    return Promise.all(
+      this.#chunks
+        .splice(0)
+        .map(open => createChunk(this.#tx, this.#ports.store, open.key, headOf(open), open.args)),
+    )
+  }
+}
+
+function headOf({ first, wallMs, orders, queueKeys, argsLength }: OpenChunk): Chunk {
+  const { definition, hasOnFailure, retention, priority } = first.start
+  const step = definition[0] as ChunkStart['step']
+  const queuedAt = orders[0] as number
+  return {
+    start: {
+      type: first.saga.type,
+      step: { ...step, queue: { ...step.queue, key: '' } },
+      hasOnFailure,
+      retention,
+      priority,
+    },
+    startedAtMs: wallMs,
+    queuedAt,
+    offsets: orders.map(order => order - queuedAt),
+    queueKeys: queueKeys.some(key => key !== '') ? queueKeys : undefined,
+    argsLength,
+    waiting: orders.map((_, position) => position),
+    leases: [],
+    completions: [],
+    results: {},
+  }
+}
