@@ -1,4 +1,4 @@
-/** A rolling deployment from the previous release with full queues. The worker `w1` is never upgraded. */
+/** A rolling deployment from the previous release with full queues. The worker `w1` is upgraded last. */
 import { join } from 'node:path'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { expect } from 'vitest'
@@ -44,9 +44,14 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
   await cluster.startWorker('w3')
   await expectClusterVersion(clusterVersion)
 
+  expect(load.chunkedCount).toBe(0)
+  // With a path as its argument, it keeps the job types of a released client.
+  await deploy(['@synod/cluster/app'], ['w1'])
+  cluster.args = []
+
   // These calls occupy slots from before the finalization, so new jobs must not get those slots.
-  const first = await cluster.service.hold('faxes', 'large')
-  const second = await cluster.service.hold('cheques', 'small')
+  const first = await cluster.service.hold('faxes', ({ tenant }) => tenant === 'large')
+  const second = await cluster.service.hold('cheques', ({ tenant }) => tenant === 'small')
   await expect
     .poll(() => cli('upgrade', '--confirm', '--url', cluster.urls[0] as string))
     .toMatchObject({ code: 0 })
@@ -56,6 +61,6 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
   first.release()
   second.release()
 
-  await interrupt(cluster, load, 'kill', 'charges', await cluster.leader())
+  await interrupt(cluster, load, ['kill', 'charges', 'chosen'], await cluster.leader())
   await load.stopAndCheck(cluster)
 }

@@ -18,6 +18,13 @@ export const definitions = Object.fromEntries(
   ]),
 ) as Readonly<Record<JobType, Definition>>
 
+/** The transactions that start jobs conflict on it, so some of them are rolled back and repeated. */
+export const Starts = library.actor({
+  type: 'starts',
+  state: () => ({ count: 0 }),
+  on: { add: starts => ++starts.count },
+})
+
 /** Starts the members, and the workers `w1` and `w2`. */
 export async function startJobCluster(topology: Topology, releasedLibrary?: string): Promise<JobCluster> {
   const program = join(import.meta.dirname, 'host.fixture.ts')
@@ -37,7 +44,7 @@ export async function connectCaller({ urls, token }: JobCluster): Promise<librar
   const app = await library.connect({
     urls,
     token,
-    actors: [],
+    actors: [Starts],
     runs: sagas,
     worker: false,
     deadlineMs: pollTimeoutMs,

@@ -1,9 +1,11 @@
 import { test } from 'vitest'
 import { expectJobsSurviveFaults } from './faults.fixture.ts'
 
-test('[JB2, QU1, QU3, QU5] jobs in several groups end within their limits and attempts, under kills, pauses and partitions', () =>
+test('[JB2, JB73, QU1, QU3, QU5] jobs in several groups end within their limits and attempts, under kills, pauses and partitions', () =>
   expectJobsSurviveFaults({ members: 5, replicas: 3 }, [
-    ['partition', 'mails'],
-    ['pause', 'payouts'],
-    ['kill', 'charges'],
+    ['partition', 'mails', 'generated'],
+    ['pause', 'payouts', 'chosen'],
+    ['pause', 'reports', 'chosen'],
+    ['kill', 'charges', 'chosen'],
+    ['kill', 'reports', 'generated'],
   ]))

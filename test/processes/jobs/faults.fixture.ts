@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import type { Topology } from '../hosts.fixture.ts'
 import { connectCaller, type JobCluster, startHost, startJobCluster } from './cluster.fixture.ts'
-import { JobLoad } from './load.fixture.ts'
+import { JobLoad, type KeyKind } from './load.fixture.ts'
 import { type JobType, jobTypes, kinds } from './model.fixture.ts'
 
 type Action = (cluster: JobCluster, name: string) => unknown
@@ -19,15 +19,19 @@ const faults: Readonly<Record<'kill' | 'pause' | 'partition', { inject: Action; 
   },
 }
 
-/** Applies a fault to the next process that runs a job of this type, and to `others`, until that job has ended. */
+type Step = readonly [fault: keyof typeof faults, type: JobType, keyKind: KeyKind]
+
+/** Applies a fault to the next process that runs such a job, and to `others`, until that job has ended. */
 export async function interrupt(
   cluster: JobCluster,
   load: JobLoad,
-  fault: keyof typeof faults,
-  type: JobType,
+  [fault, type, keyKind]: Step,
   ...others: readonly string[]
 ): Promise<void> {
-  const { id, host, release } = await cluster.service.hold(type)
+  const { id, host, release } = await cluster.service.hold(
+    type,
+    ({ execution }) => (execution === undefined) === (keyKind === 'chosen'),
+  )
   const victims = [host, ...others]
   await Promise.all(victims.map(name => faults[fault].inject(cluster, name)))
   // A worker that survives the fault reports this outcome after it has lost its lease.
@@ -41,17 +45,14 @@ export async function interrupt(
 }
 
 /** A fault of a client also hits a leader. */
-export async function expectJobsSurviveFaults(
-  topology: Topology,
-  steps: readonly (readonly [keyof typeof faults, JobType])[],
-): Promise<void> {
+export async function expectJobsSurviveFaults(topology: Topology, steps: readonly Step[]): Promise<void> {
   const cluster = await startJobCluster(topology)
   const load = new JobLoad(await connectCaller(cluster))
   load.add(jobTypes)
   await load.progress('without faults')
-  for (const [fault, type] of steps) {
-    const others = kinds[type].runsOn === 'client' ? [await cluster.leader()] : []
-    await interrupt(cluster, load, fault, type, ...others)
+  for (const step of steps) {
+    const others = kinds[step[1]].runsOn === 'client' ? [await cluster.leader()] : []
+    await interrupt(cluster, load, step, ...others)
   }
   await load.progress('after the faults')
   await load.stopAndCheck(cluster)

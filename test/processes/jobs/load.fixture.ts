@@ -1,14 +1,20 @@
 /** Keeps the queues full, and checks the outcomes against the calls that the service has received. */
 import { type Connected, IndefiniteError, Unavailable, Undone } from '@synod/cluster/app'
 import { expect, onTestFinished } from 'vitest'
+import { placeOf } from '../../../cluster/src/app/model/jobs/chunks.ts'
 import { until } from '../cluster.fixture.ts'
-import { definitions, type JobCluster } from './cluster.fixture.ts'
-import { type JobType, kinds, limits } from './model.fixture.ts'
+import { definitions, type JobCluster, Starts } from './cluster.fixture.ts'
+import { type JobArgs, type JobType, kinds, limits } from './model.fixture.ts'
 import type { Call } from './service.fixture.ts'
+
+export type KeyKind = 'chosen' | 'generated'
 
 interface Run {
   readonly type: JobType
   readonly requestedMs: number
+  key?: string
+  /** The execution of its transaction that has committed. */
+  execution?: number
   /** A completed run has the receipt of its call. */
   outcome?: number | 'failed'
 }
@@ -19,6 +25,7 @@ export class JobLoad {
   readonly #types: JobType[] = []
   readonly #errors: unknown[] = []
   #isStopped = false
+  #executions = 0
 
   constructor(app: Connected) {
     this.#app = app
@@ -27,10 +34,17 @@ export class JobLoad {
     })
   }
 
-  /** Keeps two jobs of each type open. Most have the same tenant, so that its limit matters too. */
+  /** Keeps two jobs of each type open, one with each kind of key. Most have the same tenant, so that its limit matters too. */
   add(types: readonly JobType[]): void {
     this.#types.push(...types)
-    for (const type of [...types, ...types]) this.#produce(type).catch(error => this.#errors.push(error))
+    for (const type of types)
+      for (const keyKind of ['chosen', 'generated'] as const)
+        this.#produce(type, keyKind).catch(error => this.#errors.push(error))
+  }
+
+  /** How many jobs have started in a chunk. */
+  get chunkedCount(): number {
+    return [...this.runs.values()].filter(({ key = '' }) => placeOf(key) !== undefined).length
   }
 
   /** Waits until a job of each type has started and completed. */
@@ -55,6 +69,11 @@ export class JobLoad {
       if (outcome === 'failed') expect(isAtMostOnce, `${id} may fail`).toBe(true)
       else expect(service.calls[outcome as number]?.id).toBe(id)
     }
+    const rolledBack = service.calls.filter(({ id, execution }) => execution !== this.runs.get(id)?.execution)
+    expect(rolledBack, 'jobs of transactions that were rolled back').toEqual([])
+    const committed = [...this.runs.values()].filter(({ execution }) => execution !== undefined)
+    expect(this.#executions, 'some transactions are rolled back').toBeGreaterThan(committed.length)
+    expect(this.chunkedCount).toBeGreaterThan(0)
     this.#checkConcurrency(service.calls)
     this.#checkRate(service.calls.filter(({ type }) => kinds[type].queue === 'metered'))
     const empty = { depth: 0, ready: 0, running: 0, paused: 0 }
@@ -102,14 +121,17 @@ export class JobLoad {
     if (this.#errors.length > 0) throw this.#errors[0]
   }
 
-  async #produce(type: JobType): Promise<void> {
+  async #produce(type: JobType, keyKind: KeyKind): Promise<void> {
     while (!this.#isStopped) {
       const number = this.runs.size
       const id = `${type}-${number}`
       const run: Run = { type, requestedMs: performance.now() }
       this.runs.set(id, run)
       const args = { id, tenant: number % 3 === 0 ? 'small' : 'large', failsOnce: number % 13 === 0 }
-      const handle = await retried(() => this.#app.start(definitions[type], args, { key: id }))
+      if (keyKind === 'generated')
+        Object.assign(run, await retried(() => this.#startInTransaction(type, args)))
+      else await retried(() => this.#app.start(definitions[type], args, { key: id }))
+      const handle = this.#app.handle(definitions[type], run.key ?? id)
       try {
         // This retry does not start the job again, which would hide its loss.
         const result = await retried(handle.result)
@@ -119,6 +141,18 @@ export class JobLoad {
         run.outcome = 'failed'
       }
     }
+  }
+
+  /** The idempotency key makes a retry return the job that has started, instead of starting a second one. */
+  #startInTransaction(type: JobType, args: JobArgs): Promise<Pick<Run, 'key' | 'execution'>> {
+    return this.#app.transact(
+      async tx => {
+        const execution = ++this.#executions
+        await tx.get(Starts, 'all').add()
+        return { key: await tx.start(definitions[type], { ...args, execution }), execution }
+      },
+      { idempotencyKey: args.id },
+    )
   }
 }
 

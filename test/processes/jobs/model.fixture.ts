@@ -42,6 +42,8 @@ export interface JobArgs {
   readonly id: string
   readonly tenant: string
   readonly failsOnce?: boolean
+  /** Of a job with a generated key: the execution of the transaction body that has started it. */
+  readonly execution?: number
 }
 
 /** A job returns the receipt of its call. A saga has it as the result of its step. */
@@ -56,8 +58,7 @@ export function define({ job, queue, saga }: typeof Synod, type: JobType, servic
     timeoutMs: 600_000,
     ...(maxAttempts && { maxAttempts }),
   }
-  const call = ({ id, tenant, failsOnce }: JobArgs): Promise<number> =>
-    service('call', type, { id, tenant, failsOnce })
+  const call = (args: JobArgs): Promise<number> => service('call', type, args)
   return isSaga
     ? (saga({ type, steps: { send: { ...options, call } } }) as unknown as Definition)
     : job({ type, ...options, run: call })

@@ -15,11 +15,18 @@ test.each([{ members: 3 }, { members: 3, replicas: 3 }])(
     const start = (type: JobType, id: string, options: object = { key: id }) =>
       app.start(definitions[type], { id, tenant: id }, options)
     const receipt = await (await start('mails', 'completed')).result()
+    const chunkedCompleted = await start('mails', 'chunked-completed', {})
+    const chunkedReceipt = await chunkedCompleted.result()
     await Promise.all([service.hold('mails'), start('mails', 'running')])
     await Promise.all([service.hold('charges'), start('charges', 'in-doubt')])
+    const [, chunkedRunning] = await Promise.all([
+      service.hold('mails'),
+      start('mails', 'chunked-running', {}),
+    ])
     await app.queues.pause('outgoing')
     await app.queues.setLimits('outgoing', { concurrency: 1 })
     await start('charges', 'waiting')
+    const chunkedWaiting = await start('mails', 'chunked-waiting', {})
     const delayed = await start('mails', 'delayed', { debounce: 'digest', delayMs: 86_400_000 })
     const args = { id: 'scheduled', tenant: 'acme' }
     await app.schedules.set(pings, { name: 'acme/ping', cron: '* * * * * *', overlap: 'wait', args })
@@ -38,7 +45,7 @@ test.each([{ members: 3 }, { members: 3, replicas: 3 }])(
     await expect.poll(() => service.attemptsOf('scheduled')).toBeGreaterThan(scheduledBefore + 2)
     expect((await app.schedules.list()).schedules).toMatchObject([{ type: 'pings', name: 'acme/ping' }])
     expect((await app.queues.list())[1]).toMatchObject({ isPaused: true, limits: { concurrency: 1 } })
-    expect(service.attemptsOf('waiting')).toBe(0)
+    expect(['waiting', 'chunked-waiting'].map(id => service.attemptsOf(id))).toEqual([0, 0])
 
     await app.queues.resume('outgoing')
     await expect(app.handle(charges, 'in-doubt').result()).rejects.toThrow(Undone)
@@ -48,6 +55,11 @@ test.each([{ members: 3 }, { members: 3, replicas: 3 }])(
       [debounced, app.handle(mails, 'running'), app.handle(charges, 'waiting')].map(run => run.result()),
     )
     expect(await (await start('mails', 'completed')).result()).toBe(receipt)
+    await Promise.all([chunkedRunning, chunkedWaiting].map(({ key }) => app.handle(mails, key).result()))
+    expect(await app.handle(mails, chunkedCompleted.key).result()).toBe(chunkedReceipt)
+    expect(['completed', 'running', 'waiting'].map(id => service.attemptsOf(`chunked-${id}`))).toEqual([
+      1, 2, 1,
+    ])
     expect(['in-doubt', 'waiting', 'delayed'].map(id => service.attemptsOf(id))).toEqual([1, 1, 0])
 
     // On a slow machine, the schedule would start runs faster than the erasure cancels them.

@@ -51,11 +51,10 @@ export class JobService {
   }
 
   /** Withholds the response to the next call of a job that would succeed at once. */
-  async hold(type: JobType, tenant?: string): Promise<HeldCall> {
+  async hold(type: JobType, matches: (call: Call) => boolean = () => true): Promise<HeldCall> {
     let held: HeldCall | undefined
     this.#hold = call => {
-      if (held || call.failsOnce || call.type !== type || call.tenant !== (tenant ?? call.tenant))
-        return undefined
+      if (held || call.failsOnce || call.type !== type || !matches(call)) return undefined
       return new Promise(release => {
         held = { ...call, release }
       })
