@@ -184,7 +184,7 @@ export async function writeFreight({ app }: Depot): Promise<JobName> {
 
 export const couriers: readonly string[] = ['courier-1', 'courier-2', 'courier-3']
 
-/** [QU18] A job whose lease is only in the row of its queue is running by its status, but waiting in a list. */
+/** [QU25] A job whose lease is only in the row of its queue is running by its status, but waiting in a list. */
 export async function isLeasedInQueue(app: Offices, key: string): Promise<boolean> {
   const run = { type: 'couriers', key } as const
   const listed = (await app.call(0, '/list', run)) as readonly RunSummary[]

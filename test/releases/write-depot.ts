@@ -34,7 +34,7 @@ const types = [
   'credits',
   'refunds',
 ] as const
-/** It must outlast the backup. A test waits for all of it, because a new leader starts to count again (QU17). */
+/** It must outlast the backup. A test waits for all of it, because a new leader starts to count again (QU25). */
 const leaseMs = 12_000
 
 /** `data/backup.synod` has the same runs as the folders. */

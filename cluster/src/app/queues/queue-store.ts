@@ -165,7 +165,8 @@ export class QueueStore {
     const found = await this.#load(name, caller)
     const state = stateIn(found.value)
     if (!state?.limits) return nothing
-    if (state.leases !== undefined) return transact(tx => this.#recordLeases(tx, key), caller)
+    if (state.leases !== undefined)
+      return transact(tx => this.#recordLease(tx, key), caller).then(() => nothing)
     const sources = await this.#sources.open(name, state, found.version, caller)
     await home.timeFor(undefined, caller)
     const recorded = this.#recordable(home, workers.outcomes())
@@ -219,9 +220,9 @@ export class QueueStore {
     })
   }
 
-  /** [QU25] */
-  async #recordLeases(tx: Transaction, key: string): Promise<undefined> {
-    const state = await tx.get(queueActor, key).takeLeases()
+  /** [QU25] All leases together may exceed the limits of a transaction. The change of the row starts the next admission. */
+  async #recordLease(tx: Transaction, key: string): Promise<void> {
+    const state = await tx.get(queueActor, key).takeLease()
     const record = async (ref: RefOf<JournalActor>): Promise<void> => {
       const journal = await ref.read()
       if (journal) await ref.apply({ id: journal.id, events: leasedClaim(journal, state) })

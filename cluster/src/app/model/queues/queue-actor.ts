@@ -119,8 +119,8 @@ const cleanupDelayMs = 1_000
 export const queueActor: Actor<{
   sequence(state: QueueState): number
   leases(state: QueueState): Pick<QueueState, 'leases'>
-  /** [QU25] The caller records their claims in the same transaction. */
-  takeLeases(state: QueueState): Pick<QueueState, 'leases'>
+  /** [QU25] Removes the oldest lease, and returns it. The caller records its claims in the same transaction. */
+  takeLease(state: QueueState): Pick<QueueState, 'leases'>
   /** Returns the state for `moveIn`, or undefined if no process has published the queue. */
   moveOut(state: QueueState): QueueState | undefined
   moveIn(state: QueueState, moved: QueueState): void
@@ -151,11 +151,12 @@ export const queueActor: Actor<{
     on: {
       sequence: ({ sequence }): number => sequence,
       leases: ({ leases }): Pick<QueueState, 'leases'> => ({ leases }),
-      takeLeases(state): Pick<QueueState, 'leases'> {
-        const { leases } = state
+      takeLease(state): Pick<QueueState, 'leases'> {
+        const { leases: all = [] } = state
+        const leases = all.length > 1 ? all.slice(1) : undefined
         // The slots move to the groups of the journals, so the next admission counts all groups again.
-        Object.assign(state, { leases: undefined, usage: undefined, sequence: state.sequence + 1 })
-        return { leases }
+        Object.assign(state, { leases, usage: undefined, sequence: state.sequence + 1 })
+        return { leases: all.slice(0, 1) }
       },
       moveOut(state): QueueState | undefined {
         if (state.limits === null) return undefined
