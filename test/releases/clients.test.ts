@@ -1,10 +1,9 @@
 /** The `connect` clients and the CLI of the previous release, with an application during and after its upgrade. */
 import { join } from 'node:path'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { expect, onTestFinished, test } from 'vitest'
 import * as current from '../../cluster/src/app/index.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
-import { runProgram } from '../processes/cluster.fixture.ts'
+import { cli, runProgram } from '../processes/cluster.fixture.ts'
 import { expectClusterVersion, finalize } from './club.fixture.ts'
 import { outputOf } from './commands.ts'
 import { type Dispatcher, driverOf, hire } from './drivers.fixture.ts'
@@ -38,22 +37,27 @@ async function connectWith(library: typeof current, url: string, worker: boolean
   return { app, Sale }
 }
 
-async function startFinalized() {
+/** The member runs the current code, and can still be rolled back. */
+async function startUpgraded() {
   const source = await previousSources()
   const released = libraryIn(source)
-  const members = new Offices(() => officeToday, join(source, 'data'), undefined, 1)
+  let program = officeOf(source)
+  const members = new Offices(() => program, join(source, 'data'), undefined, 1)
   onTestFinished(() => members.stop('SIGKILL'))
   await members.start()
-  await expectClusterVersion(members, newestClusterVersion)
-  return { source, released, url: members.url(0) }
+  await expectClusterVersion(members, previous.clusterVersion)
+  await members.stop('SIGTERM')
+  program = officeToday
+  await members.start()
+  return { source, released, members, url: members.url(0) }
 }
 
-test.each(['caller', 'worker'])('a released %s and CLI run workflows on a finalized cluster', async role => {
-  const { source, released, url } = await startFinalized()
+test.each(['caller', 'worker'])('a released %s and CLI run workflows on an upgraded cluster', async role => {
+  const { source, released, members, url } = await startUpgraded()
   const command = (...args: string[]): Promise<string> =>
     outputOf(runProgram(join(source, 'cluster/src/cli/main.ts'), ...args, '--url', `${url}/_synod`))
   const keys: string[] = []
-  await connectWith(role === 'worker' ? released : current, url, true, keys)
+  const worker = await connectWith(role === 'worker' ? released : current, url, true, keys)
   const { app, Sale } = await connectWith(role === 'caller' ? released : current, url, false, keys)
 
   await expect(app.run(Sale, 'sale-1', {})).rejects.toThrow('declined')
@@ -66,12 +70,15 @@ test.each(['caller', 'worker'])('a released %s and CLI run workflows on a finali
   for await (const { value } of app.stream(Sale, 'sale-1')) emitted.push(value)
   expect(emitted).toEqual(['paid'])
   expect(await app.sagas.queues()).toMatchObject([{ name: 'cards', depth: 0, admitted: 2 }])
+
+  await Promise.all([app.close(), worker.app.close()])
+  await finalize(members)
   expect(await command('saga', 'queues')).toContain('cards')
   expect(await command('app', 'get', 'tills', 'a')).toMatch(/sales\W+1/)
 })
 
 test('[TX44] a released client and a current one detect the matches that the other writes', async () => {
-  const { released, url } = await startFinalized()
+  const { released, url } = await startUpgraded()
   const open = async (library: typeof current): Promise<Dispatcher> => {
     const Driver = driverOf(library)
     const options = { urls: [url], token: adminToken(secret), worker: false, deadlineMs: 120_000 }
@@ -98,7 +105,7 @@ test('[TX44] a released client and a current one detect the matches that the oth
   expect(new Set(hired).size).toBe(1)
 })
 
-/** Connects a worker. The function completes one sale, whose workflow and job each change an actor. */
+/** Connects a worker. `sell` completes one sale, whose workflow and job each change an actor. */
 async function connectSeller(library: typeof current, members: Offices, name: string) {
   const { actor, connect, job, unique, workflow } = library
   const Total = actor({ type: 'totals', state: () => ({ sales: 0 }), on: { add: total => ++total.sales } })
@@ -124,7 +131,7 @@ async function connectSeller(library: typeof current, members: Offices, name: st
   const app = await connect({ ...options, actors: [Total, Receipt], runs: [Sale, Count] })
   onTestFinished(() => app.close())
   let sales = 0
-  return async (): Promise<void> => {
+  const sell = async (): Promise<void> => {
     const code = `${name}-${++sales}`
     expect(await app.run(Sale, code, { seller: name }), code).toBe(sales)
     expect(await app.count(Receipt, 'seller', name), code).toBe(sales)
@@ -132,9 +139,10 @@ async function connectSeller(library: typeof current, members: Offices, name: st
     const copy = app.get(Receipt, 'copy').create({ code: code.toUpperCase() })
     await expect(copy, code).rejects.toMatchObject({ name: 'UniqueViolation' })
   }
+  return { sell, close: () => app.close() }
 }
 
-test('[CN4] clients of both releases lose and repeat nothing during an upgrade, a rollback and finalization', async () => {
+test('[CN4, LV19, LV20] clients of both releases lose and repeat nothing during an upgrade, a rollback and finalization', async () => {
   const source = await previousSources()
   const released = officeOf(source)
   let program = released
@@ -148,7 +156,7 @@ test('[CN4] clients of both releases lose and repeat nothing during an upgrade, 
   ]
   const sellDuring = async (change: () => Promise<void>): Promise<void> => {
     let isChanging = true
-    const load = sellers.map(async sell => {
+    const load = sellers.map(async ({ sell }) => {
       while (isChanging) await sell()
       await sell()
     })
@@ -169,6 +177,15 @@ test('[CN4] clients of both releases lose and repeat nothing during an upgrade, 
     )
     expect(await outputOf(status)).toContain('n3')
   }
+  await sellDuring(async () => {
+    const { code, stderr } = await cli('upgrade', '--confirm', '--url', `${members.url(0)}/_synod`)
+    expect([code, stderr]).toEqual([1, expect.stringContaining('connect client of an earlier release')])
+  })
+  await sellers.shift()?.close()
   await sellDuring(() => finalize(members))
+  await expect(connectSeller(libraryIn(source), members, 'late')).rejects.toMatchObject({
+    name: 'AccessDenied',
+    message: expect.stringContaining('upgrade its synod package to 0.8.0'),
+  })
   await members.verified()
 })

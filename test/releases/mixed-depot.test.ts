@@ -1,6 +1,5 @@
 /** Jobs that the previous release and the current code take over from each other. Those that change an account must do so once. */
 import { join } from 'node:path'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
 import { expectClusterVersion, finalize } from './club.fixture.ts'
 import {
@@ -67,14 +66,17 @@ function startRefunds({ app }: Depot, batch: string): Promise<JobName[]> {
   return Promise.all(Array.from({ length: 12 }, (_, at) => startJob(app, 'refunds', `${batch}-${at}`)))
 }
 
-test('a released worker and a current one finish the jobs of each other on a finalized cluster', async () => {
+test('[LV19] a released worker and a current one finish the jobs of each other, until the finalization', async () => {
   const { released, data } = await releasedDepot()
-  const members = await startDepot(data, 1, { worker: false })
-  await expectClusterVersion(members.app, newestClusterVersion)
+  let program = released
+  const members = await startDepot(data, 1, { worker: false }, () => program)
+  await expectClusterVersion(members.app, previous.clusterVersion)
+  await members.app.stop('SIGTERM')
+  program = depotToday
+  await members.app.start()
 
   const first = await connectTo(members, released)
   const ofRelease = await writeJobs(first, 'released', idleJobs)
-  // For three seconds, a killed worker can still be leased a new job, which would then wait for the long lease of this test.
   await first.app.stop('SIGTERM')
   const second = await connectTo(members, depotToday)
   await expectJobsFinish(second, ofRelease)
@@ -92,5 +94,11 @@ test('a released worker and a current one finish the jobs of each other on a fin
   expect(await schedulesOf(worker.app)).toMatchObject([schedule])
   expect(await worker.app.call(0, '/unschedule', schedule)).toBe(true)
   expect(keys(), 'each date runs once').toEqual([...new Set(keys())])
+
+  // A paused client does not delay the finalization.
+  worker.app.signal('SIGSTOP', 'n1')
+  await finalize(members.app)
+  worker.app.signal('SIGCONT', 'n1')
+  await expect(startJob(worker.app, 'refunds', 'late')).rejects.toThrow('upgrade its synod package')
   await members.app.verified()
 })

@@ -3,7 +3,7 @@
 import { type Operation, type RoutesAnswer, type ShardMap, transactionLimits } from '@synod/actors'
 import { nanoid } from 'nanoid'
 import { recordedVersions, recordRows } from '../app/calls/version-record.ts'
-import type { MemberResponse } from '../app/groups/remote/client-protocol.ts'
+import { hello, type MemberResponse } from '../app/groups/remote/client-protocol.ts'
 import type { VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateKey } from '../app/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
@@ -54,10 +54,10 @@ export class SocketTarget implements Target {
       if (routes.type !== 'routes') throw errorOf(routes)
       this.map = routes.map
       if (!Object.hasOwn(this.map.keyspaces, actorKeyspace)) return
-      const hello = await this.#send({ type: 'app.hello' })
+      const info = await this.#send(hello)
       // A standalone cluster can have a keyspace of that name.
-      if (hello.type === 'failed' && hello.status === 'invalid') return
-      if (hello.type !== 'member') throw errorOf(hello)
+      if (info.type === 'failed' && info.status === 'invalid') return
+      if (info.type !== 'member') throw errorOf(info)
       this.isApplication = true
     })
   }

@@ -237,6 +237,7 @@ export function serve(
       ...sockets,
       dashboard,
       leaders,
+      onClientRequest: knows => level.onClientRequest(knows),
       application: config.isApplication ? handle : undefined,
       rawWriteGuard: node.rawWriteGuard,
       onForbidden: (upgrade, detail) => rejections.record(upgrade, { status: 403, detail }),

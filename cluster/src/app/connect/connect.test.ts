@@ -353,6 +353,17 @@ test('[CN4] an untrusted certificate and invalid options are explained', async (
     await expect(open(invalid)).rejects.toThrow(TypeError)
 })
 
+test('[LV19] a member executes no request of a client that does not support its cluster version', async () => {
+  const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, { ca: options.ca })
+  onTestFinished(() => link.close())
+  const read = { type: 'read', keys: [{ keyspace: 'app', key: 'a' }], deadlineMs: 60_000 } as const
+  const detail = expect.stringContaining('upgrade its synod package')
+  expect(await link.request(read, 60_000)).toMatchObject({ type: 'read' })
+  expect(await link.request({ type: 'app.hello' }, 60_000)).toEqual({ type: 'denied', detail })
+  for (const request of [read, forward({ type: 'work', types: [], limit: 1 })])
+    expect(await link.request(request, 60_000)).toEqual({ type: 'failed', status: 'unavailable', detail })
+})
+
 function forward(question: unknown, to = 'n1') {
   return {
     type: 'app.forward',

@@ -6,7 +6,12 @@ import { LeaderReports } from '../../client/leader-reports.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
-import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import {
+  type ClientRequest,
+  hello,
+  type MemberInfo,
+  type MemberResponse,
+} from '../groups/remote/client-protocol.ts'
 import type { ClockReading } from '../groups/remote/protocol.ts'
 import type { Environment } from '../model/environment.ts'
 import { AccessDenied } from '../store/access-errors.ts'
@@ -243,7 +248,7 @@ export class MemberPool {
       const { link } = endpoint
       const askedAt = environment.nowMs()
       const confirming = new Set(this.#confirming)
-      const response = await link.request({ type: 'app.hello' }, handshakeTimeoutMs)
+      const response = await link.request(hello, handshakeTimeoutMs)
       this.#onHandshake(endpoint, link, response)
       const isUsable = endpoint.member !== undefined
       const isAccepted = isUsable && response.type === 'member'

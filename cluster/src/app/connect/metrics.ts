@@ -7,6 +7,7 @@ import { Latencies } from '../../node/metrics/latencies.ts'
 import { gauge, type Metric, prometheus } from '../../node/metrics/metric.ts'
 import type { Wiring } from '../application/wiring.ts'
 import { CallTimer } from '../calls/call-log.ts'
+import { hello } from '../groups/remote/client-protocol.ts'
 import { workerMetrics } from '../join/metrics.ts'
 import { telemetryOf } from '../live/telemetry.ts'
 import type { Environment } from '../model/environment.ts'
@@ -47,7 +48,7 @@ export async function reportCounts(
     lastError: lastError && { ...lastError, message: redact(lastError.message ?? '', [token]) },
   }))
   const functions = new FunctionTable().add(redacted).rows
-  await pool.forGroup(undefined)?.link.request({ type: 'app.hello', functions }, reportTimeoutMs)
+  await pool.forGroup(undefined)?.link.request({ ...hello, functions }, reportTimeoutMs)
 }
 
 export function clientMetrics(wiring: Wiring, pool: MemberPool, calls: ClientCalls): string {

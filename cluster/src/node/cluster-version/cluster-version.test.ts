@@ -169,6 +169,28 @@ describe('the cluster version', () => {
     expect([nodes.written, nodes.ids.size, nodes.distinctIds]).toEqual([all(newestClusterVersion), 3, 1])
   })
 
+  test('[LV19, LV20] an older client delays the finalization, and is rejected after it', () => {
+    const nodes = new Nodes(false)
+    const [first, second] = nodes.levels as [ClusterVersion, ClusterVersion]
+    expect(second.onClientRequest(7)).toBeUndefined()
+    nodes.seconds(1)
+    for (const level of [first, second])
+      expect(() => level.confirm()).toThrow('n2 has a connect client of an earlier release')
+    nodes.seconds(5)
+    second.onClientRequest(newestClusterVersion)
+    second.confirm()
+    expect(nodes.written).toEqual(all(7))
+    expect(second.onClientRequest(7)).toContain('upgrade its synod package to 0.8.0')
+    expect(second.onClientRequest(newestClusterVersion)).toBeUndefined()
+  })
+
+  test('[LV20] an older client does not delay a new cluster', () => {
+    const nodes = new Nodes(true)
+    for (const level of nodes.levels) level.onClientRequest(7)
+    nodes.seconds(1)
+    expect(nodes.stored).toEqual(all(newestClusterVersion))
+  })
+
   test('[LV2] a node that fails to store the level reports no finalization', () => {
     const nodes = new Nodes(false)
     nodes.seconds(1)

@@ -38,7 +38,7 @@ export interface VersionPorts extends IdentityPorts {
 type Running = Pick<RunningNode, 'identity' | 'storedLevel' | 'raiseStore' | 'writtenLevel' | 'note'>
 
 const dayMs = 24 * 60 * 60 * 1_000
-/** A peer with an older report counts as unreachable. */
+/** A peer with an older report counts as unreachable, and a client with an older request as closed. */
 const freshMs = 5_000
 
 export class ClusterVersion implements GossipSubscriber, VersionExchange {
@@ -49,6 +49,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
   /** As stored. */
   #written: number | undefined
   #remindedMs = Number.NEGATIVE_INFINITY
+  #olderClientMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: VersionPorts) {
     this.#ports = ports
@@ -115,7 +116,17 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
       ...(identity && { identity }),
       ...(this.#isBootstrapping && proposedId !== undefined && { proposedId }),
       ...(this.#node?.identity && { incarnation: this.#node.identity.incarnation }),
+      ...(this.#ports.nowMs() - this.#olderClientMs <= freshMs && { hasOlderClient: true }),
     }
+  }
+
+  /** [LV19] Call it for each request of a `connect` client, with the newest version that it supports. Returns why it is rejected. */
+  onClientRequest(knows: number): string | undefined {
+    if (knows >= newestClusterVersion) return undefined
+    if (knows < this.#stored)
+      return `the cluster has version ${this.#stored}, whose data this client's release cannot read: upgrade its synod package to ${this.status().since}, and restart it`
+    this.#olderClientMs = this.#ports.nowMs()
+    return undefined
   }
 
   /** The node has restored a backup, and stored this version. All nodes that restore it store the same one. */
@@ -197,7 +208,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     const next = this.#next()
     if (next === undefined) return []
     if (this.#mayMissPeers) return [`${this.#ports.node} has lost its durable state: wait until it is ready`]
-    return this.#peers.flatMap(member => {
+    const members = this.#peers.flatMap(member => {
       const known = this.#reports.get(member)
       if (known === undefined || this.#ports.nowMs() - known.atMs > freshMs) {
         return [`${member} is unreachable: start it with ${next.release} first`]
@@ -205,6 +216,11 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
       const { knows, release: theirs } = known.report
       return knows < next.level ? [`${member} runs ${theirs}: restart it with ${next.release} first`] : []
     })
+    const clients = [...this.#fresh(({ hasOlderClient }) => hasOlderClient).keys()].map(
+      member =>
+        `${member} has a connect client of an earlier release: restart that with ${next.release} first`,
+    )
+    return this.#areAllNew ? members : [...members, ...clients]
   }
 
   /** [LV6] The nodes that a new cluster still has to meet. */

@@ -62,6 +62,8 @@ export interface VersionReport {
   readonly incarnation?: string
   /** The epoch of the stored shard map. */
   readonly map?: number
+  /** [LV20] */
+  readonly hasOlderClient?: true
 }
 
 /** [LV6] Whether the node has the version of its cluster. A node of 0.7.0 reports `isNew` until it restarts. */

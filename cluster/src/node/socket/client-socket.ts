@@ -47,6 +47,8 @@ const acknowledgeMs = 100
 const controlBytes = 6
 /** A client that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
+/** The handshake of 0.7.0 declares none. */
+const undeclaredClusterVersion = 7
 
 /** Responds to a request whose type starts with `app.`. Rejects with `HttpProblem` if it is invalid. */
 export type ApplicationHandler = (request: unknown, principal: Principal | undefined) => Promise<object>
@@ -56,6 +58,8 @@ export interface SocketNode extends GatewayNode {
   readonly application?: ApplicationHandler | undefined
   readonly rawWriteGuard?: () => RawWriteGuard | undefined
   readonly leaders?: LocalLeaders
+  /** [LV19] Returns why a client that supports no higher cluster version is rejected. */
+  readonly onClientRequest?: (knows: number) => string | undefined
   /** [TK11] Reports a request that lacks a permission. */
   readonly onForbidden?: (upgrade: IncomingMessage, detail: string) => void
 }
@@ -77,6 +81,8 @@ export class ClientSocket {
   /** The session of the last transaction. A client has one. */
   #session = ''
   #scopedSession = ''
+  /** [LV19] The newest cluster version that the client supports. Only `connect` and `synod import` send a handshake. */
+  #knows = Number.POSITIVE_INFINITY
   readonly #principal: Principal | undefined
   /** Unread answers, and the frame that is still arriving. */
   readonly unread = new Flow()
@@ -188,8 +194,18 @@ export class ClientSocket {
   }
 
   #handle(number: number, input: unknown, hasRoom: boolean, context: string | undefined): void {
-    const { application } = this.#door.node
-    if (application !== undefined && isForApplication(input)) {
+    const { application, onClientRequest } = this.#door.node
+    const { type, knows } = (input ?? {}) as { readonly type?: unknown; readonly knows?: unknown }
+    const isHandshake = application !== undefined && type === 'app.hello'
+    if (isHandshake) this.#knows = typeof knows === 'number' ? knows : undeclaredClusterVersion
+    const detail = onClientRequest?.(this.#knows)
+    if (detail !== undefined) {
+      // A client repeats its other requests, until its next handshake fails them with this text.
+      const rejection = isHandshake ? { type: 'denied' } : { type: 'failed', status: 'unavailable' }
+      this.#onApplicationResponse(number, { ...rejection, detail })
+      return
+    }
+    if (application !== undefined && typeof type === 'string' && type.startsWith('app.')) {
       void application(input, this.#principal)
         .catch(error => this.#failure(error))
         .then(response => this.#onApplicationResponse(number, response))
@@ -379,9 +395,4 @@ function bufferFull({ request, wasAnswered }: Read): SocketFailure {
   return wasAnswered && request.type === 'transact'
     ? { ...responseBufferFull, status: 'unknown' }
     : responseBufferFull
-}
-
-function isForApplication(input: unknown): boolean {
-  const type = (input as { readonly type?: unknown } | null | undefined)?.type
-  return typeof type === 'string' && type.startsWith('app.')
 }

@@ -1,7 +1,7 @@
 /** What a client sends on the client socket of a member, besides reads, scans and commits. */
 
 import type { SessionRequest, Shard } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { type NodeId, newestClusterVersion } from '@synod/runtime/protocol'
 import type { CallResponse } from '../../../client/responses.ts'
 import type { Denied } from '../../../client/retry-decision.ts'
 import type { Lineage } from '../../../config/history.ts'
@@ -18,10 +18,13 @@ import type { ResponseChunk, ServerRequest } from './server.ts'
 export type ClientRequest =
   | SessionRequest
   /** The handshake. It is repeated to follow leaders and membership, and to report the client's calls (FC6). */
-  | { readonly type: 'app.hello'; readonly functions?: readonly FunctionCounts[] }
+  | { readonly type: 'app.hello'; readonly knows?: number; readonly functions?: readonly FunctionCounts[] }
   /** A query for the replica on the member `to`. */
   | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: ServerRequest }
   | CallReport
+
+/** [LV19] It declares the newest cluster version that this release supports. */
+export const hello = { type: 'app.hello', knows: newestClusterVersion } as const
 
 /** [FN6] A call that has just ended in the client. The member records it, and responds with `recorded`. */
 export interface CallReport {
