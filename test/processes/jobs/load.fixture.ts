@@ -145,7 +145,7 @@ export class JobLoad {
 
   /** The idempotency key makes a retry return the job that has started, instead of starting a second one. */
   #startInTransaction(type: JobType, args: JobArgs): Promise<Pick<Run, 'key' | 'execution'>> {
-    return this.#app.transact(
+    return this.#app.transaction(
       async tx => {
         const execution = ++this.#executions
         await tx.get(Starts, 'all').add()
