@@ -4,6 +4,7 @@ import { actorIn, keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
 import { isErasureKey, isPurgeNotice } from '../app/model/erasure/marker-format.ts'
 import { onceType } from '../app/model/idempotency/once.ts'
+import { jobsIn } from '../app/model/jobs/chunks.ts'
 import { scheduleType } from '../app/model/jobs/rows.ts'
 import { queueRow, queueType } from '../app/model/queues/queue-actor.ts'
 import { isDeletable } from '../app/model/sagas/journal.ts'
@@ -41,14 +42,19 @@ export function findOmissions(
   const add = (kind: Kind, count = 1): void => {
     if (count > 0) omitted[kind] = (omitted[kind] ?? 0) + count
   }
+  const addRow = (kind: Kind, type: string): void => {
+    add(kind)
+    if ((kind === 'unfinishedWorkflows' || kind === 'unfinishedSagas') && types.size <= maxNamedTypes)
+      types.add(type)
+  }
   for (const { key, value } of rowsIn(copies, hasActors ? [actorKeyspace] : [])) {
     const type = actorIn(key)?.type
     if (type === undefined || !isRow(value)) continue
     const kind = kindOf(key, type, value.state as object)
     if (kind === undefined) add('bufferedSignals', bufferedSignals(value.state as object)?.length ?? 0)
-    else add(kind)
-    if ((kind === 'unfinishedWorkflows' || kind === 'unfinishedSagas') && types.size <= maxNamedTypes)
-      types.add(type)
+    else addRow(kind, type)
+    for (const { start, completion } of jobsIn(key, value))
+      addRow(completion === undefined ? 'unfinishedSagas' : 'completedRuns', start.type)
   }
   add('tokens', copies.begin.tokens?.tokens.length ?? 0)
   return { omitted, warnings: warningsOf(omitted, [...types].sort().fill('…', maxNamedTypes)) }

@@ -60,6 +60,8 @@ export async function erase(
       `the options of erase are ${inspect(options)}: only cancelSagas, a boolean, is supported`,
     )
   }
+  // [JB75] The key of a job is a tenant too, but the rows of its chunk are outside it.
+  await ports.journals.promote({ key: prefix.slice(0, -1) })
   return await new Erasure(ports, prefix, new ErasureMarker(ports, prefix), cancelSagas).run()
 }
 

@@ -11,9 +11,13 @@ import {
 } from '../../node/routes/actor-messages.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
+import { encodeRow } from '../model/actors/row-encoding.ts'
 import type { Caller } from '../model/environment.ts'
-import { seekRows, type TargetPorts, targetsOf } from '../queries/stored-rows.ts'
+import { chunkArgsRow, chunkedJournal, chunkRow, placeOf } from '../model/jobs/chunks.ts'
+import { type TargetPorts, targetsOf } from '../queries/stored-rows.ts'
 import type { TypeCount } from '../replica/indexes.ts'
+import { seekRuns } from './run-search.ts'
 import { isApplicationType, summarize } from './summary.ts'
 
 export async function countTypes(ports: TargetPorts, caller: Caller): Promise<TypeList> {
@@ -35,14 +39,11 @@ export async function countTypes(ports: TargetPorts, caller: Caller): Promise<Ty
 
 export async function listActors(ports: TargetPorts, query: ActorQuery, caller: Caller): Promise<ActorList> {
   const { type } = query
-  const page = await seekRows(ports, query, caller)
+  const page = await seekRuns(ports, query, caller)
   const keys = page.entries.map(({ key }) => key)
   if (keys.length === 0) return { actors: [] }
   // The index has no row versions.
-  const rows = await ports.store.read(
-    keys.map(key => ({ keyspace, key: rowKey(type, key) })),
-    caller,
-  )
+  const rows = await readRows(ports, type, keys, caller)
   const actors = await Promise.all(
     rows.map((row, at) => describe(ports, { type, key: keys[at] as string }, row, caller)),
   )
@@ -71,8 +72,37 @@ export async function readActor(
   const counters = values.flatMap(({ value, version }, at) =>
     version === 0 ? [] : [{ name: names[at] as string, value }],
   )
-  if (own === undefined || (own.version === 0 && counters.length === 0)) return undefined
-  return { ...(await describe(ports, name, own, caller)), counters }
+  const [row] = own?.version === 0 && placeOf(key) ? await readRows(ports, type, [key], caller) : [own]
+  if (row === undefined || (row.version === 0 && counters.length === 0)) return undefined
+  return { ...(await describe(ports, name, row, caller)), counters }
+}
+
+/** [JB72] A job in a chunk appears as the row that it would have, with the version of the head. */
+async function readRows(
+  { store }: TargetPorts,
+  type: string,
+  keys: readonly string[],
+  caller: Caller,
+): Promise<Found[]> {
+  const found = new Map<string, Found>()
+  const reads = Array.from(
+    Map.groupBy(keys, key => placeOf(key)?.chunkKey),
+    async ([chunkKey, own]) => {
+      const shared = chunkKey === undefined ? [] : [chunkRow(chunkKey), chunkArgsRow(chunkKey)]
+      const rows = await store.read(
+        [...own.map(key => rowKey(type, key)), ...shared].map(key => ({ keyspace, key })),
+        caller,
+      )
+      const [head, args] = rows.slice(own.length) as unknown as { value: Row; version: number }[]
+      for (const [at, key] of own.entries()) {
+        const $saga = head && chunkedJournal(type, key, head.value, args?.value)
+        const value = $saga && encodeRow({ state: { $saga } as never })
+        found.set(key, (value ? { ...head, value } : rows[at]) as Found)
+      }
+    },
+  )
+  await Promise.all(reads)
+  return keys.map(key => found.get(key) as Found)
 }
 
 async function describe(

@@ -96,7 +96,7 @@ test('[JB30] a deduplication ID and a schedule continue after their run was dele
     await cluster.until(async () => (await keysOf(app)).filter(key => !before.includes(key)).length === 2)
   }))
 
-test('[JB31, QU18] a job is not deleted while it is leased or running', () =>
+test('[JB31] a job is not deleted while it runs, in its chunk or with a journal', () =>
   withCluster(async cluster => {
     const started = Promise.withResolvers<void>()
     const Job = job({
@@ -111,9 +111,10 @@ test('[JB31, QU18] a job is not deleted while it is leased or running', () =>
     const { app } = cluster
     const run = await app.start(Job, {})
     await started.promise
-    expect(await app.queues.purge(Mail)).toEqual({ deleted: 0, skipped: 1 })
-    expect((await app.wiring.journals.read(run))?.lease).toBeNull()
-    await cluster.sleep(500)
+    expect(await app.queues.purge(Mail)).toEqual({ deleted: 0, skipped: 0 })
+    await expect(app.sagas.delete(Job, run.key)).rejects.toThrow('an attempt may be running')
+    expect(rowsOf(cluster, '/jobs')).toEqual([])
+    await cluster.until(() => rowsOf(cluster, '/jobs').length === 1)
     await expect(app.sagas.delete(Job, run.key)).rejects.toThrow('an attempt may be running')
     await run.cancel()
     await cluster.settles('compensated', run.key)

@@ -14,7 +14,9 @@ import { type EntryName, parseEntryKey } from '../model/collections/format.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import { internalTypes } from '../model/internal-types.ts'
+import { chunkType, jobsIn, journalOf } from '../model/jobs/chunks.ts'
 import type { Saga } from '../model/sagas/definition.ts'
+import type { Journal } from '../model/sagas/journal.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
 import { hasRows } from '../queries/stored-rows.ts'
 import type { SagaControl } from '../sagas/control.ts'
@@ -166,9 +168,10 @@ class Checker {
     const actor = this.#actors.get(type)
     if (actor !== undefined) this.#checkActor(actor, key, row)
     else if (type.includes('#')) return this.#checkEntries(row)
+    else if (type === chunkType) this.#checkChunk(row)
     // The library's metadata starts with a slash, and no actor's key does.
     else if (!row.key.startsWith('/') && !isConstraintKey(row.key) && !internalTypes.includes(type))
-      this.#checkOther(type, key, row)
+      this.#checkOther(type, key, openJournalIn(row.value), row.value)
     return undefined
   }
 
@@ -222,9 +225,13 @@ class Checker {
     return name && actor && this.#entries.checkStored(actor, name, value)
   }
 
-  #checkOther(type: string, key: string, { value }: ScannedRow): void {
+  #checkChunk({ key, value }: ScannedRow): void {
+    for (const job of jobsIn(key, value))
+      if (job.completion === undefined) this.#checkOther(job.start.type, job.key, journalOf(job))
+  }
+
+  #checkOther(type: string, key: string, journal: Journal | undefined, value?: unknown): void {
     const run = this.#runs.get(type)
-    const journal = openJournalIn(value)
     if (run !== undefined && journal !== undefined) {
       this.#count(type, false)
       const problem = run.workflow === undefined ? incompatibility(run, journal) : undefined

@@ -17,12 +17,13 @@ export async function seekRows(
   ports: TargetPorts,
   query: ActorQuery,
   caller: Caller,
+  includesAfter = false,
 ): Promise<ReturnType<typeof mergePages>> {
   const { type, prefix = '', after, limit = pageLimits.default } = query
   checkType(type)
   const targets = await targetsOf(ports, prefix.includes('/') ? rowKey(type, prefix) : '', caller)
   const seek = {
-    from: after !== undefined && after >= prefix ? `${after}\0` : prefix,
+    from: after !== undefined && after >= prefix ? after + (includesAfter ? '' : '\0') : prefix,
     // Members take an upper bound for the end of a prefix with a final slash.
     to: undefined,
     reverse: false,

@@ -173,7 +173,7 @@ export class JournalStore {
   }
 
   /** [JB75] Gives a job its journal, if it is still in a chunk. Jobs that fail or renew together share a commit. */
-  promote({ key }: SagaName): Promise<unknown> {
+  promote({ key }: Pick<SagaName, 'key'>): Promise<unknown> {
     const place = placeOf(key)
     if (place === undefined) return Promise.resolve()
     const { chunkKey, position } = place

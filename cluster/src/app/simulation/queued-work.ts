@@ -1,5 +1,5 @@
 /** Finds the work that waits only for a leader or a poll. It has no timer, but time must not be skipped until it is done (AP44). */
-import { rowKey } from '../model/actors/keys.ts'
+import { chunkedJournal, rowsOfRun } from '../model/jobs/chunks.ts'
 import { limitsOf, queueRow, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { hasOutcome } from '../model/sagas/journal.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
@@ -18,7 +18,8 @@ function latestFeeds(replicas: readonly Replica[]): ChangeFeed[] {
 /** Whether the callers of a run wait only for the delivery of its outcome. */
 export function hasStoredOutcome(replicas: readonly Replica[], type: string, key: string): boolean {
   return latestFeeds(replicas).some(feed => {
-    const journal = currentJournalIn(feed.kept(rowKey(type, key))?.row)
+    const [own, head] = rowsOfRun(type, key).map(row => feed.kept(row)?.row)
+    const journal = currentJournalIn(own) ?? chunkedJournal(type, key, head)
     return journal !== undefined && hasOutcome(journal)
   })
 }

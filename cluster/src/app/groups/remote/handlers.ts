@@ -139,8 +139,14 @@ function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse
 
 function types({ indexes, feed, journals }: Group): QueryResponses['types'] {
   const { items, more } = indexes.counts()
-  const withRuns = new Set(feed.runs?.runCounts(journals.isSagaType).map(({ type }) => type))
-  return { items: items.map(item => (withRuns.has(item.type) ? { ...item, hasRuns: true } : item)), more }
+  const byType = new Map(items.map(item => [item.type, item]))
+  // The jobs in chunks have no rows of their own.
+  for (const [type, lists] of Map.groupBy(feed.runs?.runCounts(journals.isSagaType) ?? [], one => one.type)) {
+    const runs = lists.reduce((total, { count }) => total + count, 0)
+    const rows = byType.get(type)
+    byType.set(type, { ...rows, type, count: Math.max(runs, rows?.count ?? 0), hasRuns: true })
+  }
+  return { items: [...byType.values()], more }
 }
 
 function snapshot(group: Group, { range, maxBytes }: QueryOf<'snapshot'>): QueryResponses['snapshot'] {

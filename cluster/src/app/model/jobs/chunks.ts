@@ -168,6 +168,13 @@ export function jobIn(chunk: Chunk | undefined, { chunkKey, position }: ChunkPla
   }
 }
 
+/** Empty unless the row is the head of a chunk. */
+export function jobsIn(row: string, value: unknown): ChunkedJob[] {
+  const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(value as Row)]
+  if (chunkKey === undefined || chunk === undefined) return []
+  return chunk.offsets.flatMap((_, position) => jobIn(chunk, { chunkKey, position }) ?? [])
+}
+
 /** Whether the job waits or runs in the chunk. */
 export function isOpenIn(chunk: Chunk | undefined, position: number): boolean {
   if (chunk === undefined) return false
