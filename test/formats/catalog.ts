@@ -46,9 +46,7 @@ import type { StoredCursors } from '../../cluster/src/app/model/values/pages.ts'
 import type { HistoryEntry, StreamEntry } from '../../cluster/src/app/model/workflows/state.ts'
 import type { readEntries } from '../../cluster/src/app/queries/entries.ts'
 import type { counterIndex, keyIndex } from '../../cluster/src/app/replica/index-definitions.ts'
-import type { journalIndex } from '../../cluster/src/app/replica/journal-index.ts'
-import type { recordIndex } from '../../cluster/src/app/replica/record-index.ts'
-import type { runIndex } from '../../cluster/src/app/replica/run-index.ts'
+import type { runIndex } from '../../cluster/src/app/replica/run-entries.ts'
 import type { scheduleIndex } from '../../cluster/src/app/replica/schedule-index.ts'
 import type { timerIndexes } from '../../cluster/src/app/replica/timer-index.ts'
 import type { FlatJournal } from '../../cluster/src/app/upgrade/flat-journal.ts'
@@ -194,11 +192,9 @@ export interface LiteralCode {
 export interface NamingCode {
   'http idempotency': typeof recordedIdempotency
   'index of counters': typeof counterIndex
-  'index of idempotency records': typeof recordIndex
   'index of keys': typeof keyIndex
   'index of placements': typeof placementIndexes
   'index of runs': typeof runIndex
-  'index of sagas': typeof journalIndex
   'index of schedules': typeof scheduleIndex
   'index of sizes': typeof sizeIndex
   'index of timers': typeof timerIndexes

@@ -9,7 +9,7 @@ import {
   type IdempotencyLimits,
   type RecordSettings,
 } from '../model/idempotency/records.ts'
-import type { Pool } from '../replica/record-index.ts'
+import type { Pool } from '../replica/run-entries.ts'
 
 export interface RetentionPorts {
   readonly groups: Groups

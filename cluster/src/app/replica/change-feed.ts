@@ -21,7 +21,8 @@ import { clockJumpsIn } from '../model/schedules/clock-jumps.ts'
 import type { LogPosition } from './cursor.ts'
 import { IndexDefinitions } from './index-definitions.ts'
 import { type ChangeHolder, RetainedChanges } from './retained-changes.ts'
-import { RunIndex, runIndex } from './run-index.ts'
+import { runIndex } from './run-entries.ts'
+import { RunIndex } from './run-index.ts'
 
 export interface RowChange extends Change {
   /** [SN8] The row before the commit, or null if there was none. Absent unless it was requested, and is still known. */

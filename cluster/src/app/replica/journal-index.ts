@@ -1,13 +1,11 @@
 /** The unfinished sagas in this process's replica of a group, and notifications of their changes. */
 
-import type { IndexDefinition, IndexReader } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { decodeRow } from '../model/actors/row-encoding.ts'
 import { onceType } from '../model/idempotency/records.ts'
-import { rowIndex } from '../model/indexes/row-index.ts'
-import { chunkedJournal, chunkIn, chunkKeyIn, chunkRow, placeOf } from '../model/jobs/chunks.ts'
-import { awaitsReporter, isTerminal, outstanding, type SagaState, sagaState } from '../model/sagas/journal.ts'
+import { chunkedJournal, chunkRow, placeOf } from '../model/jobs/chunks.ts'
+import { hasParkedStep, type SagaState } from '../model/sagas/journal.ts'
 import {
   decodeJournal,
   isJournalState,
@@ -15,10 +13,9 @@ import {
   timerNames,
 } from '../model/sagas/journal-format.ts'
 import { type RunPhase, runPhase } from '../model/sagas/phase.ts'
-import { stalledMs, stalledSinceMs, waitingFor } from '../model/sagas/status.ts'
+import { stalledMs, waitingFor } from '../model/sagas/status.ts'
 import type { ChangeFeed } from './change-feed.ts'
-import { chunkEntry, chunkKeyOfEntry, jobRows, listsOf } from './chunk-lists.ts'
-import { sortable, sortableLength } from './timer-index.ts'
+import type { RunCount } from './run-index.ts'
 
 export interface OpenSaga {
   readonly type: string
@@ -37,42 +34,7 @@ export type JournalListener = (journal: StoredJournal | undefined) => void
 
 type ChunkListener = (head: Row | undefined) => void
 
-/** The unfinished sagas of one type in one state. */
-export interface SagaClass {
-  readonly type: string
-  readonly state: SagaState
-  readonly count: number
-}
-
 const stuckAfterMs = 60_000
-/** Counting stuck sagas reads at most twice this many index entries of a class. */
-const maxCountedEntries = 5_000
-
-/** [SG30] Positions are `type/state/`, the time of the last progress, and the row. */
-export const journalIndex: IndexDefinition = rowIndex({
-  name: 'sagas',
-  version: 3,
-  isForBackgroundWork: true,
-  entries(row, kept) {
-    const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(kept)]
-    if (chunkKey !== undefined && chunk !== undefined) {
-      // A job leaves its chunk before it can be stuck.
-      const suffix = sortable(Number.POSITIVE_INFINITY) + chunkEntry(chunkKey)
-      const open = listsOf(chunk).filter(({ state }) => state !== 'completed')
-      const tally = open.map(
-        ({ state, positions }) => [`${chunk.start.type}/${state}`, positions.length] as const,
-      )
-      return { positions: [...new Set(tally.map(([counter]) => `${counter}/${suffix}`))], tally }
-    }
-    const journal = unfinishedIn(row, kept)
-    if (journal === undefined) return undefined
-    const state = listedState(journal)
-    const isPartlyParked = state !== 'parked' && hasParkedStep(journal)
-    const sinceMs = isPartlyParked ? 0 : 1 + stalledSinceMs(journal, kept.timers?.[timerNames.wake])
-    const counter = `${actorIn(row)?.type}/${state}`
-    return { positions: [`${counter}/${sortable(sinceMs)}${row}`], tally: [[counter, 1]] }
-  },
-})
 
 export class JournalIndex {
   readonly #feed: ChangeFeed
@@ -148,14 +110,12 @@ export class JournalIndex {
 
   /** Until then, it has no classes. */
   get isReady(): boolean {
-    return this.#index !== undefined
+    return this.#feed.runs !== undefined
   }
 
-  classes(): SagaClass[] {
-    return Array.from(this.#index?.counters() ?? [], ([counter, count]) => {
-      const [type, state] = counter.split('/') as [string, SagaState]
-      return { type, state, count }
-    }).filter(({ type }) => !this.#isActorType(type))
+  /** [SG30] The unfinished sagas of each type in each state. */
+  classes(): RunCount[] {
+    return this.#feed.runs?.openCounts(this.isSagaType) ?? []
   }
 
   /** All unfinished sagas. `nowMs`: by the clock of the group. */
@@ -164,16 +124,16 @@ export class JournalIndex {
   }
 
   /** The stuck ones first. Reads only the journals that the caller consumes. */
-  *sagasOf({ type, state }: SagaClass, nowMs: number): Generator<OpenSaga> {
-    for (const row of this.#rowsOf(type, state)) {
+  *sagasOf(sagaClass: RunCount, nowMs: number): Generator<OpenSaga> {
+    for (const row of this.#feed.runs?.openRows(sagaClass) ?? []) {
       const kept = this.#feed.kept(row)?.row
-      const journal = this.current(row)
+      const journal = kept === undefined ? this.current(row) : this.decode(row, kept)
       const name = actorIn(row)
       if (journal === undefined || name === undefined) continue
       const stalled = stalledMs(journal, kept?.timers?.[timerNames.wake], nowMs)
       yield {
         ...name,
-        state,
+        state: sagaClass.state,
         phase: runPhase(journal),
         waitingFor: waitingFor(journal) ?? '',
         stalledMs: stalled,
@@ -182,40 +142,8 @@ export class JournalIndex {
     }
   }
 
-  *#rowsOf(type: string, state: SagaState): Generator<string> {
-    const from = `${type}/${state}/`
-    for (const position of this.#index?.scan({ from, to: `${from}~` }) ?? []) {
-      const entry = position.slice(from.length + sortableLength)
-      const chunkKey = chunkKeyOfEntry(entry)
-      if (chunkKey === undefined) yield entry
-      else
-        yield* jobRows(
-          chunkKey,
-          chunkIn(this.#feed.kept(chunkRow(chunkKey))?.row),
-          one => one.state === state,
-        )
-    }
-  }
-
-  /** A lower bound if both the stuck sagas and the others exceed `maxCountedEntries`. */
-  stuckCount({ type, state, count }: SagaClass, nowMs: number): number {
-    if (state === 'parked') return count
-    const prefix = `${type}/${state}/`
-    const boundary = prefix + sortable(1 + Math.max(0, Math.ceil(nowMs - stuckAfterMs)))
-    const stuck = this.#countEntries(prefix, boundary)
-    if (stuck < maxCountedEntries) return stuck
-    const others = this.#countEntries(boundary, `${prefix}~`)
-    return others < maxCountedEntries ? count - others : stuck
-  }
-
-  #countEntries(from: string, to: string): number {
-    let count = 0
-    for (const _ of this.#index?.scan({ from, to }) ?? []) if (++count === maxCountedEntries) break
-    return count
-  }
-
-  get #index(): IndexReader | undefined {
-    return this.#feed.index(journalIndex.name)
+  stuckCount(sagaClass: RunCount, nowMs: number): number {
+    return this.#feed.runs?.stuckCount(sagaClass, nowMs - stuckAfterMs) ?? 0
   }
 }
 
@@ -225,21 +153,4 @@ function addListener<Listener>(all: Map<string, Set<Listener>>, row: string, lis
   return () => {
     if (listeners.delete(listener) && listeners.size === 0) all.delete(row)
   }
-}
-
-function unfinishedIn(row: string, kept: Row): StoredJournal | undefined {
-  if (!isRow(kept) || !isJournalState(kept.state as object) || (actorIn(row)?.type ?? onceType) === onceType)
-    return undefined
-  const journal = decodeJournal(kept.state as object)
-  if (journal === undefined) return undefined
-  return !isTerminal(journal) || (journal.hasOnFailure && awaitsReporter(journal)) ? journal : undefined
-}
-
-/** [SG33] A saga in a final state is listed only while it waits for a process with its `onFailure`. */
-function listedState(journal: StoredJournal): SagaState {
-  return isTerminal(journal) ? 'waiting' : sagaState(journal)
-}
-
-function hasParkedStep(journal: StoredJournal): boolean {
-  return outstanding(journal).some(({ parked }) => parked !== undefined)
 }

@@ -1,24 +1,7 @@
-/**
- * The index by which runs are listed (SG44), dispatched (SG41) and admitted (QU7).
- *
- *   entries                                                        counters
- *   l/<type>/<state>/<time><row>                                   l/<type>/<state>
- *   r/<lane>@<version>/<priority><order><row>                      r/<lane>@<version>
- *   r/<lane>@<version>/r<priority><order><row>                     y/<lane>@<version>/<priority>
- *   q/<queue>/<lane>@<version>/<priority><key>/<order><size><row>  p/<queue>/<lane>@<version>/<priority>
- *   s/<queue>/<lane>@<version>/<priority><key>/<order><size><row>  p/<queue>/<lane>@<version>/<priority>/r
- *   t/<queue>/<lane>@<version>/<priority><key>/<end><order><size><row>
- *   a/<queue>/<order><row>                                         q/<queue>/<status>, k/<queue>/<key>, h/<queue>
- *
- * `a` has the waiting steps, and `k` counts all others. `q` has the first attempts among the waiting steps. Retries are in `s` by
- * arrival, and in `t` by the end of their latest attempt. `y` counts the ready retries, and `h` the retries that hold a slot.
- * A priority and a key together are a _flow_. A chunk has one entry in `a`, and one in `q` for each of its flows (JB77).
- */
-import { type IndexDefinition, type IndexReader, sizeOf } from '@synod/actors'
+/** Reads the index by which runs are listed (SG44), dispatched (SG41) and admitted (QU7). run-entries.ts has its layout. */
+import type { IndexReader } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
-import { isRow, type Row } from '../model/actors/row.ts'
-import { onceType } from '../model/idempotency/records.ts'
-import { rowIndex } from '../model/indexes/row-index.ts'
+import type { Row } from '../model/actors/row.ts'
 import {
   type Chunk,
   chunkIn,
@@ -28,124 +11,19 @@ import {
   queuedAtOf,
   queueKeyOf,
 } from '../model/jobs/chunks.ts'
-import { maxPriority } from '../model/queues/definition.ts'
-import { awaitsGrant, grantLimits } from '../model/queues/grants.ts'
-import { type SagaState, sagaState } from '../model/sagas/journal.ts'
-import { decodeJournal, isJournalState } from '../model/sagas/journal-format.ts'
-import {
-  isReadyForRetry,
-  laneAfterAdmission,
-  laneName,
-  lastAttemptEndMs,
-  type QueuedStep,
-  readinessOf,
-  ticketsOf,
-} from '../model/sagas/lanes.ts'
-import { chunkEntry, chunkKeyOfEntry, jobRows, listsOf } from './chunk-lists.ts'
+import type { SagaState } from '../model/sagas/journal.ts'
+import type { QueuedStep } from '../model/sagas/lanes.ts'
+import { chunkEntry, chunkKeyOfEntry, jobRows } from './chunk-lists.ts'
+import { leasableMark, priorityLength, retryMark, sizeUnit } from './run-entries.ts'
 import { leadingNumber, sortable, sortableLength } from './timer-index.ts'
 
-export const priorityLength = 3
+export { priorityLength, runIndex } from './run-entries.ts'
+
 /** The head of a flow has at most this many steps, from this many entries of each lane. */
 export const maxHeadSteps = 300
 export const maxHeadEntries = 128
-/** The size of a row is one base-36 digit of this unit. */
-const sizeUnit = 64 << 10
-/** In place of the size of a job that may be granted, or of a chunk, which is always small. */
-const leasableMark = '-'
-/** It sorts after all priorities. */
-const retryMark = 'r'
-
-/** Higher priorities sort first. */
-function priorityText(priority = 0): string {
-  return String(maxPriority - priority).padStart(priorityLength, '0')
-}
-
-type Entries = ReturnType<NonNullable<IndexDefinition['entries']>>
-
-function chunkEntries(chunkKey: string, chunk: Chunk): Entries {
-  const { type, step } = chunk.start
-  const queue = step.queue.name
-  const positions = new Set<string>()
-  const tally = new Map<string, number>()
-  const add = (counter: string, amount: number): unknown =>
-    tally.set(counter, (tally.get(counter) ?? 0) + amount)
-  for (const { state, atMs, positions: jobs } of listsOf(chunk)) {
-    positions.add(`l/${type}/${state}/${sortable(atMs)}${chunkEntry(chunkKey)}`)
-    add(`l/${type}/${state}`, jobs.length)
-    if (state !== 'completed') add(`q/${queue}/${state}`, jobs.length)
-    if (state !== 'running') continue
-    if (chunk.queueKeys === undefined) add(`k/${queue}/`, jobs.length)
-    else for (const job of jobs) add(`k/${queue}/${queueKeyOf(chunk, job)}`, 1)
-  }
-  if (chunk.waiting.length > 0) {
-    const row = chunkRow(chunkKey)
-    const line = `${queue}/${laneName(type, 'execute', step)}@0/${priorityText(step.queue.priority)}`
-    positions.add(`a/${queue}/${sortable(chunk.queuedAt)}${row}`)
-    add(`p/${line}`, chunk.waiting.length)
-    for (const [key, [first = 0]] of Map.groupBy(chunk.waiting, job => queueKeyOf(chunk, job)))
-      positions.add(`q/${line}${key}/${sortable(queuedAtOf(chunk, first))}${leasableMark}${row}`)
-  }
-  return { positions: [...positions], tally: [...tally] }
-}
-
-function entriesOf(row: string, stored: Row): Entries {
-  const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(stored)]
-  if (chunkKey !== undefined && chunk !== undefined) return chunkEntries(chunkKey, chunk)
-  if (!isRow(stored) || !isJournalState(stored.state as object)) return undefined
-  const type = actorIn(row)?.type ?? onceType
-  const journal = type === onceType ? undefined : decodeJournal(stored.state as object)
-  if (journal === undefined) return undefined
-  const listed = `l/${type}/${sagaState(journal)}`
-  const positions = [`${listed}/${sortable(journal.endedAtMs ?? journal.startedAtMs ?? 0)}${row}`]
-  const counters = [listed]
-  const ready = readinessOf(type, journal)
-  const tickets = ticketsOf(journal)
-  if (ready !== undefined) {
-    const lane = `r/${ready.lane}@${ready.version}`
-    const admitted = tickets.find(({ status }) => status === 'admitted')
-    const priority = priorityText(admitted?.ticket.priority ?? journal.priority)
-    // An admitted step has had its turn in its queue.
-    const isRetry = admitted === undefined && journal.attempt > 0 && isReadyForRetry(journal)
-    positions.push(`${lane}/${isRetry ? retryMark : ''}${priority}${sortable(journal.readyAt ?? 0)}${row}`)
-    counters.push(lane)
-    if (isRetry) counters.push(`y/${ready.lane}@${ready.version}/${priority}`)
-  }
-  let size: string | undefined
-  for (const { step, ticket, status } of tickets) {
-    const [queue, priority, order] = [
-      ticket.name,
-      priorityText(ticket.priority),
-      sortable(step.queuedAt ?? 0),
-    ]
-    const endMs = lastAttemptEndMs(journal, step)
-    counters.push(`q/${queue}/${status}`)
-    if (status !== 'waiting') {
-      counters.push(`k/${queue}/${ticket.key}`)
-      if (status !== 'paused' && endMs !== undefined) counters.push(`h/${queue}`)
-      continue
-    }
-    size ??= sizeMark(sizeOf(stored.state), awaitsGrant(journal))
-    const line = `${queue}/${laneAfterAdmission(type, journal, step)}/${priority}`
-    const [flow, entry] = [`${line}${ticket.key}`, `${order}${size}${row}`]
-    positions.push(`a/${queue}/${order}${row}`)
-    if (endMs === undefined) positions.push(`q/${flow}/${entry}`)
-    else positions.push(`s/${flow}/${entry}`, `t/${flow}/${sortable(endMs)}${entry}`)
-    counters.push(endMs === undefined ? `p/${line}` : `p/${line}/${retryMark}`)
-  }
-  return { positions, tally: counters.map(counter => [counter, 1]) }
-}
-
-function sizeMark(bytes: number, isGrantable: boolean): string {
-  if (isGrantable && bytes <= grantLimits.jobBytes) return leasableMark
-  return Math.min(35, Math.round(bytes / sizeUnit)).toString(36)
-}
-
-export const runIndex: IndexDefinition = rowIndex({
-  name: 'runs',
-  version: 4,
-  isForBackgroundWork: true,
-  entries: entriesOf,
-})
+/** Counting stuck runs reads at most twice this many entries of a list. */
+const maxCountedEntries = 5_000
 
 export interface RunFilter {
   readonly type?: string | undefined
@@ -246,11 +124,9 @@ export class RunIndex {
   ): string[] {
     const end = untilMs !== undefined && sortable(untilMs) < before ? sortable(untilMs) : before
     const positions: string[] = []
-    for (const [counter] of this.#index.counters(type === undefined ? 'l/' : `l/${type}/`)) {
-      const [, ownType = '', ownState] = counter.split('/')
-      if ((state ?? ownState) !== ownState || !isSagaType(ownType)) continue
-      if (isOpen && (ownState === 'completed' || ownState === 'compensated')) continue
-      positions.push(...this.#listed(counter, ownState, sortable(sinceMs), end, limit))
+    for (const one of this.runCounts(isSagaType, type)) {
+      if ((state ?? one.state) !== one.state || (isOpen && isFinal(one.state))) continue
+      positions.push(...this.#listed(`l/${one.type}/${one.state}`, one.state, sortable(sinceMs), end, limit))
     }
     return positions.sort().reverse().slice(0, limit)
   }
@@ -282,11 +158,52 @@ export class RunIndex {
     return chunkIn(this.#read(row))
   }
 
-  runCounts(isSagaType: (type: string) => boolean): RunCount[] {
-    return Array.from(this.#index.counters('l/'), ([counter, count]) => {
-      const [, type = '', state] = counter.split('/')
-      return { type, state: state as SagaState, count }
-    }).filter(({ type }) => isSagaType(type))
+  runCounts(isSagaType: (type: string) => boolean, type?: string): RunCount[] {
+    return this.#sum(type === undefined ? ['l/', 'o/'] : [`l/${type}/`, `o/${type}/`], isSagaType)
+  }
+
+  /** [SG33] Of the unfinished runs. One in a final state counts as waiting until a process with its `onFailure` has reported it. */
+  openCounts(isSagaType: (type: string) => boolean): RunCount[] {
+    return this.#sum(['l/', 'o/', 'd/'], isSagaType).filter(({ state }) => !isFinal(state))
+  }
+
+  /** By type, and then by state. */
+  #sum(prefixes: readonly string[], isSagaType: (type: string) => boolean): RunCount[] {
+    const counts = new Map<string, RunCount>()
+    for (const [counter, count] of prefixes.flatMap(prefix => [...this.#index.counters(prefix)])) {
+      const [, type = '', state = 'waiting'] = counter.split('/') as [string, string?, SagaState?]
+      const list = `${type}/${state}`
+      if (isSagaType(type)) counts.set(list, { type, state, count: count + (counts.get(list)?.count ?? 0) })
+    }
+    return [...counts.keys()].sort().map(list => counts.get(list) as RunCount)
+  }
+
+  /** The runs of one of the `openCounts`, those without progress for the longest time first. */
+  *openRows({ type, state }: RunCount): Generator<string> {
+    const listed = new Set<string>()
+    for (const position of this.#scan(`o/${type}/${state}/`, Number.POSITIVE_INFINITY)) {
+      const row = position.slice(sortableLength)
+      listed.add(row)
+      yield row
+    }
+    if (state === 'waiting') yield* this.#scan(`d/${type}/`, Number.POSITIVE_INFINITY)
+    for (const position of this.#scan(`l/${type}/${state}/`, Number.POSITIVE_INFINITY)) {
+      const entry = position.slice(sortableLength)
+      const chunkKey = chunkKeyOfEntry(entry)
+      if (chunkKey !== undefined)
+        yield* jobRows(chunkKey, this.#chunkAt(chunkRow(chunkKey)), one => one.state === state)
+      else if (!listed.has(entry)) yield entry
+    }
+  }
+
+  /** Those with a parked step, or without progress since `beforeMs`. A lower bound if both they and the others are many. */
+  stuckCount({ type, state, count }: RunCount, beforeMs: number): number {
+    if (state === 'parked') return count
+    const [list, boundary] = [`o/${type}/${state}`, sortable(1 + Math.max(0, Math.ceil(beforeMs)))]
+    const stuck = [...this.#scan(`${list}/`, maxCountedEntries, '', boundary)].length
+    if (stuck < maxCountedEntries) return stuck
+    const others = [...this.#scan(`${list}/`, maxCountedEntries, boundary)].length
+    return others < maxCountedEntries ? this.#index.count(list) - others : stuck
   }
 
   lanes(): ReadyLane[] {
@@ -481,6 +398,10 @@ export class RunIndex {
       if (--left <= 0) return
     }
   }
+}
+
+function isFinal(state: SagaState): boolean {
+  return state === 'completed' || state === 'compensated'
 }
 
 /** The first position after all steps of a flow. */

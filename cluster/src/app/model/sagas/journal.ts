@@ -326,6 +326,10 @@ export function hasIncident({ failure, steps }: Journal): boolean {
   return failure !== null || steps.some(({ parked }) => parked !== undefined)
 }
 
+export function hasParkedStep(journal: Journal): boolean {
+  return outstanding(journal).some(({ parked }) => parked !== undefined)
+}
+
 /** [SG33] Only a deferred report is left, and no worker is delivering it. */
 export function awaitsReporter(journal: Journal): boolean {
   const { isReportDeferred, isDue, reportAttemptsLeft } = journal

@@ -1,0 +1,223 @@
+/**
+ * What a row adds to the index of runs, which also has the records of `once`. It is the only index that examines a journal.
+ *
+ *   entries                                                        counters
+ * Lists (SG30, SG44), read by run-index.ts and journal-index.ts:
+ *   l/<type>/<state>/<time><row>                                   l/<type>/<state>
+ *   o/<type>/<state>/<progress><row>                               o/<type>/<state>
+ *   d/<type>/<row>                                                 d/<type>
+ * Dispatch (SG41) and admission (QU7), read by run-index.ts:
+ *   r/<lane>@<version>/<priority><order><row>                      r/<lane>@<version>
+ *   r/<lane>@<version>/r<priority><order><row>                     y/<lane>@<version>/<priority>
+ *   q/<queue>/<lane>@<version>/<priority><key>/<order><size><row>  p/<queue>/<lane>@<version>/<priority>
+ *   s/<queue>/<lane>@<version>/<priority><key>/<order><size><row>  p/<queue>/<lane>@<version>/<priority>/r
+ *   t/<queue>/<lane>@<version>/<priority><key>/<end><order><size><row>
+ *   a/<queue>/<order><row>                                         q/<queue>/<status>, k/<queue>/<key>, h/<queue>
+ * Retention (IK3, IK4, IK6, IK7), read by record-index.ts:
+ *   <pool>/<order><row>                                            the bytes of the pool, keys
+ *   f/<type>/<end><row>                                            f/<type>
+ *
+ * `l` has all runs. `o` has those that can become stuck, which the counter `l` omits. `d` has the deferred reports (SG33), and
+ * `f` the unhandled failures.
+ * `a` has the waiting steps, and `k` counts all others. `q` has the first attempts among the waiting steps. Retries are in `s` by
+ * arrival, and in `t` by the end of their latest attempt. `y` counts the ready retries, and `h` the retries that hold a slot.
+ * A priority and a key together are a _flow_. A chunk has one entry in `a`, and one in `q` for each of its flows (JB77).
+ */
+import { type IndexDefinition, sizeOf } from '@synod/actors'
+import { actorIn } from '../model/actors/keys.ts'
+import { isRow, type Row } from '../model/actors/row.ts'
+import { decodeOnce, onceType } from '../model/idempotency/once.ts'
+import { rowIndex } from '../model/indexes/row-index.ts'
+import { isSettled } from '../model/jobs/chunk-transitions.ts'
+import { type Chunk, chunkIn, chunkKeyIn, chunkRow, queuedAtOf, queueKeyOf } from '../model/jobs/chunks.ts'
+import { maxPriority } from '../model/queues/definition.ts'
+import { awaitsGrant, grantLimits } from '../model/queues/grants.ts'
+import { awaitsReporter, hasParkedStep, isFinished, sagaState } from '../model/sagas/journal.ts'
+import {
+  decodeJournal,
+  isJournalState,
+  type StoredJournal,
+  timerNames,
+} from '../model/sagas/journal-format.ts'
+import {
+  isReadyForRetry,
+  laneAfterAdmission,
+  laneName,
+  lastAttemptEndMs,
+  readinessOf,
+  ticketsOf,
+} from '../model/sagas/lanes.ts'
+import { payloadBytes } from '../model/sagas/results.ts'
+import { expiresWhole, isUnhandledFailure, periodOfRun } from '../model/sagas/retention.ts'
+import { stalledSinceMs } from '../model/sagas/status.ts'
+import { chunkEntry, listsOf } from './chunk-lists.ts'
+import { sortable } from './timer-index.ts'
+
+/** The records of a pool share a limit in bytes, above which the first of them expire early. */
+export type Pool = 'results' | 'failures'
+
+interface Entries {
+  readonly positions: string[]
+  readonly tally: (readonly [counter: string, amount: number])[]
+}
+
+export const byteCounters: Readonly<Record<Pool, string>> = { results: 'bytes', failures: 'failedBytes' }
+export const priorityLength = 3
+/** The size of a row is one base-36 digit of this unit. */
+export const sizeUnit = 64 << 10
+/** In place of the size of a job that may be granted, or of a chunk, which is always small. */
+export const leasableMark = '-'
+/** It sorts after all priorities. */
+export const retryMark = 'r'
+const maxSmallResultBytes = 1_024
+
+export const runIndex: IndexDefinition = rowIndex({
+  name: 'runs',
+  version: 5,
+  isForBackgroundWork: true,
+  entries: entriesOf,
+})
+
+export function entriesOf(row: string, stored: Row | undefined): Entries | undefined {
+  if (!isRow(stored)) return undefined
+  const [state, type] = [stored.state as object, actorIn(row)?.type]
+  const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(stored)]
+  if (chunkKey !== undefined && chunk !== undefined) {
+    const entries = chunkEntries(chunkKey, chunk)
+    if (isSettled(chunk) && chunk.start.retention?.completedMs === undefined)
+      addResult(entries, row, stored, sizeOf(state) + chunk.argsLength, 0)
+    return entries
+  }
+  if (type === undefined || (type === onceType ? stored.timers === undefined : !isJournalState(state)))
+    return undefined
+  // A row with early signals has no journal.
+  const journal = type === onceType ? undefined : decodeJournal(state)
+  const entries: Entries = { positions: [], tally: journal?.hasGeneratedKey ? [] : [['keys', 1]] }
+  if (type === onceType) addResult(entries, row, stored, sizeOf(decodeOnce(state)?.result ?? null))
+  if (journal === undefined) return entries
+  addLists(entries, type, row, stored, journal)
+  addWork(entries, type, row, stored, journal)
+  if (isFinished(journal)) addPayload(entries, row, stored, journal)
+  return entries
+}
+
+/** Adds an entry to a list, and counts it there. */
+function addTo({ positions, tally }: Entries, list: string, position: string): void {
+  positions.push(`${list}/${position}`)
+  tally.push([list, 1])
+}
+
+function addLists(entries: Entries, type: string, row: string, stored: Row, journal: StoredJournal): void {
+  const state = sagaState(journal)
+  const isPartlyParked = state !== 'parked' && hasParkedStep(journal)
+  const sinceMs = isPartlyParked ? 0 : 1 + stalledSinceMs(journal, stored.timers?.[timerNames.wake])
+  const [list, position] = [
+    `l/${type}/${state}`,
+    sortable(journal.endedAtMs ?? journal.startedAtMs ?? 0) + row,
+  ]
+  if (Number.isFinite(sinceMs)) {
+    entries.positions.push(`${list}/${position}`)
+    addTo(entries, `o/${type}/${state}`, sortable(sinceMs) + row)
+  } else addTo(entries, list, position)
+  if (journal.hasOnFailure && awaitsReporter(journal)) addTo(entries, `d/${type}`, row)
+  if (isUnhandledFailure(journal)) addTo(entries, `f/${type}`, sortable(journal.endedAtMs ?? 0) + row)
+}
+
+function addWork(entries: Entries, type: string, row: string, stored: Row, journal: StoredJournal): void {
+  const { positions, tally } = entries
+  const ready = readinessOf(type, journal)
+  const tickets = ticketsOf(journal)
+  if (ready !== undefined) {
+    const lane = `${ready.lane}@${ready.version}`
+    const admitted = tickets.find(({ status }) => status === 'admitted')
+    const priority = priorityText(admitted?.ticket.priority ?? journal.priority)
+    // An admitted step has had its turn in its queue.
+    const isRetry = admitted === undefined && journal.attempt > 0 && isReadyForRetry(journal)
+    addTo(
+      entries,
+      `r/${lane}`,
+      `${isRetry ? retryMark : ''}${priority}${sortable(journal.readyAt ?? 0)}${row}`,
+    )
+    if (isRetry) tally.push([`y/${lane}/${priority}`, 1])
+  }
+  let size: string | undefined
+  for (const { step, ticket, status } of tickets) {
+    const [queue, endMs] = [ticket.name, lastAttemptEndMs(journal, step)]
+    tally.push([`q/${queue}/${status}`, 1])
+    if (status !== 'waiting') {
+      tally.push([`k/${queue}/${ticket.key}`, 1])
+      if (status !== 'paused' && endMs !== undefined) tally.push([`h/${queue}`, 1])
+      continue
+    }
+    size ??= sizeMark(sizeOf(stored.state), awaitsGrant(journal))
+    const order = sortable(step.queuedAt ?? 0)
+    const line = `${queue}/${laneAfterAdmission(type, journal, step)}/${priorityText(ticket.priority)}`
+    const [flow, entry] = [`${line}${ticket.key}`, `${order}${size}${row}`]
+    positions.push(`a/${queue}/${order}${row}`)
+    if (endMs === undefined) positions.push(`q/${flow}/${entry}`)
+    else positions.push(`s/${flow}/${entry}`, `t/${flow}/${sortable(endMs)}${entry}`)
+    tally.push([endMs === undefined ? `p/${line}` : `p/${line}/${retryMark}`, 1])
+  }
+}
+
+/** For a finished run. Failed runs are ordered by their end. */
+function addPayload(entries: Entries, row: string, stored: Row, journal: StoredJournal): void {
+  const { failure, workflow, endedAtMs = 0 } = journal
+  const historyBytes = (workflow?.bytes ?? 0) + (workflow?.stream?.bytes ?? 0)
+  if (expiresWhole(journal)) addResult(entries, row, stored, sizeOf(stored.state) + historyBytes, 0)
+  else if (failure === null) addResult(entries, row, stored, payloadBytes(journal) + historyBytes)
+  else if (periodOfRun(journal) === 'failedRun') {
+    const bytes = sizeOf(stored.state) + (workflow?.movedArgs?.heapBytes ?? 0) + historyBytes
+    entries.positions.push(`failures/${sortable(endedAtMs)}${row}`)
+    entries.tally.push([byteCounters.failures, bytes])
+  }
+}
+
+/** Results are ordered by their expiry. */
+function addResult(
+  entries: Entries,
+  row: string,
+  { timers }: Row,
+  bytes: number,
+  maxKeptBytes = maxSmallResultBytes,
+): void {
+  if (bytes <= maxKeptBytes) return
+  entries.positions.push(`results/${sortable(timers?.[timerNames.expire] ?? 0)}${row}`)
+  entries.tally.push([byteCounters.results, bytes])
+}
+
+function chunkEntries(chunkKey: string, chunk: Chunk): Entries {
+  const { type, step } = chunk.start
+  const queue = step.queue.name
+  const positions = new Set<string>()
+  const tally = new Map<string, number>()
+  const add = (counter: string, amount: number): unknown =>
+    tally.set(counter, (tally.get(counter) ?? 0) + amount)
+  for (const { state, atMs, positions: jobs } of listsOf(chunk)) {
+    positions.add(`l/${type}/${state}/${sortable(atMs)}${chunkEntry(chunkKey)}`)
+    add(`l/${type}/${state}`, jobs.length)
+    if (state !== 'completed') add(`q/${queue}/${state}`, jobs.length)
+    if (state !== 'running') continue
+    if (chunk.queueKeys === undefined) add(`k/${queue}/`, jobs.length)
+    else for (const job of jobs) add(`k/${queue}/${queueKeyOf(chunk, job)}`, 1)
+  }
+  if (chunk.waiting.length > 0) {
+    const row = chunkRow(chunkKey)
+    const line = `${queue}/${laneName(type, 'execute', step)}@0/${priorityText(step.queue.priority)}`
+    positions.add(`a/${queue}/${sortable(chunk.queuedAt)}${row}`)
+    add(`p/${line}`, chunk.waiting.length)
+    for (const [key, [first = 0]] of Map.groupBy(chunk.waiting, job => queueKeyOf(chunk, job)))
+      positions.add(`q/${line}${key}/${sortable(queuedAtOf(chunk, first))}${leasableMark}${row}`)
+  }
+  return { positions: [...positions], tally: [...tally] }
+}
+
+/** Higher priorities sort first. */
+function priorityText(priority = 0): string {
+  return String(maxPriority - priority).padStart(priorityLength, '0')
+}
+
+function sizeMark(bytes: number, isGrantable: boolean): string {
+  if (isGrantable && bytes <= grantLimits.jobBytes) return leasableMark
+  return Math.min(35, Math.round(bytes / sizeUnit)).toString(36)
+}
