@@ -88,7 +88,8 @@ export function chunkActor(settings: RecordSettings): ChunkActor {
         const { completed = [], leased = [], promoted = [], deleted = [] } = change
         if (chunk === undefined)
           return completed.length + leased.length > 0 ? undefined : { promoted: [], deleted: [], removed: [] }
-        const next = nextLeaseToEnd(chunk)
+        // A timer that has fired is gone, even if this change completes all jobs of its lease.
+        const [next, hasFired] = [nextLeaseToEnd(chunk), chunk.leases.some(({ isExpired }) => isExpired)]
         if (!apply(chunk, change, context)) return undefined
         if (change.expires) onExpire(chunk)
         const lost = chunk.leases.flatMap(({ isExpired, positions }) => (isExpired ? positions : []))
@@ -104,7 +105,7 @@ export function chunkActor(settings: RecordSettings): ChunkActor {
         const removed = [...moved, ...dropped, ...(chunk.expired ?? [])]
         if (removed.length > 0) onRemove(chunk, removed)
         delete chunk.expired
-        if (lost.length > 0 || nextLeaseToEnd(chunk)?.owner !== next?.owner) setLeaseTimer(chunk, context)
+        if (hasFired || nextLeaseToEnd(chunk)?.owner !== next?.owner) setLeaseTimer(chunk, context)
         if (isSettled(chunk) && chunk.completions.length === 0) context.deleteActor()
         return { promoted: jobs, deleted: dropped, removed }
       },
