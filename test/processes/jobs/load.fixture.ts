@@ -145,14 +145,11 @@ export class JobLoad {
 
   /** The idempotency key makes a retry return the job that has started, instead of starting a second one. */
   #startInTransaction(type: JobType, args: JobArgs): Promise<Pick<Run, 'key' | 'execution'>> {
-    return this.#app.transaction(
-      async tx => {
-        const execution = ++this.#executions
-        await tx.get(Starts, 'all').add()
-        return { key: await tx.start(definitions[type], { ...args, execution }), execution }
-      },
-      { idempotencyKey: args.id },
-    )
+    return this.#app.once(args.id, async tx => {
+      const execution = ++this.#executions
+      await tx.get(Starts, 'all').add()
+      return { key: await tx.start(definitions[type], { ...args, execution }), execution }
+    })
   }
 }
 
