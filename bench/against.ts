@@ -24,7 +24,9 @@ export async function benchAgainst(
   { seconds, warmUp = warmUpSeconds, callers = callerCounts, progress }: BenchOptions,
 ): Promise<BenchReport> {
   if (!comparable.has(name))
-    throw new Error(`only service, size, ${[...comparable].join(', ')} can be measured with --against`)
+    throw new Error(
+      `only service, size, table, workflows, ${[...comparable].join(', ')} can be measured with --against`,
+    )
   progress(`building ${commit}`)
   const released = await checkOut(commit)
   atExit(() => removeFolder(released))

@@ -31,7 +31,13 @@ import { hotRows, tableWorkloads } from './table/workloads.ts'
 import { benchTell } from './tell.ts'
 import { benchTraceExport } from './trace-export.ts'
 import { benchTracing } from './tracing.ts'
-import { benchWorkflows, workflowDefaults, workflowParts } from './workflows/workflows.ts'
+import {
+  benchWorkflows,
+  workflowDefaults,
+  workflowParts,
+  workflowSystems,
+  workflowWorkloads,
+} from './workflows/workflows.ts'
 
 interface Bench {
   readonly run: (options: BenchOptions) => Promise<BenchReport>
@@ -61,7 +67,13 @@ const benches: Readonly<Record<string, Bench>> = {
     workloads: Object.keys(tableWorkloads),
     systems: tableSystems,
   },
-  workflows: { run: benchWorkflows, seconds: workflowDefaults.seconds, parts: workflowParts },
+  workflows: {
+    run: benchWorkflows,
+    seconds: workflowDefaults.seconds,
+    parts: workflowParts,
+    workloads: workflowWorkloads,
+    systems: workflowSystems,
+  },
   live: { run: benchLive, seconds: liveDefaults.seconds, parts: liveParts },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
@@ -140,7 +152,7 @@ async function bench(name: string, flags: Flags, command: Command): Promise<void
   const reports: BenchReport[] = []
   for (const one of name === 'all' && flags.against === undefined ? Object.keys(benches) : [name]) {
     const found =
-      flags.against === undefined || ['service', 'size', 'table'].includes(one)
+      flags.against === undefined || ['service', 'size', 'table', 'workflows'].includes(one)
         ? benches[one]
         : againstReleased(flags.against, one)
     if (found === undefined) continue
@@ -205,13 +217,13 @@ await new Command('bench')
   .option('--waiting <n>', `workflows: jobs in the backlog (default ${workflowDefaults.waiting})`, actorCount)
   .option('--steps <n>', `workflows: steps of the long run (default ${workflowDefaults.steps})`, stepCount)
   .addOption(
-    listOption('--workloads <list>', 'service, table: run only some of', [
-      ...new Set([...serviceWorkloads, ...Object.keys(tableWorkloads)]),
+    listOption('--workloads <list>', 'service, table, workflows: run only some of', [
+      ...new Set([...serviceWorkloads, ...Object.keys(tableWorkloads), ...workflowWorkloads]),
     ]),
   )
   .addOption(
-    listOption('--systems <list>', 'service, table: run Synod and only some of', [
-      ...new Set([...systemNames, ...tableSystems]),
+    listOption('--systems <list>', 'service, table, workflows: run Synod and only some of', [
+      ...new Set([...systemNames, ...tableSystems, ...workflowSystems]),
     ]),
   )
   .option(
@@ -234,7 +246,7 @@ await new Command('bench')
     '--profile <folder>',
     "service, workflows, live: write CPU profiles of Synod's processes, from an extra round",
   )
-  .option('--against <commit>', 'put, checkout, service, table, size: compare with another commit')
+  .option('--against <commit>', 'put, checkout, service, table, size, workflows: compare with another commit')
   .option('--json', 'print one JSON object instead of tables')
   .option('--check', 'exit with 1 if a floor or a goal is missed')
   .action(bench)

@@ -29,7 +29,7 @@ export interface BenchOptions {
   /** The jobs in the backlog of the workflows benchmark, and the steps of its long run. */
   readonly waiting?: number
   readonly steps?: number
-  /** The workloads and systems of the service and table benchmarks. Default: all. */
+  /** The workloads and systems of the service, table and workflows benchmarks. Default: all. */
   readonly workloads?: readonly string[]
   readonly systems?: readonly string[]
   /** Added to each fsync of all systems in the service benchmark. */

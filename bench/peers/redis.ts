@@ -1,4 +1,4 @@
-/** Redis with one replica on the same machine. Both sync each write, but the primary does not wait for the replica. */
+/** Redis and its replicas on the same machine. All sync each write, but only `WAITAOF` waits for a replica. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,9 +8,7 @@ import { owned, scratchFolder } from '../harness/cleanup.ts'
 import { freePorts } from '../harness/ports.ts'
 import { waitFor } from '../harness/wait.ts'
 
-export const missingRedis = 'Redis was not measured: install it with apt-get install redis-server'
-
-export interface RedisPair {
+export interface RedisServers {
   readonly name: string
   /** The path of the primary's Unix socket. */
   readonly url: string
@@ -23,11 +21,20 @@ function outputOf(program: string, ...args: string[]): string {
 }
 
 /** Returns undefined if Redis is not installed. */
-export function redisVersion(): string | undefined {
+function redisVersion(): string | undefined {
   return /v=(\S+)/.exec(outputOf('redis-server', '--version'))?.[1]
 }
 
-export async function startRedis(): Promise<RedisPair> {
+/** Explains what to install, unless Redis can run on `count` servers. */
+export function missingRedis(count: number): string | undefined {
+  const version = redisVersion()
+  if (version === undefined) return 'Redis was not measured: install it with apt-get install redis-server'
+  if (count === 1 || version.localeCompare('7.2', 'en', { numeric: true }) >= 0) return undefined
+  return `Redis was not measured with replicas: WAITAOF needs 7.2, but the redis-server on the PATH is ${version}`
+}
+
+/** `count` includes the primary. */
+export async function startRedis(count: number): Promise<RedisServers> {
   const folder = scratchFolder('redis')
   const port = await freePorts(1)
   const url = join(folder, 'primary.sock')
@@ -41,15 +48,16 @@ export async function startRedis(): Promise<RedisPair> {
   }
   const servers = [
     start('primary', `port ${port}`, 'repl-diskless-sync-delay 0'),
-    start('replica', 'port 0', `replicaof 127.0.0.1 ${port}`),
+    ...Array.from({ length: count - 1 }, (_, at) =>
+      start(`replica${at}`, 'port 0', `replicaof 127.0.0.1 ${port}`),
+    ),
   ]
-  await waitFor(
-    'Redis with a replica',
-    30_000,
-    async () => outputOf('redis-cli', '-s', url, 'info', 'replication').includes('state=online') || undefined,
-  )
+  await waitFor('Redis and its replicas', 30_000, async () => {
+    const info = outputOf('redis-cli', '-s', url, 'info', 'replication')
+    return (info.includes('role:master') && info.split('state=online').length === count) || undefined
+  })
   return {
-    name: `Redis ${redisVersion()}, asynchronous replica`,
+    name: `Redis ${redisVersion()}`,
     url,
     pids: servers.flatMap(({ pid }) => pid ?? []),
     async stop(): Promise<void> {

@@ -1,11 +1,21 @@
 /** A BullMQ process. It deletes a job with its completion, so it never waits for a retention period. */
-
+import { setImmediate } from 'node:timers/promises'
 import { serve } from '../harness/processes.ts'
 import { loadPackage } from '../peers/packages.ts'
-import { type JobProcess, jobsPerProcess, payload, produce } from './job-load.ts'
+import {
+  concurrency,
+  handle,
+  handled,
+  type JobProcess,
+  jobOperations,
+  type Payload,
+  type PeerSettings,
+  producerOf,
+} from './job-load.ts'
 
 interface BullQueue {
   add(name: string, data: object, options: object): Promise<unknown>
+  addBulk(jobs: object[]): Promise<unknown>
   getJobCounts(): Promise<Record<string, number>>
 }
 
@@ -13,22 +23,34 @@ const { Queue, Worker } = loadPackage<{
   Queue: new (name: string, options: object) => BullQueue
   Worker: new (
     name: string,
-    handler: () => Promise<void>,
+    handler: (job: { data: Payload }) => Promise<void>,
     options: object,
   ) => { waitUntilReady(): Promise<unknown> }
 }>('bullmq')
+const Redis =
+  loadPackage<new (options: object) => { call(...command: unknown[]): Promise<unknown> }>('ioredis')
 
-serve<string, JobProcess>(async path => {
-  const connection = { path }
+serve<PeerSettings, JobProcess>(async ({ url: path, count }) => {
+  const connection = new Redis({ path, maxRetriesPerRequest: null })
   const queue = new Queue('jobs', { connection })
-  let handled = 0
-  await new Worker('jobs', async () => void handled++, {
-    connection,
-    concurrency: jobsPerProcess,
-  }).waitUntilReady()
+  const options = { connection: { path }, concurrency: concurrency / count }
+  await new Worker('jobs', job => handle(job.data), options).waitUntilReady()
+  let nextWait: Promise<unknown> | undefined
+  /** Waits for the disk of a replica. The enqueues that return together share one wait. */
+  const replicate = (): Promise<unknown> =>
+    (nextWait ??= setImmediate().then(() => {
+      nextWait = undefined
+      return connection.call('WAITAOF', 1, 1, 0)
+    }))
+  const durable = (added: Promise<unknown>): Promise<unknown> => (count === 1 ? added : added.then(replicate))
+  const opts = { removeOnComplete: true }
+  const operations = jobOperations(
+    data => durable(queue.add('send', data, opts)),
+    list => durable(queue.addBulk(list.map(data => ({ name: 'send', data, opts })))),
+  )
   return {
-    enqueue: seconds => produce(seconds, () => queue.add('send', payload, { removeOnComplete: true })),
-    handled: async () => handled,
-    isDrained: async () => Object.values(await queue.getJobCounts()).every(count => count === 0),
+    produce: producerOf(count, operations),
+    handled,
+    isDrained: async () => Object.values(await queue.getJobCounts()).every(jobs => jobs === 0),
   }
 })

@@ -1,134 +1,172 @@
-/** Enqueueing, completing and deleting jobs, compared with pg-boss and BullMQ in interleaved rounds. */
-
+/** The throughput of jobs, sagas and workflows, compared with the baselines in interleaved rounds. */
 import { mkdirSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { treeCpuSeconds } from '../figures/cpu.ts'
-import type { Figure, Floor, Measured } from '../figures/figure.ts'
-import { Processes } from '../harness/processes.ts'
+import type { BenchReport, Figure, Measured } from '../figures/figure.ts'
+import { interleaveRounds } from '../harness/interleave.ts'
+import type { BenchOptions } from '../harness/options.ts'
 import { waitFor } from '../harness/wait.ts'
-import { missingPackages, packageVersion } from '../peers/packages.ts'
-import { findPostgres, missingPostgres, startPostgres } from '../peers/postgres.ts'
-import { missingRedis, redisVersion, startRedis } from '../peers/redis.ts'
-import type { JobProcess } from './job-load.ts'
-import { withMembers } from './members.ts'
+import { sharedWorkloads, variants, type Workload } from './job-load.ts'
+import { soak } from './soak.ts'
+import {
+  type BaselineName,
+  baselines,
+  type Defer,
+  handledBy,
+  type Layout,
+  missingBaseline,
+  type SynodSystem,
+  type System,
+  startBaseline,
+  startSynod,
+  sum,
+  timeoutMs,
+  waitForHandlers,
+} from './systems.ts'
 
-/** A round ends with a mostly idle retention period, so it must be much longer than that. */
-const enqueueSeconds = 6
-const drainTimeoutMs = 120_000
-const drainPollMs = 50
+export const layouts = {
+  single: { title: 'one process', count: 1 },
+  replicated: { title: 'three members', count: 3 },
+  connect: { title: 'three clients', count: 3, hasClients: true },
+} as const satisfies Record<string, Layout>
+
+/** The minimum ratios, by layout, workload and baseline. */
+const floors: Readonly<Record<string, number>> = {
+  'single job bullmq': 2,
+  'single bulk graphile-worker': 1,
+  'replicated job bullmq': 1.1,
+  'replicated job pg-boss': 3,
+  'replicated workflow dbos': 2.5,
+  'replicated saga b9e0fc3f': 1.25,
+}
+
+/** `checkout`: the sources of `against`. */
+type Options = BenchOptions & { readonly warmUp: number; readonly checkout: string | undefined }
 
 interface Side {
-  readonly processes: Processes<JobProcess>
-  readonly serverPids: readonly number[]
+  readonly system: System
+  readonly workload: Workload
 }
 
-interface Database {
-  readonly name: string
-  readonly url: string
-  readonly pids: readonly number[]
-  stop(): unknown
+interface Peer {
+  readonly id: string
+  readonly system: System
+  readonly workloads: readonly string[]
 }
 
-interface Baseline {
-  /** The name of its package and of its script. */
-  readonly name: string
-  readonly floor?: Floor
-  /** Explains what to install, if anything is missing. */
-  missing(): string | undefined
-  start(): Promise<Database>
+const titles = { ...sharedWorkloads, ...variants }
+const namesOf = <Name extends string>(table: Record<Name, unknown>): Name[] => Object.keys(table) as Name[]
+
+/** The rate counts until the last handler has returned. The CPU time also includes the deletion of the jobs. */
+async function round({ system, workload }: Side, produceSeconds: number): Promise<Totals> {
+  const before = await handledBy(system)
+  const [cpuBefore, startMs] = [treeCpuSeconds(system.pids), performance.now()]
+  const runs = sum(await system.processes.callAll('produce', { workload, seconds: produceSeconds }))
+  if (workload !== 'workflow' && workload !== 'saga') await waitForHandlers(system, before + runs)
+  const seconds = (performance.now() - startMs) / 1_000
+  const isDrained = async (): Promise<true | undefined> =>
+    (await system.processes.call(0, 'isDrained')) || undefined
+  await waitFor(`the deletion of the jobs of ${system.name}`, timeoutMs, isDrained, 200)
+  return { runs, seconds, cpuSeconds: treeCpuSeconds(system.pids) - cpuBefore }
 }
 
-const baselines: readonly Baseline[] = [
-  {
-    name: 'pg-boss',
-    floor: { ratio: 1 },
-    missing: () => missingPackages('pg-boss', ['pg-boss']) ?? (findPostgres() ? undefined : missingPostgres),
-    start: () => startPostgres({ schema: '', users: 90 }),
-  },
-  {
-    name: 'bullmq',
-    missing: () =>
-      missingPackages('BullMQ', ['bullmq', 'ioredis']) ?? (redisVersion() ? undefined : missingRedis),
-    start: startRedis,
-  },
-]
+type Totals = Readonly<Record<'runs' | 'seconds' | 'cpuSeconds', number>>
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
-
-/** Resolves to the number of jobs, once all have been deleted. */
-async function round({ processes }: Side): Promise<number> {
-  const before = sum(await processes.callAll('handled'))
-  const jobs = sum(await processes.callAll('enqueue', enqueueSeconds))
-  const isDone = async (): Promise<true | undefined> =>
-    (sum(await processes.callAll('handled')) >= before + jobs && (await processes.call(0, 'isDrained'))) ||
-    undefined
-  await waitFor(`the deletion of ${jobs} jobs`, drainTimeoutMs, isDone, drainPollMs)
-  return jobs
-}
-
-/** Rounds differ in length, so the side that has had the least time goes next. */
-async function measure(sides: readonly Side[], seconds: number): Promise<Measured[]> {
-  const totals = sides.map(side => ({ side, jobs: 0, seconds: 0, cpuSeconds: 0 }))
-  while (totals.some(total => total.seconds < seconds)) {
-    const total = totals.reduce((least, one) => (one.seconds < least.seconds ? one : least))
-    const pids = [...total.side.processes.pids, ...total.side.serverPids]
-    const [cpuBefore, startMs] = [treeCpuSeconds(pids), performance.now()]
-    total.jobs += await round(total.side)
-    total.seconds += (performance.now() - startMs) / 1_000
-    total.cpuSeconds += treeCpuSeconds(pids) - cpuBefore
-  }
-  return totals.map(one => ({
-    rate: one.jobs / one.seconds,
-    serverCpuUs: (one.cpuSeconds * 1e6) / one.jobs || undefined,
-  }))
-}
-
-export async function benchJobs({
-  seconds,
-  warmUp,
-  profile,
-}: Readonly<Record<'seconds' | 'warmUp', number> & { profile?: string | undefined }>): Promise<{
-  figures: Figure[]
-  notes: string[]
-}> {
-  const compare = (peers: readonly Side[]): Promise<[Measured, ...Measured[]]> =>
-    withMembers({}, async processes => {
-      const sides = [{ processes, serverPids: [] }, ...peers]
-      await measure(sides, warmUp)
-      const measured = await measure(sides, seconds)
-      if (profile !== undefined) {
-        mkdirSync(profile, { recursive: true })
-        await processes.callAll('startProfile')
-        await measure(sides.slice(0, 1), seconds)
-        await processes.callAll('saveProfile', resolve(profile))
-      }
-      return measured as [Measured, ...Measured[]]
+async function measure(
+  sides: readonly Side[],
+  { warmUp, seconds }: Pick<Options, 'warmUp' | 'seconds'>,
+): Promise<Measured[]> {
+  // Producers can outrun the workers. They then stop early, so that the rounds of all sides are about equally long.
+  const states = sides.map(side => ({ side, produceShare: 0.5, rounds: [] as Totals[] }))
+  for (const phaseSeconds of [warmUp, seconds]) {
+    for (const state of states) state.rounds = []
+    await interleaveRounds(states, phaseSeconds, async (state, roundSeconds) => {
+      const produceSeconds = state.produceShare * roundSeconds
+      const totals = await round(state.side, produceSeconds)
+      state.produceShare = Math.max(0.1, produceSeconds / totals.seconds)
+      state.rounds.push(totals)
     })
-  const peers: (Side & { readonly baseline: Baseline; readonly database: Database })[] = []
-  try {
-    for (const baseline of baselines.filter(one => one.missing() === undefined)) {
-      const database = await baseline.start()
-      const processes = new Processes<JobProcess>(`./workflows/${baseline.name}.ts`)
-      peers.push({ baseline, database, processes, serverPids: database.pids })
-      await processes.start(() => database.url)
-    }
-    const [ours, ...theirs] = await compare(peers)
-    const alone: Figure = { what: 'enqueue, complete and delete a job', ours }
-    const figures = peers.map(
-      ({ baseline: { name, floor }, database }, at): Figure => ({
-        ...alone,
-        ...(floor && { floor }),
-        peer: { name: `${name} ${packageVersion(name)}, ${database.name}`, ...(theirs[at] as Measured) },
-      }),
-    )
+  }
+  return states.map(({ rounds }) => {
+    const total = (field: keyof Totals): number => sum(rounds.map(one => one[field]))
     return {
-      figures: figures.length > 0 ? figures : [alone],
-      notes: baselines.flatMap(one => one.missing() ?? []),
+      rate: total('runs') / total('seconds'),
+      serverCpuUs: (total('cpuSeconds') * 1e6) / total('runs') || undefined,
     }
+  })
+}
+
+async function profile(
+  system: SynodSystem,
+  workload: Workload,
+  prefix: string,
+  seconds: number,
+): Promise<void> {
+  for (const group of system.groups) await group.callAll('startProfile')
+  await round({ system, workload }, seconds)
+  for (const group of system.groups) await group.callAll('saveProfile', prefix)
+}
+
+export async function benchJobs(part: keyof typeof layouts, options: Options): Promise<Partial<BenchReport>> {
+  const stops: (() => unknown)[] = []
+  try {
+    return await compare(part, options, stop => void stops.unshift(stop))
   } finally {
-    for (const { processes, database } of peers) {
-      await processes.stop()
-      await database.stop()
+    for (const stop of stops) await stop()
+  }
+}
+
+async function compare(
+  part: keyof typeof layouts,
+  options: Options,
+  defer: Defer,
+): Promise<Partial<BenchReport>> {
+  const { workloads = namesOf(titles), systems = namesOf(baselines), against, checkout, progress } = options
+  const layout: Layout = layouts[part]
+  const isSelected = (workload: string): boolean => workloads.includes(workload)
+  const [figures, notes, peers]: [Figure[], string[], Peer[]] = [[], [], []]
+  const synod = await startSynod(layout, defer)
+  for (const id of systems as readonly BaselineName[]) {
+    if (!baselines[id].workloads.some(isSelected)) continue
+    const missing = missingBaseline(id, layout)
+    if (missing !== undefined) notes.push(missing)
+    else
+      peers.push({ id, system: await startBaseline(id, layout, defer), workloads: baselines[id].workloads })
+  }
+  if (against !== undefined && checkout !== undefined) {
+    const library = pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href
+    const system = { ...(await startSynod(layout, defer, library)), name: `Synod ${against}` }
+    peers.push({ id: against, system, workloads: namesOf(sharedWorkloads) })
+  }
+  for (const workload of namesOf(sharedWorkloads).filter(isSelected)) {
+    const what = `${titles[workload]}, ${layout.title}`
+    progress(what)
+    const others = peers.filter(peer => peer.workloads.includes(workload))
+    const sides = [synod, ...others.map(peer => peer.system)].map(system => ({ system, workload }))
+    const [ours, ...theirs] = (await measure(sides, options)) as [Measured, ...Measured[]]
+    if (others.length === 0) figures.push({ what, ours })
+    for (const [at, { id, system }] of others.entries()) {
+      const ratio = floors[`${part} ${workload} ${id}`]
+      const peer = { name: system.name, ...(theirs[at] as Measured) }
+      figures.push({ what, ours, peer, ...(ratio !== undefined && { floor: { ratio } }) })
     }
   }
+  const selected = namesOf(variants).filter(isSelected)
+  if (selected.length > 0) {
+    progress(`variants of a job, ${layout.title}`)
+    const sides = (['job', ...selected] as const).map(workload => ({ system: synod, workload }))
+    const [plain, ...measured] = (await measure(sides, options)) as [Measured, ...Measured[]]
+    const peer = { name: `Synod, ${titles.job}`, ...plain }
+    for (const [at, workload] of selected.entries())
+      figures.push({ what: `${titles[workload]}, ${layout.title}`, ours: measured[at] as Measured, peer })
+  }
+  if (options.profile !== undefined) {
+    mkdirSync(options.profile, { recursive: true })
+    for (const workload of namesOf(titles).filter(isSelected))
+      await profile(synod, workload, resolve(options.profile, `${part}-${workload}`), options.seconds)
+  }
+  if (!isSelected('soak')) return { figures, notes }
+  const soaked = await soak(synod, layout, options)
+  return { ...soaked, figures: [...figures, ...soaked.figures], notes: [...notes, ...soaked.notes] }
 }

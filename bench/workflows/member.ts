@@ -1,25 +1,37 @@
-/** One library process of the workflows benchmark. */
+/** One library process of the workflows benchmark: a member, or a client that connects to the members. */
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
-import { job, join, queue, workflow } from '../../cluster/src/app/index.ts'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type * as Synod from '../../cluster/src/app/index.ts'
+import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { processCount, serve } from '../harness/processes.ts'
-import { templateKey } from '../size/accounts.ts'
-import { type JobProcess, jobsPerProcess, payload, produce, retentionSeconds } from './job-load.ts'
+import {
+  bulkSize,
+  call,
+  concurrency,
+  handle,
+  handled,
+  type JobProcess,
+  jobOperations,
+  payload,
+  producerOf,
+} from './job-load.ts'
 
 export interface Member extends JobProcess {
   /** From enqueueing a job to the call of its handler, on any process. */
   startDelayMs(): Promise<number>
-  /** Writes a backup in which the run `templateKey` waits in the throttled queue. */
-  writeTemplate(file: string): Promise<void>
-  /** The waiting jobs of the throttled queue, and those that it has admitted. */
-  backlog(): Promise<number>
+  /** Enqueues at least so many jobs in a queue that runs one per second. */
+  fillBacklog(jobs: number): Promise<void>
   /** Runs a workflow, and resolves to the durations of its `last` steps. */
   stepTimesMs(run: LoopArgs): Promise<number[]>
+  connection(): Promise<Connection>
+  /** After a full garbage collection. */
+  memory(): Promise<NodeJS.MemoryUsage>
   peakRssBytes(): Promise<number>
   startProfile(): Promise<void>
-  saveProfile(folder: string): Promise<void>
+  saveProfile(prefix: string): Promise<void>
 }
 
 interface LoopArgs {
@@ -27,68 +39,137 @@ interface LoopArgs {
   readonly last: number
 }
 
+interface Connection {
+  readonly urls: string[]
+  readonly token: string
+}
+
+export type Settings = (MemberSettings | (Connection & { readonly name: string })) & {
+  /** The URL of the entry module. Default: that of these sources. */
+  readonly library?: string
+  /** The number of processes that share the load. */
+  readonly count?: number
+}
+
 /** Monotonic, and the same in all processes of a machine. */
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
-let handled = 0
+const randomKey = (keys: number): string => String(Math.floor(Math.random() * keys))
 
-const Jobs = queue({ name: 'jobs', concurrency: processCount * jobsPerProcess })
-const Throttled = queue({ name: 'throttled', rate: { count: 1, perMs: 1_000 } })
-/** They keep the template waiting until it is backed up. */
-const jobsAhead = 100
-
-const Job = job({
-  type: 'jobs',
-  queue: Jobs,
-  concurrency: jobsPerProcess,
-  retention: { completedMs: retentionSeconds * 1_000 },
-  run: (_: typeof payload) => void handled++,
-})
-const Bulk = job({ type: 'bulk', queue: Throttled, run: (_: typeof payload) => undefined })
-const Probe = job({ type: 'probes', queue: Jobs, run: nowMs })
-const Loop = workflow({
-  type: 'loops',
-  async run(ctx, { steps, last }: LoopArgs) {
-    const times: number[] = []
-    for (let step = 0; step < steps; step++) times.push(await ctx.step('tick', nowMs))
-    return times.slice(-last).map((time, at) => time - (times.at(at - last - 1) as number))
-  },
-})
-
-serve<MemberSettings, Member>(async ({ port, ...settings }) => {
-  const server = createServer((_, response) => response.writeHead(404).end())
-  // Like pg-boss, a producer waits for an overloaded cluster.
-  const app = await join({
-    ...settings,
-    server,
-    deadlineMs: 60_000,
-    actors: [],
-    runs: [Job, Bulk, Probe, Loop],
+serve<Settings, Member>(async ({ library, count = processCount, ...settings }) => {
+  const synod = (await import(library ?? '../../cluster/src/app/index.ts')) as typeof Synod
+  const { actor, job, queue, saga, workflow } = synod
+  const Account = actor({ type: 'accounts', state: () => ({ n: 0 }), on: { add: account => ++account.n } })
+  const add = (tx: Synod.Transaction, key: string): Promise<number> => tx.get(Account, key).add()
+  const Jobs = queue({ name: 'jobs', concurrency })
+  const worker = { concurrency: concurrency / count, run: handle }
+  // The shortest retention that Synod accepts.
+  const brief = { ...worker, retention: { completedMs: 1_000 } }
+  const Job = job({ ...brief, type: 'jobs', queue: Jobs })
+  const Keyed = job({ ...brief, type: 'keyed', queue: Jobs, queueKey: ({ to }) => to })
+  const Unqueued = job({ ...brief, type: 'unqueued' })
+  const Kept = job({ ...worker, type: 'kept', queue: Jobs })
+  const Slow = job({
+    type: 'slow',
+    queue: queue({ name: 'slow', concurrency: 1 }),
+    run: (_: object) => sleep(1_000),
   })
-  server.listen(port, '127.0.0.1')
-  await app.ready
+  const Probe = job({ type: 'probes', queue: Jobs, run: nowMs })
+  const debit = (tx: Synod.Transaction, { from }: Record<'from' | 'to', string>): Promise<number> =>
+    add(tx, from)
+  const Pay = saga({
+    type: 'payments',
+    steps: {
+      debit: { change: debit, undo: { change: debit } },
+      charge: { call },
+      credit: { change: (tx, { to }: Record<'from' | 'to', string>) => add(tx, to) },
+    },
+  })
+  const Calls = workflow({
+    type: 'calls',
+    async run(ctx, { steps }: Pick<LoopArgs, 'steps'>) {
+      for (let step = 0; step < steps; step++) await ctx.step('call', call)
+    },
+  })
+  const Loop = workflow({
+    type: 'loops',
+    async run(ctx, { steps, last }: LoopArgs) {
+      const times: number[] = []
+      for (let step = 0; step < steps; step++) times.push(await ctx.step('tick', nowMs))
+      return times.slice(-last).map((time, at) => time - (times.at(at - last - 1) as number))
+    },
+  })
+  // Like those of the baselines, a producer waits for an overloaded cluster.
+  const options = {
+    deadlineMs: 60_000,
+    actors: [Account],
+    runs: [Job, Keyed, Unqueued, Kept, Slow, Probe, Pay, Calls, Loop],
+  }
+  const app = await open(synod, settings, options)
+  const operations = jobOperations(
+    args => app.start(Job, args),
+    list =>
+      app.startMany(
+        Job,
+        list.map(args => ({ args })),
+      ),
+  )
   return {
-    enqueue: seconds => produce(seconds, () => app.start(Job, payload)),
-    handled: async () => handled,
-    isDrained: async () => (await app.sagas.list({ type: Job, limit: 1 })).runs.length === 0,
+    produce: producerOf(count, {
+      ...operations,
+      workflow: () => app.run(Calls, randomUUID(), { steps: 3 }),
+      saga: () => app.run(Pay, randomUUID(), { from: randomKey(10_000), to: randomKey(10_000) }),
+      key: () => app.start(Job, payload, { key: randomUUID() }),
+      delay: () => app.start(Job, payload, { delayMs: 50 }),
+      'queue-key': () => app.start(Keyed, { ...payload, to: randomKey(100) }),
+      'no-queue': () => app.start(Unqueued, payload),
+      transaction: () =>
+        app.transaction(async tx => {
+          await add(tx, randomKey(10_000))
+          await tx.start(Job, payload)
+        }),
+      soak: () => app.start(Kept, payload),
+    }),
+    handled,
+    async isDrained() {
+      const lists = await Promise.all(
+        [Job, Keyed, Unqueued].map(({ type }) => app.sagas.list({ type, limit: 1 })),
+      )
+      return lists.every(({ runs }) => runs.length === 0)
+    },
     async startDelayMs() {
       const enqueuedMs = nowMs()
       const probe = await app.start(Probe)
       return (await probe.result()) - enqueuedMs
     },
-    async writeTemplate(file) {
-      const enqueue = (key: string): Promise<unknown> => app.start(Bulk, payload, { key })
-      await Promise.all(Array.from({ length: jobsAhead }, (_, at) => enqueue(`first-${at}`)))
-      await enqueue(templateKey)
-      await app.backup(file)
-    },
-    async backlog() {
-      const { depth = 0, admitted = 0 } =
-        (await app.queues.list()).find(({ name }) => name === Throttled.name) ?? {}
-      return depth + admitted
+    async fillBacklog(jobs) {
+      const list = Array.from({ length: bulkSize }, () => ({ args: payload }))
+      for (let enqueued = 0; enqueued < jobs; enqueued += bulkSize) await app.startMany(Slow, list)
     },
     stepTimesMs: args => app.run(Loop, randomUUID(), args),
+    async connection() {
+      const { members = {}, secret = '' } = settings as MemberSettings
+      return { urls: Object.values(members).map(address => `http://${address}`), token: adminToken(secret) }
+    },
+    async memory() {
+      globalThis.gc?.()
+      return process.memoryUsage()
+    },
     peakRssBytes: async () => process.resourceUsage().maxRSS * 1_024,
     startProfile,
-    saveProfile: folder => saveProfile(`${folder}/jobs-${settings.name}.cpuprofile`),
+    saveProfile: prefix => saveProfile(`${prefix}-${settings.name}.cpuprofile`),
   }
 })
+
+async function open(
+  { connect, join }: typeof Synod,
+  settings: Settings,
+  options: Pick<Synod.JoinOptions, 'actors' | 'runs' | 'deadlineMs'>,
+): Promise<Synod.Application> {
+  if ('urls' in settings) return connect({ ...options, urls: settings.urls, token: settings.token })
+  const { port, ...member } = settings
+  const server = createServer((_, response) => response.writeHead(404).end())
+  const app = await join({ ...member, ...options, server })
+  server.listen(port, '127.0.0.1')
+  await app.ready
+  return app
+}

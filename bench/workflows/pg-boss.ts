@@ -1,51 +1,61 @@
 /** A pg-boss process, configured for throughput. With its defaults, a worker fetches one job every two seconds. */
-
 import { serve } from '../harness/processes.ts'
 import { loadPackage } from '../peers/packages.ts'
 import {
+  concurrency,
+  handle,
+  handled,
   type JobProcess,
-  jobsPerProcess,
-  payload,
-  produce,
-  producersPerProcess,
-  retentionSeconds,
+  jobOperations,
+  type Payload,
+  type PeerSettings,
+  poolSize,
+  producerOf,
 } from './job-load.ts'
 
 interface Boss {
   start(): Promise<unknown>
   createQueue(name: string): Promise<void>
   send(name: string, data: object): Promise<unknown>
-  work(name: string, options: object, handler: (jobs: unknown[]) => Promise<void>): Promise<string>
+  insert(name: string, jobs: object[]): Promise<unknown>
+  work(name: string, options: object, handler: (jobs: { data: Payload }[]) => Promise<void>): Promise<string>
   notifyWorker(id: string): void
   getDb(): { executeSql(text: string): Promise<{ rows: unknown[] }> }
 }
 
 const { PgBoss } = loadPackage<{ PgBoss: new (options: object) => Boss }>('pg-boss')
 
-serve<string, JobProcess>(async connectionString => {
-  // Neither a producer nor the worker waits for a connection.
-  const boss = new PgBoss({ connectionString, max: producersPerProcess + 3, idleTimeoutMillis: 0 })
+serve<PeerSettings, JobProcess>(async ({ url, count }) => {
+  const boss = new PgBoss({ connectionString: url, max: poolSize, idleTimeoutMillis: 0 })
   await boss.start()
   await boss.createQueue('jobs')
-  let handled = 0
   // NOTIFY stays off, because PostgreSQL serializes the commits that use it.
-  const options = { batchSize: jobsPerProcess, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 }
+  const options = { batchSize: concurrency / count, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 }
   const worker = await boss.work('jobs', options, async jobs => {
-    handled += jobs.length
+    await Promise.all(jobs.map(job => handle(job.data)))
   })
-  // The maintenance of pg-boss also deletes in bulk, but a round must not wait for its next interval.
-  const expire = `DELETE FROM pgboss.job WHERE name = 'jobs' AND completed_on < now() - interval '${retentionSeconds}s'`
-  const remaining = "SELECT 1 FROM pgboss.job WHERE name = 'jobs' LIMIT 1"
+  const operations = jobOperations(
+    data => boss.send('jobs', data),
+    list =>
+      boss.insert(
+        'jobs',
+        list.map(data => ({ data })),
+      ),
+  )
   return {
-    enqueue: seconds => produce(seconds, () => boss.send('jobs', payload)),
-    async handled() {
+    produce: producerOf(count, operations),
+    handled() {
       // The last jobs of a round must not wait for the next poll.
       boss.notifyWorker(worker)
-      return handled
+      return handled()
     },
     async isDrained() {
-      await boss.getDb().executeSql(expire)
-      return (await boss.getDb().executeSql(remaining)).rows.length === 0
+      // The maintenance of pg-boss also deletes in bulk, but a round must not wait for its next interval.
+      await boss.getDb().executeSql("DELETE FROM pgboss.job WHERE name = 'jobs' AND completed_on IS NOT NULL")
+      return (
+        (await boss.getDb().executeSql("SELECT 1 FROM pgboss.job WHERE name = 'jobs' LIMIT 1")).rows
+          .length === 0
+      )
     },
   }
 })

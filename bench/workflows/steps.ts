@@ -1,7 +1,7 @@
 /** The duration of a late step of a workflow, compared with step 10. */
 import { count } from '../figures/figure.ts'
 import { latencyRatio, percentile, type Value } from '../figures/value.ts'
-import { withMembers } from './members.ts'
+import { withMembers } from './systems.ts'
 
 /** Steps 6 to 15 */
 const shortRun = { steps: 15, last: 10 }

@@ -1,20 +1,9 @@
 /** The service on DBOS. Each write is a workflow of transactions, which makes it exactly-once. A read is a plain query. */
 import pg from 'pg'
+import { DBOS, launchDbos, type Register } from '../../peers/dbos.ts'
 import { loadPackage } from '../../peers/packages.ts'
 import { charge, serve } from '../routes.ts'
 import type { PostgresSettings } from './postgres.ts'
-
-type Register = <Body>(body: Body, options: { name: string }) => Body
-
-interface Sdk {
-  DBOS: {
-    setConfig(config: object): void
-    launch(): Promise<void>
-    registerWorkflow: Register
-    registerStep: Register
-    withNextWorkflowID(id: string, start: () => Promise<void>): Promise<void>
-  }
-}
 
 interface DataSourcePackage {
   KnexDataSource: new (
@@ -26,7 +15,6 @@ interface DataSourcePackage {
   }
 }
 
-const { DBOS } = loadPackage<Sdk>('@dbos-inc/dbos-sdk')
 const { KnexDataSource } = loadPackage<DataSourcePackage>('@dbos-inc/knex-datasource')
 
 serve<PostgresSettings>(async ({ url }) => {
@@ -51,20 +39,7 @@ serve<PostgresSettings>(async ({ url }) => {
     add: DBOS.registerWorkflow((account: string, amount: number) => add(account, amount), { name: 'add' }),
     transfer: DBOS.registerWorkflow((from: string, to: string) => transfer(from, to), { name: 'transfer' }),
   }
-  DBOS.setConfig({
-    name: 'bench',
-    executorID: String(process.pid),
-    systemDatabaseUrl: url,
-    systemDatabasePool: pool,
-    runAdminServer: false,
-    enableOTLP: false,
-    logLevel: 'error',
-  })
-  // The first process creates the tables of DBOS; concurrent attempts would conflict.
-  const lock = await pool.connect()
-  while (!(await lock.query('SELECT pg_try_advisory_lock(1) AS held, pg_sleep(0.1)')).rows[0].held);
-  await DBOS.launch()
-  lock.release(true)
+  await launchDbos(url, pool)
   const read = { name: 'read', text: 'SELECT balance FROM accounts WHERE id = $1' }
   return {
     // DBOS rejects a workflow that is called as a method.
