@@ -28,6 +28,8 @@ const { run, makeWorkerUtils, Logger } = loadPackage<{
 
 serve<PeerSettings, JobProcess>(async ({ url, count }) => {
   const pgPool = new pg.Pool({ connectionString: url, max: poolSize, idleTimeoutMillis: 0 })
+  // Graphile Worker requires these listeners.
+  pgPool.on('error', console.error).on('connect', client => client.on('error', console.error))
   const logger = new Logger(() => () => undefined)
   const utils = await makeWorkerUtils({ pgPool, logger })
   const operations = jobOperations(
