@@ -16,9 +16,12 @@ export interface IdempotencyOptions {
    * 1 day, and a failed run 30 days. This option replaces all three. A change affects only later work.
    */
   readonly retentionMs?: number | undefined
-  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 140,000,000. */
+  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 140,000,000. Generated keys do not count. */
   readonly maxKeys?: number | undefined
-  /** Above this total, the oldest results over 1 KiB expire before their keys; default 10 % of the data folder's disk. */
+  /**
+   * Above this total, the oldest results over 1 KiB expire before their keys, and so do completed runs with generated keys;
+   * default 10 % of the data folder's disk.
+   */
   readonly maxResultBytes?: number | undefined
   /** Above this total, the oldest failed runs expire early, unless they have a `failedMs`; default 10 % of the data folder's disk. */
   readonly maxFailedBytes?: number | undefined
