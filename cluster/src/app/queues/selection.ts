@@ -113,8 +113,8 @@ export class Selection {
     const retried = [...new Set(counts.flatMap(one => one.retries.priorities))].sort()
     while (this.#free > 0 && this.#freeEntries > 0) {
       const first = await this.#peek(priorities, false)
-      const mayRetry = first === undefined || this.#retryShare > 0
-      const retry = await this.#peek(mayRetry ? retryPriorities(this.turns, retried, first) : [], true)
+      const mayRetry = retried.length > 0 && (first === undefined || this.#retryShare > 0)
+      const retry = mayRetry ? await this.#peek(retryPriorities(this.turns, retried, first), true) : undefined
       const next = this.#repeatsKey(retry, first) ? first : nextInTurn(this.turns, first, retry)
       if (next === undefined || !this.#take(next)) return
     }
@@ -186,7 +186,8 @@ export class Selection {
     const { sources, pause } = this.#ports
     for (let [from, page] = [start, 0]; flows.length < this.#free; page++) {
       const limit = Math.min((this.#free - flows.length) * 2 ** page, admissionLimits.flowsPerPage)
-      if (page > 0 && limit === admissionLimits.flowsPerPage) await pause()
+      // Pages that mostly fill slots are bounded by those slots.
+      if (limit === admissionLimits.flowsPerPage && 2 * flows.length < page * limit) await pause()
       const found = await Promise.all(sources.map(source => source.flows(from, to, limit, filter)))
       const names = [...new Set(found.flat())].sort().slice(0, limit)
       if (names.length === 0) break

@@ -121,7 +121,9 @@ function headOf({ first, wallMs, orders, queueKeys, argsLength }: OpenChunk): Ch
     },
     startedAtMs: wallMs,
     queuedAt,
-    offsets: orders.map(order => order - queuedAt),
+    size: orders.length,
+    offsets:
+      orders.at(-1) === queuedAt + orders.length - 1 ? undefined : orders.map(order => order - queuedAt),
     queueKeys: queueKeys.some(key => key !== '') ? queueKeys : undefined,
     argsLength,
     waiting: orders.map((_, position) => position),

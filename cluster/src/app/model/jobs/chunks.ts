@@ -60,9 +60,12 @@ export interface Chunk {
   readonly start: ChunkStart
   /** In Unix milliseconds. */
   readonly startedAtMs: number
-  /** [QU4] The time of the first ticket, and by position, how much later each one is. */
+  /** How many jobs it had at the start. */
+  readonly size: number
+  /** [QU4] The time of the first ticket. */
   readonly queuedAt: number
-  readonly offsets: readonly number[]
+  /** By position: how much later each ticket is, unless they are consecutive. */
+  readonly offsets?: readonly number[] | undefined
   /** By position: the keys of the tickets, if they have any. */
   readonly queueKeys?: readonly string[] | undefined
   /** The length of the arguments at the start. */
@@ -172,7 +175,10 @@ export function jobIn(chunk: Chunk | undefined, { chunkKey, position }: ChunkPla
 export function jobsIn(row: string, value: unknown): ChunkedJob[] {
   const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(value as Row)]
   if (chunkKey === undefined || chunk === undefined) return []
-  return chunk.offsets.flatMap((_, position) => jobIn(chunk, { chunkKey, position }) ?? [])
+  return Array.from(
+    { length: chunk.size },
+    (_, position) => jobIn(chunk, { chunkKey, position }) ?? [],
+  ).flat()
 }
 
 /** Whether the job waits or runs in the chunk. */
@@ -191,7 +197,7 @@ function withoutPositions<Jobs extends { positions: number[] }>({
 }
 
 export function queuedAtOf({ queuedAt, offsets }: Chunk, position: number): number {
-  return queuedAt + (offsets[position] as number)
+  return queuedAt + (offsets?.[position] ?? position)
 }
 
 export function queueKeyOf({ queueKeys }: Chunk, position: number): string {
