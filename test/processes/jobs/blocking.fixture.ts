@@ -1,10 +1,12 @@
 /** A member or a `connect` worker for jobs that continue in the same turn of the event loop, and each block it for a second. */
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { actor, connect, type JoinOptions, job, join } from '@synod/cluster/app'
+import { actor, connect, type JoinOptions, job, join, queue } from '@synod/cluster/app'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const isMemberWorker = process.argv[2] === 'members'
+const isChunked = process.argv[4] === 'chunks'
+let starts = 0
 let ends = 0
 let shared: Promise<void> | undefined
 const Page = actor({
@@ -19,8 +21,9 @@ const Page = actor({
 let save: (key: string) => Promise<unknown>
 const Render = job({
   type: 'renders',
-  maxAttempts: 1,
+  ...(isChunked ? { queue: queue({ name: 'renders', concurrency: 100 }) } : { maxAttempts: 1 }),
   async run(_args, { key, signal, progress }) {
+    starts += 1
     // Timers continue one by one, and the reactions of one promise all at once, before the first job has ended.
     const isShared = process.argv[3] !== 'timers'
     shared ??= sleep(50)
@@ -46,6 +49,7 @@ function serve(app: Pick<Awaited<ReturnType<typeof connect>>, 'startMany' | 'get
 }
 
 const handlers: Handlers = {
+  starts: () => starts,
   ends: () => ends,
   async join(port: number, options: Omit<JoinOptions, 'actors'>): Promise<void> {
     const server = createServer((_, response) => response.writeHead(404).end())

@@ -1,7 +1,7 @@
 /** A member that runs a job, and pauses within the turns of its kernel, as garbage collection or a busy machine would make it. */
 import { createServer } from 'node:http'
 import { promiseHooks } from 'node:v8'
-import { actor, type JoinOptions, job, join } from '@synod/cluster/app'
+import { actor, type JoinOptions, job, join, queue } from '@synod/cluster/app'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const leaseMs = 1_000
@@ -10,6 +10,7 @@ const released = Promise.withResolvers<void>()
 const Count = actor({ type: 'counts', state: () => ({ n: 0 }), on: { add: count => ++count.n } })
 const Wait = job({
   type: 'waits',
+  ...(process.argv[2] === 'a chunk' && { queue: queue({ name: 'waits', concurrency: 1 }) }),
   timeoutMs: 600_000,
   run(_args, { progress }) {
     started.resolve(progress)
