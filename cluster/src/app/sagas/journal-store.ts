@@ -251,9 +251,11 @@ export class JournalStore {
     }
     const forwardEnd = async ({ chunkKey, position }: ChunkPlace): Promise<void> => {
       for await (const { actors } of watch(this.chunks, chunkKey, controller.signal)) {
-        const head = { state: actors[0]?.state } as Row
-        if (isOpenIn(chunkIn(head), position)) continue
-        return group.journals.publish(row, chunkedJournal(name.type, name.key, head))
+        const head = actors[0] as Row | undefined
+        if (head === undefined || isOpenIn(chunkIn(head), position)) continue
+        group.journals.publish(row, chunkedJournal(name.type, name.key, head))
+        // A replica that lacks the chunk may only be behind.
+        if (chunkIn(head) !== undefined) return
       }
     }
     const place = placeOf(name.key)
