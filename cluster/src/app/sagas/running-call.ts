@@ -98,7 +98,8 @@ export class RunningCall {
     return Object.assign(context, {
       key: attempt.key,
       progress: value => {
-        attempt.client.setProgress(attempt.fence, value)
+        // A timer that the function has left behind must not give a completed job a journal.
+        if (invocation.end === undefined) attempt.client.setProgress(attempt.fence, value)
         this.progressMs = environment.nowMs()
         overdueLeases.renewIfBlocked()
         // Its type is void, but a loop may await it (CY1).
