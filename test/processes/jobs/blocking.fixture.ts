@@ -53,7 +53,9 @@ const handlers: Handlers = {
   ends: () => ends,
   async join(port: number, options: Omit<JoinOptions, 'actors'>): Promise<void> {
     const server = createServer((_, response) => response.writeHead(404).end())
-    const app = await join({ ...options, ...common, worker: isMemberWorker, server })
+    // A queue would divide the jobs among all members, and leave none to renew their leases.
+    const worker = isMemberWorker && (!isChunked || options.name === 'n1')
+    const app = await join({ ...options, ...common, worker, server })
     server.listen(port, '127.0.0.1')
     handlers.close = () => app.leave()
     serve(app)

@@ -22,7 +22,7 @@ test.each([
     await cluster.bootstrap()
     if (role === 'clients') await Promise.all(workers.map(name => cluster.startWorker(name)))
     // The process that starts the jobs also claims them, but a queue divides them among all workers.
-    const count = form === 'chunks' ? 16 * workers.length : 16
+    const count = form === 'chunks' && role === 'clients' ? 16 * workers.length : 16
     await cluster.host(workers[0] as string).request('render', count)
     for (const counter of ['starts', 'ends']) {
       const counts = await Promise.all(workers.map(name => cluster.host(name).request<number>(counter)))
