@@ -123,6 +123,27 @@ test.each([
 )
 
 test.each(['member', 'client'])(
+  '[FU34, JB75] a %s runs, cancels and deletes the jobs of a chunk in the reserve',
+  async where => {
+    const { app, Mail, sent, stored, rejectsChanges } = await start(where)
+    const startMails = () =>
+      app.startMany(
+        Mail,
+        range(20).map(() => ({ args: {} })),
+      )
+    const [deleted, cancelled] = await startMails()
+    disk.freeBytes = () => 50 * mb
+    await expect.poll(rejectsChanges, patiently).toBe(true)
+    await expect(startMails()).rejects.toMatchObject({ isStorageFull: true })
+    await cancelled?.cancel()
+    expect(await app.sagas.delete(Mail, deleted?.key ?? '')).toBe(true)
+    await app.queues.resume(Mails)
+    await expect.poll(stored, patiently).toBe(0)
+    expect(sent).toHaveLength(18)
+  },
+)
+
+test.each(['member', 'client'])(
   '[BW5] a %s starts no at-most-once job until there is space, and other jobs pass it',
   async where => {
     const { app, Mail, Charge, sent, rejectsNewData } = await start(where)
@@ -140,19 +161,20 @@ test.each(['member', 'client'])(
   },
 )
 
-test.each(['member', 'client'])(
-  '[FU35, JB32] a %s starts no run deep in the reserve, but deletes runs',
-  async where => {
+test.each(['member', 'client'].flatMap(where => ['journals', 'chunks'].map(form => [where, form])))(
+  '[FU35, JB32] a %s starts no run deep in the reserve, but deletes runs in %s',
+  async (where, form) => {
     const { app, Mail, sent, stored, rejectsChanges } = await start(where)
-    await app.startMany(
+    const [first] = await app.startMany(
       Mail,
-      range(20).map(n => ({ key: `${n}`, args: {} })),
+      range(20).map(n => ({ key: form === 'chunks' ? undefined : `${n}`, args: {} })),
     )
+    const key = first?.key ?? ''
     disk.freeBytes = () => 20 * mb
     await expect.poll(rejectsChanges, patiently).toBe(true)
     await app.queues.resume(Mails)
-    await expect(app.sagas.cancel(Mail, '0')).rejects.toMatchObject({ isStorageFull: true })
-    expect(await app.sagas.delete(Mail, '0')).toBe(true)
+    await expect(app.sagas.cancel(Mail, key)).rejects.toMatchObject({ isStorageFull: true })
+    expect(await app.sagas.delete(Mail, key)).toBe(true)
     expect(await app.queues.purge(Mails)).toEqual({ deleted: 19, skipped: 0 })
     expect([sent, await stored()]).toEqual([[], 0])
   },

@@ -47,3 +47,32 @@ test.each([{}, { clients: 1 }, { replicas: 3 }])(
       expect(await client.report.read('unknown')).toBeUndefined()
     }),
 )
+
+test.each([{}, { clients: 1 }, { replicas: 3 }])(
+  '[LQ22, JB72] a page follows a job that stays in its chunk, with %o',
+  layout => {
+    const Short = job({
+      type: 'shorts',
+      queue: queue({ name: 'shorts', concurrency: 1 }),
+      run: () => sleep(1_000).then(() => 7n),
+    })
+    const shorts = { short: query({ args: z.string(), run: (db, _, key) => db.runStatus(Short, key) }) }
+    return simulate({ actors: [], runs: [Short], faults: false, seeds: 1, ...layout }, async app => {
+      const client = serve(app, { api: shorts, authenticate: () => ({ user: 'u' }) }).client()
+      const [, second, third] = await app.startMany(Short, [{}, {}, {}])
+      const [completed, cancelled] = [second, third].map(run => observe(client.short, run?.key ?? ''))
+      await sleep(500)
+      await third?.cancel()
+      await sleep(5_000)
+      expect(completed?.states.flatMap(({ data }) => data ?? [])).toEqual([
+        { phase: 'queued' },
+        { phase: 'running' },
+        { phase: 'completed', result: 7n },
+      ])
+      expect(cancelled?.states.flatMap(({ data }) => data?.phase ?? [])).toEqual(['queued', 'cancelled'])
+      await app.sagas.delete(Short, second?.key ?? '')
+      await sleep(1_000)
+      expect(completed?.data()).toBeUndefined()
+    })
+  },
+)

@@ -22,6 +22,18 @@ test.each([
   }),
 )
 
+test.each([{ clients: 1 }, { replicas: 3 }])(
+  '[AP44, JB72] no time is skipped while faults delay the result of a job in a chunk, with %o',
+  layout =>
+    simulate({ actors: [], runs: [Mail], seeds: 3, deadlineMs: 120_000, ...layout }, async app => {
+      const startMs = Date.now()
+      const timer = sleep(100 * hourMs)
+      for (const run of await app.startMany(Mail, [{}, {}, {}])) await run.result()
+      expect(Date.now() - startMs).toBeLessThan(hourMs)
+      await timer
+    }),
+)
+
 test('[AP44] time is skipped while steps wait for a pause, a rate limit or their key', async () => {
   const Limited = queue({ name: 'limited', rate: { count: 1, perMs: 100 * hourMs } })
   const Report = job({ type: 'reports', queue: Limited, run: () => 0 })
