@@ -62,9 +62,9 @@ test('[SG30] runs that cannot become stuck are counted and listed once, after th
     })
     cluster.deploy(Slow)
     const [app] = cluster.members
-    await app?.start(Slow, 'running', {})
+    await app?.start(Slow, {}, { key: 'running' })
     await cluster.sleep(1_000)
-    await app?.start(Slow, 'queued', {})
+    await app?.start(Slow, {}, { key: 'queued' })
     await app?.startMany(Slow, [{ args: {} }, { args: {} }])
     await cluster.sleep(62_000)
     const open = app?.wiring.openSagas().map(({ state, isStuck }) => `${state} ${isStuck}`)

@@ -85,7 +85,7 @@ export function entriesOf(row: string, stored: Row | undefined): Entries | undef
   if (chunkKey !== undefined && chunk !== undefined) {
     const entries = chunkEntries(chunkKey, chunk)
     if (isSettled(chunk) && chunk.start.retention?.completedMs === undefined)
-      addResult(entries, row, stored, sizeOf(state) + chunk.argsLength, 0)
+      addResult(entries, row, stored, sizeOf(stored.state) + chunk.argsLength, 0)
     return entries
   }
   if (type === undefined || (type === onceType ? stored.timers === undefined : !isJournalState(state)))

@@ -197,6 +197,8 @@ export interface Actor<
   readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
   /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
   readonly isInternal?: true
+  /** Its methods only replace the fields of the state, and neither they nor their callers change a value in place (SG60). @internal */
+  readonly sharesValues?: true
   /** Its only method takes a request from the outbox, and it fires no timers (WT8). @internal */
   readonly isOutbox?: true
   /**

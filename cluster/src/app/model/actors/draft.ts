@@ -195,12 +195,12 @@ export class Draft {
   }
 
   #call({ name, args, origin }: Method, span: CallSpan | undefined): unknown {
-    const { type, isInternal } = this.actor
+    const { type, isInternal, sharesValues } = this.actor
     const definition = definitionForCall(this.actor, origin)
     const method = Object.hasOwn(definition.on, name) ? definition.on[name] : undefined
     if (method === undefined) throw usageError(`${type} has no method ${name}`)
     const schema = definition.schema?.args?.[name]
-    const own = isInternal ? copyTree(args) : copyOf(args)
+    const own = sharesValues ? args : isInternal ? copyTree(args) : copyOf(args)
     // A schema may return an object that it also returns to other calls, such as a default.
     const given =
       schema === undefined ? own : copyOf(checkedArguments(schema, own, `the arguments of ${name}`))
@@ -213,6 +213,7 @@ export class Draft {
       run.isAssigned = recordMethodOf(method) === 'create'
       const mustObserve = !run.isAssigned && this.#mustObserve
       const result = mustObserve ? observeAssignments(run.state, onAssign, body) : body()
+      if (sharesValues) return result
       return isInternal
         ? copyTree(result)
         : answerOf(result, run.counters.size > 0 || run.collections !== undefined)
@@ -286,7 +287,8 @@ export class Draft {
   #open({ appended, span }: RunOptions): Run {
     const { actor, row } = this
     const registry = this.#registry
-    const state = hideRemoved(actor, copyValue(row?.state ?? this.#initialState) as object)
+    const stored = (row?.state ?? this.#initialState) as object
+    const state = hideRemoved(actor, actor.sharesValues ? { ...stored } : (copyValue(stored) as object))
     const counters = this.#counters?.open() ?? noCounters
     for (const [name, counter] of counters) defineCounter(actor, state, name, counter)
     const collections = this.#collections && new MethodChanges(actor, state, row?.collections, appended)

@@ -16,6 +16,7 @@ import { digestOf } from './digest.ts'
 import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
 import {
   allSteps,
+  copyJournal,
   isDeletable,
   isFinished,
   isPlain,
@@ -201,7 +202,7 @@ export function journalActor(
     return journal
   }
   const onTimer = (timer: SagaTimer) => (state: object, context: Context) => {
-    const journal = decodeJournal(state)
+    const journal = copyIn(state)
     if (journal === undefined) store(state, {})
     else update(state, journal, [{ type: timer }], context)
   }
@@ -233,7 +234,7 @@ export function journalActor(
         return journal
       },
       replace(state, request: StartRequest, context: Context): StoredJournal {
-        const earlier = decodeJournal(state)
+        const earlier = copyIn(state)
         assert(earlier !== undefined && isUnstarted(earlier), 'only a run that has not started is replaced')
         for (const timer of Object.values(timerNames)) context.cancelTimer(timer)
         const journal = create(
@@ -250,12 +251,12 @@ export function journalActor(
       },
       apply(state, batch: EventBatch, context: Context): Applied {
         const { id, events, start } = batch
-        const journal = decodeJournal(state) ?? (start && create(state, start, context))
+        const journal = copyIn(state) ?? (start && create(state, start, context))
         if (journal?.id !== id) return { journal: undefined, isAccepted: false }
         return { journal, isAccepted: update(state, journal, events, context, batch) }
       },
       signal(state, signal: Signal, context: Context): Signalled {
-        const journal = decodeJournal(state)
+        const journal = copyIn(state)
         if (journal !== undefined && isWorkflow(journal)) {
           if (journal.failure === null && !isTerminal(journal) && !hasInboxSpace(journal, signal))
             throw fullInbox(type, context.key)
@@ -285,19 +286,19 @@ export function journalActor(
         save(state, journal, out)
       },
       admit(state, { queuedAt, claim }: StepAdmission, context: Context): boolean {
-        const journal = decodeJournal(state)
+        const journal = copyIn(state)
         if (journal === undefined || (claim !== undefined && !awaitsGrant(journal))) return false
         const claims =
           claim === undefined ? [] : [{ ...claim, type: 'claim', definition: journal.steps } as const]
         return update(state, journal, [{ type: 'admit', queuedAt }, ...claims], context)
       },
       notify(state, notice: ChildEnded & { readonly id: string }, context: Context): boolean {
-        const journal = decodeJournal(state)
+        const journal = copyIn(state)
         if (journal?.id !== notice.id || awaitedChild(journal, notice.suffix) === undefined) return true
         return update(state, journal, [notice], context)
       },
       recordTransaction(state, record: RecordedTransaction, context: Context): StoredJournal {
-        const journal = decodeJournal(state)
+        const journal = copyIn(state)
         assert(journal !== undefined, 'only a run that exists records a transaction')
         journal.transactions = [...(journal.transactions ?? []), record]
         save(state, journal, effectsOn(state, context))
@@ -305,7 +306,7 @@ export function journalActor(
       },
       read: (state): StoredJournal | undefined => decodeJournal(state),
       expireResult(state, _, context: Context): void {
-        const journal = decodeJournal(state)
+        const journal = copyIn(state)
         if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
         if (expiresWhole(journal)) return void context.deleteActor()
         const out = effectsOn(state, context, journal)
@@ -327,7 +328,13 @@ export function journalActor(
       },
     },
   })
-  return { type, definition: defined.definition, isInternal: true }
+  return { type, definition: defined.definition, isInternal: true, sharesValues: true }
+}
+
+/** [SG60] The journal for a method to change. It reaches the state only through `save`. */
+function copyIn(state: object): StoredJournal | undefined {
+  const journal = decodeJournal(state)
+  return journal && copyJournal(journal)
 }
 
 /** `signals`: those that arrived before the start. */

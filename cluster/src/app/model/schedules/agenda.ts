@@ -108,7 +108,7 @@ export class Agenda {
   }
 
   cancel(name: string): void {
-    this.put(name, undefined)
+    if (timerIn(this.#scheduled, name) !== undefined) this.put(name, undefined)
   }
 
   /** [WT4] Removes a due timer, or advances its schedule. Returns the date to fire for, unless the run is skipped. */
