@@ -51,6 +51,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/groups/groups-simulated.test.ts',
   'cluster/src/app/inspection/find.test.ts',
+  'cluster/src/app/jobs/chunks-random.test.ts',
+  'cluster/src/app/jobs/chunks.test.ts',
   'cluster/src/app/jobs/deletion.test.ts',
   'cluster/src/app/jobs/random.test.ts',
   'cluster/src/app/jobs/schedules.test.ts',
