@@ -9,7 +9,6 @@ function groupWith(steps: readonly WaitingStep[]): TicketSource {
   return {
     id: steps[0]?.row ?? '',
     counts: async () => ({
-      unrecorded: [],
       waiting: steps.length,
       admitted: 0,
       running: 0,

@@ -1,5 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { job, queue, saga, workflow } from '../index.ts'
+import type { ChunkOutcome } from '../model/jobs/chunk-transitions.ts'
+import { chunkIn, chunkRow, placeOf } from '../model/jobs/chunks.ts'
 import {
   initialState,
   queueActor,
@@ -8,8 +10,7 @@ import {
   slotsRow,
   stateIn,
 } from '../model/queues/queue-actor.ts'
-import { JournalClient } from '../sagas/journal-client.ts'
-import { LeasedJobs } from '../sagas/leased-jobs.ts'
+import { GrantedJobs } from '../sagas/granted-jobs.ts'
 import { hang, Ledger } from '../sagas/sagas.fixture.ts'
 import { aborted, type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
 
@@ -18,6 +19,14 @@ type Run = Parameters<typeof job>[0]['run']
 const Mail = queue({ name: 'mail', concurrency: 2 })
 const mails = (run: Run, options = {}) => job({ type: 'mails', queue: Mail, run, ...options })
 const digests = (run: Run) => job({ type: 'digests', queue: Mail, run })
+const stored = ({ app }: Cluster, row: string) => app.wiring.groups.of(row).feed.kept(row)?.row
+const headOf = (cluster: Cluster, key: string) =>
+  chunkIn(stored(cluster, chunkRow(placeOf(key)?.chunkKey ?? '')))
+/** A job with its own key has a journal from its start. */
+const forms = [
+  ['a journal', { key: 'a' }],
+  ['a chunk', {}],
+] as const
 const statusOf = async ({ app }: Cluster) => (await app.queues.list())[0]
 
 afterEach(() => void vi.restoreAllMocks())
@@ -33,30 +42,33 @@ function writesIn({ app }: Cluster): string[] {
   return rows
 }
 
-test.each(['members', 'a client'])('[QU15] a job on %s writes its row twice', worker =>
-  withCluster(
-    async cluster => {
-      const run = vi.fn()
-      const Job = mails(run, { queue: queue({ name: 'mail', concurrency: 10 }) })
-      cluster.deploy(Job)
-      if (worker === 'a client') cluster.connect({ worker: true })
-      await cluster.run('warm-up')
-      const rows = writesIn(cluster)
-      const handles = await cluster.app.startMany(
-        Job,
-        range(20).map(n => ({ key: `k${n}` })),
-      )
-      await Promise.all(handles.map(handle => handle.result()))
-      await cluster.sleep(200)
-      expect(rows.filter(row => row.startsWith('k'))).toHaveLength(40)
-      expect(rows.filter(row => row === slotsRow('mail')).length).toBeLessThan(10)
-      expect(run).toHaveBeenCalledTimes(21)
-      await cluster.until(
-        () => !JSON.stringify(cluster.app.wiring.groups.all[0].feed.kept(slotsRow('mail'))).includes('mails'),
-      )
-    },
-    { worker: worker === 'members' },
-  ),
+test.each(['members', 'a client'])(
+  '[QU15] a job with a journal on %s writes it for its start, its grant and its outcome',
+  worker =>
+    withCluster(
+      async cluster => {
+        const run = vi.fn()
+        const Job = mails(run, { queue: queue({ name: 'mail', concurrency: 10 }) })
+        cluster.deploy(Job)
+        if (worker === 'a client') cluster.connect({ worker: true })
+        await cluster.run('warm-up')
+        const rows = writesIn(cluster)
+        const handles = await cluster.app.startMany(
+          Job,
+          range(20).map(n => ({ key: `k${n}` })),
+        )
+        await Promise.all(handles.map(handle => handle.result()))
+        await cluster.sleep(200)
+        expect(rows.filter(row => row.startsWith('k'))).toHaveLength(60)
+        expect(rows.filter(row => row === slotsRow('mail')).length).toBeLessThan(10)
+        expect(run).toHaveBeenCalledTimes(21)
+        await cluster.until(
+          () =>
+            !JSON.stringify(cluster.app.wiring.groups.all[0].feed.kept(slotsRow('mail'))).includes('mails'),
+        )
+      },
+      { worker: worker === 'members' },
+    ),
 )
 
 test.each([
@@ -129,21 +141,46 @@ test.each(['job', 'workflow'])('[QU14] a rollback frees the slots of a %s whose 
   }),
 )
 
-test('[QU16] a job runs once although responses are lost and repeated', () =>
+test.each(forms)('[QU16] a job in %s runs once although responses are lost and repeated', (_, options) =>
   withCluster(async cluster => {
-    const { receive } = LeasedJobs.prototype
+    const { receive } = GrantedJobs.prototype
     let count = 0
-    vi.spyOn(LeasedJobs.prototype, 'receive').mockImplementation(async function (this: LeasedJobs, response) {
-      if (!response.leases || count++ === 0) return
+    vi.spyOn(GrantedJobs.prototype, 'receive').mockImplementation(async function (
+      this: GrantedJobs,
+      response,
+    ) {
+      if (!response.grants?.length || count++ === 0) return
       await receive.call(this, response)
       void cluster.sleep(200).then(() => receive.call(this, response))
     })
     const run = vi.fn<Run>((_, { attempt }) => attempt)
-    cluster.deploy(mails(run))
-    expect(await cluster.run()).toBe(1)
+    const Job = mails(run)
+    cluster.deploy(Job)
+    expect(await (await cluster.app.start(Job, {}, options)).result()).toBe(1)
     await cluster.sleep(500)
     expect([count, run.mock.calls.length]).toEqual([2, 1])
-  }))
+  }),
+)
+
+test.each(forms)('[QU16] a worker that leaves declines its grant of a job in %s', (_, options) =>
+  withCluster(
+    async cluster => {
+      const Job = mails((_, { attempt }) => attempt)
+      cluster.deploy(Job)
+      const client = cluster.connect({ worker: true })
+      await cluster.run('warm-up')
+      const receive = vi.spyOn(GrantedJobs.prototype, 'receive').mockImplementation(() => cluster.sleep(50))
+      const handle = await cluster.app.start(Job, {}, options)
+      await cluster.until(async () => (await statusOf(cluster))?.running === 1)
+      await client.wiring.end()
+      expect(await statusOf(cluster)).toMatchObject({ depth: 0, ready: 1, running: 0 })
+      receive.mockRestore()
+      cluster.connect({ worker: true })
+      expect(await handle.result()).toBe(1)
+    },
+    { worker: false, leaseMs: 10_000 },
+  ),
+)
 
 test('[QU16] a worker that leaves with an open poll costs no job an attempt', () =>
   withCluster(
@@ -159,50 +196,117 @@ test('[QU16] a worker that leaves with an open poll costs no job an attempt', ()
     { worker: false },
   ))
 
-test('[QU17] a crash before the claim is in the journal is recorded, and uses no attempt', () =>
-  withCluster(async cluster => {
-    const run = vi
-      .fn<Run>((_, { attempt }) => attempt)
-      .mockImplementationOnce(() => {
-        cluster.restart()
-        return hang()
-      })
-    cluster.deploy(mails(run))
-    void cluster.start()
-    await cluster.until(() => run.mock.calls.length === 2)
-    expect(await cluster.run()).toBe(2)
-    expect((await cluster.status())?.steps[0]?.failedAttempts).toBe(0)
-  }))
+test.each(forms)(
+  '[QU15, JB73] the crash of a granted job in %s is recorded, and uses no attempt',
+  (_, options) =>
+    withCluster(async cluster => {
+      const run = vi
+        .fn<Run>((_, { attempt }) => attempt)
+        .mockImplementationOnce(async () => {
+          await cluster.sleep(100)
+          cluster.restart()
+          return hang()
+        })
+      const Job = mails(run)
+      cluster.deploy(Job)
+      const { key } = await cluster.app.start(Job, {}, options)
+      const { steps } = await cluster.settles('completed', key)
+      expect(run.mock.calls.map(([, { attempt }]) => attempt)).toEqual([1, 2])
+      expect(steps[0]?.failedAttempts).toBe(0)
+    }),
+)
 
-test('[QU18] status, drain and cancel treat a leased job as running', () =>
+test.each(forms)('[QU15] status, drain and cancel treat a granted job in %s as running', (form, options) =>
   withCluster(
     async cluster => {
-      // Without renewals, the claim stays in the lease.
-      vi.spyOn(JournalClient.prototype, 'waitRenewing').mockImplementation(function (
-        this: JournalClient,
-        _,
-        untilMs,
-      ) {
-        return this.wait(untilMs)
-      })
       const run = vi.fn<Run>((_, context) => aborted(context))
       const Job = mails(run)
       cluster.deploy(Job)
-      await cluster.start()
+      const { key } = await cluster.app.start(Job, {}, options)
       await cluster.until(() => run.mock.calls.length > 0)
-      expect(await cluster.status()).toMatchObject({ state: 'running' })
+      expect(await cluster.status(key)).toMatchObject({ state: 'running' })
       expect(await statusOf(cluster)).toMatchObject({ depth: 0, running: 1, oldestAgeMs: 0 })
       expect(await cluster.app.queues.drain(Mail)).toEqual({ cancelled: 0 })
-      expect(await cluster.app.wiring.journals.read({ type: 'mails', key: 'a' })).toMatchObject({
-        attempt: 0,
-      })
-      expect(await cluster.app.sagas.cancel(Job, 'a')).toMatchObject({ steps: [{ state: 'inDoubt' }] })
-      await cluster.settles('compensated')
+      expect(headOf(cluster, key)?.leases.length).toBe(form === 'a chunk' ? 1 : undefined)
+      expect(await cluster.app.sagas.cancel(Job, key)).toMatchObject({ steps: [{ state: 'inDoubt' }] })
+      await cluster.settles('compensated', key)
       expect(run.mock.calls[0]?.[1].signal.reason.message).toContain('cancelled')
       expect(await statusOf(cluster)).toMatchObject({ running: 0 })
     },
     { leaseMs: 10_000 },
+  ),
+)
+
+test('[QU1, JB74] the admission that completes jobs gives their slots to the next ones', () =>
+  withCluster(async cluster => {
+    const Job = mails(() => 'sent')
+    cluster.deploy(Job)
+    await cluster.run('warm-up')
+    const rows = writesIn(cluster)
+    const handles = await cluster.app.startMany(
+      Job,
+      range(10).map(() => ({})),
+    )
+    expect(await Promise.all(handles.map(handle => handle.result()))).toEqual(range(10).map(() => 'sent'))
+    // The start, the first lease, and five pairs of outcomes.
+    expect(rows.filter(row => row.endsWith('/synod.chunk'))).toHaveLength(7)
+    expect(rows.filter(row => row.endsWith('/mails'))).toEqual([])
+  }))
+
+test('[JB74] the leader records an outcome once, and only from the holder of the lease', () =>
+  withCluster(
+    async cluster => {
+      const Job = mails(hang)
+      cluster.deploy(Job)
+      const { key } = await cluster.app.start(Job, {})
+      await cluster.until(() => headOf(cluster, key)?.leases.length)
+      const [chunkKey, owner] = [placeOf(key)?.chunkKey ?? '', headOf(cluster, key)?.leases[0]?.owner ?? '']
+      const own: ChunkOutcome = { chunkKey, owner, positions: [0], results: {} }
+      const report = (...outcomes: ChunkOutcome[]) =>
+        cluster.app.wiring.groups.all[0].offers.exchange?.complete({ queue: 'mail', outcomes })
+      expect(await report({ ...own, owner: 'other.1' })).toEqual([[]])
+      expect(await cluster.status(key)).toMatchObject({ state: 'running' })
+      expect(await Promise.all([report(own, own), report(own)])).toEqual([[[0], []], [[]]])
+      expect(await cluster.status(key)).toMatchObject({ state: 'completed' })
+    },
+    { leaseMs: 10_000 },
   ))
+
+test('[JB74] the leader rejects the outcomes of a queue whose state it does not have', () =>
+  withCluster(async cluster => {
+    cluster.deploy(mails(() => 'sent'))
+    await cluster.run()
+    const outcomes = [{ chunkKey: '00000000~a', owner: 'other.1', positions: [0], results: {} }]
+    const { exchange } = cluster.app.wiring.groups.all[0].offers
+    expect(await exchange?.complete({ queue: 'unknown', outcomes })).toEqual([[]])
+  }))
+
+test.each(['a grant', 'a rate limit'])(
+  '[QU7] an admission with %s takes a bounded part of large chunks',
+  kind =>
+    withCluster(
+      async cluster => {
+        const Wide = queue({ name: 'mail', concurrency: 1_000 })
+        const run = vi.fn()
+        const Job = mails(run, {
+          queue: Wide,
+          concurrency: 1_000,
+          queueKey: ({ key }: { key: string }) => key,
+        })
+        cluster.deploy(Job)
+        // Each character takes three bytes.
+        const text = '€'.repeat(8_000)
+        for (const n of range(130))
+          await cluster.app.startMany(Job, range(4).map(() => ({ args: { key: `k${n}`, text } })) as never)
+        if (kind === 'a rate limit')
+          await cluster.app.queues.setLimits(Wide, { rate: { count: 10_000, perMs: 1_000 } })
+        cluster.connect({ worker: true })
+        await cluster.until(() => run.mock.calls.length >= 520)
+        expect(cluster.logs.filter(line => line.includes('could not admit'))).toEqual([])
+      },
+      { worker: false },
+    ),
+)
 
 test('[QU19] a queue continues while the group that lists all queues is unavailable', () =>
   withCluster(

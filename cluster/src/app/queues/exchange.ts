@@ -46,6 +46,7 @@ interface Tracked {
   checkedMs?: number
   /** When this leader first saw each grant, by its sequence number. */
   seenMs: Map<number, number>
+  readonly reports: OutcomeReports
   onPoll?: (() => void) | undefined
 }
 
@@ -67,7 +68,6 @@ const maxGapMs = 15_000
 export class QueueExchange {
   readonly #ports: ExchangePorts
   readonly #polls = new WorkerPolls()
-  readonly #reports = new OutcomeReports()
   readonly #queues = new Map<string, Tracked>()
   #isComparing = false
   #hasEnded = false
@@ -108,7 +108,16 @@ export class QueueExchange {
     const known = this.#queues.get(queue)
     if (known?.hasChanged !== undefined) known.hasChanged = true
     else if (this.#ports.isActive())
-      void this.#run(queue, known ?? { held: 0, starved: new Map(), waitingLanes: [], seenMs: new Map() })
+      void this.#run(
+        queue,
+        known ?? {
+          held: 0,
+          starved: new Map(),
+          waitingLanes: [],
+          seenMs: new Map(),
+          reports: new OutcomeReports(),
+        },
+      )
   }
 
   onPoll(poll: Poll): void {
@@ -129,10 +138,9 @@ export class QueueExchange {
 
   /** [JB74] Resolves after the commit that has recorded the outcomes, and may have granted their slots again. */
   complete({ queue, outcomes }: NonNullable<WorkQuery['completed']>): Promise<(readonly number[])[]> {
-    const recorded = this.#reports.add(queue, outcomes)
     this.request(queue)
-    if (this.#queues.get(queue)?.hasChanged === undefined) this.#reports.rejectAll(queue)
-    return recorded
+    const tracked = this.#queues.get(queue)
+    return tracked?.hasChanged === undefined ? Promise.resolve([]) : tracked.reports.add(outcomes)
   }
 
   /** The worker reads those rows itself of which this process has no replica. */
@@ -185,7 +193,7 @@ export class QueueExchange {
     for (let failures = 0; tracked.hasChanged && isActive() && !this.#hasEnded; ) {
       tracked.hasChanged = false
       failures = (await this.#admit(queue, tracked)) ? 0 : failures + 1
-      tracked.hasChanged ||= this.#reports.has(queue)
+      tracked.hasChanged ||= !tracked.reports.isEmpty
       if (failures === 0) continue
       tracked.hasChanged = true
       await environment.sleep(
@@ -193,7 +201,7 @@ export class QueueExchange {
       )
     }
     tracked.hasChanged = undefined
-    this.#reports.rejectAll(queue)
+    tracked.reports.rejectAll()
     if (tracked.held + tracked.waitingLanes.length + this.#grantsOf(queue).length === 0)
       this.#queues.delete(queue)
   }
@@ -212,14 +220,14 @@ export class QueueExchange {
     const workers = this.#workers(queue, tracked, waitingLanes)
     const result = await call(caller => queues.exchange(queue, group, workers, caller)).catch(
       (error: unknown) => {
-        this.#reports.rejectAll(queue)
+        tracked.reports.rejectAll()
         if (!this.#hasEnded)
           log('warn', `queue ${queue} could not admit steps, and will retry: ${messageOf(error)}`, { queue })
         return undefined
       },
     )
     if (result === undefined) return false
-    this.#reports.resolve(queue, result.recorded)
+    tracked.reports.resolve(result.recorded)
     tracked.waitingLanes = waitingLanes
     if (result.grants.length > 0) await this.#deliver(queue, tracked, result.grants)
     if (this.#count(queue, 'admitted') >= batching.minUnclaimed) await environment.sleep(batching.delayMs)
@@ -273,7 +281,7 @@ export class QueueExchange {
         ),
       onWaitingLanes: lanes => void waitingLanes.push(...lanes),
       grantees: state => this.#polls.grantees(queue, state, environment.nowMs()),
-      outcomes: () => this.#reports.begin(queue),
+      outcomes: () => tracked.reports.begin(),
       isSettled: grant =>
         this.#polls.isReceived(queue, grant) ||
         environment.nowMs() >=

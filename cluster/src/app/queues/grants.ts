@@ -3,8 +3,8 @@
 import { rowKey } from '../model/actors/keys.ts'
 import type { ChunkChange } from '../model/jobs/chunk-actor.ts'
 import type { ChunkOutcome } from '../model/jobs/chunk-transitions.ts'
-import { chunkKeyIn, jobKey } from '../model/jobs/chunks.ts'
-import { fenceOf, type Grant, grantLimits } from '../model/queues/grants.ts'
+import { type ChunkLease, chunkKeyIn, jobKey } from '../model/jobs/chunks.ts'
+import { fenceOf, type Grant, type GrantedRow, grantLimits } from '../model/queues/grants.ts'
 import type { QueueUpdate } from '../model/queues/queue-actor.ts'
 import type { StepAdmission } from '../model/sagas/journal-actor.ts'
 import { codeOf } from '../model/sagas/lanes.ts'
@@ -29,53 +29,27 @@ export interface Exchanged extends Admission {
   readonly wallMs: number
 }
 
+/** What an admission writes besides the queue's row. */
+interface Writes {
+  readonly chunks: Map<string, Change>
+  readonly journals: (readonly [row: string, StepAdmission])[]
+}
+
+type Change = { completed: ChunkOutcome[]; leased: Omit<ChunkLease, 'endsAtMs'>[]; promoted: number[] }
+
 /** Resolves to the new grants. With undefined, the queue or a job has changed, and the transaction must abort. */
 export async function grant(exchanged: Exchanged, ports: GrantPorts): Promise<Grant[] | undefined> {
-  const { steps, update, completed, grantees, wallMs } = exchanged
-  const sequence = update.sequence + 1
-  const shares = divide(steps, grantees, grantLimits.bytes - storedSizeOf(update.grants ?? []))
-  const changes = new Map<string, ChunkChange>()
-  for (const [chunkKey, outcomes] of Map.groupBy(completed, one => one.chunkKey))
-    changes.set(chunkKey, { completed: outcomes })
-  const admissions: (readonly [row: string, StepAdmission])[] = []
+  const { steps, update, completed, grantees } = exchanged
+  const writes: Writes = { chunks: new Map(), journals: [] }
   const added: Grant[] = []
-  for (const [grantee, own] of shares) {
-    const owner = grantee && fenceOf({ ...grantee, sequence }).owner
-    const claim = grantee && { owner: owner as string, leaseMs: grantee.durationMs }
-    const rows = Array.from(
-      Map.groupBy(own, ({ row }) => row),
-      ([row, jobs]): Grant['rows'][number] => {
-        const chunkKey = chunkKeyIn(row)
-        if (chunkKey === undefined) {
-          for (const { queuedAt } of jobs) admissions.push([row, { queuedAt, claim }])
-          return [row]
-        }
-        const { type } = codeOf((jobs[0] as WaitingStep).lane)
-        const positions = jobs.map(({ position }) => position as number)
-        const change = changes.get(chunkKey)
-        if (claim === undefined) {
-          changes.set(chunkKey, { ...change, promoted: positions })
-          for (const { queuedAt, position = 0 } of jobs)
-            admissions.push([rowKey(type, jobKey(chunkKey, position)), { queuedAt }])
-        } else {
-          const lease = {
-            owner: claim.owner,
-            durationMs: claim.leaseMs,
-            startedAtMs: Math.floor(wallMs),
-            positions,
-          }
-          changes.set(chunkKey, { ...change, leased: [...(change?.leased ?? []), lease] })
-        }
-        return [row, type, positions]
-      },
-    )
-    if (grantee === undefined) continue
-    const { worker, sinceMs, durationMs } = grantee
-    added.push({ worker, sequence, sinceMs, durationMs, rows })
-  }
-  const changed = await Promise.all(Array.from(changes, ([key, change]) => ports.changeChunk(key, change)))
+  for (const outcome of completed) changeOf(writes, outcome.chunkKey).completed.push(outcome)
+  for (const [grantee, own] of divide(steps, grantees, grantLimits.bytes - storedSizeOf(update.grants ?? [])))
+    if (grantee === undefined) for (const step of own) giveSlot(writes, step)
+    else added.push(lease(writes, grantee, own, exchanged))
+  // The chunks go first, because they create the journals of promoted jobs.
+  const changed = await Promise.all(Array.from(writes.chunks, one => ports.changeChunk(...one)))
   if (changed.includes(false)) return undefined
-  if ((await Promise.all(admissions.map(one => ports.admit(...one)))).includes(false)) return undefined
+  if ((await Promise.all(writes.journals.map(one => ports.admit(...one)))).includes(false)) return undefined
   const usage = update.usage && { ...update.usage }
   for (const { row } of usage ? steps : []) {
     const source = ports.sourceOf(row)
@@ -85,6 +59,42 @@ export async function grant(exchanged: Exchanged, ports: GrantPorts): Promise<Gr
   const grants = [...(update.grants ?? []), ...added]
   const isUpdated = await ports.update({ ...update, usage, grants: grants.length > 0 ? grants : undefined })
   return isUpdated ? added : undefined
+}
+
+function changeOf({ chunks }: Writes, chunkKey: string): Change {
+  const change = chunks.get(chunkKey) ?? { completed: [], leased: [], promoted: [] }
+  chunks.set(chunkKey, change)
+  return change
+}
+
+/** Any worker can then claim the step. That needs a journal. */
+function giveSlot(writes: Writes, { row, lane, position = 0, queuedAt }: WaitingStep): void {
+  const chunkKey = chunkKeyIn(row)
+  const journalRow = chunkKey === undefined ? row : rowKey(codeOf(lane).type, jobKey(chunkKey, position))
+  if (chunkKey !== undefined) changeOf(writes, chunkKey).promoted.push(position)
+  writes.journals.push([journalRow, { queuedAt }])
+}
+
+/** Claims the jobs on behalf of the worker, each where it is stored. */
+function lease(writes: Writes, grantee: Grantee, jobs: WaitingStep[], { update, wallMs }: Exchanged): Grant {
+  const [{ worker, sinceMs, durationMs }, sequence] = [grantee, update.sequence + 1]
+  const { owner } = fenceOf({ worker, sequence })
+  const rows: GrantedRow[] = []
+  for (const [row, own] of Map.groupBy(jobs, job => job.row)) {
+    const [chunkKey, { lane, queuedAt }] = [chunkKeyIn(row), own[0] as WaitingStep]
+    const positions = own.map(({ position = 0 }) => position)
+    if (chunkKey === undefined)
+      writes.journals.push([row, { queuedAt, claim: { owner, leaseMs: durationMs } }])
+    else
+      changeOf(writes, chunkKey).leased.push({
+        owner,
+        durationMs,
+        startedAtMs: Math.floor(wallMs),
+        positions,
+      })
+    rows.push(chunkKey === undefined ? [row] : [row, codeOf(lane).type, positions])
+  }
+  return { worker, sequence, sinceMs, durationMs, rows }
 }
 
 /** Gives each job to the worker with the most free slots. The steps without a worker get only a slot. */

@@ -5,7 +5,7 @@ import { explore } from './state-search.fixture.ts'
 import { UndoModel, undoScenarios } from './undo-search.fixture.ts'
 
 test.each(Object.entries(largeScenarios))(
-  '[QU1, QU3, QU4, QU5] every state of the large model keeps the rules: %s',
+  '[QU1, QU3, QU4, QU5, QU16, JB72, JB73, JB74] every state of the large model keeps the rules: %s',
   { timeout: 600_000 },
   async (_name, scenario) => {
     const { broken, missed } = await explore(new QueueModel(scenario))

@@ -1,26 +1,36 @@
-/** A finite model of one queue over two groups. It runs the real `planAdmission`, `grant`, queue actor, index and journals. */
+/**
+ * A finite model of one queue over two groups. It runs the real `planAdmission`, `grant`, `changeChunk`, queue actor, index and
+ * journals.
+ */
 
 import type { IndexReader } from '@synod/actors'
-import { rowKey } from '../model/actors/keys.ts'
+import { actorIn } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
+import type { ChunkChange } from '../model/jobs/chunk-actor.ts'
+import { type ChunkOutcome, nextLeaseToEnd } from '../model/jobs/chunk-transitions.ts'
+import { type Chunk, chunkRow, placeOf } from '../model/jobs/chunks.ts'
 import type { QueueLimits } from '../model/queues/definition.ts'
-import {
-  claimEvents,
-  fenceOf,
-  isUnrecorded,
-  type LeasedJob,
-  leaseOf,
-  type QueueLease,
-} from '../model/queues/leases.ts'
+import { fenceOf, type Grant } from '../model/queues/grants.ts'
 import { type QueueState, type QueueUpdate, queueActor } from '../model/queues/queue-actor.ts'
-import type { SagaEvent, TaskOutcome } from '../model/sagas/events.ts'
-import { copyJournal, isTerminal, type Journal, type StepSpec } from '../model/sagas/journal.ts'
-import type { StoredJournal } from '../model/sagas/journal-format.ts'
-import { type QueuedStep, ticketsOf } from '../model/sagas/lanes.ts'
-import { noEffects, preview, startSaga, transition } from '../model/sagas/transitions.ts'
-import { RunIndex, runIndex } from '../replica/run-index.ts'
+import type { Fence, SagaEvent, TaskOutcome } from '../model/sagas/events.ts'
+import { isTerminal, type Journal, type StepSpec } from '../model/sagas/journal.ts'
+import type { QueuedStep } from '../model/sagas/lanes.ts'
+import { RunIndex, runIndex, type WaitingStep } from '../replica/run-index.ts'
 import { type Admission, planAdmission } from './admission.ts'
 import { grant } from './grants.ts'
+import { recordableParts } from './outcome-reports.ts'
+import {
+  chunkKey,
+  correctRows,
+  finished,
+  inChunk,
+  JobRows,
+  type RowCode,
+  type Rows,
+  rowOf,
+  settings,
+} from './rows-search.fixture.ts'
 import type { TicketSource } from './selection.ts'
 import { cached, Interned, type Model, type Move, rule } from './state-search.fixture.ts'
 import { type Poll, unreceived, WorkerPolls } from './worker-polls.ts'
@@ -31,6 +41,8 @@ interface Job {
   readonly priority?: number
   /** No worker has its code. */
   readonly isOrphan?: boolean
+  /** Such jobs share one chunk in group 0, and arrive together with those between them. */
+  readonly isChunked?: boolean
 }
 
 export interface Scenario {
@@ -39,14 +51,18 @@ export interface Scenario {
   readonly jobs: readonly Job[]
   /** How many have arrived at the start. */
   readonly arrived: number
-  /** Failed attempts, takeovers and cancellations together. */
+  /** Failed attempts, takeovers, cancellations and the faults of the worker together. */
   readonly faults: number
-  /** Whether a worker takes leases. It can then crash or leave, and its responses can be lost or repeated. */
-  readonly hasLeases?: boolean
+  /** How many jobs a worker takes in one grant. It can crash, leave or decline, and its messages can be lost or repeated. */
+  readonly grantSize?: number
   /** Whether group 1 can be unavailable for an admission. */
   readonly hasOutages?: boolean
+  /** No second leader competes, so that a scenario can afford more jobs. */
+  readonly isAtomic?: boolean
   /** Admissions are atomic, and the only faults are failed attempts, so that a scenario can afford more of them. */
   readonly hasOnlyFailures?: boolean
+  /** The only faults are crashes of the worker. */
+  readonly hasOnlyCrashes?: boolean
   readonly goals: readonly Goal[]
 }
 
@@ -60,30 +76,36 @@ type Goal =
   | 'a leased job runs'
   | 'a lease has expired'
   | 'a leased job is cancelled'
+  | 'a job is declined'
+  | 'an admission completes a job and leases the next'
+  | 'an admission promotes a job'
+  | 'a chunk has two leases'
+  | 'an outcome arrives after a promotion'
 
-export interface Implementation {
+export interface Implementation extends RowCode {
   readonly plan: typeof planAdmission
   readonly grant: typeof grant
-  readonly leaseOf: typeof leaseOf
+  readonly recordableParts: typeof recordableParts
   readonly unreceived: typeof unreceived
   update(state: QueueState, update: QueueUpdate): boolean
 }
 
 const methods = queueActor.definition.on as unknown as {
   update(state: QueueState, update: QueueUpdate, context: object): boolean
-  depart(state: QueueState, departure: { worker: string; received: number }): void
+  depart(state: QueueState, worker: string): Grant[]
 }
 
 export const correct: Implementation = {
+  ...correctRows,
   plan: planAdmission,
   grant,
-  leaseOf,
+  recordableParts,
   unreceived,
   update: (state, update) => methods.update(state, update, { timer() {} }),
 }
 
 type Read = { readonly group: number } & (
-  | { readonly type: 'counts'; readonly leased: readonly LeasedJob[] }
+  | { readonly type: 'counts' }
   | { readonly type: 'catchUp' }
   | { readonly type: 'flows'; readonly args: Parameters<TicketSource['flows']> }
   | { readonly type: 'heads'; readonly args: Parameters<TicketSource['heads']> }
@@ -91,23 +113,28 @@ type Read = { readonly group: number } & (
 
 interface Conditions {
   readonly isOutage?: boolean
-  /** The leases of this worker have expired, whether it is slow or has crashed. */
-  readonly expired?: string
+  /** The leader takes the leases of all grants for ended, whether their worker is slow or has crashed. */
+  readonly hasTimedOut?: boolean
+  /** The reports of the worker are lost or late. */
+  readonly lacksReports?: boolean
 }
 
 interface Worker {
   readonly id: string
   received: number
-  /** The latest response with leases. It can arrive any number of times. */
-  response: readonly QueueLease[]
-  /** By job: the first attempts in progress. */
-  running: Record<number, QueueLease>
+  /** The latest response with grants. It can arrive any number of times. */
+  response: readonly Grant[]
+  /** By job: the first attempts whose end the worker has not seen recorded. */
+  readonly held: Record<number, { readonly fence: Fence; phase: 'running' | 'returned' | 'declined' }>
 }
 
 /** A suspended `planAdmission`. It resumes by running again with the same responses. */
 interface Dispatch {
   readonly row: QueueState
-  readonly conditions: Conditions
+  readonly isOutage: boolean
+  /** The sequence numbers of the settled grants. */
+  readonly settled: readonly number[]
+  readonly completed: readonly ChunkOutcome[]
   /** By the number of the read. */
   readonly responses: Readonly<Record<number, unknown>>
   readonly clockReadings: readonly number[]
@@ -119,17 +146,17 @@ interface Dispatcher {
   dispatch: number
   /** The jobs that it cannot overlook, because they waited before it began. Unused with a limit per key. */
   readonly waiting: readonly number[]
-  /** If its replica of group 0 lags: the journals when it began, or last caught up. */
-  stale?: readonly number[]
+  /** If its replica of group 0 lags: the rows when it began, or last caught up. */
+  stale?: Rows
 }
 
-interface World {
+interface World extends Rows {
   row: QueueState
-  /** Of the jobs that have arrived. */
-  journals: number[]
   slow: Dispatcher | null
   worker: Worker
-  /** The jobs that have started under a lease. */
+  /** By job: the owner that has reported its outcome. A report can reach a leader any number of times. */
+  reports: Record<number, string>
+  /** The jobs that have started under a grant. */
   started: number[]
   faults: number
   nowMs: number
@@ -144,12 +171,25 @@ interface World {
 }
 
 const queue = 'mail'
-const jobOf = (row: string): number => Number.parseInt(row, 10)
-const newWorker = (id: string): Worker => ({ id, received: 0, response: [], running: {} })
-const pollOf = ({ id, received }: Worker): Poll => ({
+const jobOf = ({ row, position }: Pick<WaitingStep, 'row' | 'position'>): number =>
+  position ?? (placeOf(actorIn(row)?.key ?? '')?.position as number)
+const jobsOf = ({ rows }: Grant): readonly number[] =>
+  rows.flatMap(([row, , positions]) => positions ?? jobOf({ row }))
+const newWorker = (id: string): Worker => ({ id, received: 0, response: [], held: {} })
+const replaceWorker = (world: World): World =>
+  Object.assign(world, { worker: newWorker(`${world.worker.id}+`) })
+const pollOf = ({ id, received }: Worker, free = 0): Poll => ({
   worker: id,
-  lanes: [{ name: 'jobs execute call send', version: 0, free: 2 }],
-  leasing: { nowMs: 0, durationMs: 1, received: [[queue, received]] },
+  lanes: [{ name: 'jobs execute call send', version: 0, free }],
+  grantee: { nowMs: 0, durationMs: 1, received: [[queue, received]] },
+})
+const fault = (name: string, apply: (world: World) => unknown): Move<World> => ({
+  name,
+  isOptional: true,
+  apply: world => {
+    world.faults -= 1
+    return apply(world)
+  },
 })
 const failure: TaskOutcome = { type: 'failed', steps: ['send'], kind: 'error', message: '', backoffMs: 1 }
 
@@ -162,13 +202,15 @@ export class QueueModel implements Model<World> {
   readonly goals: Model<World>['goals']
   readonly settled: Model<World>['settled'] = {
     rule: 'SG19 every step finishes',
-    holds: ({ journals }) =>
-      journals.every((id, job) => this.#job(job).isOrphan || isTerminal(this.#journals.get(id))),
+    holds: world =>
+      world.journals.every((_, job) => this.#job(job).isOrphan || isTerminal(this.#rows.journal(world, job))),
   }
   readonly #scenario: Scenario
   readonly #code: Implementation
-  readonly #journals = new Interned<StoredJournal>()
+  readonly #rows: JobRows
+  readonly #allJobs: readonly Required<Job>[]
   readonly #dispatches = new Interned<Dispatch>()
+  readonly #completed = new Map<string, ChunkOutcome[]>()
   readonly #indexes = new Map<string, RunIndex>()
   readonly #resumed = new Map<string, Promise<number>>()
 
@@ -176,6 +218,8 @@ export class QueueModel implements Model<World> {
     const { limits, arrived, faults } = scenario
     this.#scenario = scenario
     this.#code = { ...correct, ...bug }
+    this.#rows = new JobRows(this.#code)
+    this.#allJobs = scenario.jobs.map(job => ({ priority: 0, isOrphan: false, isChunked: false, ...job }))
     const row = {
       limits,
       sequence: 0,
@@ -188,8 +232,10 @@ export class QueueModel implements Model<World> {
     this.initial = {
       row,
       worker: newWorker('w'),
+      reports: {},
       started: [],
       journals: [],
+      chunk: 0,
       slow: null,
       faults,
       nowMs: 0,
@@ -201,9 +247,10 @@ export class QueueModel implements Model<World> {
     while (this.initial.journals.length < arrived) this.#arrive(this.initial)
     const has = (world: World, status: QueuedStep['status']): boolean => this.#jobs(world, status).length > 0
     const planned = ({ slow }: World): readonly number[] =>
-      (slow && this.#dispatches.get(slow.dispatch).admission?.steps.map(step => step.queuedAt - 1)) ?? []
+      (slow && this.#dispatches.get(slow.dispatch).admission?.steps.map(jobOf)) ?? []
     const leased = (world: World): Journal[] =>
-      Object.keys(world.worker.running).map(job => this.#journal(world, Number(job)))
+      Object.keys(world.worker.held).map(job => this.#rows.journal(world, Number(job)))
+    const headOf = (world: World): Chunk | undefined => this.#rows.chunk(world).head
     const goals: Record<Goal, (world: World) => boolean> = {
       'the concurrency limit is reached': world =>
         this.#jobs(world, 'running').length === limits.concurrency && has(world, 'waiting'),
@@ -213,31 +260,47 @@ export class QueueModel implements Model<World> {
         this.#jobs(world, 'paused').includes(0) && this.#jobs(world, 'waiting').includes(1),
       'two retries and a first attempt wait': world =>
         world.failed.length === 2 && this.#jobs(world, 'waiting').length === 3,
-      'a leased job runs': world => this.#unrecorded(world).length > 0,
+      'a leased job runs': world => leased(world).length > 0,
       'a lease has expired': world => leased(world).some(({ isDue, lease }) => isDue && lease),
       'a leased job is cancelled': world => leased(world).some(({ failure }) => failure),
+      'a job is declined': world =>
+        this.#jobs(world, 'admitted').some(job => this.#rows.journal(world, job).attempt > 0),
+      'an admission completes a job and leases the next': ({ slow }) =>
+        slow !== null &&
+        this.#dispatches.get(slow.dispatch).completed.length > 0 &&
+        this.#dispatches.get(slow.dispatch).admission?.steps[0]?.position !== undefined,
+      'an admission promotes a job': world =>
+        this.#jobs(world, 'admitted').some(job => this.#job(job).isChunked),
+      'a chunk has two leases': world => headOf(world)?.leases.length === 2,
+      'an outcome arrives after a promotion': world =>
+        Object.keys(world.reports).some(job => world.journals[Number(job)] !== inChunk),
       'two dispatchers compete': world => planned(world).length > 0,
       'a plan is stale': world => planned(world).some(job => !this.#jobs(world, 'waiting').includes(job)),
     }
     this.goals = Object.fromEntries(scenario.goals.map(name => [name, goals[name]]))
   }
 
-  *moves(current: World): Generator<Move<World>> {
-    const { jobs, limits } = this.#scenario
+  *moves(actual: World): Generator<Move<World>> {
+    const { jobs, limits, hasOnlyCrashes } = this.#scenario
+    const { row, worker, faults } = actual
+    if (faults > 0 && (row.grants !== undefined || Object.keys(worker.held).length > 0))
+      yield fault('the worker crashes', replaceWorker)
+    const current = hasOnlyCrashes ? { ...actual, faults: 0 } : actual
     if (current.journals.length < jobs.length)
       yield { name: 'a job arrives', isOptional: true, apply: world => this.#arrive(world) }
     if (current.nowMs < (limits.rate?.perMs ?? 0))
       yield { name: 'time passes', apply: world => world.nowMs++ }
     for (const job of current.journals.keys()) yield* this.#movesOf(current, job)
     yield { name: 'fast admits', apply: world => this.#overtake(world) }
-    if (this.#scenario.hasLeases) yield* this.#leaseMoves(current)
+    if (this.#scenario.grantSize) yield* this.#grantMoves(current)
+    yield* this.#chunkMoves(current)
     if (this.#scenario.hasOutages)
       yield {
         name: 'fast admits without group 1',
         isOptional: true,
         apply: world => this.#overtake(world, { isOutage: true }),
       }
-    if (this.#scenario.hasOnlyFailures) return
+    if (this.#scenario.hasOnlyFailures || this.#scenario.isAtomic) return
     if (current.slow === null) {
       yield {
         name: 'slow begins',
@@ -248,7 +311,7 @@ export class QueueModel implements Model<World> {
         isOptional: true,
         apply: async world =>
           Object.assign(world, {
-            slow: { ...(await this.#begin(world)), stale: this.#snapshot(world.journals) },
+            slow: { ...(await this.#begin(world)), stale: this.#snapshot(world) },
           }),
       }
       return
@@ -262,139 +325,172 @@ export class QueueModel implements Model<World> {
       }
   }
 
-  *#leaseMoves({ row, worker, faults }: World): Generator<Move<World>> {
-    const fault = (name: string, apply: (world: World) => unknown): Move<World> => ({
-      name,
-      isOptional: true,
-      apply: world => {
-        world.faults -= 1
-        return apply(world)
-      },
-    })
-    const response = unreceived(pollOf(worker), queue, row.leases ?? [])
+  *#grantMoves(current: World): Generator<Move<World>> {
+    const { row, worker, faults, reports } = current
+    const response = unreceived(pollOf(worker), queue, row.grants ?? [])
     if (response.length > 0)
       yield { name: 'the leader responds', apply: world => Object.assign(world.worker, { response }) }
     if (worker.response.length > 0)
-      yield { name: 'the response arrives', apply: world => this.#receive(world) }
-    for (const { worker: expired } of row.leases ?? []) {
-      const apply = (world: World): unknown => this.#overtake(world, { expired })
-      if (expired !== worker.id) yield { name: 'a lease expires', apply }
-      else if (faults > 0) yield fault('the lease of a slow worker expires', apply)
-    }
-    if (faults === 0 || row.leases === undefined) return
-    const replace = (world: World): unknown => Object.assign(world, { worker: newWorker(`${worker.id}+`) })
-    yield fault('the worker crashes', replace)
-    yield fault('the worker leaves', world => {
-      methods.depart(world.row, { worker: worker.id, received: worker.received })
-      replace(world)
-    })
+      yield { name: 'the response arrives', apply: world => this.#receive(world, 'running') }
+    if (Object.keys(reports).length > 0)
+      yield {
+        name: 'fast admits without the reports',
+        isOptional: true,
+        apply: world => this.#overtake(world, { lacksReports: true }),
+      }
+    if (faults === 0) return
+    if (worker.response.some(({ sequence }) => sequence > worker.received))
+      yield fault('the worker declines', world => this.#receive(world, 'declined'))
+    if (response.length > 0)
+      yield fault('fast admits after a timeout', world => this.#overtake(world, { hasTimedOut: true }))
+    if (response.length > 0)
+      yield fault('the worker leaves', async world => {
+        for (const one of unreceived(pollOf(worker), queue, methods.depart(world.row, worker.id)))
+          for (const job of jobsOf(one)) {
+            await this.#rows.change(world, { promoted: [job] })
+            this.#apply(world, job, { type: 'decline', ...fenceOf(one) })
+          }
+        replaceWorker(world)
+      })
   }
 
-  /** The worker starts from the copy in the response, whatever has happened to the journal since. */
-  #receive(world: World): void {
-    const { worker, started } = world
-    for (const lease of this.#code.unreceived(pollOf(worker), queue, worker.response)) {
-      worker.received = lease.sequence
-      for (const job of lease.jobs.map(([row]) => jobOf(row))) {
-        rule('QU16 a first attempt starts once', !started.includes(job))
+  /** The worker starts from the copy in the response, whatever has happened to the job since. */
+  #receive({ worker, started }: World, phase: 'running' | 'declined'): void {
+    for (const one of this.#code.unreceived(pollOf(worker), queue, worker.response)) {
+      worker.received = one.sequence
+      for (const job of jobsOf(one)) {
+        rule('QU16 a grant starts once', !started.includes(job))
         started.push(job)
-        worker.running[job] = lease
+        worker.held[job] = { fence: fenceOf(one), phase }
       }
     }
     started.sort()
   }
 
-  *#movesOf(current: World, job: number): Generator<Move<World>> {
-    const journal = this.#journal(current, job)
-    const own = current.worker.running[job]
-    if (this.#job(job).isOrphan || (isTerminal(journal) && !journal.lease && !own)) return
-    const fence = own ? fenceOf(own) : { owner: 'worker', attempt: journal.attempt }
-    const claim = { type: 'claim', owner: 'worker', definition: this.#definitionOf(job) } as const
-    const move = (
-      name: string,
-      isFault: boolean,
-      lease: QueueLease | undefined,
-      ...events: SagaEvent[]
-    ): Move<World> => ({
-      name: `job ${job} ${name}`,
-      isOptional: isFault,
-      apply: world => {
-        const recorded = (lease && preview(journal, ...claimEvents(lease, journal))) ?? journal
-        if (isFault) world.faults -= 1
-        // Only the order of the failures matters, so the wall clock advances with each fault.
-        const out = { ...noEffects, wallMs: this.#scenario.faults - world.faults }
-        const copy = copyJournal(recorded)
-        const next = events.every(event => transition(copy, event, out)) ? copy : recorded
-        const hasFailed = (next.steps[0]?.failures ?? 0) > (journal.steps[0]?.failures ?? 0)
-        if (hasFailed || isTerminal(next)) world.failed = world.failed.filter(other => other !== job)
-        if (hasFailed && !isTerminal(next)) world.failed.push(job)
-        if (events.some(event => 'attempt' in event)) delete world.worker.running[job]
-        if (next.attempt > journal.attempt) world.claims.push(world.nowMs)
-        if (next.failure !== null && leaseOf(world.row.leases, journal.id))
-          rule('QU18 a leased job that is cancelled is in doubt', next.steps[0]?.state !== 'pending')
-        // Finished jobs are alike, unless they keep a ticket.
-        const isGone = isTerminal(next) && ticketsOf(next).length === 0
-        world.journals[job] = this.#journals.id(
-          isGone ? { ...startSaga({ args: null, definition: [] }, noEffects), id: '', revision: 0 } : next,
-        )
-      },
+  /** Whether a lease belongs to a process that is alive, and has the job or can still receive it. */
+  #isAlive({ row, worker }: World, job: number, owner: string | undefined): boolean {
+    if (owner === 'worker') return true
+    const grants = unreceived(pollOf(worker), queue, row.grants ?? [])
+    return [worker.held[job]?.fence, ...grants.map(fenceOf)].some(fence => fence && fence.owner === owner)
+  }
+
+  *#chunkMoves(current: World): Generator<Move<World>> {
+    const { head, timer } = this.#rows.chunk(current)
+    if (head === undefined) return
+    const change = (name: string, one: ChunkChange): Move<World> => ({
+      name,
+      apply: world => this.#rows.change(world, one),
     })
-    const isRunning = own !== undefined || journal.lease?.owner === 'worker'
-    const takeover = move(
-      'is taken over',
-      isRunning,
-      undefined,
-      { type: 'wake' },
-      { ...claim, owner: 'other' },
-    )
-    if (own && journal.isLeasable) yield move('records its claim', false, own)
-    if (isRunning) yield move('succeeds', false, own, { type: 'succeeded', ...fence })
-    else if (journal.lease !== null) yield takeover
-    else if (journal.isDue) yield move('is claimed', false, undefined, claim)
+    if (head.completions.length > 0)
+      yield { ...change('the completed jobs expire', { expires: true }), isOptional: true }
+    if (timer === 'due') yield change('the timer of the chunk fires', {})
+    if (timer !== 'set') return
+    const { owner, positions = [] } = nextLeaseToEnd(head) ?? {}
+    const apply = (world: World): void => this.#rows.makeDue(world)
+    if (!positions.some(job => this.#isAlive(current, job, owner))) yield { name: 'a lease ends', apply }
+    else if (current.faults > 0) yield fault('the lease of a slow worker ends', apply)
+  }
+
+  /** [JB75, JB76] Every other event needs a journal. */
+  *#movesInChunk(current: World, job: number): Generator<Move<World>> {
+    const own = current.worker.held[job]
+    if (own?.phase === 'running')
+      yield {
+        name: `job ${job} returns, and is reported`,
+        apply: ({ worker, reports }) => {
+          worker.held[job] = { ...own, phase: 'returned' }
+          reports[job] = own.fence.owner
+        },
+      }
+    if (own?.phase === 'returned' && isTerminal(this.#rows.journal(current, job)))
+      yield { name: `job ${job} is confirmed`, apply: ({ worker }) => delete worker.held[job] }
+    if (own !== undefined || current.faults > 0)
+      yield {
+        name: `job ${job} is promoted`,
+        isOptional: own === undefined,
+        apply: world => this.#rows.change(world, { promoted: [job] }),
+      }
+  }
+
+  *#movesOf(current: World, job: number): Generator<Move<World>> {
+    if (current.journals[job] === inChunk) return yield* this.#movesInChunk(current, job)
+    const journal = this.#rows.journal(current, job)
+    const own = current.worker.held[job]
+    if (this.#job(job).isOrphan || (isTerminal(journal) && !journal.lease && !own)) return
+    const claim = { type: 'claim', owner: 'worker', definition: this.#definitionOf(job) } as const
+    const move = (name: string, isFault: boolean, ...events: SagaEvent[]): Move<World> => {
+      const apply = (world: World): void => this.#apply(world, job, ...events)
+      return isFault ? fault(`job ${job} ${name}`, apply) : { name: `job ${job} ${name}`, apply }
+    }
+    const isAlive = this.#isAlive(current, job, journal.lease?.owner)
+    const takeover = move('is taken over', isAlive, { type: 'wake' }, { ...claim, owner: 'other' })
+    const fences = own && own.phase !== 'declined' ? [own.fence] : []
+    if (journal.lease?.owner === 'worker') fences.push({ owner: 'worker', attempt: journal.attempt })
+    for (const fence of fences) yield move('succeeds', false, { type: 'succeeded', ...fence })
+    if (own?.phase === 'declined') yield move('is declined', false, { type: 'decline', ...own.fence })
+    if (journal.lease !== null) {
+      if (!isAlive) yield takeover
+    } else if (journal.isDue) yield move('is claimed', false, claim)
     else if (journal.steps[0]?.backoffMs !== undefined)
-      yield move('ends its backoff', false, undefined, { type: 'wake' })
+      yield move('ends its backoff', false, { type: 'wake' })
     if (current.faults === 0) return
-    if (isRunning) yield move('fails', true, own, { ...failure, ...fence })
+    if (own?.phase !== 'returned')
+      for (const fence of fences) yield move('fails', true, { ...failure, ...fence })
     if (this.#scenario.hasOnlyFailures) return
-    const lease = this.#code.leaseOf(current.row.leases, journal.id)
-    if (journal.lease === null) yield move('is cancelled', true, lease, { type: 'cancel', message: '' })
-    else if (isRunning) yield takeover
-    if (!isRunning && journal.isDue) yield move('loses its slot', true, undefined, { type: 'release' })
+    if (journal.lease?.owner !== 'worker') yield move('is cancelled', true, { type: 'cancel', message: '' })
+    if (isAlive) yield takeover
+    else if (journal.isDue) yield move('loses its slot', true, { type: 'release' })
+  }
+
+  #apply(world: World, job: number, ...events: SagaEvent[]): void {
+    const [{ owner, attempt }, journal] = [events[0] as Partial<Fence>, this.#rows.journal(world, job)]
+    const before = world.journals[job]
+    // Only the order of the failures matters, so the wall clock advances with each fault.
+    const next = this.#rows.apply(world, job, events, this.#scenario.faults - world.faults)
+    if (attempt !== undefined) {
+      rule(
+        'JB74 an outcome counts only from the holder of the lease',
+        journal.lease?.owner === owner || world.journals[job] === before,
+      )
+      if (owner !== 'worker') delete world.worker.held[job]
+    }
+    const hasFailed = (next.steps[0]?.failures ?? 0) > (journal.steps[0]?.failures ?? 0)
+    if (hasFailed || isTerminal(next)) world.failed = world.failed.filter(other => other !== job)
+    if (hasFailed && !isTerminal(next)) world.failed.push(job)
+    if (next.attempt > journal.attempt) world.claims.push(world.nowMs)
   }
 
   check(world: World): void {
     const { concurrency, rate, perKey } = this.#scenario.limits
+    this.#rows.check(world)
     if (concurrency)
-      rule(
-        'QU1 the slots are limited',
-        [...this.#jobs(world, 'admitted', 'running'), ...this.#unrecorded(world)].length <= concurrency,
-      )
+      rule('QU1 the slots are limited', this.#jobs(world, 'admitted', 'running').length <= concurrency)
     if (rate) rule('QU3 the claims of a period are limited', world.claims.length <= rate.count)
     if (perKey === undefined) return
-    const retries = this.#jobs(world, 'waiting').filter(
-      job => this.#journals.get(world.journals[job] as number).attempt > 0,
+    const retries = this.#jobs(world, 'waiting').filter(job => this.#rows.journal(world, job).attempt > 0)
+    const keys = [...retries, ...this.#jobs(world, 'admitted', 'running', 'paused')].map(
+      job => this.#job(job).key,
     )
-    const keys = [
-      ...retries,
-      ...this.#unrecorded(world),
-      ...this.#jobs(world, 'admitted', 'running', 'paused'),
-    ].map(job => this.#job(job).key)
     rule(
       'QU5 the steps of a key are limited',
       keys.every(key => keys.filter(one => one === key).length <= perKey.concurrency),
     )
   }
 
-  /** Between admissions, only the ages of the log entries matter, and the sequence number does not. */
+  /** Between admissions, only the ages of the log entries matter, and only the grants that can still be received. */
   normalize(world: World): void {
     const { row, nowMs } = world
     const perMs = row.limits?.rate?.perMs ?? 0
     world.claims = world.claims.filter(atMs => atMs + perMs > nowMs)
+    if (this.#rows.chunk(world).head === undefined) world.reports = {}
     if (world.slow !== null) return
     world.claims = world.claims.map(atMs => atMs - nowMs)
+    const grants = unreceived(pollOf(world.worker), queue, row.grants ?? [])
     world.row = {
       ...row,
-      sequence: this.#scenario.hasLeases ? row.sequence : 0,
+      grants: grants.length > 0 ? grants : undefined,
+      departed: undefined,
+      sequence: this.#scenario.grantSize ? row.sequence : 0,
       admitted: this.#scenario.hasOutages ? Math.min(1, row.admitted) : 0,
       unclaimed: perMs && row.unclaimed,
       log: row.log.map(([atMs, count]) => [Math.max(atMs - nowMs, -perMs), count]),
@@ -403,88 +499,108 @@ export class QueueModel implements Model<World> {
   }
 
   #job(job: number): Required<Job> {
-    return { priority: 0, isOrphan: false, ...(this.#scenario.jobs[job] as Job) }
+    return this.#allJobs[job] as Required<Job>
   }
 
-  #jobs({ journals }: World, ...statuses: QueuedStep['status'][]): number[] {
-    return [...journals.keys()].filter(job =>
-      ticketsOf(this.#journals.get(journals[job] as number)).some(({ status }) => statuses.includes(status)),
+  #jobs(world: World, ...statuses: QueuedStep['status'][]): number[] {
+    return [...world.journals.keys()].filter(job =>
+      statuses.includes(this.#rows.status(world, job) as QueuedStep['status']),
     )
-  }
-
-  #journal({ journals }: World, job: number): StoredJournal {
-    return this.#journals.get(journals[job] as number)
-  }
-
-  /** The jobs that are running, although their journals show no claim. */
-  #unrecorded(world: World): number[] {
-    return Object.keys(world.worker.running)
-      .map(Number)
-      .filter(job => this.#journal(world, job).isLeasable)
   }
 
   #definitionOf(job: number): StepSpec[] {
     const { key, priority } = this.#job(job)
-    return [{ name: 'send', kind: 'call', queue: { name: queue, key, priority } }]
+    const isJob = this.#scenario.grantSize !== undefined || this.#job(job).isChunked
+    return [{ name: 'send', kind: 'call', queue: { name: queue, key, priority }, ...(isJob && { isJob }) }]
   }
 
-  #arrive({ journals }: World): void {
-    const out = { ...noEffects, order: () => journals.length + 1 }
-    const journal = startSaga({ args: null, definition: this.#definitionOf(journals.length) }, out)
-    const isLeasable = this.#scenario.hasLeases || undefined
-    journals.push(this.#journals.id({ ...journal, id: String(journals.length), revision: 0, isLeasable }))
+  #arrive(world: World): void {
+    const { jobs } = this.#scenario
+    const last = jobs[world.journals.length]?.isChunked ? jobs.findLastIndex(one => one.isChunked) : 0
+    do {
+      const job = world.journals.length
+      this.#rows.add(world, this.#definitionOf(job), this.#job(job).isChunked)
+    } while (world.journals.length <= last)
   }
 
-  /** Omits group 1, so that it does not distinguish states. */
-  #snapshot(journals: readonly number[]): number[] {
-    return journals.map((id, job) => (this.#job(job).group === 0 ? id : 0))
+  /** Omits the other group, so that it does not distinguish states. */
+  #snapshot({ journals, chunk }: Rows, group = 0): Rows {
+    return {
+      journals: journals.map((id, job) => (this.#job(job).group === group ? id : finished)),
+      chunk: group === 0 ? chunk : 0,
+    }
+  }
+
+  #polls({ worker }: World): WorkerPolls {
+    const polls = new WorkerPolls()
+    if (this.#scenario.grantSize) polls.record(pollOf(worker, this.#scenario.grantSize), 0)
+    return polls
+  }
+
+  /** Each report arrives twice, and after one of a worker that has never had a lease. */
+  #outcomes({ reports }: World): ChunkOutcome[] {
+    const outcomes = Object.entries(reports).map(([job, owner]) => ({
+      chunkKey,
+      owner,
+      positions: [Number(job)],
+      results: {},
+    }))
+    const positions = [...this.#scenario.jobs.keys()]
+    return [{ chunkKey, owner: 'stranger', positions, results: {} }, ...outcomes, ...outcomes]
   }
 
   async #begin(world: World, conditions: Conditions = {}): Promise<Dispatcher> {
+    const { isOutage = false, hasTimedOut, lacksReports } = conditions
+    const { head } = this.#rows.chunk(world)
+    const completed = cached(
+      this.#completed,
+      JSON.stringify([world.chunk, lacksReports || world.reports]),
+      () =>
+        this.#code
+          .recordableParts(lacksReports ? [] : this.#outcomes(world), () => head, 0, settings)
+          .filter(({ positions }) => positions.length > 0),
+    )
     const id = this.#dispatches.id({
       row: world.row,
-      conditions,
+      isOutage,
+      settled: (world.row.grants ?? [])
+        .filter(one => hasTimedOut || this.#polls(world).isReceived(queue, one))
+        .map(({ sequence }) => sequence),
+      completed,
       responses: {},
       clockReadings: [],
       pending: [],
     })
     return {
       dispatch: await this.#resume(id, {}, world.nowMs),
-      waiting: this.#scenario.limits.perKey || conditions.isOutage ? [] : this.#waiting(world),
+      waiting: this.#scenario.limits.perKey || isOutage ? [] : this.#waiting(world),
     }
   }
 
-  async #respond({ journals, nowMs }: World, dispatcher: Dispatcher, at: number, read: Read): Promise<void> {
-    if (read.type === 'catchUp') dispatcher.stale &&= this.#snapshot(journals)
-    const visible = read.group === 0 ? (dispatcher.stale ?? journals) : journals
-    const own = [...visible.entries()].filter(([job]) => this.#job(job).group === read.group)
-    const index = cached(this.#indexes, own.join(), () =>
-      indexOver(
-        own.map(([job, id]) => [
-          rowKey(this.#job(job).isOrphan ? 'orphans' : 'jobs', String(job)),
-          this.#journals.get(id),
-        ]),
-      ),
+  async #respond(world: World, dispatcher: Dispatcher, at: number, read: Read): Promise<void> {
+    if (read.type === 'catchUp') dispatcher.stale &&= this.#snapshot(world)
+    const rows = (read.group === 0 && dispatcher.stale) || this.#snapshot(world, read.group)
+    const [id, version] = [dispatcher.dispatch, `${rows.chunk} ${rows.journals}`]
+    dispatcher.dispatch = await cached(this.#resumed, `${id} ${at} ${world.nowMs} ${version}`, () => {
+      const index = cached(this.#indexes, version, () => this.#indexOver(rows))
+      return this.#resume(id, { [at]: responseTo(read, index) }, world.nowMs)
+    })
+  }
+
+  #indexOver(rows: Rows): RunIndex {
+    const journals = rows.journals.flatMap((id, job): [string, Journal][] =>
+      id === inChunk || id === finished
+        ? []
+        : [[rowOf(job, this.#job(job).isOrphan ? 'orphans' : 'jobs'), this.#rows.journal(rows, job)]],
     )
-    const journalOf = (row: string): StoredJournal => this.#journals.get(visible[jobOf(row)] as number)
-    dispatcher.dispatch = await this.#resume(
-      dispatcher.dispatch,
-      { [at]: responseTo(read, index, journalOf) },
-      nowMs,
-    )
+    return indexOver(journals, this.#rows.chunk(rows).head)
   }
 
   #resume(id: number, responses: Dispatch['responses'], nowMs: number): Promise<number> {
     return cached(this.#resumed, JSON.stringify([id, responses, nowMs]), async () => {
       const before = this.#dispatches.get(id)
-      return this.#dispatches.id(
-        await resume(
-          this.#code,
-          this.#scenario,
-          { ...before, responses: { ...before.responses, ...responses } },
-          nowMs,
-        ),
-      )
+      const next = { ...before, responses: { ...before.responses, ...responses } }
+      return this.#dispatches.id(await resume(this.#code, this.#scenario, next, nowMs))
     })
   }
 
@@ -510,31 +626,33 @@ export class QueueModel implements Model<World> {
   /** One transaction, as in `QueueStore.exchange`. */
   async #commit(world: World, admission: Admission, dispatcher: Dispatcher): Promise<boolean> {
     const draft = { ...world, row: { ...world.row }, journals: [...world.journals] }
-    const apply = async (row: string, ...events: readonly SagaEvent[]): Promise<boolean> => {
-      const next = preview(this.#journal(draft, jobOf(row)), ...events)
-      if (next !== undefined) draft.journals[jobOf(row)] = this.#journals.id(next)
-      return next !== undefined
-    }
-    const polls = new WorkerPolls()
-    polls.record(pollOf(world.worker), 0)
-    const leases = await this.#code.grant(admission, polls.lessees(queue, world.row, 0), 0, {
-      read: async row => this.#journal(draft, jobOf(row)),
-      apply: (row, _id, events) => apply(row, ...events),
-      admit: ({ row, queuedAt }) => apply(row, { type: 'admit', queuedAt }),
-      update: async update => this.#code.update(draft.row, update),
-      sourceOf: row => String(this.#job(jobOf(row)).group),
-    })
-    if (leases === undefined) return false
+    const { completed } = this.#dispatches.get(dispatcher.dispatch)
+    const state = { ...world.row, grants: admission.update.grants }
+    const grantees = this.#polls(world).grantees(queue, state, 0)
+    const grants = await this.#code.grant(
+      { ...admission, completed, grantees, wallMs: 0 },
+      {
+        admit: async (row, one) => this.#rows.admit(draft, jobOf({ row }), one),
+        changeChunk: (_, change) => this.#rows.change(draft, change),
+        update: async update => this.#code.update(draft.row, update),
+        sourceOf: row => String(row === chunkRow(chunkKey) ? 0 : this.#job(jobOf({ row })).group),
+      },
+    )
+    if (grants === undefined) return false
+    for (const job of world.journals.keys())
+      if (isTerminal(this.#rows.journal(draft, job)) && !isTerminal(this.#rows.journal(world, job)))
+        rule(
+          'JB74 an outcome counts only from the holder of the lease',
+          job in world.reports && this.#rows.journal(world, job).lease?.owner === world.reports[job],
+        )
     Object.assign(world, draft)
     this.check(world)
-    for (const { row } of admission.steps) this.#checkOrder(world, jobOf(row), dispatcher)
+    for (const step of admission.steps) this.#checkOrder(world, jobOf(step), dispatcher)
     return true
   }
 
   #waiting(world: World): number[] {
-    const isLeased = (job: number): unknown =>
-      this.#journal(world, job).isLeasable && leaseOf(world.row.leases, String(job))
-    return this.#jobs(world, 'waiting').filter(job => !this.#job(job).isOrphan && !isLeased(job))
+    return this.#jobs(world, 'waiting').filter(job => !this.#job(job).isOrphan)
   }
 
   #checkOrder(world: World, job: number, { waiting }: Dispatcher): void {
@@ -574,10 +692,11 @@ export class QueueModel implements Model<World> {
 /** Runs the plan until it ends, or needs responses that it does not have. */
 async function resume(
   { plan }: Implementation,
-  { jobs }: Scenario,
-  { row, conditions, responses, clockReadings: known }: Dispatch,
+  { jobs, grantSize }: Scenario,
+  dispatch: Dispatch,
   nowMs: number,
 ): Promise<Dispatch> {
+  const { row, isOutage, settled, completed, responses, clockReadings: known } = dispatch
   const pending: [number, Read][] = []
   const clockReadings: number[] = []
   let reads = 0
@@ -587,59 +706,62 @@ async function resume(
       ? Promise.resolve(responses[at] as never)
       : new Promise(() => pending.push([at, read]))
   }
-  const planning = plan(row, ['refill', 'cleanup'], {
-    missing: conditions.isOutage ? ['1'] : [],
-    demand: lane => (lane.startsWith('jobs ') ? jobs.length : 0),
-    hasExpired: ({ worker }) => worker === conditions.expired,
-    sources: (conditions.isOutage ? [0] : [0, 1]).map(
-      (group): TicketSource => ({
-        id: String(group),
-        has: one => jobs[jobOf(one)]?.group === group,
-        counts: leased => request({ group, type: 'counts', leased }),
-        flows: (...args) => request({ group, type: 'flows', args }),
-        heads: (...args) => request({ group, type: 'heads', args }),
-      }),
-    ),
-    now() {
-      const ms = known[clockReadings.length] ?? nowMs
-      clockReadings.push(ms)
-      return { earliestMs: ms, latestMs: ms, wallMs: ms }
+  const planning = plan(
+    row,
+    ['refill', 'cleanup'],
+    {
+      missing: isOutage ? ['1'] : [],
+      demand: lane => (lane.startsWith('jobs ') ? (grantSize ?? jobs.length) : 0),
+      isSettled: ({ sequence }) => settled.includes(sequence),
+      sources: (isOutage ? [0] : [0, 1]).map(
+        (group): TicketSource => ({
+          id: String(group),
+          counts: () => request({ group, type: 'counts' }),
+          flows: (...args) => request({ group, type: 'flows', args }),
+          heads: (...args) => request({ group, type: 'heads', args }),
+        }),
+      ),
+      now() {
+        const ms = known[clockReadings.length] ?? nowMs
+        clockReadings.push(ms)
+        return { earliestMs: ms, latestMs: ms, wallMs: ms }
+      },
+      catchUp: () => request({ group: 0, type: 'catchUp' }),
+      pause: async () => undefined,
     },
-    catchUp: () => request({ group: 0, type: 'catchUp' }),
-    pause: async () => undefined,
-  })
+    completed.flatMap(({ positions }) => positions).length,
+  )
   const admission = await Promise.race([
     planning,
     new Promise<undefined>(resolve => setImmediate(resolve, undefined)),
   ])
   return pending.length > 0
-    ? { row, conditions, responses, clockReadings, pending }
-    : { row, conditions, responses: {}, clockReadings: [], pending, admission }
+    ? { ...dispatch, clockReadings, pending }
+    : { ...dispatch, settled: [], responses: {}, clockReadings: [], pending, admission }
 }
 
-function responseTo(read: Read, index: RunIndex, journalOf: (row: string) => StoredJournal): unknown {
+function responseTo(read: Read, index: RunIndex): unknown {
   if (read.type === 'catchUp') return null
-  if (read.type === 'counts')
-    return {
-      ...index.counts(queue, false),
-      unrecorded: read.leased.filter(job => isUnrecorded(job, journalOf(job[0]))).map(([, id]) => id),
-    }
+  if (read.type === 'counts') return index.counts(queue, false)
   if (read.type === 'flows') return index.flows(queue, ...read.args)
   const [flows, depth, perKey, filter] = read.args
   return flows.map(flow => index.head(queue, flow, depth, perKey, filter))
 }
 
-export function indexOver(rows: readonly (readonly [string, Journal])[]): RunIndex {
-  const entries = rows.flatMap(
-    ([row, $saga]) => runIndex.entries?.(namePrefix + row, { value: { state: { $saga } } }) ?? [],
-  )
+export function indexOver(journals: readonly (readonly [string, Journal])[], $chunk?: Chunk): RunIndex {
+  const rows = new Map<string, object>(journals.map(([row, $saga]) => [row, { state: { $saga } }]))
+  if ($chunk !== undefined) rows.set(chunkRow(chunkKey), { state: { $chunk } })
+  const entries = [...rows].flatMap(([row, value]) => runIndex.entries?.(namePrefix + row, { value }) ?? [])
   const positions = entries.flatMap(entry => entry.positions).sort()
   const counters = new Map<string, number>()
   for (const [name, count] of entries.flatMap(({ tally }) => tally).sort())
     counters.set(name, (counters.get(name) ?? 0) + count)
-  return new RunIndex({
-    count: (name: string) => counters.get(name) ?? 0,
-    counters: (prefix: string) => [...counters].filter(([name]) => name.startsWith(prefix)),
-    scan: ({ from, to }: { from: string; to: string }) => positions.filter(one => one >= from && one < to),
-  } as unknown as IndexReader)
+  return new RunIndex(
+    {
+      count: (name: string) => counters.get(name) ?? 0,
+      counters: (prefix: string) => [...counters].filter(([name]) => name.startsWith(prefix)),
+      scan: ({ from, to }: { from: string; to: string }) => positions.filter(one => one >= from && one < to),
+    } as unknown as IndexReader,
+    row => rows.get(row) as Row | undefined,
+  )
 }

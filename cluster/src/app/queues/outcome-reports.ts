@@ -1,5 +1,9 @@
 /** The outcomes that workers have reported to a leader, until an admission has committed them (JB74). */
-import type { ChunkOutcome } from '../model/jobs/chunk-transitions.ts'
+import { copyTree } from '../model/actors/copy.ts'
+import type { RecordSettings } from '../model/idempotency/records.ts'
+import { retentionOf } from '../model/jobs/chunk-actor.ts'
+import { type ChunkOutcome, onComplete, recordable } from '../model/jobs/chunk-transitions.ts'
+import type { Chunk } from '../model/jobs/chunks.ts'
 
 /** Each takes an operation of the admission's transaction. A report has at most this many. */
 export const maxOutcomes = 128
@@ -10,51 +14,60 @@ interface Report {
   resolve(recorded: (readonly number[])[]): void
 }
 
-interface Reports {
-  readonly all: Report[]
-  /** How many of them the current admission includes. */
-  begun: number
-}
-
+/** Those of one queue. */
 export class OutcomeReports {
-  readonly #byQueue = new Map<string, Reports>()
+  readonly #all: Report[] = []
+  /** How many of them the current admission includes. Undefined until it has asked for them. */
+  #begun: number | undefined
 
-  add(queue: string, outcomes: readonly ChunkOutcome[]): Promise<(readonly number[])[]> {
-    const reports = this.#byQueue.get(queue) ?? { all: [], begun: 0 }
-    this.#byQueue.set(queue, reports)
-    return new Promise(resolve => reports.all.push({ outcomes: outcomes.slice(0, maxOutcomes), resolve }))
+  add(outcomes: readonly ChunkOutcome[]): Promise<(readonly number[])[]> {
+    return new Promise(resolve => this.#all.push({ outcomes: outcomes.slice(0, maxOutcomes), resolve }))
   }
 
-  has(queue: string): boolean {
-    return this.#byQueue.has(queue)
+  get isEmpty(): boolean {
+    return this.#all.length === 0
   }
 
   /** The outcomes for an admission. They stay until it has committed, so its retry gets them again. */
-  begin(queue: string): ChunkOutcome[] {
-    const reports = this.#byQueue.get(queue)
-    if (reports === undefined) return []
+  begin(): ChunkOutcome[] {
     let count = 0
-    const begun = reports.all.filter(({ outcomes }) => {
+    const begun = this.#all.filter(({ outcomes }) => {
       count += outcomes.length
       return count <= maxOutcomes
     })
-    reports.begun = begun.length
+    this.#begun = begun.length
     return begun.flatMap(({ outcomes }) => outcomes)
   }
 
-  /** `recorded` corresponds to the result of `begin`, or is empty if the admission has recorded nothing. */
-  resolve(queue: string, recorded: readonly ChunkOutcome[]): void {
-    const reports = this.#byQueue.get(queue)
-    if (reports === undefined) return
+  /** `recorded` corresponds to the result of `begin`, or is empty. An admission that has ended before `begin` rejects all reports. */
+  resolve(recorded: readonly ChunkOutcome[]): void {
     const positions = recorded.map(one => one.positions)
-    for (const { outcomes, resolve } of reports.all.splice(0, reports.begun))
+    for (const { outcomes, resolve } of this.#all.splice(0, this.#begun ?? this.#all.length))
       resolve(positions.splice(0, outcomes.length))
-    reports.begun = 0
-    if (reports.all.length === 0) this.#byQueue.delete(queue)
+    this.#begun = undefined
   }
 
-  rejectAll(queue: string): void {
-    for (const { resolve } of this.#byQueue.get(queue)?.all ?? []) resolve([])
-    this.#byQueue.delete(queue)
+  rejectAll(): void {
+    this.#begun = undefined
+    this.resolve([])
   }
+}
+
+/** For each outcome: the part that its chunk can record after the earlier ones. The commit checks them again. */
+export function recordableParts(
+  outcomes: readonly ChunkOutcome[],
+  read: (chunkKey: string) => Chunk | undefined,
+  wallMs: number,
+  settings: RecordSettings,
+): ChunkOutcome[] {
+  const chunks = new Map<string, Chunk | undefined>()
+  return outcomes.map(outcome => {
+    const { chunkKey } = outcome
+    if (!chunks.has(chunkKey)) chunks.set(chunkKey, copyTree(read(chunkKey)))
+    const chunk = chunks.get(chunkKey)
+    if (chunk === undefined) return { ...outcome, positions: [] }
+    const part = recordable(chunk, outcome, wallMs, retentionOf(chunk, settings))
+    if (part.positions.length > 0) onComplete(chunk, part, wallMs)
+    return part
+  })
 }

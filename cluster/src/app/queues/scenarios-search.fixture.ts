@@ -8,6 +8,7 @@ const [a0, a1, b1] = [
   { group: 1, key: 'a' },
   { group: 1, key: 'b' },
 ] as const
+const c0 = { ...a0, isChunked: true } as const
 const perKey = { concurrency: 1 }
 
 export const smallScenarios = {
@@ -75,16 +76,53 @@ export const smallScenarios = {
     jobs: [a0],
     arrived: 1,
     faults: 1,
-    hasLeases: true,
-    goals: ['a lease has expired', 'a leased job is cancelled'],
+    grantSize: 2,
+    isAtomic: true,
+    goals: ['a leased job is cancelled', 'a job is declined'],
   },
   leases: {
     limits: { concurrency: 1 },
     jobs: [a0, b1],
     arrived: 2,
     faults: 0,
-    hasLeases: true,
+    grantSize: 2,
     goals: ['a leased job runs'],
+  },
+  chunk: {
+    limits: { concurrency: 1 },
+    jobs: [c0],
+    arrived: 1,
+    faults: 1,
+    grantSize: 2,
+    isAtomic: true,
+    goals: ['a lease has expired', 'a leased job is cancelled', 'a job is declined'],
+  },
+  exchange: {
+    limits: { concurrency: 1 },
+    jobs: [c0, c0],
+    arrived: 2,
+    faults: 0,
+    grantSize: 2,
+    goals: ['an admission completes a job and leases the next', 'an outcome arrives after a promotion'],
+  },
+  interleaved: {
+    limits: { perKey },
+    jobs: [c0, a1, c0],
+    arrived: 3,
+    faults: 0,
+    grantSize: 2,
+    isAtomic: true,
+    goals: ['a leased job runs'],
+  },
+  twoLeases: {
+    limits: { concurrency: 2 },
+    jobs: [c0, c0],
+    arrived: 2,
+    faults: 1,
+    grantSize: 1,
+    isAtomic: true,
+    hasOnlyCrashes: true,
+    goals: ['a chunk has two leases', 'an admission promotes a job'],
   },
   orphan: {
     limits: { concurrency: 1 },
@@ -104,29 +142,61 @@ export const smallScenarios = {
 } as const satisfies Record<string, Scenario>
 
 export const largeScenarios = {
+  lease: {
+    ...smallScenarios.lease,
+    isAtomic: false,
+    faults: 2,
+    goals: ['a plan is stale', 'a job is declined'],
+  },
+  exchange: { ...smallScenarios.exchange, faults: 1, goals: ['a plan is stale', 'a lease has expired'] },
+  twoLeases: { ...smallScenarios.twoLeases, hasOnlyCrashes: false, faults: 2 },
   leasedKey: {
     limits: { perKey },
     jobs: [a0, a1],
     arrived: 2,
     faults: 1,
-    hasLeases: true,
-    goals: ['a retry blocks its key', 'a lease has expired'],
+    grantSize: 2,
+    goals: ['a retry blocks its key', 'a job is declined'],
   },
   leasedOutage: {
     limits: { concurrency: 1 },
     jobs: [a1, { ...a0, key: 'b' }],
     arrived: 2,
     faults: 1,
-    hasLeases: true,
+    grantSize: 2,
     hasOutages: true,
-    goals: ['a lease has expired', 'a leased job is cancelled'],
+    goals: ['a job is declined', 'a leased job is cancelled'],
+  },
+  chunkedKey: {
+    limits: { perKey },
+    jobs: [c0, c0],
+    arrived: 2,
+    faults: 1,
+    grantSize: 2,
+    goals: ['a retry blocks its key', 'a lease has expired', 'a leased job is cancelled'],
+  },
+  chunkedOutage: {
+    limits: { concurrency: 1 },
+    jobs: [b1, c0],
+    arrived: 1,
+    faults: 1,
+    grantSize: 2,
+    hasOutages: true,
+    goals: ['a lease has expired', 'a plan is stale'],
+  },
+  chunkedRate: {
+    limits: { rate: { count: 1, perMs: 1 } },
+    jobs: [c0, c0],
+    arrived: 2,
+    faults: 1,
+    goals: ['the rate limit is reached', 'an admission promotes a job'],
   },
   expiredTwice: {
     limits: { concurrency: 1 },
-    jobs: [a0],
+    jobs: [c0],
     arrived: 1,
     faults: 2,
-    hasLeases: true,
+    grantSize: 2,
     goals: ['a lease has expired'],
   },
   arrivals: {
@@ -161,11 +231,16 @@ export const largeScenarios = {
 
 function reading(change: (source: TicketSource) => Partial<TicketSource>): Partial<Implementation> {
   return {
-    plan: (state, timers, ports) =>
-      planAdmission(state, timers, {
-        ...ports,
-        sources: ports.sources.map(source => ({ ...source, ...change(source) })),
-      }),
+    plan: (state, timers, ports, completed) =>
+      planAdmission(
+        state,
+        timers,
+        {
+          ...ports,
+          sources: ports.sources.map(source => ({ ...source, ...change(source) })),
+        },
+        completed,
+      ),
   }
 }
 
@@ -173,14 +248,79 @@ function reading(change: (source: TicketSource) => Partial<TicketSource>): Parti
 export const queueBugs: Readonly<
   Record<string, readonly [keyof typeof smallScenarios, string, Partial<Implementation>]>
 > = {
-  leasesForgotten: ['leases', 'QU1', reading(({ counts }) => ({ counts: () => counts([]) }))],
-  responseRepeated: ['lease', 'QU16', { unreceived: (_poll, _queue, leases) => [...leases] }],
-  expiryNotRecorded: [
+  responseRepeated: ['lease', 'QU16', { unreceived: (_poll, _queue, grants) => [...grants] }],
+  fenceIgnored: [
     'lease',
-    'QU16',
-    { grant: (admission, ...rest) => correct.grant({ ...admission, expired: [] }, ...rest) },
+    'JB74',
+    {
+      transition: (journal, event, out) =>
+        correct.transition(
+          journal,
+          event.type === 'succeeded' && journal.lease
+            ? { ...event, owner: journal.lease.owner, attempt: journal.attempt }
+            : event,
+          out,
+        ),
+    },
   ],
-  cancelIgnoresLease: ['lease', 'QU18', { leaseOf: () => undefined }],
+  ownerIgnored: [
+    'chunk',
+    'JB74',
+    {
+      recordableParts(outcomes, read, ...rest) {
+        const owned = outcomes.map(one => ({ ...one, owner: read(one.chunkKey)?.leases[0]?.owner ?? '' }))
+        return correct.recordableParts(owned, read, ...rest)
+      },
+    },
+  ],
+  outcomeNotRecorded: [
+    'exchange',
+    'QU1',
+    { grant: (exchanged, ports) => correct.grant({ ...exchanged, completed: [] }, ports) },
+  ],
+  promotedJobStays: [
+    'chunk',
+    'JB72',
+    {
+      change: (state, change, context) =>
+        change.promoted?.length
+          ? correct.change(structuredClone(state), change, { ...context, deleteActor() {} })
+          : correct.change(state, change, context),
+    },
+  ],
+  journalNotWritten: [
+    'chunk',
+    'JB75',
+    {
+      change(state, change, context) {
+        const changed = correct.change(state, change, context)
+        return changed && { ...changed, promoted: [] }
+      },
+    },
+  ],
+  leaseNeverEnds: [
+    'chunk',
+    'SG19',
+    { change: (state, change, context) => correct.change(state, change, { ...context, timer() {} }) },
+  ],
+  chunkHasOneTicket: [
+    'interleaved',
+    'QU4 a key',
+    reading(({ heads }) => ({
+      heads: async (...args) =>
+        (await heads(...args)).map(head => ({
+          ...head,
+          steps: head.steps.map(step => (step.position === undefined ? step : { ...step, queuedAt: 1 })),
+        })),
+    })),
+  ],
+  leaseLeavesKeyFree: [
+    'interleaved',
+    'QU5',
+    reading(({ heads }) => ({
+      heads: async (...args) => (await heads(...args)).map(head => ({ ...head, held: 0 })),
+    })),
+  ],
   workersIgnored: [
     'orphan',
     'SG19',
@@ -199,7 +339,7 @@ export const queueBugs: Readonly<
   runningNotCounted: [
     'fairness',
     'QU1',
-    reading(({ counts }) => ({ counts: async leased => ({ ...(await counts(leased)), running: 0 }) })),
+    reading(({ counts }) => ({ counts: async () => ({ ...(await counts()), running: 0 }) })),
   ],
   claimsNotLogged: [
     'rate',
@@ -228,7 +368,7 @@ export const queueBugs: Readonly<
     'priority',
     'QU4 higher',
     reading(({ counts }) => ({
-      counts: async leased => ({ ...(await counts(leased)), priorities: ['100'] }),
+      counts: async () => ({ ...(await counts()), priorities: ['100'] }),
     })),
   ],
   cursorLost: [

@@ -7,7 +7,7 @@ import { explore } from './state-search.fixture.ts'
 import { UndoModel, undoScenarios } from './undo-search.fixture.ts'
 
 test.each(Object.entries(smallScenarios))(
-  '[QU1, QU3, QU4, QU5, QU14, QU16, QU17, QU18, QU19, QU20] every state of the small model keeps the rules: %s',
+  '[QU1, QU3, QU4, QU5, QU14, QU15, QU16, QU19, QU20, JB72, JB73, JB74, JB75, JB77] every state of the small model keeps the rules: %s',
   async (_name, scenario) => {
     const { broken, missed } = await explore(new QueueModel(scenario))
     expect({ broken, missed }).toEqual({ broken: undefined, missed: [] })

@@ -169,7 +169,7 @@ export class UndoModel implements Model<World> {
     const index = indexOver(world.runs.map(({ journal }, at) => [rowOf(at), journal]))
     const source: TicketSource = {
       id: '',
-      counts: async () => ({ ...index.counts(queue, false), unrecorded: [] }),
+      counts: async () => index.counts(queue, false),
       flows: async (...args) => index.flows(queue, ...args),
       heads: async (flows, depth, perKey) => flows.map(flow => index.head(queue, flow, depth, perKey)),
     }
