@@ -4,14 +4,13 @@ import { supports } from '@synod/runtime/protocol'
 import type { Found } from '../../client/optimistic-retry.ts'
 import type { QueueStatus } from '../../node/admin/saga-messages.ts'
 import type { Group, Points } from '../groups/groups.ts'
-import { copyTree } from '../model/actors/copy.ts'
 import type { Actor, Ref } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { RecordSettings } from '../model/idempotency/records.ts'
-import { type ChunkActors, changeChunk, retentionOf } from '../model/jobs/chunk-actor.ts'
-import { type ChunkOutcome, onComplete, recordable } from '../model/jobs/chunk-transitions.ts'
+import { type ChunkActors, changeChunk } from '../model/jobs/chunk-actor.ts'
+import type { ChunkOutcome } from '../model/jobs/chunk-transitions.ts'
 import { type Chunk, chunkIn, chunkRow } from '../model/jobs/chunks.ts'
 import type { Queue, QueueLimits } from '../model/queues/definition.ts'
 import type { Grant } from '../model/queues/grants.ts'
@@ -37,6 +36,7 @@ import { parkingEvents, stepsIn } from './abandoned-compensations.ts'
 import { type AdmissionPorts, planAdmission, sum } from './admission.ts'
 import { type Exchanged, grant } from './grants.ts'
 import { MissingWorkers } from './missing-workers.ts'
+import { recordableParts } from './outcome-reports.ts'
 import { Publisher } from './publisher.ts'
 import type { TicketSource } from './selection.ts'
 import { sourceId, type TicketSourcePorts, TicketSources } from './ticket-sources.ts'
@@ -169,7 +169,8 @@ export class QueueStore {
       return transact(tx => this.#recordLease(tx, key), caller).then(() => nothing)
     const sources = await this.#sources.open(name, state, found.version, caller)
     await home.timeFor(undefined, caller)
-    const recorded = this.#recordable(home, workers.outcomes())
+    const chunkOf = (chunkKey: string): Chunk | undefined => chunkIn(home.feed.kept(chunkRow(chunkKey))?.row)
+    const recorded = recordableParts(workers.outcomes(), chunkOf, home.now().wallMs, this.#ports.settings)
     const completed = recorded.filter(({ positions }) => positions.length > 0)
     const admission = await planAdmission(
       state,
@@ -204,20 +205,6 @@ export class QueueStore {
       if (error instanceof Fenced) return undefined
       throw error
     }
-  }
-
-  /** By the local replica. The commit checks them again. */
-  #recordable({ feed, now }: Group, outcomes: readonly ChunkOutcome[]): ChunkOutcome[] {
-    const chunks = new Map<string, Chunk | undefined>()
-    return outcomes.map(outcome => {
-      const { chunkKey } = outcome
-      if (!chunks.has(chunkKey)) chunks.set(chunkKey, copyTree(chunkIn(feed.kept(chunkRow(chunkKey))?.row)))
-      const chunk = chunks.get(chunkKey)
-      if (chunk === undefined) return { ...outcome, positions: [] }
-      const part = recordable(chunk, outcome, now().wallMs, retentionOf(chunk, this.#ports.settings))
-      if (part.positions.length > 0) onComplete(chunk, part, now().wallMs)
-      return part
-    })
   }
 
   /** [QU25] All leases together may exceed the limits of a transaction. The change of the row starts the next admission. */

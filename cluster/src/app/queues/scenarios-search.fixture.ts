@@ -55,14 +55,6 @@ export const smallScenarios = {
     hasOnlyFailures: true,
     goals: ['two retries and a first attempt wait'],
   },
-  urgentRetries: {
-    limits: { concurrency: 1 },
-    jobs: [{ ...a0, priority: 1 }, b1, a1],
-    arrived: 2,
-    faults: 3,
-    hasOnlyFailures: true,
-    goals: ['two retries and a first attempt wait'],
-  },
   orderedRetries: {
     limits: { concurrency: 1, perKey },
     jobs: [{ ...a0, priority: 1 }, a1, a0],
@@ -150,6 +142,14 @@ export const largeScenarios = {
   },
   exchange: { ...smallScenarios.exchange, faults: 1, goals: ['a plan is stale', 'a lease has expired'] },
   twoLeases: { ...smallScenarios.twoLeases, hasOnlyCrashes: false, faults: 2 },
+  urgentRetries: {
+    limits: { concurrency: 1 },
+    jobs: [{ ...a0, priority: 1 }, b1, a1],
+    arrived: 2,
+    faults: 3,
+    hasOnlyFailures: true,
+    goals: ['two retries and a first attempt wait'],
+  },
   leasedKey: {
     limits: { perKey },
     jobs: [a0, a1],

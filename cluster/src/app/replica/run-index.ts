@@ -74,7 +74,7 @@ export interface WaitingStep {
   /** Of a job in the chunk whose head is `row`. */
   readonly position?: number
   readonly queuedAt: number
-  /** Of the row, roughly. */
+  /** Of the row or of the arguments of the chunk, roughly. */
   readonly bytes: number
   /** With its version. */
   readonly lane: string
@@ -346,7 +346,7 @@ export class RunIndex {
               row: step.row,
               position,
               queuedAt: queuedAtOf(chunk, position),
-              bytes: 0,
+              bytes: chunk.argsLength,
               lane: line.lane,
               isLeasable: true,
             })
