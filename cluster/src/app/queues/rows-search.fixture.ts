@@ -147,7 +147,7 @@ export class JobRows {
         start: { type: 'jobs', step: { ...step, queue: { ...step.queue, key: '' } } },
         startedAtMs: 0,
         queuedAt: 1,
-        offsets: [...rows.journals.keys()],
+        size: rows.journals.length,
         queueKeys: upTo(head?.queueKeys, '', step.queue.key),
         argsLength: 0,
         waiting: [...(head?.waiting ?? []), job],
