@@ -12,7 +12,8 @@ import {
 } from '../model/queues/queue-actor.ts'
 import { GrantedJobs } from '../sagas/granted-jobs.ts'
 import { hang, Ledger } from '../sagas/sagas.fixture.ts'
-import { aborted, type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
+import { aborted, type Cluster, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
+import { admissionLimits } from './selection.ts'
 
 type Run = Parameters<typeof job>[0]['run']
 
@@ -264,7 +265,7 @@ test('[JB74] the leader records an outcome once, and only from the holder of the
       const own: ChunkOutcome = { chunkKey, owner, positions: [0], results: {} }
       const report = (...outcomes: ChunkOutcome[]) =>
         cluster.app.wiring.groups.all[0].offers.exchange?.complete({ queue: 'mail', outcomes })
-      expect(await report({ ...own, owner: 'other.1' })).toEqual([[]])
+      expect(await report({ ...own, owner: 'other.1' })).toEqual([])
       expect(await cluster.status(key)).toMatchObject({ state: 'running' })
       expect(await Promise.all([report(own, own), report(own)])).toEqual([[[0], []], [[]]])
       expect(await cluster.status(key)).toMatchObject({ state: 'completed' })
@@ -278,35 +279,26 @@ test('[JB74] the leader rejects the outcomes of a queue whose state it does not 
     await cluster.run()
     const outcomes = [{ chunkKey: '00000000~a', owner: 'other.1', positions: [0], results: {} }]
     const { exchange } = cluster.app.wiring.groups.all[0].offers
-    expect(await exchange?.complete({ queue: 'unknown', outcomes })).toEqual([[]])
+    expect(await exchange?.complete({ queue: 'unknown', outcomes })).toEqual([])
   }))
 
-test.each(['a grant', 'a rate limit'])(
-  '[QU7] an admission with %s takes a bounded part of large chunks',
-  kind =>
-    withCluster(
-      async cluster => {
-        const Wide = queue({ name: 'mail', concurrency: 1_000 })
-        const run = vi.fn()
-        const Job = mails(run, {
-          queue: Wide,
-          concurrency: 1_000,
-          queueKey: ({ key }: { key: string }) => key,
-        })
-        cluster.deploy(Job)
-        // Each character takes three bytes.
-        const text = '€'.repeat(8_000)
-        for (const n of range(130))
-          await cluster.app.startMany(Job, range(4).map(() => ({ args: { key: `k${n}`, text } })) as never)
-        if (kind === 'a rate limit')
-          await cluster.app.queues.setLimits(Wide, { rate: { count: 10_000, perMs: 1_000 } })
-        cluster.connect({ worker: true })
-        await cluster.until(() => run.mock.calls.length >= 520)
-        expect(cluster.logs.filter(line => line.includes('could not admit'))).toEqual([])
-      },
-      { worker: false },
-    ),
-)
+test('[QU7] the arguments of chunks count towards the size of an admission', () => {
+  overrideLimits(admissionLimits, { bytes: 10_000 })
+  return withCluster(
+    async cluster => {
+      const receive = vi.spyOn(GrantedJobs.prototype, 'receive')
+      const run = vi.fn()
+      const Job = mails(run, { queue: queue({ name: 'mail', concurrency: 10 }), concurrency: 10 })
+      cluster.deploy(Job)
+      for (const _ of range(4)) await cluster.app.start(Job, { text: 'x'.repeat(6_000) })
+      cluster.connect({ worker: true })
+      await cluster.until(() => run.mock.calls.length === 4)
+      const grants = receive.mock.calls.flatMap(([response]) => response.grants ?? [])
+      expect(grants[0]?.grant.rows).toHaveLength(2)
+    },
+    { worker: false },
+  )
+})
 
 test('[QU19] a queue continues while the group that lists all queues is unavailable', () =>
   withCluster(
