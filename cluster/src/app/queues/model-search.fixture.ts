@@ -454,7 +454,8 @@ export class QueueModel implements Model<World> {
       )
       if (owner !== 'worker') delete world.worker.held[job]
     }
-    const hasFailed = (next.steps[0]?.failures ?? 0) > (journal.steps[0]?.failures ?? 0)
+    // [QU20] An attempt that was lost also makes its step a retry.
+    const hasFailed = journal.lease !== null && next.lease === null && events[0]?.type !== 'decline'
     if (hasFailed || isTerminal(next)) world.failed = world.failed.filter(other => other !== job)
     if (hasFailed && !isTerminal(next)) world.failed.push(job)
     if (next.attempt > journal.attempt) world.claims.push(world.nowMs)

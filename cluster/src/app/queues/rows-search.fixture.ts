@@ -58,6 +58,7 @@ export const settings: RecordSettings = {
   requireCapacity() {},
   nowMs: () => 0,
   wallMs: () => 0,
+  now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }),
   order: () => 0,
 }
 

@@ -141,7 +141,7 @@ export const largeScenarios = {
     goals: ['a plan is stale', 'a job is declined'],
   },
   exchange: { ...smallScenarios.exchange, faults: 1, goals: ['a plan is stale', 'a lease has expired'] },
-  twoLeases: { ...smallScenarios.twoLeases, hasOnlyCrashes: false },
+  twoLeases: { ...smallScenarios.twoLeases, hasOnlyCrashes: false, faults: 2 },
   urgentRetries: {
     limits: { concurrency: 1 },
     jobs: [{ ...a0, priority: 1 }, b1, a1],
@@ -174,6 +174,22 @@ export const largeScenarios = {
     faults: 1,
     grantSize: 2,
     goals: ['a retry blocks its key', 'a lease has expired', 'a leased job is cancelled'],
+  },
+  chunkedOutage: {
+    limits: { concurrency: 1 },
+    jobs: [b1, c0],
+    arrived: 1,
+    faults: 1,
+    grantSize: 2,
+    hasOutages: true,
+    goals: ['a lease has expired', 'a plan is stale'],
+  },
+  chunkedRate: {
+    limits: { rate: { count: 1, perMs: 1 } },
+    jobs: [c0, c0],
+    arrived: 2,
+    faults: 1,
+    goals: ['the rate limit is reached', 'an admission promotes a job'],
   },
   expiredTwice: {
     limits: { concurrency: 1 },
