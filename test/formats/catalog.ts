@@ -39,6 +39,7 @@ import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/f
 import type { ErasureRow } from '../../cluster/src/app/model/erasure/marker-format.ts'
 import type { OnceRecord } from '../../cluster/src/app/model/idempotency/once.ts'
 import type { StoredConstraint } from '../../cluster/src/app/model/indexes/constraints.ts'
+import type { Chunk, Payload } from '../../cluster/src/app/model/jobs/chunks.ts'
 import type { DedupeState, ScheduleState } from '../../cluster/src/app/model/jobs/rows.ts'
 import type { QueueState } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import type { StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
@@ -150,6 +151,8 @@ export interface DeclaredTypes {
   'library workflow history entry': HistoryEntry
   'library workflow stream entry': StreamEntry
   'library queue': QueueState
+  'library chunk': Chunk
+  'library chunk payload': Payload
   'library deduplication ID': DedupeState
   'library schedule': ScheduleState
   'library saga journal of 0.2.0': FlatJournal

@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = 'dcc5e0f9d2f1df67b4cb77bba2645844b87bbf7cf4f7efa557e15042d8801e71'
+const checksumAtRelease = 'ac6354a7940cff035572309ab3e1fffccc0d3498439abd125504d1bd9661af70'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

@@ -32,6 +32,7 @@ import { erasureKey } from '../../cluster/src/app/model/erasure/marker-format.ts
 import { tombstoneWrites } from '../../cluster/src/app/model/erasure/tombstones.ts'
 import { onceType } from '../../cluster/src/app/model/idempotency/records.ts'
 import { encodeElements } from '../../cluster/src/app/model/indexes/encoding.ts'
+import { chunkKeyFor, jobKey, rowsOfRun } from '../../cluster/src/app/model/jobs/chunks.ts'
 import { ticketFor } from '../../cluster/src/app/model/queues/definition.ts'
 import { queueRow, slotsRow } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import { digestOf as sagaDigest } from '../../cluster/src/app/model/sagas/digest.ts'
@@ -132,6 +133,7 @@ function constants(): Record<string, unknown> {
     'library path': libraryPath,
     'sample queue row': queueRow('mail'),
     'sample queue state row': slotsRow('mail'),
+    'sample rows of a chunked job': rowsOfRun('mails', jobKey(chunkKeyFor('mail', 'id'), 7)),
     'sample queue key': ticketFor('', { name: 'mail', limits: {} }, 'acme').key,
     'library saga state fields': ['$saga', '$signals'].filter(field => isJournalState({ [field]: {} })),
     'library saga timers': { wake, deadline, expire, wait },

@@ -354,7 +354,7 @@ test('[CN4] an untrusted certificate and invalid options are explained', async (
 })
 
 test('[LV19] a member executes no request of a client that does not support its cluster version', async () => {
-  const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, { ca: options.ca })
+  const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, { ca: [options.ca].flat() })
   onTestFinished(() => link.close())
   const read = { type: 'read', keys: [{ keyspace: 'app', key: 'a' }], deadlineMs: 60_000 } as const
   const detail = expect.stringContaining('upgrade its synod package')
