@@ -8,8 +8,10 @@ import { chunkArgsType, chunkType, placeOf } from '../model/jobs/chunks.ts'
 import { type JobContext, job } from '../model/jobs/definition.ts'
 import { queue } from '../model/queues/definition.ts'
 import { slotsRow } from '../model/queues/queue-actor.ts'
+import { OutcomeReports } from '../queues/outcome-reports.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { SessionClient } from '../store/session-client.ts'
+import { Subscriptions } from '../watch/watch.ts'
 import { aborted, type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
 import type { RunHandle } from './handle.ts'
 
@@ -219,6 +221,60 @@ test('[JB75] a command, or another use of its key, promotes only that job, and d
     expect(await resultsOf(runs.slice(1))).toEqual([1, 2, 3])
     expect(await app.run(Echo, reused, args[2] as Args)).toBe(2)
     expect((await app.sagas.list()).runs).toHaveLength(4)
+  }))
+
+test('[JB75] a transaction that ends during a promotion loses no job', () =>
+  withCluster(async cluster => {
+    const app = await paused(cluster, Echo)
+    const runs = await app.startMany(Echo, numbered(60))
+    const ends = new Set<string>()
+    for (const [turns, { key }] of runs.entries()) {
+      const transaction = app.transaction(async tx => {
+        const repeated = Promise.allSettled([tx.run(Echo, key, { n: turns })])
+        await tx.get(Ledger, `${turns}`).append('booked')
+        for (let turn = 0; turn < turns; turn++) await Promise.race([repeated, undefined])
+      })
+      ends.add(await transaction.then(() => 'committed', String))
+    }
+    expect((await app.queues.list())[0]?.depth).toBe(runs.length)
+    expect([...ends]).toContainEqual(expect.stringContaining('await everything in its body'))
+    await app.queues.resume(Mail)
+    expect(await resultsOf(runs)).toEqual(range(runs.length))
+  }))
+
+test('[JB74] a worker reports no more results than a chunk can store', () =>
+  withCluster(async cluster => {
+    const text = (n: number): string => `${n}`.repeat(10_000)
+    const Job = job({ type: 'echoes', queue: Mail, run: ({ n }: Args) => text(n) })
+    cluster.deploy(Job)
+    const reports = vi.spyOn(OutcomeReports.prototype, 'add')
+    onTestFinished(() => reports.mockRestore())
+    const runs = await cluster.app.startMany(Job, numbered(10))
+    expect(await Promise.all(runs.map(run => run.result()))).toEqual(range(10).map(text))
+    const counts = reports.mock.calls.flatMap(([outcomes]) => outcomes.map(one => one.positions.length))
+    expect(Math.max(...counts)).toBe(1)
+  }))
+
+test('[JB79] the callers of a client share one subscription to a chunk', () =>
+  withCluster(async cluster => {
+    const app = await paused(cluster, Echo)
+    const client = cluster.connect({ worker: false })
+    const watch = vi.spyOn(Subscriptions.prototype, 'watch')
+    onTestFinished(() => watch.mockRestore())
+    const [cancelled, late, ...runs] = (await client.startMany(Echo, numbered(20))) as [
+      RunHandle<number>,
+      RunHandle<number>,
+      ...RunHandle<number>[],
+    ]
+    const [results, failure] = [resultsOf(runs), cancelled.result().catch(String)]
+    await cluster.sleep(500)
+    await cancelled.cancel('not needed')
+    expect(await failure).toContain('not needed')
+    const lateResult = late.result()
+    await app.queues.resume(Mail)
+    expect([await lateResult, ...(await results)]).toEqual(range(20).slice(1))
+    expect(watch.mock.calls.map(([{ type }]) => type)).toEqual([chunkType, 'echoes'])
+    expect(watch.mock.calls.map(([, , { signal }]) => signal?.aborted)).toEqual([true, true])
   }))
 
 test('[JB75, ER1, ER3] erasing the key of a job treats it like any other run of that tenant', () =>

@@ -2,7 +2,6 @@
 import { supports } from '@synod/runtime/protocol'
 import { copyOf } from '../model/actors/copy.ts'
 import { type Caller, callerOf, type Defer, shareTransactionId } from '../model/environment.ts'
-import { changeChunk } from '../model/jobs/chunk-actor.ts'
 import { chunkLimits, placeOf } from '../model/jobs/chunks.ts'
 import type { StartOptions } from '../model/jobs/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
@@ -19,6 +18,9 @@ export interface ChunkStartPorts extends ChunkWriterPorts {
   prepare(saga: Saga): Promise<void>
   transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
 }
+
+/** A transaction of the library awaits all of its calls, and needs no `beforeEnd`. */
+export type StartTarget = Pick<SagaTarget, 'tx'> & Partial<Pick<SagaTarget, 'beforeEnd'>>
 
 interface SingleStart extends PromiseWithResolvers<string[]> {
   readonly job: NewJob
@@ -39,19 +41,21 @@ export class ChunkStarts {
   }
 
   /** Resolves to the key of the job. */
-  startIn({ tx, beforeEnd }: Pick<SagaTarget, 'tx' | 'beforeEnd'>, job: NewJob): Promise<string> {
-    return inCallOrder(tx, {
+  startIn(target: Pick<SagaTarget, 'tx' | 'beforeEnd'>, job: NewJob): Promise<string> {
+    return inCallOrder(target.tx, {
       name: '',
       prepared: this.#ports.prepare(job.saga),
       prefetch: async () => undefined,
-      write: async () => {
-        const writer = this.#writers.get(tx) ?? new ChunkWriter(tx, this.#ports)
-        this.#writers.set(tx, writer)
-        // It throws if the transaction has ended.
-        beforeEnd(writer)
-        return writer.add(job)
-      },
+      write: async () => this.#writerOf(target).add(job),
     })
+  }
+
+  /** Throws if the transaction has ended. */
+  #writerOf({ tx, beforeEnd }: StartTarget): ChunkWriter {
+    const writer = this.#writers.get(tx) ?? new ChunkWriter(tx, this.#ports)
+    this.#writers.set(tx, writer)
+    beforeEnd?.(writer)
+    return writer
   }
 
   /** Starts all of these jobs of one type, or none. Resolves to their keys. */
@@ -97,10 +101,8 @@ export class ChunkStarts {
   }
 
   /** [JB75] A transaction that uses the key of a job as that of a journal must promote the job first. */
-  async promoteIn(tx: Transaction, key: string): Promise<void> {
+  async promoteIn(target: StartTarget, key: string): Promise<void> {
     const place = placeOf(key)
-    if (place === undefined) return
-    await this.#writers.get(tx)?.flush()
-    await changeChunk(tx, this.#ports.store, place.chunkKey, { promoted: [place.position] })
+    if (place !== undefined) await this.#writerOf(target).promote(key, place)
   }
 }

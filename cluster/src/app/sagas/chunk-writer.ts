@@ -4,9 +4,10 @@ import { Refused } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Environment } from '../model/environment.ts'
 import type { RecordSettings } from '../model/idempotency/records.ts'
-import { type ChunkActors, createChunk } from '../model/jobs/chunk-actor.ts'
+import { type ChunkActors, changeChunk, createChunk } from '../model/jobs/chunk-actor.ts'
 import {
   type Chunk,
+  type ChunkPlace,
   type ChunkStart,
   chunkKeyFor,
   chunkLimits,
@@ -60,6 +61,8 @@ interface OpenChunk {
 export class ChunkWriter {
   readonly #tx: Transaction
   readonly #ports: ChunkWriterPorts
+  /** By the key of the job. */
+  readonly #promotions = new Map<string, Promise<unknown>>()
   #chunks: OpenChunk[] = []
   #jobs = 0
 
@@ -97,8 +100,21 @@ export class ChunkWriter {
     return chunk
   }
 
-  /** Later jobs go into further chunks. */
+  promote(key: string, { chunkKey, position }: ChunkPlace): Promise<unknown> {
+    const promotion =
+      this.#promotions.get(key) ??
+      this.#create().then(() => changeChunk(this.#tx, this.#ports.store, chunkKey, { promoted: [position] }))
+    this.#promotions.set(key, promotion)
+    return promotion
+  }
+
+  /** [JB75] It rejects if a promotion stops halfway, because a commit would then lose that job. */
   flush(): Promise<unknown> {
+    return Promise.all([this.#create(), ...this.#promotions.values()])
+  }
+
+  /** Later jobs go into further chunks. */
+  #create(): Promise<unknown> {
     return Promise.all(
       this.#chunks
         .splice(0)

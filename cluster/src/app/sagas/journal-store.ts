@@ -16,14 +16,7 @@ import {
   changeChunk,
   chunkActor,
 } from '../model/jobs/chunk-actor.ts'
-import {
-  type ChunkPlace,
-  chunkedJournal,
-  chunkIn,
-  isOpenIn,
-  placeOf,
-  rowsOfRun,
-} from '../model/jobs/chunks.ts'
+import { chunkedJournal, chunkIn, isOpenIn, placeOf, rowsOfRun } from '../model/jobs/chunks.ts'
 import { queueActor, slotsKey, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import type { SagaEvent } from '../model/sagas/events.ts'
 import { isFinished, type StepSpec } from '../model/sagas/journal.ts'
@@ -41,6 +34,7 @@ import { lacksArgs } from '../model/workflows/moved-args.ts'
 import type { JournalListener } from '../replica/journal-index.ts'
 import { leasedClaim, leasingQueue } from '../upgrade/queue-leases.ts'
 import type { Update } from '../watch/update.ts'
+import { ChunkWatches } from './chunk-watches.ts'
 
 export interface SagaName {
   readonly type: string
@@ -72,6 +66,7 @@ export class JournalStore {
     string,
     { readonly promoted: number[]; readonly committed: Promise<unknown> }
   >()
+  readonly #chunkWatches = new ChunkWatches()
   readonly #ports: JournalStorePorts
   readonly #actors = new Map<string, { readonly actor: JournalActor; readonly hasHistory: boolean }>()
 
@@ -249,18 +244,23 @@ export class JournalStore {
         for (const { state } of actors) group.journals.publish(row, decodeJournal(state))
       }
     }
-    const forwardEnd = async ({ chunkKey, position }: ChunkPlace): Promise<void> => {
-      for await (const { actors } of watch(this.chunks, chunkKey, controller.signal)) {
-        const head = actors[0] as Row | undefined
-        if (head === undefined || isOpenIn(chunkIn(head), position)) continue
-        group.journals.publish(row, chunkedJournal(name.type, name.key, head))
-        // A replica that lacks the chunk may only be behind.
-        if (chunkIn(head) !== undefined) return
-      }
-    }
     const place = placeOf(name.key)
-    Promise.all([forward(), place && forwardEnd(place)]).catch(onError)
-    return () => controller.abort()
+    let forwarding = place === undefined ? forward().catch(onError) : undefined
+    const onHead = (head: Row): void => {
+      if (isOpenIn(chunkIn(head), place?.position as number)) return
+      const completed = chunkedJournal(name.type, name.key, head)
+      if (completed === undefined && forwarding === undefined) forwarding = forward().catch(onError)
+      else group.journals.publish(row, completed)
+      // A replica that lacks the chunk may only be behind.
+      if (chunkIn(head) !== undefined) stop?.()
+    }
+    const stop =
+      place &&
+      this.#chunkWatches.follow(place.chunkKey, (...to) => watch(this.chunks, ...to), { onHead, onError })
+    return () => {
+      stop?.()
+      controller.abort()
+    }
   }
 }
 

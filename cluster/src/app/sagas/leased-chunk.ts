@@ -72,6 +72,8 @@ export class LeasedChunk {
   readonly #jobs = new Map<number, Job>()
   /** Those that have returned since the last `takeOutcome`. */
   #returned: Job[] = []
+  /** Of the results that it has accepted. Without a limit, a report could exceed the size of a request. */
+  #resultsLength = 0
   #stopWatching: (() => void) | undefined
 
   constructor(grant: ChunkGrant, ports: LeasedChunkPorts) {
@@ -137,7 +139,9 @@ export class LeasedChunk {
   #onReturned(job: Job): void {
     const { end } = job.call.invocation
     const result = end !== undefined && 'value' in end ? encodedResult(end.value) : null
-    if (result === null) return void this.#handOver(job)
+    const length = this.#resultsLength + (result?.length ?? 0)
+    if (result === null || length > chunkLimits.resultsLength) return void this.#handOver(job)
+    this.#resultsLength = length
     job.result = result
     if (this.#returned.push(job) === 1) this.#ports.onOutcome(this)
     job.call.end()

@@ -31,11 +31,10 @@ import { readinessOf } from '../model/sagas/lanes.ts'
 import { spanContextOf, storedTraceOf } from '../model/sagas/step-spans.ts'
 import { noEffects } from '../model/sagas/transitions.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
-import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
-import { type ChunkStartPorts, ChunkStarts } from './chunk-starts.ts'
+import { type ChunkStartPorts, ChunkStarts, type StartTarget } from './chunk-starts.ts'
 import { type NewJob, newJob } from './chunk-writer.ts'
 import { dedupeKey, follow, latestRunOf, maxDedupeIdLength } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
@@ -128,7 +127,7 @@ export class SagaRequests implements SagaCommands {
       if (isDeferrable(start) && isReady() && (await store.isUnused(name, caller)) && isReady())
         return await this.#startWithFirstChange(caller, awaiting, saga, key, start)
       const started = await transact(async tx => {
-        const assignment = await this.#startIn(tx, saga, key, start, caller.spans?.[0])
+        const assignment = await this.#startIn({ tx }, saga, key, start, caller.spans?.[0])
         awaiting.starts(assignment.owner)
         return assignment
       }, caller)
@@ -184,7 +183,7 @@ export class SagaRequests implements SagaCommands {
     const start = checkedStart(saga, target.key, args, options)
     if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
     const started = await this.#startIn(
-      target.tx,
+      target,
       saga,
       target.key,
       parent ? { ...start, parent } : start,
@@ -212,7 +211,7 @@ export class SagaRequests implements SagaCommands {
       `the requested key ${stem} was already used ${cause}, so this run has not begun. ` +
       'Use retry to run it under its new key, or cancel it'
     const ownKey = `${stem}/parked-${this.#ports.environment.unique()}`
-    return this.#startIn(tx, saga, ownKey, { ...start, parkReason }, span, 'wait')
+    return this.#startIn({ tx }, saga, ownKey, { ...start, parkReason }, span, 'wait')
   }
 
   #require(method: string, given: Saga): Saga {
@@ -265,7 +264,7 @@ export class SagaRequests implements SagaCommands {
         throw usageError(`the start of ${type}: maxWaitMs needs the option debounce`)
     }
     const startAs = async (key: string, start: Start, mode: StartMode): Promise<string> => {
-      const started = await this.#startIn(tx, saga, key, start, span, mode)
+      const started = await this.#startIn({ tx, beforeEnd }, saga, key, start, span, mode)
       afterCommit(() => this.#engine.assign(started))
       return key
     }
@@ -324,21 +323,21 @@ export class SagaRequests implements SagaCommands {
   }
 
   async #startIn(
-    tx: Transaction,
+    target: StartTarget,
     saga: Saga,
     key: string,
     start: Start,
     span?: CallSpan,
     mode: StartMode = 'claim',
   ): Promise<Assignment> {
-    const { environment, store } = this.#ports
+    const [{ environment, store }, { tx }] = [this.#ports, target]
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
     const claim =
       mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(saga)
         ? this.#engine.claimFor(saga, owner)
         : undefined
     const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
-    if (placeOf(key) !== undefined) await this.#chunks.promoteIn(tx, key)
+    if (placeOf(key) !== undefined) await this.#chunks.promoteIn(target, key)
     await requireSagaNotErased(tx, store.actor(saga.type), key)
     const journal = linked(
       span,
@@ -368,8 +367,8 @@ export class SagaRequests implements SagaCommands {
   }
 
   /** [SG27] */
-  async reschedule({ tx, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
-    await this.#chunks.promoteIn(tx, key)
+  async reschedule({ tx, beforeEnd, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
+    await this.#chunks.promoteIn({ tx, beforeEnd }, key)
     await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
   }
 
