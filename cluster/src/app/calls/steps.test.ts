@@ -41,7 +41,7 @@ test('[MT1] the steps run in order, receive only their fields, and let the other
       run: ({ cents }: LooseState) => ({ cents: `${cents}`, note: 'new' }),
     },
   }
-  const first = release({ credit: 0, phone: '', note: '', at: new Date(0), undeclared: 0 })
+  const first = release({ credit: 0, phone: '', note: '', at: new Date(0), undeclared: undefined })
   const last = release(
     { cents: '', note: '', at: new Date(0), added: true, undeclared: undefined },
     { migrations },
