@@ -166,8 +166,8 @@ interface World extends Rows {
   lastKeys: Record<number, string>
   /** Whether the latest slot went to a retry. */
   wasRetry: boolean
-  /** The jobs whose latest attempt has failed, in the order of those failures. */
-  failed: number[]
+  /** By job: when its latest attempt has failed. One crash ends several attempts at the same time. */
+  failedAt: Record<number, number>
 }
 
 const queue = 'mail'
@@ -242,7 +242,7 @@ export class QueueModel implements Model<World> {
       claims: [],
       lastKeys: {},
       wasRetry: false,
-      failed: [],
+      failedAt: {},
     }
     while (this.initial.journals.length < arrived) this.#arrive(this.initial)
     const has = (world: World, status: QueuedStep['status']): boolean => this.#jobs(world, status).length > 0
@@ -259,7 +259,7 @@ export class QueueModel implements Model<World> {
       'a retry blocks its key': world =>
         this.#jobs(world, 'paused').includes(0) && this.#jobs(world, 'waiting').includes(1),
       'two retries and a first attempt wait': world =>
-        world.failed.length === 2 && this.#jobs(world, 'waiting').length === 3,
+        Object.keys(world.failedAt).length === 2 && this.#jobs(world, 'waiting').length === 3,
       'a leased job runs': world => leased(world).length > 0,
       'a lease has expired': world => leased(world).some(({ isDue, lease }) => isDue && lease),
       'a leased job is cancelled': world => leased(world).some(({ failure }) => failure),
@@ -446,7 +446,8 @@ export class QueueModel implements Model<World> {
     const [{ owner, attempt }, journal] = [events[0] as Partial<Fence>, this.#rows.journal(world, job)]
     const before = world.journals[job]
     // Only the order of the failures matters, so the wall clock advances with each fault.
-    const next = this.#rows.apply(world, job, events, this.#scenario.faults - world.faults)
+    const wallMs = this.#scenario.faults - world.faults
+    const next = this.#rows.apply(world, job, events, wallMs)
     if (attempt !== undefined) {
       rule(
         'JB74 an outcome counts only from the holder of the lease',
@@ -456,8 +457,8 @@ export class QueueModel implements Model<World> {
     }
     // [QU20] An attempt that was lost also makes its step a retry.
     const hasFailed = journal.lease !== null && next.lease === null && events[0]?.type !== 'decline'
-    if (hasFailed || isTerminal(next)) world.failed = world.failed.filter(other => other !== job)
-    if (hasFailed && !isTerminal(next)) world.failed.push(job)
+    if (isTerminal(next)) delete world.failedAt[job]
+    else if (hasFailed) world.failedAt[job] = wallMs
     if (next.attempt > journal.attempt) world.claims.push(world.nowMs)
   }
 
@@ -658,14 +659,14 @@ export class QueueModel implements Model<World> {
 
   #checkOrder(world: World, job: number, { waiting }: Dispatcher): void {
     const { key, priority } = this.#job(job)
-    const isRetry = world.failed.includes(job)
+    const isRetry = job in world.failedAt
     // A retry whose key has had the last turn yields to the next key.
-    const hadTurn = world.failed.some(
-      one => this.#job(one).key !== key && this.#job(one).key === world.lastKeys[priority],
-    )
+    const hadTurn = Object.keys(world.failedAt)
+      .map(Number)
+      .some(one => this.#job(one).key !== key && this.#job(one).key === world.lastKeys[priority])
     for (const left of this.#waiting(world)) {
       const other = this.#job(left)
-      const isOtherRetry = world.failed.includes(left)
+      const isOtherRetry = left in world.failedAt
       const isOrdered = other.key === key && (this.#scenario.limits.perKey || !(isRetry || isOtherRetry))
       rule('QU4 a key keeps its order', !isOrdered || other.priority !== priority || left > job)
       if (isOrdered && isOtherRetry && this.#scenario.hasOnlyFailures)
@@ -682,7 +683,7 @@ export class QueueModel implements Model<World> {
       else if (other.key === key)
         rule(
           'QU20 the retries of a key go in order of failure',
-          world.failed.indexOf(job) < world.failed.indexOf(left),
+          (world.failedAt[job] as number) <= (world.failedAt[left] as number),
         )
     }
     if (!isRetry) world.lastKeys[priority] = key
