@@ -242,6 +242,27 @@ test('[JB75] a transaction that ends during a promotion loses no job', () =>
     expect(await resultsOf(runs)).toEqual(range(runs.length))
   }))
 
+test('[JB75] the promotions that arrive during a commit of their chunk wait for it, and share the next one', () =>
+  withCluster(async cluster => {
+    const app = await paused(cluster, Echo)
+    const [first, ...others] = (await app.startMany(Echo, numbered(4))) as [RunHandle, ...RunHandle[]]
+    const { journals } = app.wiring
+    const slowCommit = Promise.withResolvers<void>()
+    const changeChunk = journals.changeChunk.bind(journals)
+    const changes = vi
+      .spyOn(journals, 'changeChunk')
+      .mockImplementationOnce((...input) => slowCommit.promise.then(() => changeChunk(...input)))
+    const promotions = [journals.promote(first)]
+    for (const run of others) {
+      await cluster.sleep(50)
+      promotions.push(journals.promote(run))
+    }
+    slowCommit.resolve()
+    await Promise.all(promotions)
+    expect(changes.mock.calls.map(([, { promoted }]) => promoted)).toEqual([[0], [1, 2, 3]])
+    expect(journalsOf(cluster)).toHaveLength(4)
+  }))
+
 test('[JB74] a worker reports no more results than a chunk can store', () =>
   withCluster(async cluster => {
     const text = (n: number): string => `${n}`.repeat(10_000)

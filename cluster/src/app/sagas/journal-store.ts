@@ -59,13 +59,16 @@ export interface JournalStorePorts {
     | undefined
 }
 
+interface PromotionBatch {
+  readonly promoted: number[]
+  readonly committed: Promise<unknown>
+  hasBegun?: true
+}
+
 export class JournalStore {
   readonly chunks: ChunkActor
-  /** By chunk: the promotions that the next transaction includes. */
-  readonly #promotions = new Map<
-    string,
-    { readonly promoted: number[]; readonly committed: Promise<unknown> }
-  >()
+  /** By chunk: its latest batch, until that has ended. */
+  readonly #promotions = new Map<string, PromotionBatch>()
   readonly #chunkWatches = new ChunkWatches()
   readonly #ports: JournalStorePorts
   readonly #actors = new Map<string, { readonly actor: JournalActor; readonly hasHistory: boolean }>()
@@ -105,9 +108,12 @@ export class JournalStore {
     return this.#ports.settings.wallMs(type, key)
   }
 
-  async read(name: SagaName): Promise<StoredJournal | undefined> {
+  /** Without `needsArgs`, it does not read the arguments of a whole chunk, and those of its job are null. */
+  async read(name: SagaName, needsArgs = true): Promise<StoredJournal | undefined> {
     const { row, group } = this.locate(name)
-    const [own, head, args] = await this.#ports.read(rowsOfRun(name.type, name.key))
+    const [own, head, args] = await this.#ports.read(
+      rowsOfRun(name.type, name.key).slice(0, needsArgs ? 3 : 2),
+    )
     return own === undefined
       ? chunkedJournal(name.type, name.key, head, args)
       : group.journals.decode(row, own)
@@ -167,23 +173,26 @@ export class JournalStore {
     })
   }
 
-  /** [JB75] Gives a job its journal, if it is still in a chunk. Jobs that fail or renew together share a commit. */
+  /** [JB75] Gives a job its journal, if it is still in a chunk. The batches of one chunk would conflict, so they take turns. */
   promote({ key }: Pick<SagaName, 'key'>): Promise<unknown> {
     const place = placeOf(key)
     if (place === undefined) return Promise.resolve()
     const { chunkKey, position } = place
-    let next = this.#promotions.get(chunkKey)
-    if (next === undefined) {
-      const promoted: number[] = []
-      const committed = new Promise<void>(this.#ports.defer).then(() => {
-        this.#promotions.delete(chunkKey)
-        return this.changeChunk(chunkKey, { promoted })
-      })
-      next = { promoted, committed }
-      this.#promotions.set(chunkKey, next)
+    const latest = this.#promotions.get(chunkKey)
+    if (latest !== undefined && !latest.hasBegun) {
+      latest.promoted.push(position)
+      return latest.committed
     }
-    next.promoted.push(position)
-    return next.committed
+    const commit = async (): Promise<unknown> => {
+      await Promise.allSettled([latest?.committed, new Promise<void>(this.#ports.defer)])
+      batch.hasBegun = true
+      return this.changeChunk(chunkKey, { promoted: batch.promoted }).finally(() => {
+        if (this.#promotions.get(chunkKey) === batch) this.#promotions.delete(chunkKey)
+      })
+    }
+    const batch: PromotionBatch = { promoted: [position], committed: commit() }
+    this.#promotions.set(chunkKey, batch)
+    return batch.committed
   }
 
   /** For a change that cannot be rejected. It also does the work of the chunk's due timers. */

@@ -103,7 +103,7 @@ export class Outcomes {
     }
     // A replica without the journal is either behind, or has skipped its whole retention period.
     const confirm = async (): Promise<void> => {
-      const journal = await this.#store.read(name)
+      const journal = await this.#store.read(name, false)
       if (journal?.id === started.id) onJournal(journal)
       else
         waiter.reject(

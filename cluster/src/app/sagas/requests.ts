@@ -315,7 +315,7 @@ export class SagaRequests implements SagaCommands {
 
   /** Waits for the outcome of a run that any process has started. */
   async result(name: SagaName): Promise<unknown> {
-    const journal = await this.#ports.store.read(name)
+    const journal = await this.#ports.store.read(name, false)
     if (journal !== undefined) return this.#engine.outcomes.of(name, journal)
     throw new SagaCommandRejected(
       `there is no run ${name.type} ${name.key}: it has not started, or its key has expired`,
