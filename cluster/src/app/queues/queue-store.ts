@@ -189,18 +189,8 @@ export class QueueStore {
     const mayGrant = limitsOf(state).rate === undefined && supports(clusterVersion(), 'chunks')
     const grantees = mayGrant ? workers.grantees({ ...state, grants: admission.update.grants }) : []
     try {
-      return await transact(async tx => {
-        const grants = await this.#grant(tx, key, {
-          ...admission,
-          completed,
-          grantees,
-          wallMs: home.now().wallMs,
-        })
-        // An admission must not depend on another group. There, `#load` copies the count about once a second.
-        if (home === groups.of(queueRow(name)))
-          await tx.get(queueActor, queueKey(name)).copyAdmitted(admission.update.admitted)
-        return { grants, recorded }
-      }, caller)
+      const exchanged = { ...admission, completed, grantees, wallMs: home.now().wallMs }
+      return { grants: await transact(tx => this.#grant(tx, key, exchanged), caller), recorded }
     } catch (error) {
       if (error instanceof Fenced) return undefined
       throw error
@@ -246,7 +236,9 @@ export class QueueStore {
     const published = stateIn(listed?.value)
     const found = await read(slotsRow(name))
     const { admitted = 0 } = stateIn(found.value) ?? {}
-    if (published && published.admitted < admitted && !timersOf(found).includes('cleanup'))
+    // An admission must not depend on another group, so its count is copied there about once a second.
+    const isApart = groups.of(queueRow(name)) !== groups.of(slotsRow(name))
+    if (isApart && published && published.admitted < admitted && !timersOf(found).includes('cleanup'))
       await transact(tx => tx.get(queueActor, queueKey(name)).copyAdmitted(admitted), caller)
     const limits = published && publishedLimits(published)
     if (!limits || valuesEqual(limits, stateIn(found.value)?.limits)) return found
