@@ -216,6 +216,12 @@ export function stateIn(release: Release, row?: StoredRow): State {
   return withoutUndefined({ ...initialState(release, rank), ...withoutUndefined(state) })
 }
 
+/** [SC13] A process hides the field of another release if it was recorded before that process started, so reads are compared without it. */
+export function ownFields({ names }: Release, state: State): State {
+  const own = [...Object.values(names), 'writes']
+  return Object.fromEntries(Object.entries(state).filter(([name]) => own.includes(name)))
+}
+
 /** The distinct values of a row in an index. Undefined if the release cannot know them. */
 export function entriesOf(
   release: Release,

@@ -9,7 +9,9 @@ import {
   entriesOf,
   type Index,
   isReadable,
+  ownFields,
   type Release,
+  type State,
   type Step,
   type StoredRow,
   stateIn,
@@ -36,7 +38,8 @@ export async function verifyReads(model: Model, reader: Running): Promise<void> 
   const { app, release, type } = reader
   for (const [key, row] of model.rows) {
     const read = app.read(type, key)
-    if (isReadable(release, row)) expect((await read).state).toEqual(stateIn(release, row))
+    if (isReadable(release, row))
+      expect(ownFields(release, (await read).state)).toEqual(ownFields(release, stateIn(release, row)))
     else
       await expect(read).rejects.toThrow(row.version > release.version ? 'update its code' : 'needs the step')
   }
@@ -62,7 +65,7 @@ function expectation(model: Model, release: Release, index: Index, value: unknow
       (!index.method && row.version > release.version && model.recordedVersions.has(row.version)))
   const areReadable = matches.every(({ row }) => isReadable(release, row))
   return {
-    listed: matches.map(({ key, row }) => ({ key, state: stateIn(release, row) })),
+    listed: matches.map(({ key, row }) => ({ key, state: ownFields(release, stateIn(release, row)) })),
     areReadable,
     isKnowable: rows.every(([, row]) => entriesOf(release, index, row, model.history) !== undefined),
     mustBeComplete: areReadable && rows.every(([, row]) => isTrusted(row)),
@@ -78,7 +81,7 @@ async function verifyQuery(model: Model, reader: Running, name: string, value: u
   const match = (elements === undefined ? range({}) : elements.length === 1 ? elements[0] : elements) as never
   const subject = `${name} ${JSON.stringify(index)} = ${value?.map(String)}`
   const plain = (page: readonly { key: string; state: object }[]) =>
-    page.map(({ key, state }) => ({ key, state }))
+    page.map(({ key, state }) => ({ key, state: ownFields(release, state as State) }))
   const inTransaction = model.random.chance(0.3)
   const finding = inTransaction
     ? app.transaction(async tx => ({ listed: plain(await tx.find(type, name, match)), unreadable: [] }))

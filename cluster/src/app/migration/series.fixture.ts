@@ -20,6 +20,7 @@ import {
   isJunk,
   isReadable,
   nextRelease,
+  ownFields,
   type Release,
   randomFields,
   type State,
@@ -246,7 +247,7 @@ class Series implements Model {
   #fieldsFor(release: Release): State {
     const readable = [...this.rows.values()].filter(row => isReadable(release, row))
     if (readable.length === 0 || this.random.chance(0.7)) return randomFields(this.random, release)
-    return stateIn(release, this.random.pick(readable))
+    return ownFields(release, stateIn(release, this.random.pick(readable)))
   }
 
   async #remove(writer: Running, key: string): Promise<void> {
