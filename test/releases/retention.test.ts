@@ -10,16 +10,16 @@ import { checkOut } from './released.ts'
 test('[BU20] backups of 0.2.0 expire after the upgrade, but not through a new cluster of the same name', async () => {
   const released = await checkOut('d7cd9f5c')
   onTestFinished(() => rmSync(released, { recursive: true }))
-  const folder = join(released, 'backups')
-  mkdirSync(folder)
+  const [shared, separate] = [join(released, 'backups'), join(released, 'separate')]
+  for (const folder of [shared, separate]) mkdirSync(folder)
   writeFileSync(join(released, 'secret'), 'ab'.repeat(32), { mode: 0o600 })
   const members = { n1: `127.0.0.1:${await freeBasePort()}` }
-  const files = () => readdirSync(folder).filter(name => name.endsWith('.synod'))
+  const files = (folder = shared) => readdirSync(folder).filter(name => name.endsWith('.synod'))
 
   /** Runs a node until it has written three backups, and returns those that remain. */
-  async function run(source: string, data: string, keep: number) {
-    const before = files()
-    const added = () => files().filter(name => !before.includes(name))
+  async function run(source: string, data: string, keep: number, folder = shared) {
+    const before = files(folder)
+    const added = () => files(folder).filter(name => !before.includes(name))
     const config = join(released, 'node.yaml')
     const backup = { folder, everyMs: 1_000, keep }
     writeFileSync(
@@ -44,6 +44,8 @@ test('[BU20] backups of 0.2.0 expire after the upgrade, but not through a new cl
 
   // After a restart, the shard map in a backup may have the cluster's id.
   const old = [...(await run(released, 'production', 1_000)), ...(await run(released, 'production', 1_000))]
+  // An empty data folder cannot start beside backups of its name.
+  await run(root, 'fresh', 1, separate)
   const fresh = await run(root, 'fresh', 1)
   expect(files().sort()).toEqual([...old, ...fresh].sort())
   const upgraded = await run(root, 'production', 1)
