@@ -74,7 +74,7 @@ export async function seekRuns(
   const more = heads.more && (await typesOf(ports, caller)).includes(type)
   // This entry is no run. It provides a cursor even if the chunks have only other jobs.
   if (more && last !== undefined) entries.push({ ...last, key: `${last.key}.~` })
-  return mergePages([rows, { entries, more }], limit)
+  return entries.length === 0 ? rows : mergePages([rows, { entries, more }], limit)
 }
 
 async function typesOf({ members, readPoints }: TargetPorts, caller: Caller): Promise<string[]> {
