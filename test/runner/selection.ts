@@ -202,6 +202,7 @@ export const ciUnitFiles: readonly string[] = [
   'cluster/src/app/workflows/ending.test.ts',
   'cluster/src/app/workflows/promises.test.ts',
   'cluster/src/app/workflows/replay.test.ts',
+  'cluster/src/app/workflows/unawaited.test.ts',
   'cluster/src/backup/scheduled/scheduler.test.ts',
   'cluster/src/backup/snapshot-reader.test.ts',
   'cluster/src/backup/tail.test.ts',

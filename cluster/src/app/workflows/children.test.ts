@@ -124,7 +124,9 @@ test('[WF11] a transaction and a child that were not awaited still start, but a 
       }),
       Echo,
     )
-    await cluster.run()
+    await cluster.start()
+    await cluster.settles('parked')
+    await cluster.app.sagas.skip(flows, 'a')
     await cluster.until(
       async () => (await cluster.app.sagas.list({ type: Echo, state: 'completed' })).runs.length === 1,
     )

@@ -346,11 +346,3 @@ test.each([
     expect(cluster.app.wiring.groups.all[0].feed.snapshot('a/flows#').length > 0).toBe(hasRows)
   }),
 )
-
-test('[WF11] a step that the function does not await is reported', () =>
-  withCluster(async cluster => {
-    cluster.deploy(flow(async ctx => void ctx.step('mail', () => 1)))
-    await cluster.run()
-    await cluster.sleep(100)
-    expect(cluster.logs.join()).toContain('never started; the first is mail#1')
-  }))

@@ -193,6 +193,14 @@ export class PromiseGraph {
     return races => isAbandoned(this.#nodeOf(promise), node => isLoser(races, node), owners)
   }
 
+  /** [WF28] Whether its outcome may flow to a combinator that has settled without it. */
+  isGivenUp(promise: AnyPromise): boolean {
+    const nodes = new Set([this.#nodeOf(promise)])
+    for (const { target, subscribers = target && [target], owners = [], resolvedIn } of nodes)
+      if (resolvedIn === undefined) for (const next of subscribers ?? owners) nodes.add(next)
+    return [...nodes].some(({ combinator, resolvedIn }) => combinator && resolvedIn !== undefined)
+  }
+
   /** Whether the promise may have lost a race before the function awaited or raced it again. */
   isAwaitedAgain(promise: AnyPromise): boolean {
     const isAgain = (node: PromiseNode): boolean =>

@@ -119,7 +119,7 @@ test.each([TypeError, SyntaxError])('[WF19] an error in a background loop is rep
     await cluster.settles('waiting')
     expect(cluster.logs.join()).toMatch(/background task.*no address/)
     await cluster.signal('ship')
-    await cluster.settles(Kind === TypeError ? 'parked' : 'completed')
+    await cluster.settles('parked')
     cluster.deploy(version(false))
     await cluster.settles('completed')
   }),

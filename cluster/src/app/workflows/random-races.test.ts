@@ -127,7 +127,10 @@ function compile(program: Program, facts: { isLoser: boolean; isLost: boolean; i
 async function play(program: Program, position: number) {
   const facts = { isLoser: false, isLost: false, isTaken: false, isOver: false }
   const Flow = compile(program, facts)
-  const run = { id: '', args: {}, steps: Flow.specs, workflow: newWorkflow() } as Run
+  // [WF28] Without a race, the function may return before its tasks have started their steps.
+  const workflow = newWorkflow()
+  if (program.races.length === 0) workflow.confirmed = ['unawaited work']
+  const run = { id: '', args: {}, steps: Flow.specs, workflow } as Run
   const replay = await Replay.start(Flow, 'a', run, 0)
   for (let closedMs = 0; ; ) {
     expect(replay.problem).toBeUndefined()

@@ -527,14 +527,35 @@ export class Replay {
     )
   }
 
+  get #unhandledErrors(): unknown[] {
+    if (!this.#isChecked) return []
+    return this.promises.unhandledErrors(this.#start >= this.#checkedFrom ? 0 : this.#checkedFrom)
+  }
+
   /** [WF19] Call it when the function can no longer handle an error. */
   #parksOnBackgroundBug(): boolean {
-    if (!this.#isChecked) return false
-    const bug = this.promises
-      .unhandledErrors(this.#start >= this.#checkedFrom ? 0 : this.#checkedFrom)
-      .find(error => programmingErrors.includes((error as Error | undefined)?.name as string))
+    const bug = this.#unhandledErrors.find(error => programmingErrors.includes(Object(error).name))
     if (bug !== undefined) this.#onBug('a background task', bug)
     return bug !== undefined
+  }
+
+  /** [WF28] Call it when the function has returned. */
+  #parksOnUnawaitedWork(): boolean {
+    const errors = this.#unhandledErrors
+    const step = this.#latestRequests.find(
+      ({ kind, settle }) => kind === 'call' && !this.promises.isGivenUp(settle.promise),
+    )
+    const code = 'unawaited work'
+    if ((step === undefined && errors.length === 0) || this.#confirmed?.includes(code)) return false
+    const cause = step
+      ? `without awaiting ${step.name}, which would never start. Await it`
+      : 'without handling the error of a background task. Await that task or catch its error'
+    const detail = step ? '' : `. Cause: ${messageOf(errors[0])}`
+    const message = messageOf(
+      `the function has returned ${cause}, or use skip to end the run anyway${detail}`,
+    )
+    this.problem ??= { name: confirmableError, code, message }
+    return true
   }
 
   #match({ name, kind, accepts, child }: Operation, recorded: string): Pending | undefined {
@@ -614,6 +635,7 @@ export class Replay {
       const ending = this.#endingFor(exit)
       // A cancellation may have kept the function from reaching its `catch`.
       if (ending !== undefined && this.#cleanup === undefined && this.#parksOnBackgroundBug()) return
+      if (ending !== undefined && ending.type !== 'fail' && this.#parksOnUnawaitedWork()) return
       this.ending = ending
     }
     this.deferredEnding = this.ending || this.#cleanup || exit.type === 'throw' ? undefined : exit
