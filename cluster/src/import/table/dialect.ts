@@ -1,5 +1,5 @@
 /** [IM14] Decides from all lines of a table whether its quotes, backslashes and null markers are syntax or text. */
-import { readLines } from '../input.ts'
+import { invalidInput, readLines } from '../input.ts'
 import type { Reporter } from '../record.ts'
 import { endsWithEscape, horizontalRule, rowCountFooter } from './text-rows.ts'
 import type { Dialect, TableFormat } from './types.ts'
@@ -45,8 +45,8 @@ async function detectFormat(input: DialectInput, reporter: Reporter): Promise<Ta
   }
   const format = evidence.format()
   if (format === 'mysql')
-    reporter.warning(
-      'the input is read as the output of mysql --batch, so NULL is null and backslashes are escapes: confirm that with --format mysql, or add --format tsv',
+    throw invalidInput(
+      'the input looks like the output of mysql --batch: add --format mysql if NULL is null and backslashes are escapes, or else --format tsv',
     )
   if (format !== 'csv' && format !== 'psql' && evidence.hasOpeningQuote)
     reporter.warning(

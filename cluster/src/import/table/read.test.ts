@@ -22,7 +22,6 @@ test.for<Case>([
   ['id,name,v\n1,Ann,"1.10"', { name: 'Ann', v: '1.10' }, /values are quoted.*v=number/],
   ['"id","v"\n1,"1.10"\n2,3', { v: '1.10' }, /numbers, and quoted text/],
   ['"id","n","note"\n"1","12.5",', { n: 12.5, note: '' }],
-  ['"id","n"\n"1","12.50"', { n: 12.5 }, /spelling of "12.50"/],
   ['id,n\n1,"1,234.50"', { n: 1234.5 }],
   ['"id","n"\n1,"1,234.50"\n2,3.00', { n: 1234.5 }],
   ['"id","n"\n1,"1.10"', { n: 1.1 }, undefined, { columns: new Map([['n', 'number']]) }],
@@ -74,15 +73,14 @@ const header = ['id', 'a', 'n']
 test.for<Case>([
   ['id\ta\n1\t"open\n2\tdisk 5"\n', { a: '"open' }, /quotation marks are read as text/],
   ['id\ta\n1\t5" disk\n', { a: '5" disk' }],
-  ['id\ta\n1\t"x\n2\ty"\n', { a: 'x\n2\ty' }, /joins lines/, { format: 'csv' }],
-  ['id,a\n1,"x\n2,y"\n', { a: 'x\n2,y' }, /joins lines/],
+  ['id\ta\n1\t"x\n2\ty"\n', { a: 'x\n2\ty' }, undefined, { format: 'csv' }],
+  ['id\ta\n1\t"Heroes"\n2\tLow\n', { a: 'Heroes' }, undefined, { format: 'csv' }],
   ['id\ta\tb\n1\t"x\ny"\t"5"" disk"\n', { a: 'x\ny', b: '5" disk' }],
-  ['id\ta\n1\t"Heroes"\n2\tLow\n', { a: 'Heroes' }, /loses the quotation marks/],
   ['id\ta\n1\tC:\\new\n', { a: 'C:\\new' }, /--format postgres-copy or mysql$/],
   ['id\ta\n1\tC:\\Users\\new\n', { a: 'C:\\Users\\new' }],
   ['id\ta\n1\tNULL\n2\tSmith', { a: 'NULL' }, /--null 'NULL'/],
   ['id\ta\tn\tok\tkg\n1\t \\\\N\\t\\r\t\\N\tt\t1.250\n\\.\n', { a: ' \\N\t\r', n: null, ok: true, kg: 1.25 }],
-  ['id\ta\tn\n1\tx\\ny\r\\012\tNULL\n', { a: 'x\ny\r\x0012', n: null }, /mysql --batch/],
+  ['id\ta\tn\n1\tx\\ny\r\\012\tNULL\n', { a: 'x\ny\r\x0012', n: null }, undefined, { format: 'mysql' }],
   ['1\tx,y,z\\\t\r\\\n\t\\N\n', { a: 'x,y,z\t\r\n', n: null }, undefined, { header }],
   ['1,"5\\", x",\\N\r\n', { a: '5", x', n: null }, undefined, { header, format: 'mysql-outfile' }],
   ['id|a|ok\n1|"C:\\new |f\n2|5"|t\n(2 rows)\n', { a: '"C:\\new ', ok: false }],
@@ -96,16 +94,19 @@ test.for<[RegExp, string, StageOptions?]>([
   [/^line 2: .*no escape \\U/, 'id\ta\n1\tC:\\Users', { format: 'postgres-copy' }],
   [/^line 1: .*truncated/, '1\tx\ty\\\n', { header, format: 'mysql-outfile' }],
   [/^line 3: .*--null 'NULL'/, 'id,n\n1,5\n2,NULL'],
-])('[IM14] a table is rejected with %s', async ([message, input, options]) => {
+  [/spelling of "12.50"/, '"id","n"\n"1","12.50"'],
+  [/spelling of "1.10".*a=number.*a=string/, 'id,a\n1,1.10\n2,1.9'],
+  [/spelling of "\+49".*\n.*spelling of "1E5"/, 'id,a,b\n1,+49,1E5'],
+  [/joins lines/, 'id,a\n1,"x\n2,y"\n'],
+  [/lose the quotation marks/, 'id\ta\n1\t"Heroes"\n2\tLow\n'],
+  [/mysql --batch/, 'id\ta\tn\n1\tx\\ny\tNULL\n'],
+])('[IM14, IM15] a table is rejected with %s', async ([message, input, options]) => {
   const { result, messages } = await staged(input, options)
   expect([result, messages[0]]).toEqual([undefined, expect.stringMatching(message)])
 })
 
 test.for<Case>([
   ['id,a\n1,12.50\n2,3.99\n3,7', { a: 12.5 }],
-  ['id,a\n1,1.10\n2,1.9', { a: 1.1 }, /spelling of "1.10"/],
-  ['id,a\n1,+49', { a: 49 }, /spelling of "\+49"/],
-  ['id,a\n1,1E5', { a: 1e5 }, /spelling of "1E5"/],
   ['id,a\n1,5\n2,n/a\n3,n/a', { a: '5' }, /text, including "5"/],
   ['id,a\n1,5.25\n2,05.50', { a: '5.25' }, /text, including "5.25"/],
   ['id,a\n1,f\n2,t', { a: 'f' }, /a=boolean/],

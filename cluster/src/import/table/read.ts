@@ -11,7 +11,7 @@ import { profileTable, type TableProfile } from './profile.ts'
 import { readTextRows } from './text-rows.ts'
 import type { Dialect, TableFormat, TableOptions, TableRow } from './types.ts'
 import { isPlaceholder } from './values.ts'
-import { nullOption, typeOption, warningsFor } from './warnings.ts'
+import { lossesFor, nullOption, quotesRemedy, typeOption, warningsFor } from './warnings.ts'
 
 /** [IM15] How a table is read. */
 export interface TableSummary {
@@ -59,6 +59,12 @@ export async function readTable(
   const columns = columnsOf(names, table, dialect, options)
   const named = columns.filter(({ name }) => name !== '')
   options.shape?.onHeader?.(named.flatMap(({ name, type }) => (type === 'skip' ? [] : name)))
+  const losses = named.flatMap(column => lossesFor(column, table, dialect, format === undefined))
+  if (table.mergedLine !== undefined && format === undefined)
+    losses.push(
+      `line ${table.mergedLine}: a quoted cell joins lines that look like complete rows: ${quotesRemedy}`,
+    )
+  if (losses.length > 0) throw invalidInput(losses.join('\n'))
   return { summary: report(named, table, dialect, reporter), rows: convertRows(rows, columns) }
 }
 
@@ -99,10 +105,6 @@ function report(
     `format: ${format}${nullText === undefined ? '' : `; ${nullText || 'an empty cell'} is null`}`,
   )
   for (const { name, type, source } of columns) reporter.note(`column ${excerpt(name)}: ${type} (${source})`)
-  if (table.mergedLine !== undefined)
-    reporter.warning(
-      `line ${table.mergedLine}: a quoted cell joins lines that look like complete rows: if quotation marks are part of the text, add --format tsv`,
-    )
   for (const warning of columns.flatMap(column => warningsFor(column, table, dialect)))
     reporter.warning(warning)
   return { format, columns: columns.map(({ name, type, source }) => ({ name, type, source })) }

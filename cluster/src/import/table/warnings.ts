@@ -10,12 +10,28 @@ import { inferType, isNumeric } from './values.ts'
 type Check = (column: Column, table: TableProfile, dialect: Dialect) => string | undefined
 
 export function warningsFor(column: Column, table: TableProfile, dialect: Dialect): string[] {
-  const checks: Check[] =
-    column.source === 'option' ? [emptyCells] : [emptyCells, dates, doubtfulType, removedQuotes]
-  return checks
-    .flatMap(check => check(column, table, dialect) ?? [])
-    .map(text => `column ${excerpt(column.name)} ${text}`)
+  const checks: Check[] = column.source === 'option' ? [emptyCells] : [emptyCells, dates, doubtfulType]
+  return checks.flatMap(check => about(column, check(column, table, dialect)))
 }
+
+/** The guesses that would alter the text of a cell. */
+export function lossesFor(
+  column: Column,
+  table: TableProfile,
+  dialect: Dialect,
+  isDetected: boolean,
+): string[] {
+  const checks: Check[] = isDetected ? [doubtfulNumber, removedQuotes] : [doubtfulNumber]
+  return column.source === 'option'
+    ? []
+    : checks.flatMap(check => about(column, check(column, table, dialect)))
+}
+
+function about({ name }: Column, text: string | undefined): string[] {
+  return text === undefined ? [] : [`column ${excerpt(name)} ${text}`]
+}
+
+export const quotesRemedy = 'add --format tsv if quotation marks are part of the text, or else --format csv'
 
 export function typeOption({ name }: Column, type: string): string {
   return `--column ${quoted(`${name}=${type}`)}`
@@ -49,21 +65,21 @@ function doubtfulType(column: Column, table: TableProfile, dialect: Dialect): st
   if (source !== 'inferred') return undefined
   if (column.isMixed)
     return `has ${type}s, and quoted text such as ${excerpt(profile.examples.get('quotedText'))}: for a single type, add ${typeOption(column, type)} or ${typeOption(column, 'string')}`
-  if (type === 'string') return doubtfulText(column)
-  return type === 'number' ? doubtfulNumber(column, table) : undefined
+  return type === 'string' ? doubtfulText(column) : undefined
 }
 
 function doubtfulNumber(
   column: Column,
   { quotesAllText, hasBareLiterals }: TableProfile,
 ): string | undefined {
+  if (column.type !== 'number' || column.source !== 'inferred' || column.isMixed) return undefined
   const { examples } = column.profile
   // Prices have a fixed number of decimals, but version 1.10 follows 1.9.
   const version = examples.has('oneDecimal') ? examples.get('trailingZero') : undefined
   const text = quotesAllText && hasBareLiterals && !examples.has('bare') ? examples.get('quoted') : undefined
   const example = examples.get('code') ?? examples.get('quotedRespelled') ?? version ?? text
   if (example === undefined) return undefined
-  return `is imported as numbers, which changes the spelling of ${excerpt(example)}: confirm that with ${typeOption(column, 'number')}, or add ${typeOption(column, 'string')}`
+  return `looks like numbers, but that would change the spelling of ${excerpt(example)}: add ${typeOption(column, 'number')} or ${typeOption(column, 'string')}`
 }
 
 function doubtfulText(column: Column): string | undefined {
@@ -89,7 +105,7 @@ function removedQuotes(
   // Spreadsheets quote a comma whatever the delimiter is.
   if (example === undefined || example.includes(',') || !profile.has('bareText')) return undefined
   if (format !== 'csv' || !'\t|'.includes(delimiter)) return undefined
-  return `loses the quotation marks around ${excerpt(example)}: if they are part of the text, add --format tsv`
+  return `would lose the quotation marks around ${excerpt(example)}: ${quotesRemedy}`
 }
 
 const regionalDate =
