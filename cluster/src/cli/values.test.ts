@@ -46,6 +46,7 @@ test('[VL5] app shows tags, and accepts them on request', async () => {
 
 test('[VL5] saga shows tags, and accepts them on request', async () => {
   await site.app.transaction(tx => tx.run(Wait, 'a', { cents: 1n }))
+  expect((await run('saga', 'signal', 'waits', 'a', 'go', '{"$bigint":"1"}')).err).toContain('add --tagged')
   await run('saga', 'signal', 'waits', 'a', 'go', '{"$bigint":"2"}', '--tagged')
   expect(await site.app.run(Wait, 'a', { cents: 1n })).toBe(2n)
   expect((await run('saga', 'show', 'waits', 'a')).out).toContain('{"$bigint":"1"}')
@@ -102,6 +103,7 @@ test.for<[string, unknown]>([
   await run('app', 'call', 'memos', `${key}/call`, 'create', state, '--tagged')
   expect(await bodyOf(`${key}/call`)).toStrictEqual(body)
   expect((await run('app', 'call', 'memos', `${key}/raw`, 'create', state)).err).toContain('add --tagged')
+  expect(await bodyOf(`${key}/raw`)).toBeNull()
 
   const actor = await json('app', 'get', 'memos', key)
   const rows = [actor, { ...actor, key: `${key}/actor` }]

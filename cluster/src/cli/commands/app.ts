@@ -161,6 +161,13 @@ async function get(type: string, key: string, options: ReadOptions): Promise<voi
 /** Loaded on demand, because most commands need no part of the library. */
 const tags = () => import('../../app/model/values/tags.ts')
 
+/** Without `--tagged`, an object would be stored in place of a date or a bigint. */
+export async function rejectTags(value: unknown): Promise<void> {
+  const remedy = 'add --tagged, and write $$date for a key that is no tag'
+  if ((await tags()).hasTagKeys(value))
+    throw new Failure(`the value has a tag such as {"$date":"…"}: ${remedy}`, exitCode.usage)
+}
+
 /** [DA11] The output always has the tagged form, so that its reader need not know how the row is stored. */
 async function printState({ type, key, state, isLiteral }: ActorDetails): Promise<void> {
   if (state === undefined) throw new Failure(`${type} ${key} has its initial state, which is not stored`)
@@ -183,10 +190,7 @@ async function call(
     args: text === undefined ? undefined : ((await jsonOf(text)) as Json),
     ...(options.tagged && { tagged: true }),
   }
-  if (!options.tagged && (await tags()).hasTagKeys(request.args))
-    printError(
-      'warning: {"$date":"…"} and {"$bigint":"…"} are passed as objects: for a Date and a bigint, add --tagged',
-    )
+  if (!options.tagged) await rejectTags(request.args)
   const { module: file, idempotencyKey = randomUUID() } = options
   // Before the first request: a module that blocks the event loop would hide that the server has closed the idle connection.
   const send =

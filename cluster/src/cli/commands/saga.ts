@@ -35,6 +35,7 @@ import type { CommandDefinition } from '../command.ts'
 import { detailLines, runTable, stackText, stepTable, unfinishedTable } from '../format/saga-lines.ts'
 import { print, printable, printJson, shellWord } from '../output.ts'
 import { clusterSubcommand, type QueryCommandOptions } from '../query-command.ts'
+import { rejectTags } from './app.ts'
 import { printQueues } from './queue.ts'
 
 const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'] as const
@@ -300,6 +301,7 @@ async function signal(
     id: options.id,
     tagged: options.tagged,
   }
+  if (!options.tagged) await rejectTags(body.value)
   const { outcome } = await signalSaga(await findCluster(options), body)
   const message = `${outcome}: ${signalTexts[outcome]}`
   if (options.json === true) printJson({ outcome })
