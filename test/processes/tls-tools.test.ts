@@ -134,14 +134,15 @@ test.each([
   expect(await succeeds('kv', 'get', 'greeting')).toContain('hello')
 })
 
-test('with requireToken, start suggests an authenticated command, and warns when the setting is dropped', async () => {
+test('with requireToken, start suggests an authenticated command, and refuses to drop the setting silently', async () => {
   const restart = async (settings: string) => {
-    await cluster.stop()
+    if (cluster.processes().length > 0) await cluster.stop()
     writeFileSync(path('own/cluster.yaml'), settings)
     return cluster.cli('start', '--detach', '--config', path('own/cluster.yaml'))
   }
   expect((await restart('access: { requireToken: true }')).stdout).toMatch(
     /Try .* kv put greeting hello --data/,
   )
-  expect((await restart('nodes: 3')).stderr).toContain('warning: the last start required a token')
+  expect((await restart('nodes: 3')).code).not.toBe(0)
+  expect((await restart('access: { requireToken: false }')).code).toBe(0)
 })

@@ -423,3 +423,14 @@ test.each(['export', 'backup'])('a failed download is reported as a failed %s', 
     err: `the ${command} failed: n1: kv.0 has no leader`,
   })
 })
+
+test.each([
+  [{ tls: true }, 'start once with --no-tls'],
+  [{ access: { requireToken: true } }, 'set access.requireToken to true or false'],
+])('[LT3] start refuses a configuration that omits %j of the last start', async (last, remedy) => {
+  const used = mkdtempSync(join(folder, 'used-'))
+  writeFileSync(join(used, 'settings.json'), JSON.stringify(last))
+  writeFileSync(join(folder, 'open.yaml'), 'nodes: 1')
+  const { code, err } = await cluster('start', '--data', used, '--config', join(folder, 'open.yaml'))
+  expect([code, err]).toEqual([2, expect.stringContaining(remedy)])
+})

@@ -252,16 +252,14 @@ function configOf(options: Options): ClusterConfig {
   const loaded = loadClusterConfig(options.config, flags, process.cwd(), usualPort, savedSettings)
   const config = { ...loaded, tls: files ?? loaded.tls ?? (options.tls || undefined) }
   const last = lastSettings(config.data)
-  if (requiresToken(last.access) && !requiresToken(config)) {
-    printError(
-      `warning: the last start required a token from local callers, but ${options.config} does not; add access: { requireToken: true } to keep that`,
-    )
-  }
-  if (config.tls === undefined && options.tls !== false && last.tls !== undefined) {
-    printError(
-      `warning: the last start used TLS, but ${options.config} does not enable it; add tls: true or --tls to keep it`,
-    )
-  }
+  if (requiresToken(last.access) && !requiresToken(config) && config.requireToken !== false)
+    throw new ConfigError([
+      `the last start required a token, but ${options.config} does not: set access.requireToken to true or false`,
+    ])
+  if (config.tls === undefined && options.tls !== false && last.tls !== undefined)
+    throw new ConfigError([
+      `the last start used TLS, but ${options.config} does not enable it: add tls: true, or start once with --no-tls`,
+    ])
   if (config.advice !== undefined) printError(config.advice)
   new Replacement(config.data).recover()
   const layout = options.config === undefined && options.fresh !== true ? readLayout(config.data) : undefined
