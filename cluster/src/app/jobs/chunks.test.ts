@@ -433,6 +433,22 @@ test('[JB77] chunks and journals share the priorities, the order, the turns and 
     expect(order.slice(1, 5).sort()).toEqual(['a1', 'a2', 'b1', 'b2'])
   }))
 
+test('[QU12] a drain cancels one chunk at a time, so that a backlog does not overload the process', () =>
+  withCluster(async cluster => {
+    const app = await paused(cluster, Echo)
+    await app.startMany(Echo, numbered(250))
+    await app.start(Echo, { n: 0 }, { key: 'own' })
+    const { calls } = app.wiring
+    const run = calls.run.bind(calls)
+    let [running, maxRunning] = [0, 0]
+    vi.spyOn(calls, 'run').mockImplementation((name, ...rest) => {
+      if (name !== 'queues drain') return run(name, ...rest)
+      maxRunning = Math.max(maxRunning, ++running)
+      return run(name, ...rest).finally(() => running--)
+    })
+    expect([await app.queues.drain(Mail), maxRunning]).toEqual([{ cancelled: 251 }, 1])
+  }))
+
 test('[JB78] each completed job is kept for its retention period, and at most a tenth longer', () =>
   withCluster(async cluster => {
     const Job = job({

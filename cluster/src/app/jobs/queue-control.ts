@@ -115,6 +115,11 @@ function nameOf(given: Queue | string): string {
 async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Promise<DrainResult> {
   let cancelled = 0
   const points = await run('queues drain', queue, ports.points)
+  const cancel = async (position: string): Promise<void> => {
+    const body = ports.transact(tx => cancelIfWaiting(ports, tx, queue, position))
+    const count = await run('queues drain', queue, body)
+    cancelled += count
+  }
   const drains = Array.from(points, async ([group, point]) => {
     const ticketsBefore = async (before: string): Promise<readonly string[]> => {
       const query = { type: 'queueTickets', point, queue, before, limit: drainPageSize } as const
@@ -122,16 +127,12 @@ async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Pro
     }
     for (let before: string | undefined = '~'; before !== undefined; ) {
       const items: readonly string[] = await ticketsBefore(before)
-      const counts = await allOrFirstError(
-        items.map(position =>
-          run(
-            'queues drain',
-            queue,
-            ports.transact(tx => cancelIfWaiting(ports, tx, queue, position)),
-          ),
-        ),
+      const { chunks = [], journals = [] } = Object.groupBy(items, position =>
+        chunkKeyIn(position.slice(sortableLength)) === undefined ? 'journals' : 'chunks',
       )
-      for (const count of counts) cancelled += count
+      await allOrFirstError(journals.map(cancel))
+      // A single chunk has more jobs than a page has journals.
+      for (const position of chunks) await cancel(position)
       before = items.at(-1)
     }
   })
