@@ -433,6 +433,32 @@ test('[JB77] chunks and journals share the priorities, the order, the turns and 
     expect(order.slice(1, 5).sort()).toEqual(['a1', 'a2', 'b1', 'b2'])
   }))
 
+test('[QU4, JB77] a job arrives when it is started, and not when its transaction has started the first job', () =>
+  withCluster(async cluster => {
+    const order: number[] = []
+    const Single = queue({ name: 'mail', concurrency: 1 })
+    const Job = job({ type: 'echoes', queue: Single, run: ({ n }: Args) => order.push(n) })
+    cluster.deploy(Job)
+    const { app, follower } = cluster
+    await app.queues.pause(Single)
+    const [opened, overtaken] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const slow = app.transaction(async tx => {
+      await tx.start(Job, { n: 0 })
+      opened.resolve()
+      await overtaken.promise
+      await tx.start(Job, { n: 2 })
+    })
+    await opened.promise
+    await cluster.sleep(200)
+    await follower.start(Job, { n: 1 })
+    await cluster.sleep(200)
+    overtaken.resolve()
+    await slow
+    await app.queues.resume(Single)
+    await cluster.until(() => order.length === 3)
+    expect(order).toEqual([0, 1, 2])
+  }))
+
 test('[QU12] a drain cancels one chunk at a time, so that a backlog does not overload the process', () =>
   withCluster(async cluster => {
     const app = await paused(cluster, Echo)

@@ -46,7 +46,7 @@ export class ChunkStarts {
       name: '',
       prepared: this.#ports.prepare(job.saga),
       prefetch: async () => undefined,
-      write: async () => this.#writerOf(target).add(job),
+      write: async () => this.#writerOf(target).add([job])[0] as string,
     })
   }
 
@@ -94,7 +94,7 @@ export class ChunkStarts {
     await this.#ports.prepare(saga)
     return this.#ports.transact(async tx => {
       const writer = new ChunkWriter(tx, this.#ports)
-      const keys = jobs.map(job => writer.add(job))
+      const keys = writer.add(jobs)
       await writer.flush()
       return keys
     }, caller)

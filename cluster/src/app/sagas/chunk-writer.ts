@@ -71,8 +71,17 @@ export class ChunkWriter {
     this.#ports = ports
   }
 
-  /** Returns the key of the job. The clock of its queue's group must be known. */
-  add(job: NewJob): string {
+  /**
+   * Returns the keys of these jobs of one type. The clock of their queue's group must be known. [QU4] They arrive now, even
+   * in a chunk that was opened earlier, and share one reading of the clock, so that their tickets are consecutive.
+   */
+  add(jobs: readonly NewJob[]): string[] {
+    const queue = jobs[0]?.start.definition[0]?.queue?.name ?? ''
+    const wallMs = this.#ports.settings.wallMs(chunkType, chunkKeyFor(queue, '')) ?? 0
+    return jobs.map(job => this.#add(job, queue, wallMs))
+  }
+
+  #add(job: NewJob, queue: string, wallMs: number): string {
     const { saga, start, encodedArgs } = job
     const { operations } = defaultSessionLimits
     if (++this.#jobs > operations)
@@ -84,17 +93,15 @@ export class ChunkWriter {
       last &&
       last.args.length < chunkLimits.jobs &&
       last.argsLength + encodedArgs.length <= chunkLimits.argsLength
-    const chunk = fits ? last : this.#open(job)
-    chunk.orders.push(this.#ports.settings.order(chunk.wallMs))
+    const chunk = fits ? last : this.#open(job, queue, wallMs)
+    chunk.orders.push(this.#ports.settings.order(wallMs))
     chunk.queueKeys.push(start.definition[0]?.queue?.key ?? '')
     chunk.argsLength += encodedArgs.length
     return jobKey(chunk.key, chunk.args.push(encodedArgs) - 1)
   }
 
-  #open(first: NewJob): OpenChunk {
-    const { settings, environment } = this.#ports
-    const key = chunkKeyFor(first.start.definition[0]?.queue?.name as string, environment.unique())
-    const wallMs = settings.wallMs(chunkType, key) ?? 0
+  #open(first: NewJob, queue: string, wallMs: number): OpenChunk {
+    const key = chunkKeyFor(queue, this.#ports.environment.unique())
     const chunk = { key, first, wallMs, orders: [], queueKeys: [], args: [], argsLength: 0 }
     this.#chunks.push(chunk)
     return chunk
