@@ -6,7 +6,7 @@ import { actorIn } from '../model/actors/keys.ts'
 import { ErasureBlocked } from '../model/erasure/errors.ts'
 import { chunkArgsType, chunkType, placeOf } from '../model/jobs/chunks.ts'
 import { type JobContext, job } from '../model/jobs/definition.ts'
-import { queue } from '../model/queues/definition.ts'
+import { queue, ticketFor } from '../model/queues/definition.ts'
 import { slotsRow } from '../model/queues/queue-actor.ts'
 import { OutcomeReports } from '../queues/outcome-reports.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
@@ -503,9 +503,14 @@ test('[JB78] each completed job is kept for its retention period, and at most a 
     expect([rowsOf(cluster, chunkType), rowsOf(cluster, chunkArgsType)]).toEqual([[], []])
   }))
 
-test('[JB78] deleting a job drops its arguments and its result, and the last one drops the chunk', () =>
+test('[JB78] deleting a job drops its arguments, result and queue key, and the last one drops the chunk', () =>
   withCluster(async cluster => {
-    const Job = job({ type: 'echoes', queue: Mail, run: ({ n }: Args) => `secret-out-${n}` })
+    const Job = job({
+      type: 'echoes',
+      queue: Mail,
+      queueKey: ({ n }: Args) => `user-${n}`,
+      run: ({ n }: Args) => `secret-out-${n}`,
+    })
     cluster.deploy(Job)
     const { app } = cluster
     const runs = await app.startMany(
@@ -519,6 +524,9 @@ test('[JB78] deleting a job drops its arguments and its result, and the last one
         ?.sort()
     await app.sagas.delete(Job, runs[0]?.key ?? '')
     expect(stored()).toEqual(['secret-in-1', 'secret-out-1'])
+    const hasKeyOf = (user: string) =>
+      rowsOf(cluster, chunkType)[0]?.text.includes(ticketFor('', Mail, user).key)
+    expect(['user-0', 'user-1'].map(hasKeyOf)).toEqual([false, true])
     await app.sagas.delete(Job, runs[1]?.key ?? '')
     expect([stored(), rowsOf(cluster, chunkType), rowsOf(cluster, chunkArgsType)]).toEqual([
       undefined,

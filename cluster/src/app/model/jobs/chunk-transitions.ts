@@ -77,6 +77,8 @@ export function onRemove(chunk: Chunk, positions: readonly number[]): void {
   chunk.leases = without(chunk.leases)
   chunk.completions = without(chunk.completions)
   for (const position of positions) delete chunk.results[position]
+  // The digest of a key can be matched to a guess, such as an email address.
+  if (chunk.queueKeys) chunk.queueKeys = chunk.queueKeys.map((key, at) => (removed.has(at) ? '' : key))
 }
 
 /** The lease whose end the timer of the chunk marks. */

@@ -66,8 +66,8 @@ export interface Chunk {
   readonly queuedAt: number
   /** By position: how much later each ticket is, unless they are consecutive. */
   readonly offsets?: readonly number[] | undefined
-  /** By position: the keys of the tickets, if they have any. */
-  readonly queueKeys?: readonly string[] | undefined
+  /** By position: the keys of the tickets, if they have any. That of a job which has left the chunk is empty. */
+  queueKeys?: readonly string[] | undefined
   /** The length of the arguments at the start. */
   readonly argsLength: number
   /** In ascending order. */
