@@ -54,6 +54,8 @@ describe('[SC5] fields', () => {
       "version: 2, migrations: { 2: { from: ['name'], to: ['title'], run: old => ({ title: old.name }) } }",
       [changed({ title: '' }, 'name')],
     ],
+    ["to: ['title'], run: old => ({ title: … })", [changed({ title: 0 }, 'name')]],
+    ["from: ['due'], to: ['newName']", [changed({ title: '', end: 0 }, 'name', 'due')]],
     ["removed: ['name']", [changed({}, 'name')]],
     ["removed: ['name']", [changed({}, 'name'), revised]],
     ["removed: ['name']", [changed({ title: '' }, 'name'), stepped(2, [], ['title'])]],

@@ -128,8 +128,10 @@ function fieldMisfits(actor: Actor, declared: Declared, { versions, revision }: 
   const messages = gone.map(name => {
     const hide = `${name} is stored, but no longer declared. To hide it, add removed: ['${name}']`
     if (hasOwnRows(stored[name])) return `${hide}. A ${stored[name]} cannot be renamed`
-    const [target = 'newName'] = added
-    return `${hide}. To rename it, add ${step(name, target, `old.${name}`)}`
+    // Users paste this step, so it must not copy a value into an unrelated field, or into one of another type.
+    const target = (gone.length === 1 && added.length === 1 && added[0]) || 'newName'
+    const isCopy = changesOf(stored[name], shapeIn(shapes, target) ?? 'unknown', name).length === 0
+    return `${hide}. To rename it, add ${step(name, target, isCopy ? `old.${name}` : '…')}`
   })
   for (const [name, shape] of Object.entries(shapes)) {
     const before = shapeIn(stored, name)
