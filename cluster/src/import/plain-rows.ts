@@ -256,6 +256,9 @@ export class ActorRows implements PlainRows {
     const state: Record<string, unknown> = this.#options.isComplete ? { ...initial.state } : {}
     const replaces = collectionsOf(actor).filter(name => Object.hasOwn(given, name))
     let counters: Record<string, number> | undefined
+    // [SC9] A new actor that lacked a counter would get the value with which that counter was first added.
+    if (this.#options.isComplete && !this.#options.replacesExisting)
+      for (const [name, counter] of initial.counters) counters = { ...counters, [name]: counter.initial }
     for (const [name, value] of Object.entries(given)) {
       const counter = initial.counters.get(name)
       if (counter !== undefined) counters = { ...counters, [name]: counterValue(name, value, counter) }

@@ -119,6 +119,13 @@ test.for<Case>([
   ],
 ])('[IM20] the tags in %j', check)
 
+test.for([
+  [{}, { views: 0 }],
+  [{ onConflict: 'replace' }, undefined],
+] as const)('[SC9] with %j, a row that omits a counter stores %j', async ([options, counters]) => {
+  expect((await load(json({}), options)).staging.first(1)[0]?.actor?.counters).toEqual(counters)
+})
+
 test('[IM20] a printed actor keeps its state version and its counters', async () => {
   const { row, staging, messages } = await load(
     printed({ state: { old: { $bigint: '7' } }, counters: [{ name: 'views', value: 4 }], timers: [{}] }),

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { next } from '../app.fixture.ts'
-import { job, unique } from '../index.ts'
+import { actor, type Context, type Counter, counter, job, unique } from '../index.ts'
 import { storedRow } from '../migration/releases.fixture.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { define, keysOf, type LooseState } from '../queries/loose-types.fixture.ts'
@@ -136,4 +136,34 @@ test('[SC5, SC9] the step that a refusal shows keeps the default of a field that
     const type = await start(app, release(optional, { migrations }))
     expect((await app.read(type, 'ann')).state.isPrivate).toBe(true)
     expect((await app.check()).problems).toEqual([])
+  }))
+
+test('[SC9] a stored actor keeps the value with which a counter was added', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const on = {
+      create: (own: LooseState) => void Object.assign(own, { name: 'x' }),
+      earn: ({ credit }: { credit: Counter }) => credit.add(1),
+      remove: (_: object, __: unknown, { deleteActor }: Context) => deleteActor(),
+    }
+    const withCredit = (initial: number, more = {}) =>
+      actor({ type: 'issues', state: () => ({ name: '', credit: counter(initial) }), on, ...more })
+    const Old = await start(app, release({ name: '' }, { on }))
+    for (const key of ['ann', 'bob', 'cy']) await app.get(Old, key).create()
+    await start(app, withCredit(5))
+    const Changed = await start(app, withCredit(100))
+    const creditOf = async (key: string, type = Changed) => (await app.read(type, key)).state.credit
+    await app.get(Changed, 'bob').earn()
+    await app.transaction(async tx => {
+      await tx.get(Changed, 'cy').remove()
+      await tx.get(Changed, 'cy').earn()
+    })
+    await app.get(Changed, 'dan').create()
+    const listed = await app.list(Changed, '', { counters: true })
+    expect(listed.map(({ state }) => state.credit)).toEqual([5, 6, 101, 100])
+    expect([await creditOf('ann'), await creditOf('absent')]).toEqual([5, 100])
+    expect((await app.query(db => db.read(Changed, 'ann'))).state.credit).toBe(5)
+    // Such a type stores no counter for a new actor.
+    const Sparse = await start(app, withCredit(7, { alwaysStore: false }))
+    await app.get(Sparse, 'eve').create()
+    expect(await creditOf('eve', Sparse)).toBe(7)
   }))

@@ -80,7 +80,7 @@ export function withDefinition(
   declared: Declared,
   isEmpty = false,
 ): readonly VersionDefaults[] {
-  const { version = 1, removed } = actor.definition
+  const { version = 1, removed, alwaysStore = true } = actor.definition
   const { initial, varying, shapes } = declared
   const known = versions.find(entry => entry.version === version)
   const inherits = !isEmpty || isRecorded(actor, declared, versions)
@@ -98,13 +98,23 @@ export function withDefinition(
   const optional = Object.keys(shapes).filter(name => shapes[name] === 'undefined')
   const digest = digestOf(shapes, removed)
   const clientFields = versions.at(-1)?.clientFields?.filter(name => !Object.hasOwn(shapes, name))
-  const { unmigrated: _, partialDigest, digests = [], ...others }: Partial<VersionDefaults> = known ?? {}
+  const keptCounters = history.at(-1)?.counters
+  // Without `alwaysStore`, a new actor can lack a counter too, and must get the current default.
+  const counters = { ...keptCounters, ...initial.counters, ...(alwaysStore && keptCounters) }
+  const {
+    unmigrated: _,
+    counters: _counters,
+    partialDigest,
+    digests = [],
+    ...others
+  }: Partial<VersionDefaults> = known ?? {}
   // The full digest replaces a partial one of the same definition.
   const isCompleted = !digests.includes(digest) && isRecorded(actor, declared, versions)
   const entry = {
     ...others,
     version,
     fields,
+    ...(Object.keys(counters).length > 0 && { counters }),
     excluded,
     coversEarlier: true,
     clockFields,

@@ -74,7 +74,7 @@ export async function addCounters(
     if (page.ageMs !== undefined) page.ageMs = Math.max(page.ageMs, ageMs)
     for (const [at, { key, state }] of actors.entries()) {
       const own = found.slice(at * names.length, (at + 1) * names.length)
-      Object.assign(state, counterValues(actor, key, storedCounters(actor, own)))
+      Object.assign(state, counterValues(actor, key, storedCounters(actor, own), true))
     }
   }
 }

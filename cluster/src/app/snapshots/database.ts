@@ -6,10 +6,9 @@ import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { Pacing } from '../budget/time-slices.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { checkKey, rowKey } from '../model/actors/keys.ts'
+import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import { stateOf } from '../model/actors/row.ts'
-import { counterValues, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
+import { rowsOf, stateWithCounters, storedActorOf } from '../model/actors/stored-actor.ts'
 import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import type { EntriesOptions, FilterOptions, Listed, LiveListOptions, QueryDatabase } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
@@ -128,10 +127,8 @@ export function databaseOf(
   async function read(actor: Actor, key: string): Promise<never> {
     checkKey(actor.type, key)
     addRowsRead(usage, 1)
-    const { row, counters } = storedActorOf(actor, await withDefaults(actor, () => rows(rowsOf(actor, key))))
-    return {
-      state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
-    } as never
+    const stored = storedActorOf(actor, await withDefaults(actor, () => rows(rowsOf(actor, key))))
+    return { state: stateWithCounters(actor, key, stored) } as never
   }
 
   async function count(actor: Actor, scope: string, match: readonly unknown[]): Promise<number> {

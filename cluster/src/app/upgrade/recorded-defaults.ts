@@ -46,6 +46,7 @@ function withShapes(entry: VersionDefaults, initialState: InitialStateRecord | n
     partialDigest: digestOf(
       Object.fromEntries(Object.entries(started).filter(([name]) => !excluded.includes(name))),
     ),
+    ...(samples && { counters: { ...entry.counters, ...samples.counters } }),
     // [SC13] Its programs may use such a field as an optional one.
     visible: [...retired, ...excluded],
     ...(shapes === undefined && { impliesEmptySteps: true }),

@@ -85,7 +85,7 @@ export function contentsOf<State>(
       const entry = listed<State>(actor, change)
       const { kept, counters } = change
       if (counters !== undefined)
-        Object.assign(entry.state as object, counterValues(actor, entry.key, counters))
+        Object.assign(entry.state as object, counterValues(actor, entry.key, counters, holdsActor(kept)))
       actors.push(entry)
       if (!holdsActor(kept) && Object.values(counters ?? {}).every(value => value === undefined))
         deleted.push(entry.key)

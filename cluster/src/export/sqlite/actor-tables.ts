@@ -64,7 +64,8 @@ export class ActorTables {
     this.#defaults = { ...state, ...only(shownDefaults(versions, record?.version ?? 1), Object.keys(fields)) }
     // A statement must work even before the first actor is stored.
     for (const field of Object.keys(state)) this.#table.field(field)
-    for (const [name, initial] of Object.entries(counters)) this.#table.counter(name, initial)
+    for (const [name, initial] of Object.entries(counters))
+      this.#table.counter(name, versions.at(-1)?.counters?.[name] ?? initial)
     for (const field of collections) this.#collection(field)
   }
 

@@ -6,7 +6,8 @@ import type { Operation } from '@synod/actors'
 import type { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { keyspace, rowKey } from './keys.ts'
-import { firstState, foreignValue, type StoredActor } from './row.ts'
+import { firstState, foreignValue, holdsActor, type StoredActor } from './row.ts'
+import { initialValue } from './stored-actor.ts'
 
 /** By name: the counters that one method or timer works on. */
 export type OpenCounters = ReadonlyMap<string, Counter>
@@ -14,6 +15,8 @@ export type OpenCounters = ReadonlyMap<string, Counter>
 interface Sum {
   readonly counter: Counter
   readonly key: string
+  /** Its value if it has no row. */
+  readonly initial: number
   /** The value to which the draft adds. Undefined if the counter has no row. */
   readonly base: number | undefined
   readonly added: number
@@ -31,12 +34,13 @@ export class DraftCounters {
   readonly #stored: StoredActor['counters']
   #sums = new Map<string, Sum>()
 
-  constructor(actor: Actor, actorKey: string, stored: StoredActor['counters']) {
+  constructor(actor: Actor, actorKey: string, { row, counters: stored }: StoredActor) {
     this.#stored = stored
     for (const [name, counter] of firstState(actor).counters) {
       const [key, base] = [rowKey(`${actor.type}#${name}`, actorKey), stored?.[name]]
       if (base !== undefined && !Number.isSafeInteger(base)) throw foreignValue(key, base)
-      this.#sums.set(name, { counter, key, base, added: 0 })
+      const initial = initialValue(actor, name, counter, holdsActor(row))
+      this.#sums.set(name, { counter, key, initial, base, added: 0 })
     }
   }
 
@@ -87,15 +91,21 @@ export class DraftCounters {
   }
 
   delete(counters: OpenCounters): void {
-    for (const [name, { counter, key, base, added, deletion }] of this.#sums) {
-      const { initial } = counter
+    for (const [name, { counter, key, initial, base, added, deletion }] of this.#sums) {
       const { isDoubtful, isWritten } = counters.get(name) as Counter
       // If a result depends on the value, these bounds turn a concurrent add into a conflict instead of losing it.
       const value = base ?? initial
       const check: Operation = { op: 'add', keyspace, key, amount: 0, initial, min: value, max: value }
       const checks = this.hasUncheckedRead || isDoubtful || isWritten || added !== 0 ? [check] : []
       const operations = deletion ?? [...checks, { op: 'delete', keyspace, key }]
-      this.#sums.set(name, { counter, key, base: undefined, added: 0, deletion: operations })
+      this.#sums.set(name, {
+        counter,
+        key,
+        initial: counter.initial,
+        base: undefined,
+        added: 0,
+        deletion: operations,
+      })
     }
   }
 
@@ -114,13 +124,13 @@ export class DraftCounters {
   operations(mustStore: boolean): Operation[] {
     const operations = [...this.checks.values()]
     for (const sum of this.#sums.values()) {
-      const { counter, key, added: amount, deletion = [] } = sum
+      const { counter, key, initial, added: amount, deletion = [] } = sum
       // Adding zero only stores the initial value, which may lie outside the bounds.
       const limits =
         amount === 0 ? { min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER } : counter.bounds
       operations.push(...deletion)
       if (needsWrite(sum, mustStore))
-        operations.push({ op: 'add', keyspace, key, amount, initial: counter.initial, ...limits })
+        operations.push({ op: 'add', keyspace, key, amount, initial, ...limits })
     }
     return operations
   }
@@ -137,6 +147,6 @@ function needsWrite({ base, added }: Sum, mustStore: boolean): boolean {
   return added !== 0 || (mustStore && base === undefined)
 }
 
-function totalOf({ counter, base = counter.initial, added }: Sum): number {
+function totalOf({ initial, base = initial, added }: Sum): number {
   return base + added
 }

@@ -136,7 +136,7 @@ export class Draft {
     this.rowKey = rowKey(actor.type, key)
     this.now = now
     this.#stored = isTaggedRow(stored.row) ? { ...stored, row: decodeRow(stored.row) } : stored
-    if (countersOf(actor).length > 0) this.#counters = new DraftCounters(actor, key, stored.counters)
+    if (countersOf(actor).length > 0) this.#counters = new DraftCounters(actor, key, stored)
     if (collectionsOf(actor).length > 0 || stored.row?.collections !== undefined)
       this.#collections = new CollectionWrites(actor, key, unique)
     if (actor.definition.index !== undefined)

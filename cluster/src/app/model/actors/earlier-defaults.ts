@@ -19,6 +19,8 @@ export type VersionDefaults = {
   readonly version: number
   /** [SC9] For each top-level field that this version has had, the default of the rows that lack it. */
   readonly fields: Fields
+  /** [SC9] For each counter, the value of the stored actors that lack it. Only the last entry counts. */
+  readonly counters?: Fields
   /** The fields without a fixed default: random ones, counters and collections. */
   readonly excluded: readonly string[]
   /** The code also added its defaults to the states of earlier versions. False only if it had a `migrate` function. */
@@ -57,6 +59,8 @@ export class EarlierDefaults {
 
   /** [SC9] The defaults of the rows that lack a field. Undefined until `load`. */
   kept: Fields | undefined
+  /** [SC9] The values of the stored actors that lack a counter. */
+  keptCounters: Fields = {}
   /** [SC13] The fields of `removed`, and those that only other definitions declare. Undefined if there are none. */
   hidden: readonly string[] | undefined
   isLoaded = false
@@ -75,6 +79,7 @@ export class EarlierDefaults {
     if (this.kept !== undefined) return
     this.#versions = versions
     this.kept = kept
+    this.keptCounters = versions.at(-1)?.counters ?? {}
     if (hidden.length > 0) this.hidden = hidden
     this.isLoaded = true
   }

@@ -6,6 +6,7 @@ import {
   type PrefetchedRows,
   qualifiedKey,
 } from '../../../client/optimistic-retry.ts'
+import type { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { keyspace, rowKey } from './keys.ts'
 import { firstState, foreignValue, holdsActor, type Row, type StoredActor, stateOf } from './row.ts'
@@ -51,16 +52,25 @@ export function isStoredPart({ value, version }: Found): boolean {
 /** A copy of the state, with a number for each counter. */
 export function stateWithCounters(actor: Actor, key: string, { row, counters }: StoredActor): object {
   const state = stateOf(actor, rowKey(actor.type, key), row)
-  return countersOf(actor).length === 0 ? state : Object.assign(state, counterValues(actor, key, counters))
+  return countersOf(actor).length === 0
+    ? state
+    : Object.assign(state, counterValues(actor, key, counters, holdsActor(row)))
+}
+
+/** [SC9] The value of a counter without a row. `isStored`: whether its actor has one. */
+export function initialValue(actor: Actor, name: string, { initial }: Counter, isStored: boolean): number {
+  const kept = isStored ? actor.earlierDefaults?.keptCounters[name] : undefined
+  return typeof kept === 'number' ? kept : initial
 }
 
 export function counterValues(
   actor: Actor,
   key: string,
   stored: StoredActor['counters'],
+  isStored: boolean,
 ): Record<string, number> {
-  const values = [...firstState(actor).counters].map(([name, initial]) => {
-    const value = stored?.[name] ?? initial.value
+  const values = [...firstState(actor).counters].map(([name, counter]) => {
+    const value = stored?.[name] ?? initialValue(actor, name, counter, isStored)
     if (!Number.isSafeInteger(value)) throw foreignValue(rowKey(`${actor.type}#${name}`, key), value)
     return [name, value]
   })
