@@ -2,6 +2,10 @@
 import { createHash, type Hash } from 'node:crypto'
 import { shopKeyspaces } from '@synod/actors'
 import type { Actor } from '../app/model/actors/definition.ts'
+import type { VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
+import { initialStateOf } from '../app/model/actors/initial-state.ts'
+import { isRecorded, misfitsOf } from '../app/model/actors/misfits.ts'
+import { declaredBy } from '../app/model/actors/shapes.ts'
 import { prepend } from '../process/async.ts'
 import { counted } from '../text/format.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
@@ -262,6 +266,17 @@ async function stagePlain(
   return { invalid, ...omitted, table: summary }
 }
 
+/** [IM22] Even a type without rows is compared, because the application would then misread the imported ones. */
+function requireFit(actor: Actor, versions: readonly VersionDefaults[], revision = 1): void {
+  const declared = declaredBy(actor, initialStateOf(actor))
+  if (versions.length === 0 || isRecorded(actor, declared, versions)) return
+  const [misfit] = misfitsOf(actor, declared, { versions, revision, constraints: [] }, true)
+  if (misfit !== undefined)
+    throw invalidInput(
+      `--module does not fit the cluster's definition of ${actor.type}: ${misfit.message}. Otherwise, pass the module that is deployed`,
+    )
+}
+
 async function plainRowsFor(
   options: StageOptions,
   { staging, cluster, reporter }: StageContext,
@@ -272,6 +287,7 @@ async function plainRowsFor(
       throw invalidInput('the target is an application: name the actor type of the rows with --type')
     rejectOptions({ value }, 'actors')
     const record = await cluster.initialState(type)
+    if (actor !== undefined) requireFit(actor, await cluster.defaults(type), record?.revision)
     const definition = actor ?? recordedActor(type, record)
     const { version = 1 } = definition.definition
     if (record !== undefined && record.version < version)

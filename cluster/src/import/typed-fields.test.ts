@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
+import { withDefinition } from '../app/calls/version-record.ts'
 import { counter } from '../app/model/actors/counter.ts'
 import { type Actor, actor } from '../app/model/actors/definition.ts'
+import { initialStateOf } from '../app/model/actors/initial-state.ts'
 import type { Row } from '../app/model/actors/row.ts'
 import { decodeRow } from '../app/model/actors/row-encoding.ts'
+import { declaredBy } from '../app/model/actors/shapes.ts'
 import { collection } from '../app/model/collections/collection.ts'
 import { clusterWith, ndjson, staged } from './import.fixture.ts'
 import type { StageOptions } from './stage.ts'
@@ -124,6 +127,19 @@ test.for([
   [{ onConflict: 'replace' }, undefined],
 ] as const)('[SC9] with %j, a row that omits a counter stores %j', async ([options, counters]) => {
   expect((await load(json({}), options)).staging.first(1)[0]?.actor?.counters).toEqual(counters)
+})
+
+test('[IM22] a module must fit the recorded definition', async () => {
+  const release = (fields: object) => actor({ type: 'orders', state: () => fields }) as Actor
+  const deployed = release({ total: 0 })
+  const versions = withDefinition([], deployed, declaredBy(deployed, initialStateOf(deployed)))
+  const cluster = { ...clusterWith('app'), defaults: async () => versions }
+  const loadWith = (fields: object) =>
+    staged(json(fields), { type: 'orders', actor: release(fields) }, cluster)
+  await expect(loadWith({ total: '5' })).rejects.toThrow('total has changed from number to string')
+  expect((await loadWith({ total: 5, note: '' })).values).toEqual({
+    'a/orders': { state: { total: 5, note: '' } },
+  })
 })
 
 test('[IM20] a printed actor keeps its state version and its counters', async () => {
