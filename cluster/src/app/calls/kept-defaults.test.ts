@@ -109,7 +109,7 @@ test('[SC13] deleting the field that was added last hides it, unless an index or
     expect(await read({ name: '' })).toEqual({ name: 'Ann' })
     expect(await app.check()).toMatchObject({ problems: [], notes: [] })
     const schema = { state: z.object({ phone: z.string().optional() }) }
-    for (const more of [{ schema }, { index: { phone: 'phone' } }])
+    for (const more of [{ schema, initialStateRevision: 2 }, { index: { phone: 'phone' } }])
       expect(await read({ name: '' }, more)).toEqual({ name: 'Ann', phone: '1' })
     expect(await read({ name: '', phone: '' })).toEqual({ name: 'Ann', phone: '1' })
   }))

@@ -100,8 +100,8 @@ describe('[SC5] fields', () => {
     ['an array that becomes a collection', [changed({ tags: collection() })]],
     ['a hidden field', [changed({}, 'name'), { removed: ['name'] }]],
     [
-      'a field that moves to the schema',
-      [changed({}, 'name'), { schema: { state: z.object({ name: z.string().optional() }) } }],
+      'an optional field that moves to the schema',
+      [changed({}, 'nick'), { schema: { state: z.object({ nick: z.string().optional() }) } }],
     ],
     ['a step', [changed({ due: '', title: '' }, 'name'), stepped(2, ['name', 'due'], ['title', 'due'])]],
   ])('it accepts %s, and its rollback', (_, next) => expectLast([first, next, next, first, next], ''))
@@ -224,6 +224,38 @@ describe('[SC10] steps', () => {
     ],
     ['the type has no rows', [first, [gold, stepped(3, ['due'], ['isGold']), true]], ''],
   ])('%s', (_, releases, refusal) => expectLast(releases, refusal))
+})
+
+describe('[SC5] the optional fields of a schema', () => {
+  const optional = (names: string[], more = {}): Release => [
+    { name: '' },
+    {
+      schema: { state: z.object(Object.fromEntries(names.map(name => [name, z.string().optional()]))) },
+      ...more,
+    },
+  ]
+  const phone = optional(['phone'])
+
+  test.each<[string, Release]>([
+    ["from: ['phone'], to: ['mobile']", optional(['mobile'])],
+    ["removed: ['phone']", optional([])],
+    ['', optional([], { removed: ['phone'] })],
+    ['', optional(['phone'], { removed: ['phone'] })],
+    ['', optional(['phone', 'fax'])],
+    ['', optional(['mobile'], stepped(2, ['phone'], ['mobile']))],
+  ])('a change is judged like that of any field (%#)', (refusal, next) => expectLast([phone, next], refusal))
+
+  test('a field that moves to the schema must not lose its default', () =>
+    expectLast([[{ name: '', phone: '' }], phone], 'phone no longer has a default'))
+
+  test('the definition that 0.7.0 has recorded is accepted, although the record lacks them', () => {
+    const entry = { version: 1, excluded: [], coversEarlier: true, unmigrated: [] }
+    const versions = completeVersions(
+      [{ ...entry, fields: { name: '', phone: '' }, retired: ['phone'] }],
+      null,
+    )
+    expectLast([phone, phone, optional(['phone', 'fax'])], '', { versions })
+  })
 })
 
 describe('[SC12] constraints', () => {

@@ -41,7 +41,7 @@ export type VersionDefaults = {
   readonly shapes?: Shapes
   /** [SC5] Of the latest definitions that have started with this version. */
   readonly digests?: readonly number[]
-  /** Of the definition that an earlier release started last. It omits the excluded fields, whose types that release did not record. */
+  /** Of the definition that an earlier release started last. It omits the excluded fields and those of the schema, which that release did not record. */
   readonly partialDigest?: number
   /** [SC13] The fields that an earlier release has shown, although its last definition may have lacked them. */
   readonly visible?: readonly string[]

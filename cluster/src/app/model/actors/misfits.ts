@@ -56,12 +56,13 @@ export function misfitsOf(actor: Actor, declared: Declared, history: History, ha
 /** Whether a definition with the same version and fields has started before. */
 export function isRecorded(
   { definition: { version = 1, removed } }: Actor,
-  { shapes }: Declared,
+  { shapes, schemaFields }: Declared,
   versions: readonly VersionDefaults[],
 ): boolean {
   const entry = versions.find(one => one.version === version)
   if (entry === undefined) return false
-  const fixed = Object.fromEntries(Object.entries(shapes).filter(([name]) => !entry.excluded.includes(name)))
+  const omitted = [...entry.excluded, ...schemaFields]
+  const fixed = Object.fromEntries(Object.entries(shapes).filter(([name]) => !omitted.includes(name)))
   return (
     entry.digests?.includes(digestOf(shapes, removed)) || entry.partialDigest === digestOf(fixed, removed)
   )

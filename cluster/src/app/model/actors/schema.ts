@@ -1,6 +1,7 @@
 /** Schemas of any library that follows Standard Schema (https://standardschema.dev), such as Zod, Valibot and ArkType. */
 import { isErrorOfClass, placeAt, usageError, withCode } from '@synod/runtime/protocol'
 import { asJson } from '../values/tags.ts'
+import { copyValue } from '../values/value.ts'
 import { validateWithinLimit } from './bounded-validation.ts'
 
 /**
@@ -113,6 +114,34 @@ export function knowsField(schema: Schema | undefined, sample: object, path: rea
     // A transform has failed on that value, so it has read the field.
     return true
   }
+}
+
+/** [SC5] The top-level fields that `sample` lacks, and for which the schema has a rule. It must look each of them up to validate it. */
+export function optionalFieldsOf(schema: Schema | undefined, sample: object): string[] {
+  if (schema === undefined) return []
+  const names = new Set<string | symbol>()
+  const noting =
+    <Result>(lookUp: (target: object, name: string | symbol) => Result) =>
+    (target: object, name: string | symbol): Result => {
+      names.add(name)
+      return lookUp(target, name)
+    }
+  const traps = {
+    get: noting(Reflect.get),
+    has: noting(Reflect.has),
+    getOwnPropertyDescriptor: noting(Reflect.getOwnPropertyDescriptor),
+  }
+  try {
+    validate(schema, new Proxy(copyValue(sample) as object, traps), 'the state')
+  } catch {
+    // The calls report such a schema. The names that it has looked up still count.
+  }
+  // A library looks this one up to recognize a promise.
+  names.delete('then')
+  return [...names].filter(
+    (name): name is string =>
+      typeof name === 'string' && !(name in sample) && knowsField(schema, sample, [name]),
+  )
 }
 
 function validate(schema: Schema, value: unknown, what: string): Validated {

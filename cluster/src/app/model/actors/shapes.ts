@@ -6,6 +6,7 @@ import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { type Shape, type Shapes, type VersionDefaults, without } from './earlier-defaults.ts'
 import { hasFields, type InitialState, initialStateOf, varyingFields } from './initial-state.ts'
+import { optionalFieldsOf } from './schema.ts'
 import { stepsBetween } from './steps.ts'
 
 /** One evaluation of a definition's initial state. */
@@ -13,6 +14,8 @@ export interface Declared {
   readonly initial: InitialState
   /** Unlike `initial`, it has the optional fields and the collections. */
   readonly shapes: Shapes
+  /** Those of `shapes` that only the schema declares. */
+  readonly schemaFields: readonly string[]
   /** The top-level fields whose defaults differ between evaluations. */
   readonly varying: readonly string[]
 }
@@ -25,7 +28,12 @@ export function declaredBy(actor: Actor, sample: InitialState): Declared {
   // The keys of an object can be random too.
   for (const name of varying)
     if (!valuesEqual(shapeOf(initial.fields[name]), shapeOf(sample.fields[name]))) shapes[name] = 'unknown'
-  return { initial, shapes, varying }
+  const { schema, removed = [] } = actor.definition
+  const schemaFields = optionalFieldsOf(schema?.state, initial.fields).filter(
+    name => !Object.hasOwn(shapes, name) && !removed.includes(name),
+  )
+  for (const name of schemaFields) shapes[name] = 'undefined'
+  return { initial, shapes, schemaFields, varying }
 }
 
 export function shapesOf(fields: object): Shapes {
