@@ -120,6 +120,7 @@ export interface ActorRowOptions extends TypeOptions {
   /** False for a `recordedActor`. */
   readonly isComplete: boolean
   readonly replacesExisting: boolean
+  readonly keptCounters: Fields
   readonly staging: Staging
   readonly reporter: Reporter
 }
@@ -257,8 +258,9 @@ export class ActorRows implements PlainRows {
     const replaces = collectionsOf(actor).filter(name => Object.hasOwn(given, name))
     let counters: Record<string, number> | undefined
     // [SC9] A new actor that lacked a counter would get the value with which that counter was first added.
-    if (this.#options.isComplete && !this.#options.replacesExisting)
-      for (const [name, counter] of initial.counters) counters = { ...counters, [name]: counter.initial }
+    for (const [name, { initial: value }] of initial.counters)
+      if (!this.#options.replacesExisting && (this.#options.keptCounters[name] ?? value) !== value)
+        counters = { ...counters, [name]: value }
     for (const [name, value] of Object.entries(given)) {
       const counter = initial.counters.get(name)
       if (counter !== undefined) counters = { ...counters, [name]: counterValue(name, value, counter) }

@@ -287,7 +287,8 @@ async function plainRowsFor(
       throw invalidInput('the target is an application: name the actor type of the rows with --type')
     rejectOptions({ value }, 'actors')
     const record = await cluster.initialState(type)
-    if (actor !== undefined) requireFit(actor, await cluster.defaults(type), record?.revision)
+    const versions = await cluster.defaults(type)
+    if (actor !== undefined) requireFit(actor, versions, record?.revision)
     const definition = actor ?? recordedActor(type, record)
     const { version = 1 } = definition.definition
     if (record !== undefined && record.version < version)
@@ -299,6 +300,7 @@ async function plainRowsFor(
       key,
       isComplete: actor !== undefined,
       replacesExisting: options.onConflict === 'replace',
+      keptCounters: versions.at(-1)?.counters ?? {},
       staging,
       reporter,
     })

@@ -122,21 +122,26 @@ test.for<Case>([
   ],
 ])('[IM20] the tags in %j', check)
 
-test.for([
-  [{}, { views: 0 }],
-  [{ onConflict: 'replace' }, undefined],
-] as const)('[SC9] with %j, a row that omits a counter stores %j', async ([options, counters]) => {
-  expect((await load(json({}), options)).staging.first(1)[0]?.actor?.counters).toEqual(counters)
+const release = (fields: object) => actor({ type: 'orders', state: () => fields }) as Actor
+
+function clusterAfter(deployed: Actor) {
+  const versions = withDefinition([], deployed, declaredBy(deployed, initialStateOf(deployed)))
+  return { ...clusterWith('app'), defaults: async () => versions }
+}
+
+test('[SC9] a new actor gets the current value of a counter that its row omits', async () => {
+  const cluster = clusterAfter(release({ views: counter(0), credit: counter(0) }))
+  const options = { type: 'orders', actor: release({ views: counter(0), credit: counter(100) }) }
+  const { staging } = await staged(json({}), options, cluster)
+  expect(staging.first(1)[0]?.actor?.counters).toEqual({ credit: 100 })
 })
 
 test('[IM22] a module must fit the recorded definition', async () => {
-  const release = (fields: object) => actor({ type: 'orders', state: () => fields }) as Actor
-  const deployed = release({ total: 0 })
-  const versions = withDefinition([], deployed, declaredBy(deployed, initialStateOf(deployed)))
-  const cluster = { ...clusterWith('app'), defaults: async () => versions }
   const loadWith = (fields: object) =>
-    staged(json(fields), { type: 'orders', actor: release(fields) }, cluster)
-  await expect(loadWith({ total: '5' })).rejects.toThrow('total has changed from number to string')
+    staged(json(fields), { type: 'orders', actor: release(fields) }, clusterAfter(release({ total: 0 })))
+  expect((await loadWith({ total: '5' })).messages).toEqual([
+    expect.stringContaining('total has changed from number to string'),
+  ])
   expect((await loadWith({ total: 5, note: '' })).values).toEqual({
     'a/orders': { state: { total: 5, note: '' } },
   })
