@@ -163,24 +163,31 @@ test.each(forms)('[QU16] a job in %s runs once although responses are lost and r
   }),
 )
 
-test.each(forms)('[QU16] a worker that leaves declines its grant of a job in %s', (_, options) =>
-  withCluster(
-    async cluster => {
-      const Job = mails((_, { attempt }) => attempt)
-      cluster.deploy(Job)
-      const client = cluster.connect({ worker: true })
-      await cluster.run('warm-up')
-      const receive = vi.spyOn(GrantedJobs.prototype, 'receive').mockImplementation(() => cluster.sleep(50))
-      const handle = await cluster.app.start(Job, {}, options)
-      await cluster.until(async () => (await statusOf(cluster))?.running === 1)
-      await client.wiring.end()
-      expect(await statusOf(cluster)).toMatchObject({ depth: 0, ready: 1, running: 0 })
-      receive.mockRestore()
-      cluster.connect({ worker: true })
-      expect(await handle.result()).toBe(1)
-    },
-    { worker: false, leaseMs: 10_000 },
-  ),
+test.each(forms)(
+  '[QU16] a worker that leaves declines its grant of a job in %s, even if that is slow',
+  (_, options) =>
+    withCluster(
+      async cluster => {
+        const Job = mails((_, { attempt }) => attempt)
+        cluster.deploy(Job)
+        const client = cluster.connect({ worker: true })
+        await cluster.run('warm-up')
+        const receive = vi.spyOn(GrantedJobs.prototype, 'receive').mockImplementation(() => cluster.sleep(50))
+        const handle = await cluster.app.start(Job, {}, options)
+        await cluster.until(async () => (await statusOf(cluster))?.running === 1)
+        const { journals } = client.wiring
+        const command = journals.command.bind(journals)
+        vi.spyOn(journals, 'command').mockImplementation((...input) =>
+          cluster.sleep(2_000).then(() => command(...input)),
+        )
+        await client.wiring.end()
+        expect(await statusOf(cluster)).toMatchObject({ depth: 0, ready: 1, running: 0 })
+        receive.mockRestore()
+        cluster.connect({ worker: true })
+        expect(await handle.result()).toBe(1)
+      },
+      { worker: false, leaseMs: 10_000 },
+    ),
 )
 
 test('[QU16] a worker that leaves with an open poll costs no job an attempt', () =>

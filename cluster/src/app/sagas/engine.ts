@@ -461,12 +461,17 @@ export class SagaEngine {
     )
   }
 
+  /** [SG10] How long running calls may continue after the first second of `leave`. */
+  get leavingCallsMs(): number {
+    return Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
+  }
+
   /** [SG10] */
   async leave(): Promise<void> {
     const workers = (): Promise<void>[] => this.#allWorkers().map(({ ended }) => ended)
     await this.#waitAtMost(shutdown.finishMs, [...workers(), ...this.outcomes.pending])
     this.outcomes.close()
-    const callsMs = Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
+    const callsMs = this.leavingCallsMs
     this.#shutdownMs = this.#ports.environment.nowMs() + callsMs
     this.#wakeWorkers()
     await this.#waitAtMost(callsMs + shutdown.commitMs, workers())

@@ -18,7 +18,7 @@ import type { OutcomeSender } from './outcome-sender.ts'
 import { queuesOf } from './start-request.ts'
 
 export interface GrantedJobPorts {
-  readonly engine: Pick<SagaEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs'>
+  readonly engine: Pick<SagaEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs' | 'leavingCallsMs'>
   readonly registry: Registry
   readonly journals: JournalStore
   readonly queues: Pick<QueueStore, 'depart'>
@@ -28,7 +28,7 @@ export interface GrantedJobPorts {
   readonly log: Log
 }
 
-/** How long a poll or a shutdown waits for requests about grants. If those fail, the leases expire. */
+/** How long a poll waits for requests about grants, and a shutdown for its departure. If those fail, the leases expire. */
 const maxWaitMs = 1_000
 
 export class GrantedJobs {
@@ -68,18 +68,20 @@ export class GrantedJobs {
 
   /** Declines the grants that this process has not received, so that their jobs lose neither time nor an attempt. */
   async leave(): Promise<void> {
-    const { registry, queues, environment } = this.#ports
+    const { engine, registry, queues, environment } = this.#ports
     const worker = this.#worker
     this.#hasLeft = true
     if (worker === undefined) return
     const used = [...registry.sagas.values()].filter(({ workflow }) => !workflow).flatMap(queuesOf)
     const depart = async (queue: string): Promise<void> => {
       const grants = await queues.depart(queue, worker, { dueAt: environment.nowMs() + maxWaitMs })
-      await Promise.all(grants.flatMap(grant => this.#accept(queue, grant, new Map())))
+      for (const grant of grants) this.#accept(queue, grant, new Map())
     }
     // The last member of a cluster has no quorum for this, which is no reason for a warning.
     for (const queue of new Set(used.map(({ name }) => name))) void this.#track(queue, depart(queue), 'debug')
     await this.#waitFor([...this.#pending])
+    // A grant can have hundreds of jobs, and each takes a commit. They get the time that running calls have (SG10).
+    await this.#waitFor([...this.#pending], engine.leavingCallsMs)
   }
 
   /** Returns the requests for the jobs that could not start from `items`. */
@@ -142,7 +144,7 @@ export class GrantedJobs {
   /** A declined job keeps its slot, and waits for any worker. */
   async #startOrDecline(grant: Grant, name: SagaName): Promise<void> {
     const { journals } = this.#ports
-    const journal = await journals.read(name)
+    const journal = await journals.read(name, !this.#hasLeft)
     if (journal === undefined || !holdsLease(journal, fenceOf(grant)) || this.#start(grant, name, journal))
       return
     await journals.command(name, journal, { events: [{ type: 'decline', ...fenceOf(grant) }] })
@@ -162,10 +164,10 @@ export class GrantedJobs {
     return tracked
   }
 
-  async #waitFor(requests: readonly Promise<unknown>[]): Promise<void> {
+  async #waitFor(requests: readonly Promise<unknown>[], timeoutMs = maxWaitMs): Promise<void> {
     if (requests.length === 0) return
     const timeout = Promise.withResolvers<void>()
-    const cancel = this.#ports.environment.schedule(maxWaitMs, timeout.resolve)
+    const cancel = this.#ports.environment.schedule(timeoutMs, timeout.resolve)
     await Promise.race([Promise.all(requests), timeout.promise])
     cancel()
   }
