@@ -10,6 +10,8 @@ export interface Table {
   get(key: string): Result<Issue | undefined>
   /** The most recently updated issues of a project. */
   page(project: string, limit: number): Result<readonly Issue[]>
+  /** The issues of a project from a number on, in the order of their numbers. */
+  numbered(project: string, from: number, limit: number): Result<readonly Issue[]>
   /** In key order. */
   list(after: string | undefined, limit: number): Result<readonly Entry[]>
   /** Resolves to the new row. */

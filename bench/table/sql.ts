@@ -23,6 +23,7 @@ const createIndexes = `CREATE UNIQUE INDEX keyed ON issues (id); CREATE INDEX re
 const statements = {
   get: `SELECT ${columns} FROM issues WHERE id = $1`,
   page: `SELECT ${columns} FROM issues WHERE project = $1 ORDER BY "updatedAt" DESC LIMIT $2`,
+  numbered: `SELECT ${columns} FROM issues WHERE project = $1 AND number >= $2 ORDER BY number LIMIT $3`,
   list: 'SELECT * FROM issues WHERE id > $1 ORDER BY id LIMIT $2',
   update: `UPDATE issues SET priority = $1, "updatedAt" = $2 WHERE id = $3 RETURNING ${columns}`,
 }
@@ -48,6 +49,7 @@ export async function openSqlite(file: string, rows: number): Promise<Table> {
   )
   const prepare = (sql: string) => database.prepare(sql.replace(/\$\d+/g, '?'))
   const [get, page, list] = [prepare(statements.get), prepare(statements.page), prepare(statements.list)]
+  const numbered = prepare(statements.numbered)
   const [update, insert] = [prepare(statements.update), prepare(insertStatement(1))]
   const encode = (value: Issue[keyof Issue]): string | number =>
     typeof value === 'string' ? value : Array.isArray(value) ? JSON.stringify(value) : Number(value)
@@ -59,6 +61,7 @@ export async function openSqlite(file: string, rows: number): Promise<Table> {
   const table: Table = {
     get: key => decode(get.get(key)),
     page: (project, limit) => page.all(project, limit).map(decode),
+    numbered: (project, from, limit) => numbered.all(project, from, limit).map(decode),
     list: (after, limit) => list.all(after ?? '', limit).map((row): Entry => [row.id as string, decode(row)]),
     update: (key, { priority, updatedAt }) => decode(update.get(priority, updatedAt.getTime(), key)),
     insert(entries) {
@@ -87,6 +90,7 @@ export async function openPostgres(url: string, rows?: number): Promise<Table> {
   const table: Table = {
     get: async key => (await query('get', key))[0],
     page: (project, limit) => query('page', project, limit),
+    numbered: (project, from, limit) => query('numbered', project, from, limit),
     list: async (after, limit) =>
       (await query('list', after ?? '', limit)).map((row): Entry => [row.id, row]),
     update: async (key, { priority, updatedAt }) => (await query('update', priority, updatedAt, key))[0],

@@ -49,6 +49,10 @@ export async function openSynod(
       const found = await app.find(Issues, 'recent', range({ prefix: [project] }), { reverse: true, limit })
       return found.map(({ state }) => state)
     },
+    async numbered(project, from, limit) {
+      const numbers = range({ gte: [project, from], lte: [project, Number.MAX_SAFE_INTEGER] })
+      return (await app.find(Issues, 'number', numbers, { limit })).map(({ state }) => state)
+    },
     list: async (after, limit) =>
       (await app.list(Issues, '', { after, limit })).map(({ key, state }): Entry => [key, state]),
     update: (key, edit) => app.get(Issues, key).update(edit),

@@ -24,6 +24,11 @@ test.each(Object.keys(tableWorkloads) as WorkloadName[])('%s accepts correct res
 test.each<[WorkloadName, string, (table: Table) => Partial<Table>]>([
   ['get', 'a missing row', () => ({ get: () => undefined })],
   ['page', 'a wrong order', ({ page }) => ({ page: async (...args) => (await page(...args)).toReversed() })],
+  [
+    'cold',
+    'a wrong start',
+    ({ numbered }) => ({ numbered: (project, from, limit) => numbered(project, from + 1, limit) }),
+  ],
   ['list', 'a missing row', ({ list }) => ({ list: async (...args) => (await list(...args)).slice(1) })],
   [
     'update',

@@ -5,15 +5,16 @@ import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 import { entriesOf, type Issue, issue, keyOf, placeOf, type Table } from './issues.ts'
 
-/** `target`: a multiple of PostgreSQL's rate. Writes run last, because `list` expects the initial rows. */
+/** `target`: a multiple of PostgreSQL's rate. Writes run last, because `cold` and `list` expect the initial rows. */
 export const tableWorkloads = {
-  get: { title: 'get of any row', callers: 16, target: 1.2 },
+  get: { title: 'get of any row', callers: 16, target: 0.9 },
   hot: { title: 'get among 1,000 rows', callers: 16, target: 3 },
   page: { title: 'page of 25, by an index', callers: 16, target: 1.2 },
+  cold: { title: 'page of 25, from any place of an index', callers: 16, target: 0.4 },
   list: { title: 'list the whole type, in rows', callers: 1, target: 0.5 },
-  update: { title: 'update an indexed field', callers: 16, target: 0.6 },
-  insert: { title: 'insert', callers: 16, target: 0.4 },
-  load: { title: 'load, 200 per transaction, in rows', callers: 2, target: 0.1 },
+  update: { title: 'update an indexed field', callers: 16, target: 0.7 },
+  insert: { title: 'insert', callers: 16, target: 0.5 },
+  load: { title: 'load, 200 per transaction, in rows', callers: 2, target: 0.2 },
 } as const
 export type WorkloadName = keyof typeof tableWorkloads
 
@@ -88,6 +89,17 @@ export class TableLoad {
       const isInOrder = (row: Issue, at: number): boolean =>
         row.project === project && row.updatedAt.getTime() <= (page[at - 1] ?? row).updatedAt.getTime()
       check(page.length === pageRows && page.every(isInOrder), `a page of ${project}`)
+      return 1
+    },
+    // The pages of `page` fit into the cache together, but these cover the whole table.
+    cold: async () => {
+      const { rows } = this.#share
+      const { project } = placeOf(below(rows), rows)
+      const from = below(placeOf(rows, rows).number - pageRows + 1)
+      const page = await this.#table.numbered(project, from, pageRows)
+      const isInOrder = (row: Issue, at: number): boolean =>
+        row.project === project && row.number === from + at
+      check(page.length === pageRows && page.every(isInOrder), `a page of ${project} from ${from}`)
       return 1
     },
     // It continues across rounds, so that it does not read only the first rows, which would then be cached.
