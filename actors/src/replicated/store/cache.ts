@@ -3,8 +3,10 @@
  * hit only sets a flag.
  */
 import type { StateBudget } from '@synod/runtime/protocol'
+import type { RecentMisses } from './admission.ts'
 import type { Entry, StoreData } from './data.ts'
 import type { Segments } from './segments.ts'
+import { detached } from './stored-value.ts'
 
 export interface RowCache {
   budget: StateBudget
@@ -15,8 +17,9 @@ export interface RowCache {
   /** Lookups in disk tables that found an entry, and those that read the file. */
   hits: number
   misses: number
-  /** [RM24] The misses of long pages in a full cache. */
-  scannedRows: number
+  recentMisses: RecentMisses | undefined
+  /** [RM24] The last entries that were not admitted, oldest first. */
+  readonly visitors: Entry[]
   /** [IX9] By the ID of their index. They share the budget with the rows. */
   readonly segments: Map<number, Segments>
   segmentBytes: number
@@ -30,7 +33,8 @@ export function emptyCache(): RowCache {
     bytes: 0,
     hits: 0,
     misses: 0,
-    scannedRows: 0,
+    recentMisses: undefined,
+    visitors: [],
     segments: new Map(),
     segmentBytes: 0,
   }
@@ -41,6 +45,18 @@ export function addToCache({ cache }: StoreData, entry: Entry): void {
   evictDownTo(cache, cache.budget.cacheBytes - entry.bytes)
   entry.cachedAt = cache.entries.push(entry) - 1
   cache.bytes += entry.bytes
+}
+
+/** These bound the memory of visitors, whose sizes are not accounted once they are evicted. */
+export const visitorLimits = { count: 128, valueBytes: 8 << 10 } as const
+
+/** [RM24] The entry is in the cache, with the value as it was decoded. The oldest visitor leaves if it has been read. */
+export function addVisitor(cache: RowCache, entry: Entry): void {
+  if (cache.visitors.push(entry) <= visitorLimits.count) return
+  const oldest = cache.visitors.shift() as Entry
+  if (oldest.cachedAt < 0) return
+  if (oldest.isUsed) evict(cache, oldest)
+  else oldest.value = detached(oldest.value).value
 }
 
 /** The entry stays in its table. */
@@ -66,10 +82,12 @@ function evictDownTo(cache: RowCache, budgetBytes: number): void {
     // The newest entry takes the position of an evicted one, so the hand passes it.
     const entry = cache.entries[cache.hand++] as Entry
     if (entry.isUsed) entry.isUsed = false
-    else {
-      removeFromCache(cache, entry)
-      entry.table.rows.delete(entry.name)
-      if (entry.value !== undefined) entry.table.evicted++
-    }
+    else evict(cache, entry)
   }
+}
+
+function evict(cache: RowCache, entry: Entry): void {
+  removeFromCache(cache, entry)
+  entry.table.rows.delete(entry.name)
+  if (entry.value !== undefined) entry.table.evicted++
 }

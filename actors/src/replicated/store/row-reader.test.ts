@@ -1,9 +1,16 @@
+import { decode } from '@synod/runtime/protocol'
 import { seededRandom } from '@synod/runtime/simulation'
 import { expect, test, vi } from 'vitest'
-import { type StoreData, tableNamed } from './data.ts'
+import { visitorLimits } from './cache.ts'
+import { lookAhead, lookUp, type StoreData, tableNamed, valueIn } from './data.ts'
 import { freeze, nextBatch, thaw } from './file.ts'
 import { RowReader } from './row-reader.ts'
 import { checkpoint, diskStore, noLimits } from './store.fixture.ts'
+
+vi.mock('@synod/runtime/protocol', async importOriginal => {
+  const original = await importOriginal<{ decode: typeof decode }>()
+  return { ...original, decode: vi.fn(original.decode) }
+})
 
 const nameOf = (n: number): string => `${10_000 + n}`
 const lengthOf = (row: string): number => row.length
@@ -27,6 +34,68 @@ function fileReadsOf(data: StoreData, from: number, to: number, step = 1): numbe
   expect(missing).toBe(0)
   return data.fileReads - before
 }
+
+/** Its cache is full of the last rows. */
+function crowded() {
+  const store = filled(3_000, 200_000)
+  for (let n = 2_500; n < 3_000; n++) store.writer.get(`v/${nameOf(n)}`)
+  const { data } = store
+  const table = tableNamed(data, 'v')
+  const costOf = (read: () => unknown) => {
+    const [fileReads, names] = [data.fileReads, new Set(table.rows.keys())]
+    vi.mocked(decode).mockClear()
+    read()
+    const cached = [...table.rows.keys()].filter(name => !names.has(name)).length
+    return { reads: data.fileReads - fileReads, decoded: vi.mocked(decode).mock.calls.length, cached }
+  }
+  /** A read-only call first asks for the size of its row. */
+  const get = (n: number): unknown => {
+    lookAhead(data, table, nameOf(n))
+    return valueIn(lookUp(data, table, nameOf(n)))
+  }
+  return { ...store, table, costOf, get }
+}
+
+test('[RM24] a cold page reads and decodes each row once, and is cached when it repeats', () => {
+  const { data, costOf } = crowded()
+  const page = (): void => {
+    const reader = readerOf(data, 25, false)
+    for (let n = 0; n < 25; n++) reader.get(nameOf(97 * n))
+  }
+  expect(costOf(page)).toEqual({ reads: 25, decoded: 25, cached: 0 })
+  expect(costOf(page)).toEqual({ reads: 25, decoded: 25, cached: 25 })
+  expect(costOf(page)).toEqual({ reads: 0, decoded: 0, cached: 0 })
+  expect(costOf(() => fileReadsOf(data, 100, 125))).toEqual({ reads: 1, decoded: 25, cached: 0 })
+  expect(costOf(() => fileReadsOf(data, 100, 125))).toEqual({ reads: 1, decoded: 25, cached: 25 })
+})
+
+test('[RM24] a cold get reads and decodes its row once, and the row stays if it misses again', () => {
+  const { costOf, get } = crowded()
+  const getOthers = (from: number): void => {
+    for (let n = from; n < from + 2 * visitorLimits.count; n++) get(n)
+  }
+  expect(costOf(() => get(0))).toMatchObject({ reads: 1, decoded: 1 })
+  expect(costOf(() => get(0))).toMatchObject({ reads: 0, decoded: 0 })
+  getOthers(100)
+  expect(costOf(() => get(0))).toMatchObject({ reads: 1, decoded: 1 })
+  getOthers(500)
+  expect(costOf(() => get(0))).toMatchObject({ reads: 0, decoded: 0 })
+})
+
+test('[RM24] a row that awaits its read, or has changed, outlasts later cold gets', () => {
+  const { data, table, writer, budget, costOf, get } = crowded()
+  lookAhead(data, table, nameOf(0))
+  get(1)
+  writer.put(`v/${nameOf(1)}`, 'changed')
+  writer.commit()
+  // The cache stays full, but evicts nothing for lack of space.
+  for (let n = 100; n < 100 + 2 * visitorLimits.count; n++) {
+    budget.cacheBytes = data.cache.bytes + 1_000
+    get(n)
+  }
+  expect(costOf(() => expect([get(0), get(1)]).toEqual(['x'.repeat(200), 'changed'])).reads).toBe(0)
+  expect(table.evicted + table.rows.size).toBe(3_000)
+})
 
 test('[RM24] a long page reads ahead, and leaves the rows of calls in the cache', () => {
   const { data } = filled(3_000, 200_000)
