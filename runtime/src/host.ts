@@ -1,5 +1,6 @@
 /** The parts that run nodes: for the cluster package and tests, not for protocols or applications. */
 
+export { type AlignedInterval, alignedInterval } from './aligned-interval.ts'
 export {
   type ClusterVersionInfo,
   clusterVersions,

@@ -2,6 +2,7 @@
 export { crc32 } from 'node:zlib'
 export * from './actor.ts'
 export * from './address.ts'
+export { alignedDelayMs } from './aligned-delay.ts'
 export type * from './budget/activities.ts'
 export { activitiesOf, Budget } from './budget/budget.ts'
 export { heapShares } from './budget/heap-shares.ts'

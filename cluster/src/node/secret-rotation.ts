@@ -9,7 +9,7 @@
 import { randomBytes, scryptSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LinkStatus } from '@synod/runtime/host'
+import { type AlignedInterval, alignedInterval, type LinkStatus } from '@synod/runtime/host'
 import { z } from 'zod'
 import type { NodeConfig } from '../config/config.ts'
 import { writeDurably } from '../process/durable-file.ts'
@@ -29,7 +29,7 @@ const recordSchema = z.object({ salt: z.string(), checksum: z.string(), rotatedA
 type SecretRecord = z.infer<typeof recordSchema>
 type Settings = Pick<NodeConfig, 'node' | 'data' | 'secret' | 'acceptedSecret'>
 
-const checkIntervalMs = 500
+const checkIntervalMs = 1_000
 
 export class SecretRotation {
   readonly #settings: Settings
@@ -38,7 +38,7 @@ export class SecretRotation {
   readonly #file: string
   readonly #step: SecretStatus['step']
   readonly #rotatedAtMs: number | null
-  readonly #timer: NodeJS.Timeout
+  readonly #timer: AlignedInterval
   #isUnsaved: boolean
   #problems: readonly string[] = []
 
@@ -57,7 +57,7 @@ export class SecretRotation {
     if (hasOneSecret) this.#step = this.#rotatedAtMs === null ? 0 : 3
     else if (isRecorded(secret)) this.#step = 1
     else this.#step = isRecorded(acceptedSecret) ? 2 : null
-    this.#timer = setInterval(() => this.#check(), checkIntervalMs).unref()
+    this.#timer = alignedInterval(() => this.#check(), checkIntervalMs)
   }
 
   status(): SecretStatus {
@@ -66,7 +66,7 @@ export class SecretRotation {
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#timer.stop()
   }
 
   #check(): void {

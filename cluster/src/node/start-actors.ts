@@ -11,6 +11,7 @@ import {
   withPositionListener,
 } from '@synod/actors'
 import {
+  alignedInterval,
   type DiskStorage,
   HeldNode,
   monotonicMs,
@@ -274,10 +275,10 @@ export async function startActors(
   recording.begin(running)
   followLeaders(running, leaders)
   void discovery.begin(running)
-  const discoveryTimer = setInterval(() => {
+  const discoveryTimer = alignedInterval(() => {
     membership.tick()
     void discovery.tick()
-  }, discoveryIntervalMs).unref()
+  }, discoveryIntervalMs)
   const endWatch = watchLinks(() => running.links(), log)
   let stopGossip: (() => void) | undefined
   void running.whenReady.then(() => {
@@ -286,7 +287,7 @@ export async function startActors(
   const stop = async () => {
     endWatch()
     leaders.stop()
-    clearInterval(discoveryTimer)
+    discoveryTimer.stop()
     discovery.stop()
     present.stop()
     stopGossip?.()

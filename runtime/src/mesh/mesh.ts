@@ -10,6 +10,7 @@ import type { Duplex } from 'node:stream'
 import { nanoid } from 'nanoid'
 import { type WebSocket, WebSocketServer } from 'ws'
 import type { NodeId } from '../address.ts'
+import { type AlignedInterval, alignedInterval } from '../aligned-interval.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { closeCodes, Refusal } from './close-codes.ts'
 import { termsFit } from './config-check.ts'
@@ -37,7 +38,7 @@ export class Mesh {
   /** Exchanges that this node has started. */
   readonly #exchanges = new Set<WebSocket>()
   #detach: (() => void) | undefined
-  #beats: NodeJS.Timeout | undefined
+  #beats: AlignedInterval | undefined
   #lastBeatAt = 0
 
   constructor(ports: MeshPorts) {
@@ -94,7 +95,7 @@ export class Mesh {
 
   start(): void {
     this.#lastBeatAt = this.#ports.monotonicMs()
-    this.#beats = setInterval(() => this.#beat(), this.#limits.heartbeatMs)
+    this.#beats = alignedInterval(() => this.#beat(), this.#limits.heartbeatMs, { ref: true })
     for (const peer of this.#peers.values()) peer.begin()
   }
 
@@ -162,7 +163,7 @@ export class Mesh {
   }
 
   #end(): void {
-    clearInterval(this.#beats)
+    this.#beats?.stop()
     this.#detach?.()
     for (const socket of [...this.#greeting.keys(), ...this.#exchanges]) socket.terminate()
   }

@@ -1,4 +1,5 @@
 /** Runs the store's space maintenance, and paces the restarts of a node whose disk is full (ST64). */
+import { type AlignedInterval, alignedInterval } from '../aligned-interval.ts'
 import type { DiskFull } from '../storage/disk-space.ts'
 import { type Storage, StorageError } from '../storage/storage.ts'
 import type { NodeOptions } from './options.ts'
@@ -7,16 +8,19 @@ const tickMs = 1_000
 const maxWaitTicks = 4
 /** After this time without a failure, the backoff starts again. */
 const stableTicks = 30
+/** [ST62] Maintenance wakes the store's thread. It slows down only after the ballast of a new node is written (ST60). */
+const idleTicks = { after: 35, interval: 5 }
 
 export class DiskWatch {
   readonly #storage: Storage
   readonly #log: NodeOptions['log']
   readonly #onFatal: (error: unknown) => void
-  #timer: NodeJS.Timeout | undefined
+  #timer: AlignedInterval | undefined
   #retry: (() => void) | undefined
   #waitTicks = 0
   #ticksSinceFailure = Number.POSITIVE_INFINITY
   #lastWarning: string | undefined
+  #unchanged = { state: '', ticks: 0 }
 
   constructor(storage: Storage, log: NodeOptions['log'], onFatal: (error: unknown) => void) {
     this.#storage = storage
@@ -25,13 +29,13 @@ export class DiskWatch {
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#tick(), tickMs).unref()
+    this.#timer = alignedInterval(() => this.#tick(), tickMs)
     // On a small disk, this writes the ballast before the first request.
     this.#maintain()
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#timer?.stop()
   }
 
   retryLater({ message }: DiskFull, retry: () => void): void {
@@ -50,7 +54,14 @@ export class DiskWatch {
     if (++this.#ticksSinceFailure >= this.#waitTicks && retry !== undefined) {
       this.#retry = undefined
       retry()
-    } else this.#maintain()
+    } else if (this.#isMaintenanceDue()) this.#maintain()
+  }
+
+  #isMaintenanceDue(): boolean {
+    const state = JSON.stringify([this.#storage.turn(), this.#storage.space?.()])
+    if (state !== this.#unchanged.state) this.#unchanged = { state, ticks: 0 }
+    const ticks = this.#unchanged.ticks++
+    return ticks < idleTicks.after || ticks % idleTicks.interval === 0
   }
 
   #maintain(): void {

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '../actor.ts'
 import { type Address, type NodeId, nodeId, nodeOf } from '../address.ts'
+import { type AlignedInterval, alignedInterval } from '../aligned-interval.ts'
 import { newestClusterVersion, oldestClusterVersion } from '../cluster-version.ts'
 import type { CrashRule } from '../faults/crash-steps.ts'
 import { NodeFaults } from '../faults/node-faults.ts'
@@ -43,7 +44,7 @@ export class ProductionNode implements RunningNode {
   readonly #faultFilter: FaultFilter
   readonly #loop: TurnLoop
   readonly #disk: DiskWatch
-  #flushes: NodeJS.Timeout | undefined
+  #flushes: AlignedInterval | undefined
   #becameReady: () => void = () => {}
   #ended = false
   #disconnection: Promise<void> | undefined
@@ -69,7 +70,7 @@ export class ProductionNode implements RunningNode {
     this.#mesh.attach(this.#options.server)
     this.#mesh.start()
     this.#disk.start()
-    this.#flushes = setInterval(
+    this.#flushes = alignedInterval(
       () =>
         this.#orDie(() => {
           this.kernel?.commitSightings()
@@ -352,7 +353,7 @@ export class ProductionNode implements RunningNode {
   #end(): boolean {
     if (this.#ended) return false
     this.#ended = true
-    clearInterval(this.#flushes)
+    this.#flushes?.stop()
     this.#disk.stop()
     this.#discardKernel()
     return true

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeId } from '../address.ts'
+import { type AlignedInterval, alignedInterval } from '../aligned-interval.ts'
 import type { LinkStatus } from '../mesh/options.ts'
 import { monotonicMs, PreciseClock, wallMs } from '../node/clock.ts'
 import { Changes } from './changes.ts'
@@ -59,7 +60,7 @@ export class Recordings {
   readonly #values: BlockWriter
   readonly #subject: SubjectWriter
   readonly #links: () => readonly LinkStatus[]
-  readonly #work: NodeJS.Timeout
+  readonly #work: AlignedInterval
   #clocksAt = 0
   #isFlushQueued = false
   /** Of the archiver, as far as the retention knows. */
@@ -108,7 +109,7 @@ export class Recordings {
       this.keeper.keepAround(monotonicMs())
       this.retention.troubled(monotonicMs())
     }
-    this.#work = setInterval(() => this.#tick(), workEveryMs).unref()
+    this.#work = alignedInterval(() => this.#tick(), workEveryMs)
   }
 
   /** A request at an edge of this node has ended. */
@@ -156,14 +157,14 @@ export class Recordings {
   }
 
   stop(): void {
-    clearInterval(this.#work)
+    this.#work.stop()
     for (const block of [this.#requests, this.#kept, this.#values]) block.flush()
     this.recorder.flush()
   }
 
   /** Releases the timer and the files without writing. */
   close(): void {
-    clearInterval(this.#work)
+    this.#work.stop()
     for (const file of [...Object.values(this.files), this.tape]) file.close()
   }
 

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import Database from 'better-sqlite3'
+import { type AlignedInterval, alignedInterval } from '../aligned-interval.ts'
 import { makeRoomForStart } from './ballast.ts'
 import { lockWait_ms, tryLockDirectory } from './directory-lock.ts'
 import { restrictToOwner } from './private-files.ts'
@@ -20,9 +21,9 @@ export function tryLockFolder(folder: string): (() => void) | undefined {
   const file = join(folder, 'node.lock')
   let unlockDirectory: (() => void) | undefined
   let database: Database.Database | undefined
-  let timer: NodeJS.Timeout | undefined
+  let timer: AlignedInterval | undefined
   const release = (): void => {
-    clearInterval(timer)
+    timer?.stop()
     database?.close()
     unlockDirectory?.()
   }
@@ -34,7 +35,7 @@ export function tryLockFolder(folder: string): (() => void) | undefined {
     database = new Database(file, { timeout: lockWait_ms })
     restrictToOwner(file)
     database.exec('PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE; PRAGMA busy_timeout = 0')
-    timer = setInterval(renew, renewalMs, database).unref()
+    timer = alignedInterval(renew.bind(undefined, database), renewalMs)
     return release
   } catch (error) {
     release()

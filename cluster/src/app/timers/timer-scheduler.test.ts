@@ -11,7 +11,7 @@ import { windowLimits } from './timer-window.ts'
 /** A replica with timer indexes. Each firing stays open until `finish` is called. */
 class World {
   nowMs = 0
-  wallMs = 100
+  wallMs = 1_000
   isReady = true
   isReadable = true
   hasRows = true

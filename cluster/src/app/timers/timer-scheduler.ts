@@ -4,7 +4,7 @@
  */
 import { heapSizeOf } from '@synod/actors'
 import { type Due, DueHeap } from '@synod/runtime/host'
-import { StorageError } from '@synod/runtime/protocol'
+import { alignedDelayMs, StorageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
@@ -177,7 +177,7 @@ export class TimerScheduler {
     if (hasMore || this.#firing.size >= maxFiring) return await environment.sleep(saturatedPauseMs)
     if (!Number.isFinite(nowMs)) return await environment.sleep(unknownTimePauseMs)
     const sleepMs = Math.max(
-      Math.min(this.#heap.next - nowMs, this.#dates.nextMs - wallMs, longestSleepMs),
+      Math.min(this.#heap.next - nowMs, this.#dates.nextMs - wallMs, alignedDelayMs(longestSleepMs, wallMs)),
       1,
     )
     this.#wakeMs = nowMs + sleepMs

@@ -30,7 +30,7 @@ export const windowLimits = {
   page: 256,
 } as const
 /** The frontier stays this far ahead of the clock. The scheduler sleeps for at most `min`. */
-const lookaheadMs = { min: 1_000, max: 2_000 } as const
+const lookaheadMs = { min: 1_000, max: 4_000 } as const
 /** A frontier starts this far behind the clock. Until its index is ready, changed rows are held if they are due within this time. */
 const nearMs = 60_000
 /** Between passes, and between their pages while the retry quota is exhausted. */

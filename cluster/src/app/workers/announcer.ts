@@ -1,4 +1,5 @@
 /** Tells every member which types this process runs, so that a new leader knows the workers at once. */
+import { alignedDelayMs } from '@synod/runtime/protocol'
 import type { WorkerProcess, WorkerType } from '../../node/admin/worker-messages.ts'
 import type { Groups } from '../groups/groups.ts'
 import type { WorkQuery } from '../groups/remote/client-protocol.ts'
@@ -37,7 +38,7 @@ export class WorkerAnnouncer {
     let cancel: () => void
     const tick = (): void => {
       this.#announce()
-      cancel = environment.schedule(announceIntervalMs, tick)
+      cancel = environment.schedule(alignedDelayMs(announceIntervalMs, groups.all[0].now().wallMs), tick)
     }
     tick()
     groups.all[0].feed.follow({ ended: () => cancel() })

@@ -7,7 +7,7 @@ import {
   type Operation,
   replicaAddress,
 } from '@synod/actors'
-import type { RunningNode, StoreSpace } from '@synod/runtime/host'
+import { type AlignedInterval, alignedInterval, type RunningNode, type StoreSpace } from '@synod/runtime/host'
 import { Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
 import type { CapacityReport, DiskUse, HeapUse } from '../gossip/messages.ts'
@@ -87,7 +87,7 @@ export class CapacityMonitor implements GossipSubscriber {
   })
   readonly #activityLog: ActivityLog
   /** It also runs while the node recovers. */
-  readonly #activityTimer: NodeJS.Timeout
+  readonly #activityTimer: AlignedInterval
   readonly #ports: CapacityPorts
   readonly #heap = new HeapGauge(() => {
     const figures = this.#figures()
@@ -130,13 +130,13 @@ export class CapacityMonitor implements GossipSubscriber {
       runsBacklog: true,
     }
     this.#activityLog = new ActivityLog(ports.log)
-    this.#activityTimer = setInterval(() => {
+    this.#activityTimer = alignedInterval(() => {
       for (const activity of this.budget.activities()) this.#activityLog.observe(activity)
-    }, activityLogMs).unref()
+    }, activityLogMs)
   }
 
   stop(): void {
-    clearInterval(this.#activityTimer)
+    this.#activityTimer.stop()
     this.#heap.stop()
   }
 

@@ -1,5 +1,5 @@
 /** Polls every peer once a second, and passes the reports to subscribers (README.md). */
-import type { RunningNode } from '@synod/runtime/host'
+import { alignedInterval, type RunningNode } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
 import { type GossipReport, gossipPoll } from './messages.ts'
 import { gossipAddress } from './responder.ts'
@@ -44,6 +44,5 @@ export function startGossip(
     for (const subscriber of subscribers) subscriber.afterPoll?.()
   }
   round()
-  const timer = setInterval(round, intervalMs).unref()
-  return () => clearInterval(timer)
+  return alignedInterval(round, intervalMs).stop
 }

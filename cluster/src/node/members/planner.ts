@@ -1,5 +1,6 @@
 /** Takes the steps of the plan (next-step.ts), one at a time, on the node that leads the directory. */
 import type { ShardMap } from '@synod/actors'
+import { type AlignedInterval, alignedInterval } from '@synod/runtime/host'
 import { errorMessage, type NodeId } from '@synod/runtime/protocol'
 import type { Log } from '../logging/log.ts'
 import type { PlanStatus } from '../status/node-status.ts'
@@ -28,11 +29,11 @@ export interface PlannerPorts {
   readonly log: Log
 }
 
-export const lookEveryMs = 250
+export const lookEveryMs = 200
 
 export class Planner {
   readonly #ports: PlannerPorts
-  readonly #timer: NodeJS.Timeout
+  readonly #timer: AlignedInterval
   #isBusy = false
   /** Since the last good step. One alone is no news: the directory may just have changed its leader. */
   #failures = 0
@@ -40,11 +41,11 @@ export class Planner {
 
   constructor(ports: PlannerPorts) {
     this.#ports = ports
-    this.#timer = setInterval(() => void this.#look(), lookEveryMs).unref()
+    this.#timer = alignedInterval(() => void this.#look(), lookEveryMs)
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#timer.stop()
   }
 
   /** What is still to be done, by any node's knowledge. */

@@ -10,6 +10,7 @@ import {
   unusedGroups,
 } from '@synod/actors'
 import { errorMessage } from '@synod/runtime/errors'
+import { type AlignedInterval, alignedInterval } from '@synod/runtime/host'
 import type { Log } from '../logging/log.ts'
 import { changeMap } from '../members/directory.ts'
 import { lookEveryMs } from '../members/planner.ts'
@@ -34,7 +35,7 @@ const sizesReuseFactor = 10
 export class Mover {
   readonly #ports: MoverPorts
   readonly #balancer: Balancer
-  readonly #timer: NodeJS.Timeout
+  readonly #timer: AlignedInterval | undefined
   #isBusy = false
   #problem = ''
   /** Of the group from which the last piece went. */
@@ -45,16 +46,16 @@ export class Mover {
   constructor(ports: MoverPorts) {
     this.#ports = ports
     this.#balancer = new Balancer(ports)
-    this.#timer = setInterval(() => void this.#look(), lookEveryMs).unref()
+    this.#timer = ports.isApplication ? undefined : alignedInterval(() => void this.#look(), lookEveryMs)
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#timer?.stop()
   }
 
   async #look(): Promise<void> {
-    const { leads, level, isApplication, map, log } = this.#ports
-    if (this.#isBusy || isApplication || level.report().isNew) return
+    const { leads, level, map, log } = this.#ports
+    if (this.#isBusy || level.report().isNew) return
     if (!leads()) {
       this.#balancer.forget()
       return

@@ -5,6 +5,7 @@
  */
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
+import { alignedInterval } from '@synod/runtime/host'
 import { WebSocketServer } from 'ws'
 import { connectionLimit } from '../../process/connection-limit.ts'
 import type { ClientMemory } from '../backpressure/memory.ts'
@@ -45,9 +46,9 @@ export function serveClients(
     })
   }
   server.on('upgrade', onUpgrade)
-  const watch = setInterval(() => letGo([...clients], node.memory), stallCheckMs).unref()
+  const watch = alignedInterval(() => letGo([...clients], node.memory), stallCheckMs)
   return () => {
-    clearInterval(watch)
+    watch.stop()
     server.off('upgrade', onUpgrade)
     for (const client of sockets.clients) client.terminate()
     sockets.close()

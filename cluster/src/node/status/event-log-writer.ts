@@ -1,5 +1,5 @@
 /** Writes a node's event log: its notes, and a record of statistics for each second. */
-import type { EventLog, RunningNode } from '@synod/runtime/host'
+import { type AlignedInterval, alignedInterval, type EventLog, type RunningNode } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
 import type { NoteTaker } from '../logging/event-ring.ts'
 import type { NodeMetrics } from '../metrics/node-metrics.ts'
@@ -20,7 +20,7 @@ type Attributes = Readonly<Record<string, Json>>
 
 export class EventLogWriter implements NoteTaker {
   readonly #eventLog: Pick<EventLog, 'note' | 'block'>
-  #timer: NodeJS.Timeout | undefined
+  #timer: AlignedInterval | undefined
   #notes = 0
   #count = 0
   #block = -1
@@ -41,10 +41,10 @@ export class EventLogWriter implements NoteTaker {
   begin(node: RunningNode, metrics: NodeMetrics, clients: AdmissionCounts, onSecond: () => void): void {
     const sampler = new StatsSampler(node, metrics, clients)
     this.#atMs = performance.now()
-    this.#timer = setInterval(() => {
+    this.#timer = alignedInterval(() => {
       this.#recordSecond(node, sampler)
       onSecond()
-    }, intervalMs).unref()
+    }, intervalMs)
   }
 
   /** Adds a sample to every complete record. */
@@ -53,7 +53,7 @@ export class EventLogWriter implements NoteTaker {
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#timer?.stop()
   }
 
   #recordSecond(node: RunningNode, sampler: StatsSampler): void {

@@ -87,6 +87,7 @@ export type MonitoredAlert = keyof typeof expressions
 /** Counting many sagas takes time, so the next evaluation waits for this multiple of the last one's duration. */
 const pauseFactor = 200
 const maxPauseMs = 15_000
+const minPauseMs = 2_500
 
 export class HealthMonitor {
   readonly #collect: () => readonly Metric[]
@@ -117,7 +118,8 @@ export class HealthMonitor {
       const above = [...values].filter(([, value]) => value > healthRules[name].threshold)
       this.#since.set(name, new Map(above.map(([subject]) => [subject, before?.get(subject) ?? atMs])))
     }
-    this.#nextMs = atMs + Math.min(maxPauseMs, (performance.now() - atMs) * pauseFactor)
+    const pauseMs = Math.max(minPauseMs, (performance.now() - atMs) * pauseFactor)
+    this.#nextMs = atMs + Math.min(maxPauseMs, pauseMs)
   }
 
   active(): readonly ActiveAlert[] {

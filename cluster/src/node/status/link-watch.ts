@@ -1,5 +1,5 @@
 /** [ND93] Warns about a link that stays down for longer than a restart takes. */
-import type { LinkStatus } from '@synod/runtime/host'
+import { alignedInterval, type LinkStatus } from '@synod/runtime/host'
 import type { Log } from '../logging/log.ts'
 
 const everyMs = 1000
@@ -13,8 +13,7 @@ export interface Outage {
 /** Returns a function that ends the watch. */
 export function watchLinks(links: () => readonly LinkStatus[], log: Log): () => void {
   const outages = new Map<string, Outage>()
-  const timer = setInterval(() => tellNews(links(), outages, log), everyMs)
-  return () => clearInterval(timer)
+  return alignedInterval(() => tellNews(links(), outages, log), everyMs).stop
 }
 
 /** Logs each reason once, until the link has been up or the reason changes. */

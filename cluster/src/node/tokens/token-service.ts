@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TokenTable, type TokenUpdate, tokensActorType } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
-import type { ActorType, NodeId } from '@synod/runtime/protocol'
+import { type ActorType, alignedDelayMs, type NodeId } from '@synod/runtime/protocol'
 import { writeDurably } from '../../process/durable-file.ts'
 import { codeOf } from '../../process/failure.ts'
 import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
@@ -111,11 +111,12 @@ export class TokenService {
     const schedule = (ticks: number): void => {
       clearTimeout(this.#timer)
       this.#wake = ticks > 1 ? () => schedule(1) : undefined
+      const delayMs = alignedDelayMs(ticks * tickMs, Date.now())
       this.#timer = setTimeout(() => {
         warnings.check(this.#verifier.table, Date.now())
         for (let count = 0; count < ticks && running.ready(); count++) void sync.tick()
         schedule(sync.isSettled ? settledTicks : 1)
-      }, ticks * tickMs).unref()
+      }, delayMs).unref()
     }
     schedule(1)
   }
