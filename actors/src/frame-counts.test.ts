@@ -46,6 +46,18 @@ test('[PX67] two idle groups send at most 40 frames per second', () => {
   expect(framesOf(sim, () => sim.run(sim.now + 10_000))).toBeLessThanOrEqual(400)
 })
 
+test.each(nodes)('[PX67] a read through %s each second costs no further heartbeats', node => {
+  const sim = idleCluster()
+  const endMs = sim.now + 10_000
+  const frames = framesOf(sim, () => {
+    for (let atMs = sim.now + 1_000; atMs <= endMs; atMs += 1_000) {
+      read(sim, node)
+      sim.run(atMs)
+    }
+  })
+  expect(frames).toBeLessThanOrEqual(400 + 10 * 4)
+})
+
 test('[PX67] an idle group replaces a silent leader no later than with all heartbeats', () => {
   const leader = map.groups['kv.0']?.preferred as NodeId
   const followers = nodes.filter(node => node !== leader)

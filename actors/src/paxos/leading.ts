@@ -3,6 +3,7 @@
  * when no majority answers, and hands over to the preferred member, or to the one that somebody asked for.
  */
 import {
+  alignedDelayMs,
   ChurnMap,
   type DelayCause,
   linkTimeoutMs,
@@ -26,6 +27,8 @@ const silenceTicks = 8
 /** How many ticks a leader waits for the member that it handed over to. */
 const holdTicks = 5
 const minIdleTicks = 10
+/** Per tick. Background work reads now and then, but a leader that serves many reads may be late with its heartbeats. */
+const maxIdleConfirmations = 10
 
 export function beginLeading(
   state: ProposerState,
@@ -47,7 +50,7 @@ export function beginLeading(
     bytesInFlight: 0,
     spares: [],
     unsent: [],
-    sinceBeat: { accept: 0, confirm: 0, chosen },
+    sinceBeat: { accept: 0, confirm: 0, round: 0, chosen },
     waiting: [],
     timeMs: 0,
     tokens: [],
@@ -110,7 +113,7 @@ export function onLeaderTick(state: ProposerState, phase: Leading, now: Now, out
   beat(state, phase, out)
   if (phase.idleTicks < minIdleTicks) return
   phase.idleSinceMs = now.monotonicMs
-  out.setTimer('tick', 2 * state.place.tuning.heartbeatMs)
+  out.setTimer('tick', alignedDelayMs(2 * state.place.tuning.heartbeatMs, now.wallMs))
 }
 
 /** Timeouts are counted in ticks, so ticks may slow down only while none of them is running (PX67). */
@@ -120,10 +123,11 @@ function isIdle({ place }: ProposerState, phase: Leading): boolean {
     slowsWhenIdle === true &&
     electionMinMs >= 4 * heartbeatMs &&
     phase.commanders.size + phase.handOverTicks + phase.slowTicks === 0 &&
+    phase.sinceBeat.confirm <= maxIdleConfirmations &&
     phase.ticks >= phase.heldUntilTick &&
     place.members.every(({ node }) => {
       const heard = phase.heard.get(node)
-      return heard?.round === phase.confirmRound && heard.vouched === phase.chosen
+      return heard !== undefined && heard.round >= phase.sinceBeat.round && heard.vouched === phase.chosen
     })
   )
 }
@@ -155,8 +159,8 @@ export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
   const { ballot, chosen } = phase
   sendToSpares(phase, out)
   phase.idleSinceMs = undefined
-  phase.sinceBeat = { accept: 0, confirm: 0, chosen }
-  toAcceptors(state, { type: 'heartbeat', ballot, round: ++phase.confirmRound, chosen }, out)
+  phase.sinceBeat = { accept: 0, confirm: 0, round: ++phase.confirmRound, chosen }
+  toAcceptors(state, { type: 'heartbeat', ballot, round: phase.confirmRound, chosen }, out)
   out.setTimer('tick', state.place.tuning.heartbeatMs)
 }
 

@@ -112,8 +112,8 @@ export interface Leading {
   /** [PX32] The members that the last majority did not need, and what they have yet to get. */
   spares: readonly PaxosMember[]
   readonly unsent: Exclude<AcceptorMessage, { type: 'abstain' }>[]
-  /** How many of these messages were sent since the last heartbeat, and what that one said is chosen. */
-  sinceBeat: { accept: number; confirm: number; readonly chosen: number }
+  /** How many of these messages were sent since the last heartbeat, its round, and what it said is chosen. */
+  sinceBeat: { accept: number; confirm: number; readonly round: number; readonly chosen: number }
   /** Commands that wait for a slot. */
   waiting: unknown[]
   /** The group's clock when the last of them was proposed. */

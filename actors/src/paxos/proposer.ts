@@ -104,7 +104,7 @@ function receiveMessage(
     case 'propose':
       onPropose(state, message, out)
       if (state.phase.name !== 'leading') return
-      endIdleness(state, state.phase, now, out)
+      if (message.commands.length > 0) endIdleness(state, state.phase, now, out)
       if (message.announce) announceChosen(state, state.phase, message.announceTo, out)
       return
     case 'flush':

@@ -161,13 +161,23 @@ test('[PX67] heartbeats slow down only while nothing happens and all members res
   const proposer = leading({ slowsWhenIdle: true })
   const interval = (...nodes: string[]) => {
     respond(proposer, ...nodes)
-    return proposer.timer('tick').timers.at(-1)?.delayMs
+    // The last 10% depend on the wall clock.
+    return 100 * Math.ceil((proposer.timer('tick').timers.at(-1)?.delayMs ?? 0) / 100)
   }
   const idle = () => Array.from({ length: 10 }, () => interval('n1', 'n2', 'n3')).slice(-2)
   expect(idle()).toEqual([100, 100])
   for (const node of ['n1', 'n2']) accepted(proposer, node, 1)
   expect(idle()).toEqual([100, 200])
   expect(interval('n1', 'n2')).toBe(100)
+  expect(idle()).toEqual([100, 200])
+  const afterReads = (count: number) => {
+    for (let token = 0; token < count; token++) {
+      expect(propose(proposer, [], [token]).timers).toEqual([])
+      flush(proposer)
+    }
+    return interval('n1', 'n2', 'n3')
+  }
+  expect([afterReads(1), afterReads(6)]).toEqual([200, 100])
   expect(idle()).toEqual([100, 200])
   expect(propose(proposer, ['put']).timers.at(-1)?.delayMs).toBe(100)
 })

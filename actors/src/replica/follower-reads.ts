@@ -3,7 +3,14 @@
  * staleness. After Ongaro, "Consensus: Bridging Theory and Practice" (2014), §6.4; here an index is also reused for as
  * long as the reader accepts its age. Only the log contract is used, so it works with every log and on read replicas.
  */
-import type { Address, NodeId, Now, Outbox, Request } from '@synod/runtime/protocol'
+import {
+  type Address,
+  alignedDelayMs,
+  type NodeId,
+  type Now,
+  type Outbox,
+  type Request,
+} from '@synod/runtime/protocol'
 import type { Endorse, Endorsed, Endorsement } from '../replicated/endorsement.ts'
 import type { FollowerRead, ReadPointRequest, ReadPointResponse } from '../replicated/follower-read.ts'
 import { majority, replicaAddress } from '../replicated/group.ts'
@@ -296,7 +303,8 @@ export function onReadIndex(
   for (const read of reads.waiting) if (satisfies(index, read)) read.index ??= index
   serveFollowerReads(state, machine, out)
   const open = reads.request
-  out.setTimer('readIndex', open ? state.place.tuning.retryMs : followerReadLimits.idleRefreshMs)
+  const idleMs = alignedDelayMs(followerReadLimits.idleRefreshMs, state.clock.now.wallMs)
+  out.setTimer('readIndex', open ? state.place.tuning.retryMs : idleMs)
   if (reads.isRequestDue) return
   if (reads.waiting.some(read => read.index === undefined && !(open && satisfies(open, read))))
     requestIndex(state, out)
