@@ -53,19 +53,50 @@ export interface ReplicaData {
 }
 
 export function replicaData(state: unknown): ReplicaData {
-  const { host, clock, side, rebuild, place } = state as ReplicaState
-  return {
-    store: new StoreReader(host.store),
-    contents: host.store,
-    index: host.index,
-    aheadMs: isKnown(clock) ? clock.aheadMs : undefined,
-    mostAheadMs: mostAheadMs(clock),
-    steadyOffsetMs: clock.steady?.offsetMs,
-    hearsAllClocks: clock.walls.size >= place.others.length,
-    hasState: host.applied > 0,
-    leads: side !== undefined,
-    hasLeader: hasLeader(state as ReplicaState),
-    isRebuilding: rebuild !== undefined,
+  return new ReplicaView(state as ReplicaState)
+}
+
+/** Each call of an application reads a few of these properties several times. */
+class ReplicaView implements ReplicaData {
+  readonly #state: ReplicaState
+
+  constructor(state: ReplicaState) {
+    this.#state = state
+  }
+
+  get store(): ReadonlyStore {
+    return new StoreReader(this.#state.host.store)
+  }
+  get contents(): object {
+    return this.#state.host.store
+  }
+  get index(): number {
+    return this.#state.host.index
+  }
+  get aheadMs(): number | undefined {
+    const { clock } = this.#state
+    return isKnown(clock) ? clock.aheadMs : undefined
+  }
+  get mostAheadMs(): number {
+    return mostAheadMs(this.#state.clock)
+  }
+  get steadyOffsetMs(): number | undefined {
+    return this.#state.clock.steady?.offsetMs
+  }
+  get hearsAllClocks(): boolean {
+    return this.#state.clock.walls.size >= this.#state.place.others.length
+  }
+  get hasState(): boolean {
+    return this.#state.host.applied > 0
+  }
+  get leads(): boolean {
+    return this.#state.side !== undefined
+  }
+  get hasLeader(): boolean {
+    return hasLeader(this.#state)
+  }
+  get isRebuilding(): boolean {
+    return this.#state.rebuild !== undefined
   }
 }
 

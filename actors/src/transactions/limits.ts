@@ -54,7 +54,10 @@ function sizeOfList(list: readonly Json[], enough: number): number {
 
 function sizeOfFields(fields: Readonly<Record<string, Json>>, enough: number): number {
   let size = 2
-  for (const key of Object.keys(fields)) {
+  // Unlike `Object.keys`, this loop allocates nothing.
+  for (const key in fields) {
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this form of the test from a `for in` loop.
+    if (!Object.prototype.hasOwnProperty.call(fields, key)) continue
     size += key.length + 4 + sizeOf(fields[key] as Json, enough - size)
     if (size > enough) break
   }
