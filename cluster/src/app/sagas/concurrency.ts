@@ -1,5 +1,6 @@
 /** [SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
 
+import { getOrCreate } from '@synod/runtime/protocol'
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
 import { Semaphore, type Waiter } from '../budget/semaphore.ts'
@@ -235,11 +236,15 @@ export function poolOf(saga: Saga, task: Task): Pool {
   return { name: laneName(type, own.type, spec) ?? `${type} rollback ${spec.name}`, size }
 }
 
+const lanesBySaga = new WeakMap<Saga, readonly Pool[]>()
+
 /** [SG41] A pool has the name of its lane. */
-export function lanesOf(saga: Saga): Pool[] {
-  return saga.specs.flatMap(spec =>
-    (spec.undo === undefined ? (['execute'] as const) : (['execute', 'compensate'] as const))
-      .filter(type => laneName(saga.type, type, spec) !== undefined)
-      .map(type => poolOf(saga, { type, steps: [spec.name] })),
+export function lanesOf(saga: Saga): readonly Pool[] {
+  return getOrCreate(lanesBySaga, saga, () =>
+    saga.specs.flatMap(spec =>
+      (spec.undo === undefined ? (['execute'] as const) : (['execute', 'compensate'] as const))
+        .filter(type => laneName(saga.type, type, spec) !== undefined)
+        .map(type => poolOf(saga, { type, steps: [spec.name] })),
+    ),
   )
 }

@@ -28,6 +28,27 @@ export interface CallPorts {
 /** Ends an attempt before the user's code has started. */
 export class Postponed extends Error {}
 
+const source = Symbol('source')
+
+interface Sourced {
+  readonly [source]: { readonly invocation: Invocation; readonly attempt: RunningAttempt }
+}
+
+/**
+ * Most functions read neither the signal nor the key, and both are expensive. Own getters survive `{ ...context }`. All contexts
+ * share them, because V8 puts the getters of an object literal into the old generation, with all that they refer to.
+ */
+function lazyField(get: (this: Sourced) => unknown): PropertyDescriptor {
+  return { get, enumerable: true, configurable: true }
+}
+
+const signalField = lazyField(function () {
+  return this[source].invocation.signal
+})
+const keyField = lazyField(function () {
+  return this[source].attempt.uniqueKey
+})
+
 export class RunningCall {
   /** It is set once the function has returned or awaited something. */
   invocation!: Invocation
@@ -81,18 +102,12 @@ export class RunningCall {
     this.#span?.end()
   }
 
-  /** Most functions read neither the signal nor the key, and both are expensive. Own getters survive `{ ...context }`. */
   #contextFor(invocation: Invocation): StepContext {
     const attempt = this.#attempt
-    const context = {
-      get signal() {
-        return invocation.signal
-      },
-      attempt: this.#number,
-      get idempotencyKey() {
-        return attempt.uniqueKey
-      },
-    }
+    const context = { attempt: this.#number } as StepContext
+    Object.defineProperty(context, source, { value: { invocation, attempt } })
+    Object.defineProperty(context, 'signal', signalField)
+    Object.defineProperty(context, 'idempotencyKey', keyField)
     if (!attempt.step.isJob) return context
     const { environment, overdueLeases, pacer, transactions } = this.#ports
     return Object.assign(context, {

@@ -69,8 +69,10 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
     // The leader would otherwise learn of the slot only when this poll times out.
     const stop = lanes.some(({ free }) => free === 0)
       ? ports.onFreeSlot(() => {
-          if (isOpen && ports.lanes().some(({ free }, at) => free > 0 && lanes[at]?.free === 0))
-            next.resolve()
+          if (!isOpen || !ports.lanes().some(({ free }, at) => free > 0 && lanes[at]?.free === 0)) return
+          // A commit can free hundreds of slots at once.
+          isOpen = false
+          next.resolve()
         })
       : undefined
     const poll = async (): Promise<void> => {
