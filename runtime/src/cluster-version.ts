@@ -29,6 +29,8 @@ export const featureVersions = {
   cursorIdentity: 8,
   /** Jobs share chunks, and an admission claims jobs for their workers (JB70, QU15). */
   chunks: 8,
+  /** A small journal is stored as a head and a text (SG61). */
+  journalHeads: 8,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

@@ -42,7 +42,7 @@ import type { StoredConstraint } from '../../cluster/src/app/model/indexes/const
 import type { Chunk, Payload } from '../../cluster/src/app/model/jobs/chunks.ts'
 import type { DedupeState, ScheduleState } from '../../cluster/src/app/model/jobs/rows.ts'
 import type { QueueState } from '../../cluster/src/app/model/queues/queue-actor.ts'
-import type { StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
+import type { EncodedJournal, StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
 import type { StoredCursors } from '../../cluster/src/app/model/values/pages.ts'
 import type { HistoryEntry, StreamEntry } from '../../cluster/src/app/model/workflows/state.ts'
 import type { readEntries } from '../../cluster/src/app/queries/entries.ts'
@@ -151,6 +151,7 @@ export interface DeclaredTypes {
   'library workflow history entry': HistoryEntry
   'library workflow stream entry': StreamEntry
   'library queue': QueueState
+  'library encoded journal': EncodedJournal
   'library chunk': Chunk
   'library chunk payload': Payload
   'library deduplication ID': DedupeState

@@ -135,7 +135,9 @@ function constants(): Record<string, unknown> {
     'sample queue state row': slotsRow('mail'),
     'sample rows of a chunked job': rowsOfRun('mails', jobKey(chunkKeyFor('mail', 'id'), 7)),
     'sample queue key': ticketFor('', { name: 'mail', limits: {} }, 'acme').key,
-    'library saga state fields': ['$saga', '$signals'].filter(field => isJournalState({ [field]: {} })),
+    'library saga state fields': ['$saga', '$sagaText', '$signals'].filter(field =>
+      isJournalState({ $sagaHead: {}, [field]: {} }),
+    ),
     'library saga timers': { wake, deadline, expire, wait },
     'machine shard tables': tables,
     'mesh close codes': closeCodes,

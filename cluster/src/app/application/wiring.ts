@@ -340,6 +340,7 @@ export class Wiring {
         return ports.memberLimits?.() ?? limits
       },
       expireResult: row => this.#expireResult(row),
+      clusterVersion,
       log,
     })
     this.once = onceActor(this.retention)

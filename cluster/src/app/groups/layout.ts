@@ -7,7 +7,12 @@ import { readLayout, settingsOf } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { isRow } from '../model/actors/row.ts'
-import type { Journal } from '../model/sagas/journal.ts'
+import {
+  type EncodedJournal,
+  encodeJournal,
+  journalIn,
+  type StoredJournal,
+} from '../model/sagas/journal-format.ts'
 
 /** Throws a `TypeError` if it is no choice. */
 export function checkReplicas(replicas: unknown): void {
@@ -54,15 +59,17 @@ export function refuseOtherLayout(data: string, map: ShardMap): void {
 export function carried(value: Json, laterMs: number, steadyLaterMs = 0): Json {
   if (!isRow(value)) return value
   const { state, timers, steady } = value
-  const journal = (state as { readonly $saga?: Journal } | null)?.$saga
+  const journal = journalIn(state as object)
   const offsetMs = journal?.workflow?.steadyOffsetMs
   if (timers === undefined && offsetMs === undefined) return value
   const shifted = (times: NonNullable<typeof timers>, byMs: number): Json =>
     Object.fromEntries(Object.entries(times).map(([name, dueMs]) => [name, dueMs + byMs]))
   const workflow = offsetMs !== undefined && { ...journal?.workflow, steadyOffsetMs: offsetMs - laterMs }
+  const { $sagaHead } = state as Partial<EncodedJournal>
+  const fields = workflow && encodeJournal({ ...journal, workflow } as StoredJournal, $sagaHead)
   return {
     ...(value as object),
-    ...(workflow && { state: { ...(state as object), $saga: { ...journal, workflow } as unknown as Json } }),
+    ...(fields && { state: { ...(state as object), ...fields } as Json }),
     ...(timers && { timers: shifted(timers, laterMs) }),
     ...(steady && { steady: shifted(steady, steadyLaterMs) }),
   }

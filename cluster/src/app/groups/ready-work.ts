@@ -69,7 +69,7 @@ export class ReadyWork {
 
   #onChange(row: string, stored: Row | undefined): void {
     if (this.#lent.size > 0) this.#lent.delete(row)
-    const journal = currentJournalIn(stored)
+    const journal = currentJournalIn(stored, head => head.ready)
     if (journal?.isDue !== true) return
     const type = actorIn(row)?.type ?? ''
     const ready = readinessOf(type, journal)

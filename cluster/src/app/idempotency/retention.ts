@@ -1,5 +1,6 @@
 /** [IK3, IK4, IK6] Keeps the records of an application within their limits, without forgetting a key. */
 
+import { supports } from '@synod/runtime/protocol'
 import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { rowKey } from '../model/actors/keys.ts'
@@ -17,6 +18,7 @@ export interface RetentionPorts {
   readonly limits: IdempotencyLimits
   readonly log: Log
   expireResult(row: string): Promise<unknown>
+  clusterVersion(): number
 }
 
 const maxConcurrentExpiries = 64
@@ -38,6 +40,10 @@ export class Retention implements RecordSettings {
 
   get hasDefaultRetention(): boolean {
     return this.#ports.limits.hasDefaultRetention === true
+  }
+
+  get storesHeads(): boolean {
+    return supports(this.#ports.clusterVersion(), 'journalHeads')
   }
 
   /** Each group's share of the limits. */

@@ -76,11 +76,12 @@ export class QueueExchange {
     this.#ports = ports
     ports.group.feed.follow({
       changed: ({ changes }) => {
+        const { leads } = ports.group.replica
         for (const { row, kept } of changes) {
           const name = row.startsWith(queueType) ? queueIn(row) : chunkIn(kept)?.start.step.queue.name
-          const journal = currentJournalIn(kept)
           if (name !== undefined) this.request(name)
-          if (journal === undefined || !ports.group.replica.leads) continue
+          const journal = leads ? currentJournalIn(kept, head => head.mayUseQueue) : undefined
+          if (journal === undefined) continue
           for (const { queue, queuedAt } of allSteps(journal))
             if (queue !== undefined && queuedAt !== undefined) this.request(queue.name)
           if (journal.workflow !== undefined && this.#queues.size > 0) void this.#compareHeld()

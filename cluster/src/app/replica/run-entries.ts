@@ -1,5 +1,5 @@
 /**
- * What a row adds to the index of runs, which also has the records of `once`. It is the only index that examines a journal.
+ * What a row adds to the index of runs, which also has the records of `once`. Of a journal, it reads only the head (SG61).
  *
  *   entries                                                        counters
  * Lists (SG30, SG44), read by run-index.ts and journal-index.ts:
@@ -31,25 +31,10 @@ import { rowIndex } from '../model/indexes/row-index.ts'
 import { isSettled } from '../model/jobs/chunk-transitions.ts'
 import { type Chunk, chunkIn, chunkKeyIn, chunkRow, queuedAtOf, queueKeyOf } from '../model/jobs/chunks.ts'
 import { maxPriority } from '../model/queues/definition.ts'
-import { awaitsGrant, grantLimits } from '../model/queues/grants.ts'
-import { awaitsReporter, hasParkedStep, isFinished, sagaState } from '../model/sagas/journal.ts'
-import {
-  decodeJournal,
-  isJournalState,
-  type StoredJournal,
-  timerNames,
-} from '../model/sagas/journal-format.ts'
-import {
-  isReadyForRetry,
-  laneAfterAdmission,
-  laneName,
-  lastAttemptEndMs,
-  readinessOf,
-  ticketsOf,
-} from '../model/sagas/lanes.ts'
-import { payloadBytes } from '../model/sagas/results.ts'
-import { expiresWhole, isUnhandledFailure, periodOfRun } from '../model/sagas/retention.ts'
-import { stalledSinceMs } from '../model/sagas/status.ts'
+import { grantLimits } from '../model/queues/grants.ts'
+import { decodeJournal, isEncodedJournal, isJournalState, timerNames } from '../model/sagas/journal-format.ts'
+import { headOf, type JournalHead } from '../model/sagas/journal-head.ts'
+import { laneName } from '../model/sagas/lanes.ts'
 import { chunkEntry, listsOf } from './chunk-lists.ts'
 import { sortable } from './timer-index.ts'
 
@@ -73,7 +58,7 @@ const maxSmallResultBytes = 1_024
 
 export const runIndex: IndexDefinition = rowIndex({
   name: 'runs',
-  version: 5,
+  version: 6,
   isForBackgroundWork: true,
   entries: entriesOf,
 })
@@ -91,14 +76,20 @@ export function entriesOf(row: string, stored: Row | undefined): Entries | undef
   if (type === undefined || (type === onceType ? stored.timers === undefined : !isJournalState(state)))
     return undefined
   // A row with early signals has no journal.
-  const journal = type === onceType ? undefined : decodeJournal(state)
-  const entries: Entries = { positions: [], tally: journal?.hasGeneratedKey ? [] : [['keys', 1]] }
+  const head = type === onceType ? undefined : headIn(type, state)
+  const entries: Entries = { positions: [], tally: head?.hasGeneratedKey ? [] : [['keys', 1]] }
   if (type === onceType) addResult(entries, row, stored, sizeOf(decodeOnce(state)?.result ?? null))
-  if (journal === undefined) return entries
-  addLists(entries, type, row, stored, journal)
-  addWork(entries, type, row, stored, journal)
-  if (isFinished(journal)) addPayload(entries, row, stored, journal)
+  if (head === undefined) return entries
+  addLists(entries, type, row, stored, head)
+  addWork(entries, row, stored, head)
+  addPayload(entries, row, stored, head)
   return entries
+}
+
+function headIn(type: string, state: object): JournalHead | undefined {
+  if (isEncodedJournal(state)) return state.$sagaHead
+  const journal = decodeJournal(state)
+  return journal && headOf(type, journal)
 }
 
 /** Adds an entry to a list, and counts it there. */
@@ -107,52 +98,39 @@ function addTo({ positions, tally }: Entries, list: string, position: string): v
   tally.push([list, 1])
 }
 
-function addLists(entries: Entries, type: string, row: string, stored: Row, journal: StoredJournal): void {
-  const state = sagaState(journal)
-  const isPartlyParked = state !== 'parked' && hasParkedStep(journal)
-  const sinceMs = isPartlyParked ? 0 : 1 + stalledSinceMs(journal, stored.timers?.[timerNames.wake])
-  const [list, position] = [
-    `l/${type}/${state}`,
-    sortable(journal.endedAtMs ?? journal.startedAtMs ?? 0) + row,
-  ]
-  if (Number.isFinite(sinceMs)) {
+function addLists(entries: Entries, type: string, row: string, stored: Row, head: JournalHead): void {
+  const { state, stalledSince } = head
+  const since = stalledSince === 'wake' ? stored.timers?.[timerNames.wake] : stalledSince
+  const [list, position] = [`l/${type}/${state}`, sortable(head.atMs) + row]
+  if (since === undefined) addTo(entries, list, position)
+  else {
     entries.positions.push(`${list}/${position}`)
-    addTo(entries, `o/${type}/${state}`, sortable(sinceMs) + row)
-  } else addTo(entries, list, position)
-  if (journal.hasOnFailure && awaitsReporter(journal)) addTo(entries, `d/${type}`, row)
-  if (isUnhandledFailure(journal)) addTo(entries, `f/${type}`, sortable(journal.endedAtMs ?? 0) + row)
+    addTo(entries, `o/${type}/${state}`, sortable(since === 'parked' ? 0 : 1 + since) + row)
+  }
+  if (head.awaitsReporter) addTo(entries, `d/${type}`, row)
+  if (head.isUnhandledFailure) addTo(entries, `f/${type}`, position)
 }
 
-function addWork(entries: Entries, type: string, row: string, stored: Row, journal: StoredJournal): void {
+function addWork(entries: Entries, row: string, stored: Row, { ready, tickets = [] }: JournalHead): void {
   const { positions, tally } = entries
-  const ready = readinessOf(type, journal)
-  const tickets = ticketsOf(journal)
   if (ready !== undefined) {
-    const lane = `${ready.lane}@${ready.version}`
-    const admitted = tickets.find(({ status }) => status === 'admitted')
-    const priority = priorityText(admitted?.ticket.priority ?? journal.priority)
-    // An admitted step has had its turn in its queue.
-    const isRetry = admitted === undefined && journal.attempt > 0 && isReadyForRetry(journal)
-    addTo(
-      entries,
-      `r/${lane}`,
-      `${isRetry ? retryMark : ''}${priority}${sortable(journal.readyAt ?? 0)}${row}`,
-    )
+    const { lane, isRetry, order } = ready
+    const priority = priorityText(ready.priority)
+    addTo(entries, `r/${lane}`, `${isRetry ? retryMark : ''}${priority}${sortable(order)}${row}`)
     if (isRetry) tally.push([`y/${lane}/${priority}`, 1])
   }
   let size: string | undefined
-  for (const { step, ticket, status } of tickets) {
-    const [queue, endMs] = [ticket.name, lastAttemptEndMs(journal, step)]
+  for (const { queue, key, status, lastAttemptEndMs: endMs, waiting } of tickets) {
     tally.push([`q/${queue}/${status}`, 1])
-    if (status !== 'waiting') {
-      tally.push([`k/${queue}/${ticket.key}`, 1])
+    if (waiting === undefined) {
+      tally.push([`k/${queue}/${key}`, 1])
       if (status !== 'paused' && endMs !== undefined) tally.push([`h/${queue}`, 1])
       continue
     }
-    size ??= sizeMark(sizeOf(stored.state), awaitsGrant(journal))
-    const order = sortable(step.queuedAt ?? 0)
-    const line = `${queue}/${laneAfterAdmission(type, journal, step)}/${priorityText(ticket.priority)}`
-    const [flow, entry] = [`${line}${ticket.key}`, `${order}${size}${row}`]
+    size ??= sizeMark(sizeOf(stored.state), waiting.isGrantable)
+    const order = sortable(waiting.order)
+    const line = `${queue}/${waiting.lane}/${priorityText(waiting.priority)}`
+    const [flow, entry] = [`${line}${key}`, `${order}${size}${row}`]
     positions.push(`a/${queue}/${order}${row}`)
     if (endMs === undefined) positions.push(`q/${flow}/${entry}`)
     else positions.push(`s/${flow}/${entry}`, `t/${flow}/${sortable(endMs)}${entry}`)
@@ -161,15 +139,13 @@ function addWork(entries: Entries, type: string, row: string, stored: Row, journ
 }
 
 /** For a finished run. Failed runs are ordered by their end. */
-function addPayload(entries: Entries, row: string, stored: Row, journal: StoredJournal): void {
-  const { failure, workflow, endedAtMs = 0 } = journal
-  const historyBytes = (workflow?.bytes ?? 0) + (workflow?.stream?.bytes ?? 0)
-  if (expiresWhole(journal)) addResult(entries, row, stored, sizeOf(stored.state) + historyBytes, 0)
-  else if (failure === null) addResult(entries, row, stored, payloadBytes(journal) + historyBytes)
-  else if (periodOfRun(journal) === 'failedRun') {
-    const bytes = sizeOf(stored.state) + (workflow?.movedArgs?.heapBytes ?? 0) + historyBytes
-    entries.positions.push(`failures/${sortable(endedAtMs)}${row}`)
-    entries.tally.push([byteCounters.failures, bytes])
+function addPayload(entries: Entries, row: string, stored: Row, head: JournalHead): void {
+  const { retains, retainedBytes = 0 } = head
+  if (retains === 'result') addResult(entries, row, stored, retainedBytes)
+  else if (retains === 'run') addResult(entries, row, stored, sizeOf(stored.state) + retainedBytes, 0)
+  else if (retains === 'failure') {
+    entries.positions.push(`failures/${sortable(head.atMs)}${row}`)
+    entries.tally.push([byteCounters.failures, sizeOf(stored.state) + retainedBytes])
   }
 }
 

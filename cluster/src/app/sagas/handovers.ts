@@ -48,7 +48,7 @@ export function followActiveRuns({ feed }: Group, { leads, check }: HandoverPort
 
 function mayAllowHandover({ kept }: Change): boolean {
   if (kept === undefined) return true
-  const journal = currentJournalIn(kept)
+  const journal = currentJournalIn(kept, head => head.hasSuccessor)
   if (journal?.followedBy === undefined) return false
   return hasEnded(journal) || failingStepOf(journal, 0)?.isIdle === true
 }

@@ -5,6 +5,9 @@ import { append, withService } from './sagas.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 
+/** A smaller journal is stored as a text, which shares nothing (SG61). */
+const note = 'x'.repeat(5_000)
+
 function freeze<Value>(value: Value): Value {
   if (typeof value === 'object' && value !== null) Object.values(Object.freeze(value)).forEach(freeze)
   return value
@@ -34,12 +37,12 @@ test('[SG60] a saga fails, is compensated and restarts without a change to a sha
       debit: { ...append('debited'), undo: append('refunded') },
       charge: { call: call as never },
     })
-    expect(await service.run('a', { args: { items: ['a'] } })).toMatchObject({ name: 'Undone' })
+    expect(await service.run('a', { args: { items: ['a'], note } })).toMatchObject({ name: 'Undone' })
     await service.sleep(1_000)
     await service.app().sagas.restart({ type: 'orders' }, 'a')
     await service.reaches('completed')
     expect(await service.ledger()).toEqual(['debited', 'refunded', 'debited'])
-    expect((await service.status())?.args).toEqual({ items: ['a'] })
+    expect((await service.status())?.args).toEqual({ items: ['a'], note })
     expect(sharedCount()).toBeGreaterThan(0)
   }))
 
@@ -53,7 +56,7 @@ test('[SG60] a workflow sleeps, fails and unwinds without a change to a shared v
         await ctx.step('charge', decline)
       }),
     )
-    await cluster.start('a', { items: ['a'] })
+    await cluster.start('a', { items: ['a'], note })
     expect(await cluster.settles('compensated')).toMatchObject({ ...flows, args: { items: ['a'] } })
     expect(await cluster.ledger()).toEqual(['a,b', '-a,b'])
     expect(sharedCount()).toBeGreaterThan(0)

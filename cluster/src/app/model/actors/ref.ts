@@ -9,7 +9,7 @@ export function refTo<On extends Methods>(
   actor: Actor<On>,
   call: (method: Method, argumentBytes?: number) => Promise<unknown>,
 ): Ref<On> {
-  const copy = actor.isInternal ? copyTree : copyOf
+  const copy = actor.sharesValues ? (args: unknown): unknown => args : actor.isInternal ? copyTree : copyOf
   const ref: Record<string, unknown> = {}
   for (const name of Object.keys(actor.definition.on)) {
     ref[name] = async (args?: unknown, surplus?: unknown) => {

@@ -72,6 +72,8 @@ export interface RecordSettings {
   /** The shortest period that a record without a retention of its own can have. */
   readonly retentionMs: number
   readonly hasDefaultRetention: boolean
+  /** [SG61] Whether all replicas can read the head of a journal. */
+  readonly storesHeads?: boolean
   /** [IK4] Throws `CapacityExceeded`. */
   requireCapacity(type: string, key: string): void
   /** By the clock of the record's group. */

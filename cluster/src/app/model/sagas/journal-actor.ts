@@ -31,10 +31,13 @@ import {
 import {
   bufferedSignals,
   decodeJournal,
+  encodeJournal,
+  isEncodedJournal,
   type StoredJournal,
   type StoredTrace,
   timerNames,
 } from './journal-format.ts'
+import { headOf } from './journal-head.ts'
 import { readinessOf } from './lanes.ts'
 import { keepPlaceIfOverdue, limitWait } from './max-wait.ts'
 import { requireSignalSpace } from './results.ts'
@@ -129,7 +132,8 @@ export function journalActor(
       delete journal.trace
     }
     if (journal.workflow?.movedArgs === undefined) (state as Collections).input?.clear()
-    store(state, { $saga: journal, ...markOf(state) })
+    const head = settings.storesHeads ? headOf(type, journal) : undefined
+    store(state, { ...encodeJournal(journal, head), ...markOf(state) })
   }
   const effectsOn = (
     state: object,
@@ -334,7 +338,7 @@ export function journalActor(
 /** [SG60] The journal for a method to change. It reaches the state only through `save`. */
 function copyIn(state: object): StoredJournal | undefined {
   const journal = decodeJournal(state)
-  return journal && copyJournal(journal)
+  return journal && (isEncodedJournal(state) ? journal : copyJournal(journal))
 }
 
 /** `signals`: those that arrived before the start. */

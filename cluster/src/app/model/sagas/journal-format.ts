@@ -1,9 +1,13 @@
-/** A journal is stored as `{ $saga: journal }`. */
+/** [SG61] A journal is stored as a head and a text, or else as the tree `{ $saga: journal }`. */
 import { decodeFlatJournal, isFlatJournal } from '../../upgrade/flat-journal.ts'
 import { upgradeJournal } from '../../upgrade/journals.ts'
 import { upgradeWorkflow } from '../../upgrade/workflow-state.ts'
+import { isFields } from '../actors/row.ts'
+import { decodeRecord, encodeRecord } from '../values/tags.ts'
+import { maxDepth, tryCapture, Unstorable } from '../values/value.ts'
 import type { HistoryEntry } from '../workflows/state.ts'
 import type { Journal, Signal } from './journal.ts'
+import type { JournalHead } from './journal-head.ts'
 
 export interface StoredJournal extends Journal {
   /** Distinguishes sagas that use the same key after its retention. Empty if the journal was stored without one (SG17). */
@@ -38,8 +42,41 @@ export interface StoredTrace {
 /** The stored names of a journal's timers. */
 export const timerNames = { wake: 'silence', deadline: 'late', expire: 'forget', wait: 'wait' } as const
 
+/** A replica copies, measures and stores a text much faster than a tree. */
+export interface EncodedJournal {
+  readonly $sagaHead: JournalHead
+  readonly $sagaText: string
+}
+
+/** Each write of a larger journal would parse its arguments and results, and its escapes could exceed the limit of a row. */
+const maxEncodedBytes = 4 << 10
+
+/** The fields of a state with this journal. A journal that cannot be stored stays a tree, for which the draft reports the cause. */
+export function encodeJournal(journal: StoredJournal, head: JournalHead | undefined): object {
+  const captured = head && tryCapture(journal, maxDepth - 1)
+  if (captured === undefined || captured instanceof Unstorable || captured.bytes > maxEncodedBytes)
+    return { $saga: journal }
+  const { value, hasTags } = captured
+  return { $sagaHead: head, $sagaText: JSON.stringify(hasTags ? encodeRecord(value) : value) }
+}
+
+export function isEncodedJournal(state: object): state is EncodedJournal {
+  return '$sagaText' in state && isFields((state as Partial<EncodedJournal>).$sagaHead)
+}
+
+/** Without an upgrade, so undefined for a flat journal (SG17). */
+export function journalIn(state: object): StoredJournal | undefined {
+  if (!isEncodedJournal(state)) return (state as { $saga?: StoredJournal }).$saga
+  try {
+    return decodeRecord(JSON.parse(state.$sagaText))
+  } catch {
+    // Only a raw write can store a malformed text (AP37), and a replica must be able to read any row.
+    return undefined
+  }
+}
+
 export function isJournalState(state: object): boolean {
-  return '$saga' in state || '$signals' in state || isFlatJournal(state)
+  return isEncodedJournal(state) || '$saga' in state || '$signals' in state || isFlatJournal(state)
 }
 
 /** [SG24] Until its saga starts, the state of a row with signals is `{ $signals }`. */
@@ -49,6 +86,6 @@ export function bufferedSignals(state: object): readonly Signal[] | undefined {
 
 /** Undefined if no saga has started. The result shares parts with `state`. */
 export function decodeJournal(state: object): StoredJournal | undefined {
-  const journal = isFlatJournal(state) ? decodeFlatJournal(state) : (state as { $saga?: StoredJournal }).$saga
+  const journal = isFlatJournal(state) ? decodeFlatJournal(state) : journalIn(state)
   return journal && upgradeWorkflow(upgradeJournal(journal))
 }

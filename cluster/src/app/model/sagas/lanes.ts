@@ -17,7 +17,8 @@ import {
   type Ticket,
   usesQueue,
 } from './journal.ts'
-import { type StoredJournal, timerNames } from './journal-format.ts'
+import { isEncodedJournal, journalIn, type StoredJournal, timerNames } from './journal-format.ts'
+import type { JournalHead } from './journal-head.ts'
 
 /** Starts with the saga type and a space. Undefined if the task needs the code of several steps, or of none. */
 export function laneName(
@@ -76,13 +77,18 @@ export function isReadyForRetry(journal: Journal): boolean {
   )
 }
 
-/** Without decoding, so undefined for a flat journal (SG17). The row may hold any JSON value (AP37). */
-export function currentJournalIn(row: Row | undefined): StoredJournal | undefined {
-  const state = row?.state as
-    | { readonly $saga?: StoredJournal; readonly isAsked?: boolean }
-    | null
-    | undefined
-  const journal = state?.isAsked === undefined ? state?.$saga : undefined
+/**
+ * Without an upgrade, so undefined for a flat journal (SG17). The row may hold any JSON value (AP37). A text is parsed only if
+ * `isWanted` accepts its head.
+ */
+export function currentJournalIn(
+  row: Row | undefined,
+  isWanted?: (head: JournalHead) => unknown,
+): StoredJournal | undefined {
+  const state = row?.state
+  if (!isFields(state) || state.isAsked !== undefined) return undefined
+  if (isWanted !== undefined && isEncodedJournal(state) && !isWanted(state.$sagaHead)) return undefined
+  const journal = journalIn(state)
   if (!isFields(journal) || !areSteps(journal.steps) || journal.steps.length === 0 || journal.parent === null)
     return undefined
   return journal.workflow === undefined || areSteps(journal.workflow?.open) ? journal : undefined

@@ -177,12 +177,13 @@ function dateText(unixMs: number): string {
 
 /** The time without progress. Waits and an initial delay do not count. Both times are by the clock of the group. */
 export function stalledMs(journal: StoredJournal, wakeAtMs: number | undefined, nowMs: number): number {
-  return Math.max(0, nowMs - stalledSinceMs(journal, wakeAtMs))
+  const since = stalledSince(journal)
+  return Math.max(0, nowMs - ((since === 'wake' ? wakeAtMs : since) ?? nowMs))
 }
 
-/** Infinity if the saga is not expected to make progress. */
-export function stalledSinceMs(journal: StoredJournal, wakeAtMs: number | undefined): number {
-  if (isTerminal(journal) || sagaState(journal) === 'waiting') return Number.POSITIVE_INFINITY
+/** `wake`: since its timer was due. Undefined if the saga is not expected to make progress. */
+export function stalledSince(journal: StoredJournal): number | 'wake' | undefined {
+  if (isTerminal(journal) || sagaState(journal) === 'waiting') return undefined
   const isDelayed = journal.attempt === 0 && !journal.isDue
-  return (isDelayed ? wakeAtMs : (journal.progressMs ?? wakeAtMs)) ?? Number.POSITIVE_INFINITY
+  return isDelayed ? 'wake' : (journal.progressMs ?? 'wake')
 }
