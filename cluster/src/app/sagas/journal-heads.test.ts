@@ -37,12 +37,15 @@ test('[SG61] each stored head gives the entries that its text would give', () =>
     })
     const rows: Row[] = []
     feedOf(service).follow({
-      changed: ({ changes }) => rows.push(...changes.filter(one => one.row === row).map(one => one.kept as Row)),
+      changed: ({ changes }) =>
+        rows.push(...changes.filter(one => one.row === row).map(one => one.kept as Row)),
       ended: () => undefined,
     })
     void service.run('a', { delayMs: 500 })
     await service.reaches('parked')
-    expect(new Set(rows.map(({ state }) => (state as unknown as EncodedJournal).$sagaHead.state)).size).toBeGreaterThan(2)
+    expect(
+      new Set(rows.map(({ state }) => (state as unknown as EncodedJournal).$sagaHead.state)).size,
+    ).toBeGreaterThan(2)
     for (const stored of rows) {
       const tree = { ...stored, state: { $saga: decodeJournal(decodeRow(stored).state as object) } as never }
       expect(entriesOf(row, stored)?.positions).toEqual(entriesOf(row, tree)?.positions)
