@@ -8,6 +8,7 @@ import type { StateMachine } from '../replicated/state-machine.ts'
 import {
   attachFile,
   dirtyBytes,
+  dirtyRows,
   freeze,
   frozenBytes,
   nextBatch,
@@ -45,7 +46,7 @@ export function checkpointWhenDue(state: ReplicaState, machine: StateMachine, ou
   const { flushKeys, flushSlots, flushLogBytes } = state.place.tuning
   const { host, unflushed, files } = state
   if (
-    host.store.dirty >= flushKeys ||
+    dirtyRows(host.store) >= flushKeys ||
     unflushed.slots >= flushSlots ||
     unflushed.bytes >= flushLogBytes ||
     dirtyBytes(host.store) >= files.budget.dirtyBytes / 2 ||
@@ -67,7 +68,7 @@ export function checkpointOnTick(state: ReplicaState, machine: StateMachine, out
   // A snapshot may have replaced the checkpoint. A write that waits for space has its own reservation.
   if (state.checkpoint === undefined || host.store.file?.isWaitingForSpace)
     activitiesOf(state.files).release(activity)
-  const isBusy = unflushed.bytes > unflushed.bytesAtTick && host.store.dirty > place.tuning.flushSlice
+  const isBusy = unflushed.bytes > unflushed.bytesAtTick && dirtyRows(host.store) > place.tuning.flushSlice
   unflushed.bytesAtTick = unflushed.bytes
   if (!isBusy) beginCheckpoint(state, machine, out)
 }
@@ -83,7 +84,7 @@ export function exceedsDirtyBudget(state: ReplicaState, share = 1): boolean {
 
 export function beginCheckpoint(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { host, unflushed } = state
-  const hasChanges = host.applied > 0 && (unflushed.slots > 0 || host.store.dirty > 0)
+  const hasChanges = host.applied > 0 && (unflushed.slots > 0 || dirtyRows(host.store) > 0)
   if (state.checkpoint !== undefined || !hasChanges || hasUnwritableRow(state)) return
   if (state.file === undefined) {
     const { file, writer } = createFile(state, out)

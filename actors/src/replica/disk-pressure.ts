@@ -1,6 +1,6 @@
 /** Keeps a replica's checkpoints within the free disk space, and pauses a follower whose disk is full (RP60 to RP63). */
 import { activitiesOf, type Outbox, Restart } from '@synod/runtime/protocol'
-import { dirtyBytes } from '../replicated/store/file.ts'
+import { dirtyBytes, dirtyRows } from '../replicated/store/file.ts'
 import { type ReplicaState, sourcesOf } from './state.ts'
 
 export interface DiskPressure {
@@ -66,7 +66,7 @@ export function measureDisk(state: ReplicaState, out: Outbox): void {
 
 /** [RP60] What a checkpoint of the dirty rows writes to the write-ahead log and adds to the file. */
 export function checkpointDiskBytes({ host: { store } }: ReplicaState): number {
-  return 2 * dirtyBytes(store) + Math.min(store.dirty * pageBytesPerRow, store.file?.usedBytes ?? 0)
+  return 2 * dirtyBytes(store) + Math.min(dirtyRows(store) * pageBytesPerRow, store.file?.usedBytes ?? 0)
 }
 
 export function exceedsCheckpointLimit(state: ReplicaState): boolean {

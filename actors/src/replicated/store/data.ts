@@ -15,6 +15,7 @@ import {
 } from '@synod/runtime/protocol'
 import { admitsRow } from './admission.ts'
 import { addToCache, addVisitor, emptyCache, type RowCache, removeFromCache, visitorLimits } from './cache.ts'
+import { type DirtyEntries, noDirtyEntries } from './dirty-entries.ts'
 import { localPrefix, readRow, rowPrefix } from './format.ts'
 import type { Indexes } from './indexes.ts'
 import { covers, numberedName, partsOfName, replaceAt, type SequenceRing, valueAt } from './sequence-ring.ts'
@@ -120,7 +121,10 @@ export interface Frozen {
   /** The number of rows, by kind. */
   readonly counts: ReadonlyMap<string, number>
   readonly meta: unknown
-  /** The number of entries that are already in batches. */
+  readonly indexEntries: DirtyEntries
+  /** The names of `indexEntries`, as `writesOf` returns them. */
+  readonly indexWrites: { readonly names: readonly string[]; readonly deletes: number }
+  /** The number of entries, and then of index writes, that are already in batches. */
   written: number
 }
 
@@ -131,6 +135,8 @@ export interface StoreData {
   readonly rest: TableData
   /** [RM21] Derived rows of this replica. */
   readonly local: TableData
+  /** Scans of `local` include them. */
+  indexEntries: DirtyEntries
   file: StateFile | undefined
   /** The file, or a snapshot of it. */
   reader: StateReader | undefined
@@ -144,7 +150,7 @@ export interface StoreData {
   /** Rows that were put or deleted since the last checkpoint began. */
   changed: Entry[]
   changedBytes: number
-  /** The number of rows that the next checkpoint must write. */
+  /** The number of rows that the next checkpoint must write, apart from index entries. */
   dirty: number
   /** Changes that the listeners have yet to see. */
   unreported: { readonly entry: Entry; readonly before: unknown }[]
@@ -177,6 +183,7 @@ export function newStore({ tables = [], diskTables = [] }: TableLayout): StoreDa
     tables: new Map(kinds.map(kind => [kind, newTable(`${kind}/`, !diskTables.includes(kind))])),
     rest: newTable('', true),
     local: newTable('', false, localPrefix),
+    indexEntries: noDirtyEntries(),
     file: undefined,
     reader: undefined,
     cache: emptyCache(),

@@ -27,6 +27,7 @@ import {
   sortWaiting,
   type TableData,
 } from './data.ts'
+import { noDirtyEntries, restoreEntries, writesOf } from './dirty-entries.ts'
 import {
   decodeRow,
   encodeHeader,
@@ -55,6 +56,7 @@ export interface BatchLimits {
 const syncLimits: BatchLimits = { maxRows: 16_384, maxBytes: 4 << 20, maxValueBytes: 510 << 20 }
 /** Rows of a series are not measured. This is the size of a typical record. */
 const seriesRowBytes = 300
+const entryValue = Uint8Array.from(tryEncode(true) as Uint8Array)
 
 /** Undefined if the file has neither a checkpoint nor a finished load. */
 export function readMeta<Meta>(file: StateReader): Meta | undefined {
@@ -124,10 +126,15 @@ function countRows(store: StoreData, { filePrefix }: TableData): number {
 }
 
 /** The estimated heap size of the changes since the last `freeze`. */
-export function dirtyBytes({ changedBytes, tables }: StoreData): number {
-  let bytes = changedBytes
+export function dirtyBytes({ changedBytes, indexEntries, tables }: StoreData): number {
+  let bytes = changedBytes + indexEntries.bytes
   for (const { inSeries } of tables.values()) bytes += inSeries * seriesRowBytes
   return bytes
+}
+
+/** The number of rows that the next checkpoint must write. */
+export function dirtyRows({ dirty, indexEntries }: StoreData): number {
+  return dirty + indexEntries.count
 }
 
 export function frozenBytes({ frozen }: StoreData): number {
@@ -157,7 +164,10 @@ export function freeze(store: StoreData, meta: unknown): void {
     table.frozenNames = table.names
     table.names = sortedKeys()
   }
-  store.frozen = { entries, values, bytes: store.changedBytes, counts, meta, written: 0 }
+  const { indexEntries } = store
+  const [bytes, indexWrites] = [store.changedBytes + indexEntries.bytes, writesOf(indexEntries)]
+  store.frozen = { entries, values, indexEntries, indexWrites, bytes, counts, meta, written: 0 }
+  store.indexEntries = noDirtyEntries()
   store.changed = []
   store.changedBytes = 0
   store.dirty = 0
@@ -180,7 +190,8 @@ export function nextBatch(
   const frozen = frozenOf(store)
   const keys: string[] = []
   const values: (Uint8Array | undefined)[] = []
-  for (let bytes = 0; frozen.written < frozen.entries.length; frozen.written++) {
+  let bytes = 0
+  for (; frozen.written < frozen.entries.length; frozen.written++) {
     if (keys.length >= maxRows || bytes >= maxBytes) return { keys, values, commit: false }
     const entry = frozen.entries[frozen.written] as Entry
     const { table, name } = entry
@@ -190,6 +201,13 @@ export function nextBatch(
     keys.push(table.filePrefix + name)
     values.push(encoded)
     bytes += name.length + (encoded?.length ?? 0)
+  }
+  const { names, deletes } = frozen.indexWrites
+  for (let at = frozen.written - frozen.entries.length; at < names.length; at++, frozen.written++) {
+    if (keys.length >= maxRows || bytes >= maxBytes) return { keys, values, commit: false }
+    keys.push(store.local.filePrefix + names[at])
+    values.push(at < deletes ? undefined : entryValue)
+    bytes += (names[at] as string).length + entryValue.length
   }
   keys.push(headerKey)
   values.push(encodeHeader(frozen))
@@ -209,8 +227,8 @@ function encodeWithin(
 
 /** Ends a checkpoint whose commit is visible to reads of the file. Its rows can be evicted from now on. */
 export function thaw(store: StoreData): void {
-  const { entries, counts, written } = frozenOf(store)
-  assert(written === entries.length, 'a checkpoint ends after its last batch')
+  const { entries, indexWrites, counts, written } = frozenOf(store)
+  assert(written === entries.length + indexWrites.names.length, 'a checkpoint ends after its last batch')
   endCheckpoint(store)
   for (const [kind, table] of store.tables) table.hasFileRows = !table.isResident && counts.get(kind) !== 0
   useLocalFileRows(store)
@@ -225,7 +243,7 @@ function markClean(store: StoreData, entry: Entry): void {
   const { table, name, value } = entry
   if (value === undefined) dropEntry(entry)
   else if (table.isResident) table.rows.set(name, value)
-  // Most local rows are index entries, which only scans read.
+  // Most local rows are the positions of rows, which are seldom read.
   else if (table === store.local && !entry.isUsed) table.rows.delete(name)
   else addToCache(store, entry)
 }
@@ -240,8 +258,9 @@ function endCheckpoint(store: StoreData): void {
  * therefore writes or deletes all their keys again.
  */
 export function unfreeze(store: StoreData): void {
-  const { entries } = frozenOf(store)
+  const { entries, indexEntries } = frozenOf(store)
   endCheckpoint(store)
+  restoreEntries(store.indexEntries, indexEntries)
   for (const entry of entries) {
     markChanged(store, entry)
     if (!entry.isNeeded) store.dirty++

@@ -1,6 +1,7 @@
 /** Builds, revalidates and deletes indexes in bounded steps (IX2, IX5, IX6). */
 
 import { reportChanges, type StoreData } from './data.ts'
+import { removeEntry } from './dirty-entries.ts'
 import { endOfPrefix } from './format.ts'
 import {
   adoptDefinitions,
@@ -149,7 +150,10 @@ function deleteDropped(store: StoreData, indexes: Indexes): void {
   for (const [name] of local.scan({ from: indexes.deletedBelow ?? prefix, to: endOfPrefix(prefix) })) {
     if (names.push(name) === unitsPerStep) break
   }
-  for (const name of names) local.delete(name)
+  for (const name of names) {
+    if (name.startsWith(prefixOf({ id }, 'e'))) removeEntry(store.indexEntries, name)
+    else local.delete(name)
+  }
   indexes.deletedBelow = names[unitsPerStep - 1]
   if (indexes.deletedBelow !== undefined) return
   indexes.dropped = others

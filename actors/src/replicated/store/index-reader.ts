@@ -33,17 +33,21 @@ const maxKeptCounterNames = 100
 
 /** Undefined if the machine defines no such index, or if the store is a snapshot. Valid until the next event. */
 export function indexOf(store: ReadonlyStore, name: string): IndexReader | undefined {
-  return indexesOf(store, name)[0]
+  const data = dataOf(store)
+  for (const index of currentIndexes(data))
+    if (index.definition.name === name) return new IndexReader(data as StoreData, index)
+  return undefined
 }
 
-/** All indexes, or the one with this name. */
-export function indexesOf(store: ReadonlyStore, name?: string): readonly IndexReader[] {
+export function indexesOf(store: ReadonlyStore): readonly IndexReader[] {
   const data = dataOf(store)
+  return currentIndexes(data).map(index => new IndexReader(data as StoreData, index))
+}
+
+function currentIndexes(data: StoreData | undefined): readonly Index[] {
   if (data?.indexes === undefined) return []
   adoptDefinitions(data, data.indexes)
   return data.indexes.all
-    .filter(({ definition }) => name === undefined || definition.name === name)
-    .map(index => new IndexReader(data, index))
 }
 
 export class IndexReader {

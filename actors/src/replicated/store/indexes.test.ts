@@ -1,7 +1,8 @@
 import { MemoryStateFiles } from '@synod/runtime/testing'
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { checkpointSync, freeze, nextBatch, openStore, thaw } from './file.ts'
+import type { Frozen } from './data.ts'
+import { checkpointSync, dirtyRows, freeze, nextBatch, openStore, thaw, unfreeze } from './file.ts'
 import { backfillStep } from './index-backfill.ts'
 import { type IndexReader, indexOf } from './index-reader.ts'
 import { failedRows, type IndexDefinition } from './indexes.ts'
@@ -66,11 +67,26 @@ class Replica {
     this.file.writeSync(nextBatch(this.store, { maxRows: 1e9, maxBytes: 1e9, maxValueBytes: 1e9 }) as never)
     thaw(this.store)
   }
+  /** The file gets all but the last rows of the checkpoint, which commit with the next one. */
+  abandon() {
+    this.freeze()
+    const { entries, indexWrites } = this.store.frozen as Frozen
+    const maxRows = entries.length + indexWrites.names.length - 1
+    const limits = { maxRows, maxBytes: 1e9, maxValueBytes: 1e9 }
+    if (maxRows > 0) this.file.writeSync(nextBatch(this.store, limits) as never)
+    unfreeze(this.store)
+    this.hasOpenBatch = true
+  }
+  hasOpenBatch = false
   crash() {
+    // A real crash would discard the uncommitted batch.
+    if (this.hasOpenBatch) this.checkpoint()
+    this.hasOpenBatch = false
     this.store = this.#open()
   }
   install() {
     const loader = newLoader(this.machine)
+    this.hasOpenBatch = false
     this.file = new MemoryStateFiles().create('1')
     this.file.writeSync(loadBatch(loader, placedRows(this.store)))
     this.file.writeSync(finishLoad(loader, {}))
@@ -104,7 +120,7 @@ class Replica {
   }
 }
 
-test('[IX1] [IX2] [IX3] [IX4] indexes equal a scan across crashes, snapshots and definition changes', () => {
+test('[IX1] [IX2] [IX3] [IX4] [IX11] indexes equal a scan across checkpoints, crashes, snapshots and definition changes', () => {
   const divisor = fc.constantFrom(0, 2, 3, 3)
   const step = fc.record({
     action: fc.constantFrom(
@@ -114,6 +130,8 @@ test('[IX1] [IX2] [IX3] [IX4] indexes equal a scan across crashes, snapshots and
       'finish',
       'define',
       'freeze',
+      'freeze',
+      'abandon',
       'checkpoint',
       'crash',
       'install',
@@ -130,6 +148,7 @@ test('[IX1] [IX2] [IX3] [IX4] indexes equal a scan across crashes, snapshots and
       replica.definitions = [byRemainder(3, true), byRemainder(3, false), byDivisors(3)]
       for (const { action, changes, isUndone, divisors } of steps) {
         replica.write(changes, isUndone)
+        if (rows < 100 && replica.definitions.every(({ name }) => replica.index(name))) replica.expectExact()
         if (action !== 'define') replica[action]()
         else
           replica.definitions = divisors.flatMap((by, at) =>
@@ -259,7 +278,34 @@ test('[IX7] an update that keeps its position dirties only its own row', () => {
   replica.checkpoint()
   replica.crash()
   replica.write([[1, 1]])
-  expect(replica.store.dirty).toBe(1)
+  expect(dirtyRows(replica.store)).toBe(1)
+})
+
+test('[IX11] an entry that comes and goes between two checkpoints is not written', () => {
+  const replica = new Replica(0)
+  replica.definitions = [byRemainder(2, true)]
+  replica.finish()
+  replica.checkpoint()
+  replica.write([[1, 5]])
+  expect([...replica.index('pure').scan()]).toEqual(['1 1'])
+  expect(dirtyRows(replica.store)).toBe(2)
+  replica.write([[1, null]])
+  expect([...replica.index('pure').scan()]).toEqual([])
+  expect(dirtyRows(replica.store)).toBe(0)
+})
+
+test('[IX11] an entry of an abandoned checkpoint stays deleted', () => {
+  const replica = new Replica(0)
+  replica.definitions = [byRemainder(2, true)]
+  replica.finish()
+  replica.write([1, 2, 3].map(name => [name, 5]))
+  replica.freeze()
+  replica.write([[1, null]])
+  replica.expectExact()
+  replica.abandon()
+  replica.write([[2, null]])
+  replica.crash()
+  expect([...replica.index('pure').scan()]).toEqual(['1 3'])
 })
 
 test('[IX2] a pure index is ready before the function of any other index runs', () => {

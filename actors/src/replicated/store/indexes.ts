@@ -9,6 +9,7 @@
  */
 import type { StateMachine } from '../state-machine.ts'
 import { observe, reportChanges, type StoreData } from './data.ts'
+import { addEntry, removeEntry } from './dirty-entries.ts'
 import { localTable } from './local.ts'
 import { dropSegments, onEntryAdded, onEntryRemoved } from './segments.ts'
 import { StoreReader } from './store.ts'
@@ -25,10 +26,8 @@ export interface IndexDefinition<Row = unknown> {
   accepts?(stored: string, count?: (counter: string) => number): boolean
   /** Whether the fingerprint determines all results. Otherwise each row's position is stored, and there is no tally. */
   readonly pure: boolean
-  /** The results do not depend on the row's value, so updates are skipped. */
-  readonly byName?: boolean
-  /** With `byName`: the one property of a value on which the results depend. An update that changes it is not skipped. */
-  kindOf?(row: Row): unknown
+  /** A cheap test that an update leaves the results as they are, so that it can be skipped. It never throws. */
+  isUnchanged?(before: Row, after: Row): boolean
   /** While it is true, the index is not built, because its functions lack an input. */
   mustWait?(): boolean
   /** Selects rows by name. Unless the index is pure, it must be the same for all fingerprints. */
@@ -184,9 +183,8 @@ function onRowChange(name: string, before: unknown, after: unknown, store: Store
 
 function update(store: StoreData, index: Index, name: string, before: unknown, after: unknown): void {
   const { definition, backfill } = index
-  const isUpdate = before !== undefined && after !== undefined
-  if (definition.byName && isUpdate && definition.kindOf?.(before) === definition.kindOf?.(after)) return
   if (definition.covers?.(name) === false) return
+  if (before !== undefined && after !== undefined && definition.isUnchanged?.(before, after)) return
   if (!definition.pure) {
     reindex(store, index, name, after, before === undefined ? undefined : storedPosition(store, index, name))
   } else if (backfill === undefined || name < backfill.from) updatePure(store, index, name, before, after)
@@ -267,6 +265,10 @@ function moveEntries(
   from: readonly string[] = none,
   to: readonly string[] = none,
 ): boolean {
+  if (from.length <= 1 && to.length <= 1) {
+    if (from[0] !== to[0]) moveEntry(store, index, from[0], to[0])
+    return from[0] !== to[0]
+  }
   const added = new Set(to)
   const removed = from.filter(position => !added.delete(position))
   for (const position of removed) moveEntry(store, index, position, undefined)
@@ -275,18 +277,22 @@ function moveEntries(
 }
 
 function moveEntry(store: StoreData, index: Index, from: string | undefined, to: string | undefined): void {
-  const local = localTable(store)
   const segments = store.cache.segments.get(index.id)
   if (from !== undefined) {
-    const name = prefixOf(index, 'e') + from
-    local.delete(name)
+    const name = entryName(index, from)
+    removeEntry(store.indexEntries, name)
     if (segments !== undefined) onEntryRemoved(segments, name)
   }
   if (to !== undefined) {
-    const name = prefixOf(index, 'e') + to
-    local.put(name, true, true)
+    const name = entryName(index, to)
+    addEntry(store.indexEntries, name)
     if (segments !== undefined) onEntryAdded(store.cache, segments, name)
   }
+}
+
+/** A flat string, which V8 compares faster than a concatenation, and which keeps no part of a row alive. */
+function entryName({ id }: Index, position: string): string {
+  return [id, ':e', position].join('')
 }
 
 function addTo(store: StoreData, index: Index, counter: string, amount: number): void {

@@ -1,6 +1,7 @@
 /** Scans of a store: the names in memory, merged with pages of the file. They bypass the cache. */
 import type { StatePage } from '@synod/runtime/protocol'
 import { type StoreData, sortNames, type TableData, valueIn } from './data.ts'
+import type { DirtyEntries } from './dirty-entries.ts'
 import { decodeRow, endOfPrefix, readPage } from './format.ts'
 import { keyAfter, keyBefore, type SortedKeys } from './sorted-keys.ts'
 
@@ -58,13 +59,21 @@ export class TableCursor {
   /** Moves to the next row, if there is one. It sees only names that are sorted (`sortNames`). */
   advance(): boolean {
     const { names, frozenNames, rows, hasFileRows } = this.#table
+    const isLocal = this.#table === this.#data.local
+    const dirty = isLocal ? this.#data.indexEntries : undefined
+    const frozen = isLocal ? this.#data.frozen?.indexEntries : undefined
     for (;;) {
       const inFile = hasFileRows ? this.#nextInFile() : undefined
-      const name = this.#first(inFile, this.#first(this.#nextIn(names), this.#nextIn(frozenNames)))
+      const inDirty = dirty && this.#nextIn(dirty.added)
+      const inFrozen = frozen && this.#nextIn(frozen.added)
+      const inRows = this.#first(this.#nextIn(names), this.#nextIn(frozenNames))
+      const name = this.#first(this.#first(inFile, inRows), this.#first(inDirty, inFrozen))
       if (name === undefined) return false
       const bytes = name === inFile ? this.#page?.values[this.#position++] : undefined
-      const row = rows.get(name)
       this.#pass(name)
+      if (name !== inDirty && (isRemoved(dirty, name) || (name !== inFrozen && isRemoved(frozen, name))))
+        continue
+      const row = name === inDirty || name === inFrozen ? true : rows.get(name)
       this.#value = valueIn(row)
       this.#bytes = row === undefined ? bytes : undefined
       if (this.#value !== undefined || this.#bytes !== undefined) return true
@@ -109,6 +118,10 @@ export class TableCursor {
     }
     return page.keys[this.#position]?.slice(filePrefix.length)
   }
+}
+
+function isRemoved(entries: DirtyEntries | undefined, name: string): boolean {
+  return entries !== undefined && entries.removed.size > 0 && entries.removed.has(name)
 }
 
 export function* scanTable(

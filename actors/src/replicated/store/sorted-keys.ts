@@ -21,29 +21,37 @@ export function sortedKeys(keys: Iterable<string> = []): SortedKeys {
   return { blocks, version: 0 }
 }
 
-/** Inserts a key, unless it is already there. */
-export function insertKey(keys: SortedKeys, key: string): void {
+/** Inserts a key, and returns true, unless it is already there. */
+export function insertKey(keys: SortedKeys, key: string): boolean {
   keys.version++
   const at = Math.max(0, blockOf(keys.blocks, key))
   const block = keys.blocks[at]
   if (block === undefined) {
     keys.blocks.push([key])
-    return
+    return true
   }
   const position = positionIn(block, key)
-  if (block[position] !== key) block.splice(position, 0, key)
+  if (block[position] === key) return false
+  block.splice(position, 0, key)
   if (block.length > blockLimit) keys.blocks.splice(at + 1, 0, block.splice(blockLimit / 2))
+  return true
 }
 
-export function removeKey(keys: SortedKeys, key: string): void {
+/** Returns whether the key was there. */
+export function removeKey(keys: SortedKeys, key: string): boolean {
   const at = blockOf(keys.blocks, key)
   const block = keys.blocks[at]
-  if (block === undefined) return
+  if (block === undefined) return false
   const position = positionIn(block, key)
-  if (block[position] !== key) return
+  if (block[position] !== key) return false
   keys.version++
   block.splice(position, 1)
   if (block.length === 0) keys.blocks.splice(at, 1)
+  return true
+}
+
+export function hasKey(keys: SortedKeys, key: string): boolean {
+  return keyAfter(keys, key, true) === key
 }
 
 /**

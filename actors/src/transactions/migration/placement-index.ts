@@ -32,7 +32,7 @@ export function placementIndexes(shard: Range): IndexDefinition[] {
       table: kind,
       fingerprint: '1',
       pure: true,
-      ...(kind === 'v' && { byName: true, covers: (name: string) => name.startsWith(prefix) }),
+      ...(kind === 'v' && { isUnchanged: () => true, covers: (name: string) => name.startsWith(prefix) }),
       position: (name, row) => labelFor(name, row)?.concat(name),
       tally(name, row) {
         const label = labelFor(name, row)

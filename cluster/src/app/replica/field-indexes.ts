@@ -3,7 +3,7 @@ import type { IndexDefinition, IndexReader, Tally } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
 import { holdsActor, isRow, type Row } from '../model/actors/row.ts'
 import { stateVersionOf } from '../model/actors/row-encoding.ts'
-import type { ResolvedFieldIndex } from '../model/indexes/field-index.ts'
+import { haveSameFields, type ResolvedFieldIndex } from '../model/indexes/field-index.ts'
 import { lacksField } from '../model/indexes/field-values.ts'
 import { coversType, type RowIndex, rowIndex } from '../model/indexes/row-index.ts'
 
@@ -39,8 +39,7 @@ export function versionIndex({ type }: Actor): IndexDefinition {
   const definition = rowIndex({
     name: versionIndexName(type),
     version: 1,
-    byName: true,
-    kindOf: versionOf,
+    isUnchanged: (before, after) => versionOf(before) === versionOf(after),
     tally,
   })
   return { ...definition, covers: coversType(type) }
@@ -53,9 +52,10 @@ export function versionIndex({ type }: Actor): IndexDefinition {
 export function pureFieldIndex(
   name: string,
   type: string,
-  { paths, defaultHashes }: ResolvedFieldIndex,
+  index: ResolvedFieldIndex,
   positionsOf: (row: string, kept: Row) => readonly string[],
 ): IndexDefinition {
+  const { paths, defaultHashes } = index
   const entries: RowIndex['entries'] = (row, kept) => {
     const positions = positionsOf(row, kept)
     if (!holdsActor(kept) || !isRow(kept) || !paths.some(path => lacksField(kept, path)))
@@ -65,8 +65,9 @@ export function pureFieldIndex(
       tally: paths.flatMap((path, at): Tally => (lacksField(kept, path) ? [[String(at), 1]] : [])),
     }
   }
+  const isUnchanged: RowIndex['isUnchanged'] = (before, after) => haveSameFields(index, before, after)
   return {
-    ...rowIndex({ name, version: JSON.stringify(defaultHashes), entries }),
+    ...rowIndex({ name, version: JSON.stringify(defaultHashes), entries, isUnchanged }),
     covers: coversType(type),
     // The fingerprint of a computed index with the same fields is a digest, not a list.
     accepts: (stored, count) =>

@@ -20,8 +20,7 @@ import { systemIndexes } from './system-indexes.ts'
 export const keyIndex = rowIndex({
   name: 'keys',
   version: 2,
-  byName: true,
-  kindOf: holdsActor,
+  isUnchanged: (before, after) => holdsActor(before) === holdsActor(after),
   position(row, kept) {
     const actor = listedActor(row)
     return actor && (holdsActor(kept) ? `${actor.type}/` : placeholderPrefix(actor.type)) + actor.key
@@ -47,7 +46,7 @@ function listedActor(row: string): ReturnType<typeof actorIn> {
 export const counterIndex = rowIndex({
   name: 'counters',
   version: 1,
-  byName: true,
+  isUnchanged: () => true,
   position(row) {
     const counter = counterIn(row)
     return counter && `${counter.type}/${counter.key}`

@@ -2,9 +2,9 @@
 import { hash32 } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
-import { DefaultsCache } from '../actors/earlier-defaults.ts'
-import { firstState, NewerState, type Row } from '../actors/row.ts'
-import { stateVersionOf } from '../actors/row-encoding.ts'
+import { DefaultsCache, type Fields } from '../actors/earlier-defaults.ts'
+import { firstState, holdsActor, isRow, NewerState, type Row } from '../actors/row.ts'
+import { isTaggedRow, stateVersionOf } from '../actors/row-encoding.ts'
 import { changedFields, fieldsOfSteps, stepsOf } from '../actors/steps.ts'
 import { collectionsOf } from '../collections/fields.ts'
 import { tag } from '../values/tags.ts'
@@ -88,6 +88,17 @@ export function readsStoredFields(actor: Actor, { isComputed }: ResolvedFieldInd
 
 export function storedValues({ paths, defaults }: ResolvedFieldIndex, row: Row): unknown[] {
   return paths.map((path, at) => storedValueAt(row, path, defaults[at]))
+}
+
+/** Whether two rows store the same values for an index that is not computed, and so have the same entries. */
+export function haveSameFields({ paths, isComputed }: ResolvedFieldIndex, one?: Row, other?: Row): boolean {
+  if (isComputed || !isRow(one) || !isRow(other) || !holdsActor(one) || !holdsActor(other)) return false
+  if (isTaggedRow(one) !== isTaggedRow(other)) return false
+  for (const path of paths) {
+    if (lacksField(one, path) || lacksField(other, path)) return false
+    if (!valuesEqual((one.state as Fields)[path[0]], (other.state as Fields)[path[0]])) return false
+  }
+  return true
 }
 
 /** Whether the queries of an index learn which versions the rows of its type have (FI7, UQ13). */

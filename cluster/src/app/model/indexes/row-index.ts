@@ -9,9 +9,8 @@ export interface RowIndex {
   readonly name: string
   /** Change it whenever a result changes. */
   readonly version: number | string
-  /** The results depend only on the key of the row, and on the result of `kindOf`. */
-  readonly byName?: boolean
-  kindOf?(kept: Row): unknown
+  /** A cheap test that an update leaves the results as they are. */
+  isUnchanged?(before: Row, after: Row): boolean
   /** Only rows with timers, saga requests, a journal or a chunk have results. */
   readonly isForBackgroundWork?: boolean
   position?(row: string, kept: Row): string | undefined
@@ -25,8 +24,7 @@ export const namePrefix = `${keyspace}/`
 export function rowIndex({
   name,
   version,
-  byName = false,
-  kindOf,
+  isUnchanged,
   isForBackgroundWork = false,
   position,
   tally,
@@ -37,8 +35,7 @@ export function rowIndex({
     table: 'v',
     fingerprint: String(version),
     pure: true,
-    byName,
-    ...(kindOf && { kindOf: ({ value }) => kindOf(value) }),
+    ...(isUnchanged && { isUnchanged: (before, after) => isUnchanged(before.value, after.value) }),
     ...(isForBackgroundWork && { mayInclude: hasBackgroundWork }),
     covers: item => item.startsWith(namePrefix),
     position: (item, { value }) => position?.(item.slice(namePrefix.length), value),
