@@ -3,7 +3,7 @@
  * with the entries that it adds and removes.
  */
 
-import { getOrCreate } from '@synod/runtime/protocol'
+import { getOrCreate, partitionPoint } from '@synod/runtime/protocol'
 
 /** Part of an index that a transaction has read. */
 export interface RangeRead {
@@ -50,9 +50,45 @@ export function hasEntryIn(entries: readonly string[], { from, to }: Bounds): bo
 }
 
 /** Whether a write to a row of the range's type may change the result of reading the range. */
-export function mayChange(labels: IndexLabels | undefined, index: number, bounds: Bounds): boolean {
-  const entries = entriesIn(labels, index)
-  return entries === undefined || hasEntryIn(entries, bounds)
+export function mayChange(labels: IndexLabels | undefined, index: number, { from, to }: Bounds): boolean {
+  const start = (labels?.indexOf(index) ?? -1) + 1
+  if (labels === undefined || start === 0) return true
+  for (let at = start; typeof labels[at] === 'string'; at++) {
+    const entry = labels[at] as string
+    if (entry >= from && (to === undefined || entry < to)) return true
+  }
+  return false
+}
+
+/** Ranges of one type that are compared with many writes, like the unique values of a load. */
+export class RangeSearch {
+  /** By index: disjoint bounds, in order. */
+  readonly #bounds = new Map<number, Bounds[]>()
+
+  constructor(ranges: readonly RangeRead[]) {
+    for (const range of ranges.toSorted((one, other) => (one.from < other.from ? -1 : 1))) {
+      const all = getOrCreate(this.#bounds, range.index, () => [])
+      const last = all.at(-1)
+      if (last === undefined || (last.to !== undefined && last.to < range.from)) all.push(range)
+      else if (last.to !== undefined && (range.to === undefined || range.to > last.to))
+        all[all.length - 1] = { ...range, from: last.from }
+    }
+  }
+
+  /** Whether the labels list an entry of one of the ranges. */
+  isHit(labels: IndexLabels): boolean {
+    let all: readonly Bounds[] | undefined
+    for (const label of labels) {
+      if (typeof label === 'number') all = this.#bounds.get(label)
+      else if (all !== undefined && contains(all, label)) return true
+    }
+    return false
+  }
+}
+
+function contains(sorted: readonly Bounds[], entry: string): boolean {
+  const bounds = sorted[partitionPoint(sorted.length, at => (sorted[at] as Bounds).from <= entry) - 1]
+  return bounds !== undefined && (bounds.to === undefined || entry < bounds.to)
 }
 
 /** The name under which a range is locked like the prefix of a scan. No keyspace starts with `!`. */

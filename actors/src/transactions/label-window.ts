@@ -4,7 +4,15 @@
  * raises a low-water mark, so it can only add conflicts.
  */
 
-import { entriesIn, hasEntryIn, type IndexLabels, type RangeRead, scopeOf } from '../concurrency/ranges.ts'
+import { getOrCreate } from '@synod/runtime/protocol'
+import {
+  entriesIn,
+  hasEntryIn,
+  type IndexLabels,
+  type RangeRead,
+  RangeSearch,
+  scopeOf,
+} from '../concurrency/ranges.ts'
 import type { ApplyContext, ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import { placement } from '../sharding/shard-map.ts'
 import { oldRules } from '../upgrade/old-rules.ts'
@@ -204,9 +212,12 @@ export function rangeConflict(
 ): string | undefined {
   const window = keyspace === indexedKeyspace ? windowOf(store) : undefined
   const written: RangeRead[] = []
+  const histories = new Map<string, ScopeHistory>()
+  const historyOf = (type: string): ScopeHistory =>
+    (store.get(scopeKey(`${keyspace}/${type}`)) as ScopeHistory | undefined) ?? unwritten
   for (const range of ranges) {
     const { type, index, position } = range
-    const history = (store.get(scopeKey(`${keyspace}/${type}`)) as ScopeHistory | undefined) ?? unwritten
+    const history = getOrCreate(histories, type, () => historyOf(type))
     if (window === undefined || position < Math.max(window.lowWaterMark, history.lowWaterMark))
       return `a range of ${type} was read before the oldest change that is still known`
     if (position < evaluatedSince(history, index)) return `${type} were written by code that lacks the index`
@@ -216,7 +227,7 @@ export function rangeConflict(
   return changed && `a range of ${changed.type} has changed`
 }
 
-/** Visits each batch once, however many ranges there are. */
+/** Visits each batch once, and searches the ranges of an index for each of its entries. */
 function firstChanged(
   store: ReadonlyStore,
   { first, next }: LabelWindow,
@@ -224,13 +235,17 @@ function firstChanged(
 ): RangeRead | undefined {
   const earliest = Math.min(...ranges.map(({ position }) => position))
   const byScope = Map.groupBy(ranges, ({ type }) => `${indexedKeyspace}/${type}`)
+  const searches = new Map<string, RangeSearch>()
   for (let number = next - 1; number >= first; number--) {
     const { position, writes } = store.get(batchKey(number)) as LabelBatch
     if (position <= earliest) break
     for (const [scope, labels] of writes) {
-      const changed = byScope
-        .get(scope)
-        ?.find(range => range.position < position && hasEntryIn(entriesIn(labels, range.index) ?? [], range))
+      const own = byScope.get(scope)
+      if (own === undefined || !getOrCreate(searches, scope, () => new RangeSearch(own)).isHit(labels))
+        continue
+      const changed = own.find(
+        range => range.position < position && hasEntryIn(entriesIn(labels, range.index) ?? [], range),
+      )
       if (changed !== undefined) return changed
     }
   }
