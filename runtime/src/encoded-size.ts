@@ -3,17 +3,21 @@
  * byte, although it takes up to three.
  */
 export function exceedsEncodedSize(bytes: number, value: unknown): boolean {
-  const parts = [value]
-  let remaining = bytes
-  while (parts.length > 0 && remaining >= 0) {
-    const part = parts.pop()
-    if (typeof part === 'string') remaining -= part.length
-    else if (ArrayBuffer.isView(part)) remaining -= part.byteLength
-    else {
-      remaining--
-      if (typeof part === 'object' && part !== null)
-        for (const field of Object.values(part)) parts.push(field)
-    }
+  const objects: object[] = []
+  let remaining = bytes - ownSize(value, objects)
+  while (objects.length > 0 && remaining >= 0) {
+    const object = objects.pop() as Record<string, unknown>
+    if (Array.isArray(object)) for (const item of object) remaining -= ownSize(item, objects)
+    else for (const name in object) remaining -= ownSize(object[name], objects)
   }
   return remaining < 0
+}
+
+/** Without the parts of an object, which it adds to `objects`. */
+function ownSize(part: unknown, objects: object[]): number {
+  if (typeof part === 'string') return part.length
+  if (typeof part !== 'object' || part === null) return 1
+  if (ArrayBuffer.isView(part)) return part.byteLength
+  objects.push(part)
+  return 1
 }

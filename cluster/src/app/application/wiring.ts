@@ -77,7 +77,7 @@ import { ConstraintRecord } from '../transactions/constraint-record.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
-import { uniqueLookup } from '../transactions/unique-lookup.ts'
+import { uniqueLookup, uniqueProbe } from '../transactions/unique-lookup.ts'
 import { validatedReads } from '../transactions/validated-query.ts'
 import { Freshness } from '../watch/freshness.ts'
 import { Subscriptions } from '../watch/watch.ts'
@@ -290,7 +290,9 @@ export class Wiring {
         )
     this.actorCalls = new ActorCalls(store, groups, registry, drops, {
       lookUp: uniqueLookup(this.listPorts),
+      probe: uniqueProbe(this.listPorts),
       beforeWrite: (draft, caller) => constraints.beforeWrite(draft, caller),
+      isRecorded: draft => constraints.isRecorded(draft),
       obligationsOf: constraints.known.obligationsOf,
       recover: (...failed) => constraints.recover(...failed),
     })
@@ -749,7 +751,8 @@ export class Wiring {
     const access = this.#ports.access?.()
     if (this.subscriptions.starting.size > 0) await this.subscriptions.whenStarted(dueAt)
     const isReady = this.groups.remoteClient && (() => access?.aborted || this.#ports.waits?.() === undefined)
-    await this.groups.all[0].clock.known(dueAt, isReady, this.fence)
+    const clock = this.groups.all[0].clock.known(dueAt, isReady, this.fence)
+    if (clock !== undefined) await clock
     if (access?.aborted) throw new AccessDenied(access.reason.message)
     return dueAt
   }

@@ -7,15 +7,19 @@
  * Otherwise a linearizable read does. After a conflict, the batch claims the row at its leader, which makes processes take
  * turns, and runs again (../../client/optimistic-retry.ts). A rejected batch runs again in halves, so that only the
  * offending call fails.
+ *
+ * Most batches simply commit. `#commitAtOnce` serves them in one synchronous step, and `#serve` is for those that wait or repeat.
  */
 
-import { heapSizeOf, type Operation } from '@synod/actors'
+import { heapSizeOf, type Operation, type OperationResult } from '@synod/actors'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import {
   type Attempt,
   checksOf,
   type Found,
+  isConflict,
+  isRejection,
   isUnderHold,
   type OnKey,
   type PrefetchedRows,
@@ -73,6 +77,7 @@ interface Call {
 /** The calls to one actor. */
 interface ActorQueue {
   readonly entry: CacheEntry
+  readonly key: string
   readonly waiting: Call[]
   /** [WT25] A call that waits for the outbox, and the later calls of its batch. */
   readonly deferred: Call[]
@@ -93,6 +98,7 @@ interface Batch {
   reservation: StateReservation | undefined
   /** Whether an attempt has looked up unique values. A retry then needs a read point. */
   hasLookedUp: boolean
+  readonly first: FirstAttempt | undefined
   /** Represents all calls in requests. */
   readonly caller: Caller
 }
@@ -104,12 +110,25 @@ interface Snapshot {
   readonly stored: StoredActor
   /** Whether it was current at some time after the last call of the batch began. */
   readonly isValidated: boolean
+  /** Set if the methods have already run on it. */
+  readonly execution?: Execution | undefined
 }
 
-interface Executed {
+interface Execution {
   readonly draft: Draft
   /** They settle the calls after the commit. */
   readonly settlers: readonly (() => void)[]
+  readonly added: readonly UniqueEntry[]
+}
+
+/** What `#commitAtOnce` leaves to `#serve`. */
+interface FirstAttempt extends Pick<Snapshot, 'execution'> {
+  readonly caller: Caller
+  readonly stored: StoredActor | undefined
+  readonly hasConflict?: boolean
+}
+
+interface Executed extends Omit<Execution, 'added'> {
   /** The operations only validate it, and the calls are not settled. */
   readonly violation?: UniqueViolation
 }
@@ -123,8 +142,11 @@ export type UniqueLookup = (
 
 export interface UniquePorts {
   readonly lookUp: UniqueLookup
+  /** [UQ17] Returns the checks for the commit, if the local replicas show at once that the values are free. */
+  probe(entries: readonly UniqueEntry[], caller: Caller): readonly Operation[] | undefined
   /** [UQ3] Returns a promise if the constraints of the draft's type must be recorded before its commit. */
   beforeWrite(draft: Draft, caller: Caller): Promise<void> | undefined
+  isRecorded(draft: Draft): boolean
   /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
   obligationsOf(actor: Actor): Obligations | undefined
   /** [UQ10] Throws unless the write should run again. The next call for the same write gets the result as `earlier`. */
@@ -173,8 +195,10 @@ export class ActorCalls {
       const waiting = this.#waiting.get(entry) ?? []
       const startMs = this.#store.environment.nowMs()
       waiting.push({ method, caller, startMs, context: currentContext(), resolve, reject })
-      if (!entry.isBusy)
-        void inEmptyContext(() => this.#drain({ entry, waiting, deferred: [], isSplitting: false }, key))
+      if (entry.isBusy) return
+      entry.isBusy = true
+      this.#waiting.set(entry, waiting)
+      this.#next({ entry, key, waiting, deferred: [], isSplitting: false })
     })
   }
 
@@ -205,21 +229,14 @@ export class ActorCalls {
     return version !== 0
   }
 
-  async #drain(queue: ActorQueue, key: string): Promise<void> {
+  /** Starts the next batch of a busy actor. */
+  #next(queue: ActorQueue): void {
     const { entry, waiting } = queue
-    entry.isBusy = true
-    this.#waiting.set(entry, waiting)
-    for (let first = waiting[0]; first !== undefined; first = waiting[0]) {
-      await this.#serve(queue, entry.actor, key, takeCalls(waiting, first.caller, maxBatchCalls, true))
-      queue.isSplitting = false
-      if (queue.deferred.length === 0) {
-        entry.outboxWait?.resetBackoff()
-        continue
-      }
-      waiting.unshift(...queue.deferred.splice(0))
-      // The scheduler drains the outbox, so it must not wait behind these calls. Their attempts fire the due timers.
-      release(undefined, [], waiting)
-      await entry.outboxWait?.pause()
+    const first = waiting[0]
+    if (first !== undefined) {
+      const calls = takeCalls(waiting, first.caller, maxBatchCalls, true)
+      inEmptyContext(() => this.#commitAtOnce(queue, entry.actor, calls))
+      return
     }
     this.#waiting.delete(entry)
     entry.isBusy = false
@@ -229,10 +246,108 @@ export class ActorCalls {
     entry.isContended = false
   }
 
-  async #serve(queue: ActorQueue, actor: Actor, key: string, calls: Call[]): Promise<void> {
-    const { entry } = queue
+  /** [AP214] Runs the calls on the local row, and adds their change to the commit of this tick. Otherwise `#serve` takes over. */
+  #commitAtOnce(queue: ActorQueue, actor: Actor, calls: Call[]): void {
+    const { entry, key } = queue
+    const store = this.#store
+    const serve = (first: FirstAttempt): void => void this.#serveAndContinue(queue, actor, calls, first)
+    const caller = callerOf(calls)
+    let stored: StoredActor | undefined
+    let execution: Execution | undefined
+    let operations: readonly Operation[] | undefined
     try {
-      const caller = callerOf(calls)
+      stored = this.#localRow(queue, actor, calls)
+      const batch = { queue, entry, actor, key, calls, gate: undefined }
+      execution = stored && this.#execute(batch, stored, undefined, this.#unique.obligationsOf(actor))
+      operations = execution && this.#operationsAtOnce(execution, caller)
+    } catch {
+      // `#serve` gets the same error, and knows which calls it concerns.
+    }
+    if (execution === undefined || operations === undefined || !store.callQueue.tryAcquire())
+      return void serve({ stored, execution, caller })
+    const { draft, settlers } = execution
+    entry.known = undefined
+    store.commitBatcher.add({
+      operations,
+      caller,
+      resolve: results => {
+        store.callQueue.release()
+        this.#onCommitted({ entry, calls, caller }, draft, settlers, versionIn(results))
+        this.#afterBatch(queue)
+      },
+      reject: error => {
+        store.callQueue.release()
+        if (isRejection(error))
+          return inEmptyContext(() => serve({ stored, caller, hasConflict: isConflict(error) }))
+        splitOrReject(calls, error)
+        this.#next(queue)
+      },
+    })
+  }
+
+  /** Undefined unless the methods can run on it without a read, a claim, a timer or a reservation of memory. */
+  #localRow({ entry, key }: ActorQueue, actor: Actor, calls: readonly Call[]): StoredActor | undefined {
+    if (!entry.group.isHere || actor.definition.timers !== undefined || actor.isInternal) return undefined
+    if (actor.earlierDefaults?.isLoaded === false) return undefined
+    if (calls.every(({ method }) => isRecordRead(actor, method))) return undefined
+    const stored = this.cache.latest(entry, rowKey(actor.type, key))
+    if (heapSizeOf(stored?.row?.state) > smallRowBytes || !entry.group.has(0)) return undefined
+    const mustClaim = entry.pace.mustClaim(this.#store.environment.nowMs(), entry.isContended)
+    return mustClaim || entry.hasMissedRuns ? undefined : stored
+  }
+
+  /** Undefined unless a commit validates the results, and needs no request before it. */
+  #operationsAtOnce({ draft, added }: Execution, caller: Caller): readonly Operation[] | undefined {
+    if (!draft.isChanged || draft.isDoubtful || !this.#unique.isRecorded(draft)) return undefined
+    this.#store.requireCapacity([draft])
+    if (added.length === 0) return commitOperations(draft, false)
+    return this.#unique.probe(added, caller)?.concat(commitOperations(draft, false))
+  }
+
+  #onCommitted(
+    { entry, calls, caller }: Pick<Batch, 'entry' | 'calls' | 'caller'>,
+    draft: Draft,
+    settlers: Execution['settlers'],
+    version: number,
+  ): void {
+    this.cache.store(entry, draft, version)
+    entry.hasMissedRuns = draft.timers.hasMissedRuns
+    this.#drops.record(draft)
+    shareTransactionId(calls, caller)
+    for (const settle of settlers) settle()
+  }
+
+  async #serveAndContinue(
+    queue: ActorQueue,
+    actor: Actor,
+    calls: Call[],
+    first: FirstAttempt,
+  ): Promise<void> {
+    await this.#serve(queue, actor, calls, first)
+    queue.isSplitting = false
+    this.#afterBatch(queue)
+  }
+
+  #afterBatch(queue: ActorQueue): void {
+    const { entry, waiting, deferred } = queue
+    if (deferred.length === 0) {
+      entry.outboxWait?.resetBackoff()
+      return void this.#next(queue)
+    }
+    waiting.unshift(...deferred.splice(0))
+    // The scheduler drains the outbox, so it must not wait behind these calls. Their attempts fire the due timers.
+    release(undefined, [], waiting)
+    void inEmptyContext(async () => {
+      await entry.outboxWait?.pause()
+      this.#next(queue)
+    })
+  }
+
+  async #serve(queue: ActorQueue, actor: Actor, calls: Call[], firstAttempt?: FirstAttempt): Promise<void> {
+    const { entry, key } = queue
+    let first = firstAttempt
+    try {
+      const caller = first?.caller ?? callerOf(calls)
       const loading = loadDefaults(this.#store, actor, caller)
       if (loading !== undefined) await loading
       const isRead = queue.deferred.length === 0 && calls.every(({ method }) => isRecordRead(actor, method))
@@ -249,8 +364,10 @@ export class ActorCalls {
           gate,
           caller,
           reservation: undefined,
-          hasLookedUp: false,
+          hasLookedUp: first?.hasConflict === true,
+          first,
         }
+        first = undefined
         let failure: unknown
         try {
           return await this.#store.callQueue.run(caller, () => this.#start(batch))
@@ -265,7 +382,7 @@ export class ActorCalls {
     } catch (error) {
       entry.known = undefined
       queue.isSplitting = true
-      for (const half of splitOrReject(calls, error)) await this.#serve(queue, actor, key, half)
+      for (const half of splitOrReject(calls, error)) await this.#serve(queue, actor, half)
     }
   }
 
@@ -287,7 +404,7 @@ export class ActorCalls {
   #start(batch: Batch): Promise<void> {
     const { entry } = batch
     const row = rowKey(batch.actor.type, batch.key)
-    const known = this.cache.latest(entry, row)
+    const known = batch.first?.stored ?? this.cache.latest(entry, row)
     const stored = known ?? (entry.group.isHere ? entry.group.feed.kept(row) : undefined)
     // The result of a saga step has passed no admission control (CQ1).
     const argumentBytes = batch.actor.isInternal
@@ -316,14 +433,14 @@ export class ActorCalls {
     const { entry, actor, key, caller } = batch
     const at = { keyspace, key: rowKey(actor.type, key) }
     const nowMs = this.#store.environment.nowMs()
-    const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended) || entry.hasMissedRuns
+    let isRetry = batch.first?.hasConflict === true
+    const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended) || entry.hasMissedRuns || isRetry
     if (mustClaim) entry.pace.hadTurn(nowMs)
     // A method that wrote last time will probably commit, which validates the row without a linearizable read (AP78).
     const remote = entry.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
     const mayGuess = remote !== undefined && this.#remoteWriters.has(remote) && !mustClaim
     let candidate = cached ?? (mayGuess ? await this.#guess(batch) : undefined)
     const cachedVersion = cached?.version
-    let isRetry = false
     const attempt = (prefetched: PrefetchedRows): Promise<Attempt<Executed>> => {
       if (isRetry) for (const { caller } of batch.calls) if (caller.usage) caller.usage.retries += 1
       isRetry = true
@@ -333,7 +450,8 @@ export class ActorCalls {
         // The claim has read the row before the late calls began, so it may be stale for them.
         candidate = addLateCalls(batch) ? storedActorOf(actor, [claimed]) : undefined
       }
-      const snapshot = candidate && { stored: candidate, isValidated: false }
+      const execution = candidate === batch.first?.stored ? batch.first?.execution : undefined
+      const snapshot = candidate && { stored: candidate, isValidated: false, execution }
       // If there is another attempt, this row was stale.
       candidate = undefined
       entry.known = undefined
@@ -341,21 +459,17 @@ export class ActorCalls {
     }
     let version = 0
     const committer = this.#store.committer(caller)
+    if (isRetry) committer.onConflict?.()
     const commit: typeof committer.commit = async (operations, hasClaims) => {
       const results = await committer.commit(operations, hasClaims)
-      const written = results.at(-1)
-      if (written !== undefined && 'version' in written) version = written.version
+      version = versionIn(results)
       return results
     }
     const ports = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
     const { draft, settlers, violation } = await untilCommitted(attempt, ports, mustClaim ? [at] : [])
     if (violation !== undefined) throw violation
     if (remote !== undefined) this.#remoteWriters[draft.isChanged ? 'add' : 'delete'](remote)
-    this.cache.store(entry, draft, version)
-    entry.hasMissedRuns = draft.timers.hasMissedRuns
-    this.#drops.record(draft)
-    shareTransactionId(batch.calls, caller)
-    for (const settle of settlers) settle()
+    this.#onCommitted(batch, draft, settlers, version)
   }
 
   /** Without a snapshot, it uses the claimed row, or else a linearizable read. */
@@ -377,10 +491,10 @@ export class ActorCalls {
     }
     const obligations = this.#unique.obligationsOf(actor)
     const timers = TimerUniqueness.of(actor, obligations)
-    let executed = this.#execute(batch, stored, timers, obligations)
+    let executed = snapshot?.execution ?? this.#execute(batch, stored, timers, obligations)
     while (timers && (await timers.hasNewDuplicates(lookUp)))
       executed = this.#execute(batch, stored, timers, obligations)
-    const { draft, results: settlers, added } = executed
+    const { draft, settlers, added } = executed
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
     if (!isValidated && !isChecked) {
@@ -404,11 +518,11 @@ export class ActorCalls {
 
   /** Fires the due timers, and then runs the methods, unless a backlog of timers holds them. */
   #execute(
-    batch: Batch,
+    batch: Pick<Batch, 'queue' | 'entry' | 'actor' | 'key' | 'calls' | 'gate'>,
     stored: StoredActor,
     timers: TimerUniqueness | undefined,
     obligations: Obligations | undefined,
-  ): { draft: Draft; results: (() => void)[]; added: readonly UniqueEntry[] } {
+  ): Execution {
     const added: UniqueEntry[] = []
     const {
       entry: { group },
@@ -430,7 +544,7 @@ export class ActorCalls {
         obligations,
         this.#registry,
       )
-      return { draft, results: this.#runMethods(batch, draft, added), added }
+      return { draft, settlers: this.#runMethods(batch, draft, added), added }
     }
     const { now, unique } = group
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
@@ -442,7 +556,7 @@ export class ActorCalls {
       draft => this.#runMethods(batch, draft, added),
     )
     // The timers commit even if a backlog holds the methods.
-    return { draft, results, added: results.length > 0 ? added : uniqueEntriesAddedBy(draft) }
+    return { draft, settlers: results, added: results.length > 0 ? added : uniqueEntriesAddedBy(draft) }
   }
 
   /**
@@ -450,7 +564,7 @@ export class ActorCalls {
    * call, because a call must fail even if a later one removes its duplicate.
    */
   #runMethods(
-    { queue: { deferred }, entry, calls }: Batch,
+    { queue: { deferred }, entry, calls }: Pick<Batch, 'queue' | 'entry' | 'calls'>,
     draft: Draft,
     added: UniqueEntry[],
   ): (() => void)[] {
@@ -490,6 +604,12 @@ function isRecordRead(actor: Actor, method: Method | undefined): boolean {
   if (countersOf(actor).length > 0 && (enumerableCounters === false || collectionsOf(actor).length > 0))
     return false
   return timers === undefined && schema?.args?.[method.name] === undefined
+}
+
+/** The write of the actor's row is the last operation of its commit. */
+function versionIn(results: readonly OperationResult[]): number {
+  const written = results.at(-1)
+  return written !== undefined && 'version' in written ? written.version : 0
 }
 
 /** Counters change without the row's version, and a timer may have become due during the read. */

@@ -62,9 +62,12 @@ export class RowCache {
 
   /** A transaction has changed the actor. Its next call here would otherwise find that the replica is behind. */
   changed(draft: Draft, version: number): void {
-    if (this.#groups.of(draft.rowKey).isHere)
-      this.store(this.entryOf(draft.actor, draft.rowKey), draft, version)
-    else this.pinned.update(draft.rowKey, () => draft.storedAs(version))
+    const { actor, rowKey } = draft
+    const { isHere, feed } = this.#groups.of(rowKey)
+    // A load would otherwise replace all entries with rows that the replica has already.
+    const needsEntry = feed.point < version || countersOf(actor).length > 0 || this.#entries.has(rowKey)
+    if (isHere && needsEntry) this.store(this.entryOf(actor, rowKey), draft, version)
+    else this.pinned.update(rowKey, () => draft.storedAs(version))
   }
 
   /** [TB2] The latest row that this process knows of an actor without counters. */

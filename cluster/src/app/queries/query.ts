@@ -10,6 +10,7 @@ import {
   afterElements,
   encode,
   encodeElements,
+  endOfValue,
   type IndexedValue,
   invalidValue,
   isCompound,
@@ -178,4 +179,10 @@ export function countQuery(
   return match.length === 0
     ? listQuery(registry.prefer(actor), scope, {})
     : findQuery(registry.require(actor), scope, match[0], {})
+}
+
+/** `value` is encoded. */
+export function valueQuery(actor: Actor, index: string, value: string): Query {
+  const interval = { from: value, to: endOfValue(value), reverse: false, exact: value }
+  return { actor, prefix: '', index, interval, cursorAt: keyAt }
 }

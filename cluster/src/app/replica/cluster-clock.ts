@@ -31,6 +31,10 @@ const unknown: ClusterTime = {
   steadyOffsetMs: undefined,
 }
 
+interface Fence {
+  requireOpen(): void
+}
+
 export class ClusterClock {
   readonly #environment: Environment
   /** The time by the replica in this process. */
@@ -65,13 +69,18 @@ export class ClusterClock {
     this.#ahead = plus(time, -receivedAt)
   }
 
-  readonly #isKnown = (): boolean => this.now().earliestMs !== Number.NEGATIVE_INFINITY
+  readonly #isKnown = (): boolean =>
+    this.#ahead !== unknown || this.now().earliestMs !== Number.NEGATIVE_INFINITY
 
   /**
-   * Resolves when the time is known, or when `isEnough` says so. Throws `Unavailable` at `dueAt`, by the clock of this
-   * process.
+   * Returns a promise unless the time is known, or `isEnough` says so. It rejects with `Unavailable` at `dueAt`, by the clock of
+   * this process.
    */
-  async known(dueAt: number, isEnough = this.#isKnown, fence?: { requireOpen(): void }): Promise<void> {
+  known(dueAt: number, isEnough = this.#isKnown, fence?: Fence): Promise<void> | undefined {
+    return isEnough() ? undefined : this.#wait(dueAt, isEnough, fence)
+  }
+
+  async #wait(dueAt: number, isEnough: () => boolean, fence: Fence | undefined): Promise<void> {
     while (!isEnough()) {
       fence?.requireOpen()
       if (this.#environment.nowMs() > dueAt) {

@@ -7,7 +7,7 @@ import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { noteDifference } from '../model/indexes/differences.ts'
-import { encode, type IndexedValue, keyAt } from '../model/indexes/encoding.ts'
+import { encode, endOfValue, type IndexedValue, keyAt } from '../model/indexes/encoding.ts'
 import { countsVersions, fieldIndexOf } from '../model/indexes/field-index.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import {
@@ -23,7 +23,13 @@ import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
 import { haveSameEntries, type StoredShape, shapeOf, versionIndexName } from './field-indexes.ts'
-import { counterIndex, keyIndex, storedNameOf, unknownPrefix } from './index-definitions.ts'
+import {
+  counterIndex,
+  type IndexDefinitions,
+  keyIndex,
+  storedNameOf,
+  unknownPrefix,
+} from './index-definitions.ts'
 import { type IndexFinding, IndexValidation } from './index-validation.ts'
 import type { ReadPacer } from './read-pacer.ts'
 import { inRowOrder } from './row-order.ts'
@@ -66,6 +72,14 @@ interface Delay {
 
 type Outcome<Result> = Delay | Pick<Delay, 'retryMs'> | { readonly result: Result }
 
+/** The indexes that `lacksValue` may use, as long as the replica has this state. */
+interface PlainIndexes {
+  readonly point: number
+  readonly contents: object | undefined
+  readonly all: IndexDefinitions['all']
+  readonly indexes: readonly (NamedIndex & { readonly reader: IndexReader })[]
+}
+
 export interface TypeCount {
   readonly type: string
   readonly count: number
@@ -96,6 +110,7 @@ export class Indexes {
   readonly #writes: WriteComparisons
   /** [OQ14] By type: the queries that wait for an index, oldest first. */
   readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
+  #lastPlain: PlainIndexes | undefined
 
   constructor(feed: ChangeFeed, environment: Environment, pacer: ReadPacer) {
     this.#feed = feed
@@ -228,6 +243,42 @@ export class Indexes {
   /** Unlike the methods below, it may be called at any time. */
   isBuilding(actor: Actor, name: string): boolean {
     return this.#feed.storedIndex(storedNameOf(actor, name))?.isReady === false
+  }
+
+  /**
+   * [UQ17] Whether this replica shows at once that no actor has the encoded value. False if only a query can tell, because the entries
+   * are not simply the stored fields of all rows. It may be called at any time.
+   */
+  lacksValue(actor: Actor, name: string, value: string): boolean {
+    try {
+      const entries = this.#plainIndex(actor, name)?.cachedScan({ from: value, to: endOfValue(value) }, 1)
+      return entries?.next().done === true
+    } catch (error) {
+      // The host has seen it too, and the query reports it.
+      if (error instanceof StorageError) return false
+      throw error
+    }
+  }
+
+  #plainIndex(actor: Actor, name: string): IndexReader | undefined {
+    const { point, contents, definitions } = this.#feed
+    const last = this.#lastPlain
+    const isSameState = last?.point === point && last.contents === contents && last.all === definitions.all
+    const known = isSameState ? last.indexes : []
+    const found = known.find(one => one.actor === actor && one.index === name)
+    if (found !== undefined) return found.reader
+    if (fieldIndexOf(actor, name)?.isComputed !== false) return undefined
+    if (this.#delay({ actor, index: name }, point) !== undefined) return undefined
+    const reader = this.#index(actor, name)
+    const { versions, usesDefaults } = this.shape(actor, name) as StoredShape
+    if (usesDefaults || versions.some(version => version !== (actor.definition.version ?? 1)))
+      return undefined
+    if (!cachedKeysUnder(reader, unknownPrefix, {}).next().done) return undefined
+    // The wait for an index may have changed the definitions, and so replaced the known indexes.
+    const others = last?.all === definitions.all ? known : []
+    const indexes = [...others, { actor, index: name, reader }]
+    this.#lastPlain = { point, contents, all: definitions.all, indexes }
+    return reader
   }
 
   /** The actors with this value. */

@@ -5,7 +5,7 @@
 import type { Operation, OperationResult } from '@synod/actors'
 import { exceedsEncodedSize } from '@synod/runtime/protocol'
 import { DefiniteError, Refused } from '../../client/errors.ts'
-import { isConflict, isRejection } from '../../client/optimistic-retry.ts'
+import { hasRanges, isConflict, isRejection } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import { type Caller, callerOf, type Defer, dueSecond, shareTransactionId } from '../model/environment.ts'
 import { mergeRanges } from './merged-ranges.ts'
@@ -22,7 +22,7 @@ export class Stalled extends DefiniteError {}
 /** The same for all rows of one group. */
 export type GroupOf = (row: string) => unknown
 
-interface Part {
+export interface Part {
   readonly operations: readonly Operation[]
   readonly caller: Caller
   readonly resolve: (results: readonly OperationResult[]) => void
@@ -48,12 +48,13 @@ export class CommitBatcher {
   }
 
   /** As if the operations had a transaction of their own. */
-  readonly commit: Commit = (operations, caller) => {
-    if (exceedsEncodedSize(batchLimits.length, operations)) return this.#commit(operations, caller)
-    return new Promise((resolve, reject) => {
-      if (this.#parts.length === 0) this.#defer(this.#flush)
-      this.#parts.push({ operations, caller, resolve, reject })
-    })
+  readonly commit: Commit = (operations, caller) =>
+    new Promise((resolve, reject) => this.add({ operations, caller, resolve, reject }))
+
+  /** The same without a promise. */
+  add(part: Part): void {
+    if (exceedsEncodedSize(batchLimits.length, part.operations)) void this.#send([part])
+    else if (this.#parts.push(part) === 1) this.#defer(this.#flush)
   }
 
   readonly #flush = (): void => {
@@ -65,7 +66,7 @@ export class CommitBatcher {
     for (const [bits, own] of byGroups ?? [[1, parts] as const]) {
       const isSpanning = (bits & (bits - 1)) !== 0
       for (const batch of batchesOf(own, isSpanning ? batchLimits.spanningParts : batchLimits.parts))
-        void this.#send(batch, isSpanning && batch.length > 1)
+        void this.#send(batch, batch.length > 1)
     }
   }
 
@@ -81,7 +82,7 @@ export class CommitBatcher {
 
   async #send(parts: readonly Part[], mayMerge = false): Promise<void> {
     const operations = parts.flatMap(part => part.operations)
-    const merged = mayMerge ? mergeRanges(operations, this.#groupOf as GroupOf) : undefined
+    const merged = mayMerge && operations.some(hasRanges) ? mergeRanges(operations, this.#groupOf) : undefined
     const caller = callerOf(parts)
     try {
       const commit = this.#commit(merged?.operations ?? operations, caller, parts.length > 1)
@@ -94,9 +95,11 @@ export class CommitBatcher {
       }
     } catch (error) {
       if (error instanceof Stalled) this.#retry(...parts.map(part => [part]))
+      else if (merged === undefined || !isRejection(error)) this.#fail(parts, error)
+      else if (isConflict(error) && !hasRanges(merged.operations[error.operation] as Operation))
+        this.#fail(parts, atOperation(error, merged.positions.indexOf(error.operation)))
       // The rejection of a merged check does not show which part has caused it.
-      else if (merged !== undefined && isRejection(error)) this.#retry(parts)
-      else this.#fail(parts, error)
+      else this.#retry(parts)
     }
   }
 
@@ -108,8 +111,7 @@ export class CommitBatcher {
       return
     }
     const { part, from } = conflicting
-    const { reason, operation, message, trace } = error
-    part.reject(new Refused(reason, operation - from, message, trace))
+    part.reject(atOperation(error, error.operation - from))
     const at = parts.indexOf(part)
     // The earlier parts have passed their checks in the group that has rejected the batch.
     this.#retry(parts.slice(0, at), parts.slice(at + 1))
@@ -118,6 +120,10 @@ export class CommitBatcher {
   #retry(...batches: readonly (readonly Part[])[]): void {
     for (const parts of batches) if (parts.length > 0) void this.#send(parts)
   }
+}
+
+function atOperation({ reason, message, trace }: Refused, operation: number): Refused {
+  return new Refused(reason, operation, message, trace)
 }
 
 /**

@@ -1,5 +1,6 @@
 /** [TB22] Merges the range checks of a shared commit, so that each group locks and evaluates one check instead of one per call. */
 import { mayChange, type Operation, type RangeRead, transactionLimits } from '@synod/actors'
+import { getOrCreate } from '@synod/runtime/protocol'
 import { actorIn } from '../model/actors/keys.ts'
 
 export interface MergedRanges {
@@ -21,15 +22,14 @@ interface Share {
  */
 export function mergeRanges(
   original: readonly Operation[],
-  groupOf: (row: string) => unknown,
+  groupOf: (row: string) => unknown = () => undefined,
 ): MergedRanges | undefined {
   const shares = new Map<unknown, Share>()
   const operations: Operation[] = []
   const positions: number[] = []
   for (const operation of original) {
     const group = groupOf(operation.key)
-    const share = shares.get(group) ?? { ranges: [], writes: [] }
-    shares.set(group, share)
+    const share = getOrCreate(shares, group, () => ({ ranges: [], writes: [] }))
     if (operation.op === 'check' && operation.ranges !== undefined) {
       if (operation.ranges.some(range => isChanged(range, share))) return undefined
       if (share.ranges.push(...operation.ranges) > transactionLimits.ranges) return undefined

@@ -6,11 +6,10 @@ import type { Caller } from '../model/environment.ts'
 import { hasNull } from '../model/indexes/encoding.ts'
 import { needsStep } from '../model/indexes/field-index.ts'
 import { range } from '../model/indexes/range.ts'
-import { findQuery, type Query } from '../queries/query.ts'
+import { findQuery, type Query, valueQuery } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { beyond } from '../replica/seek.ts'
 import { type Page, RangeReader } from './range-reader.ts'
-import { valueQuery } from './unique-lookup.ts'
 
 export interface ScanPorts {
   readonly lists: ListPorts

@@ -80,6 +80,7 @@ export class TransactionQueries {
   }
 
   async requireUnique(entries: readonly UniqueEntry[]): Promise<void> {
+    if (this.#ranges.probe(entries)) return
     const violation = violationOf(await this.duplicatesAmong(entries))
     if (violation !== undefined) throw violation
   }

@@ -12,12 +12,13 @@ import type { BarrierTarget } from '../groups/pages.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { keyIndex, labelBounds, labelId, otherDefaults } from '../model/indexes/labels.ts'
+import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Listing } from '../model/reads.ts'
 import { count } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
 import { type OffsetPorts, selectAtOffset } from '../queries/offset.ts'
 import { IncompleteResult } from '../queries/omissions.ts'
-import type { Query } from '../queries/query.ts'
+import { type Query, valueQuery } from '../queries/query.ts'
 import { type PageRequest, selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
 import { type ListPorts, selectLocally } from '../queries/sources.ts'
@@ -122,6 +123,33 @@ export class RangeReader {
     return { listing, items }
   }
 
+  /**
+   * [UQ17] Returns true, and records a read of each value, if the local replicas show at once that no actor has any of them. The
+   * entries must be all that the attempt adds to unique indexes.
+   */
+  probe(entries: readonly UniqueEntry[]): boolean {
+    const { lists, mayBeStale } = this.#ports
+    const { all } = lists.groups
+    if (!mayBeStale || !all.every(group => this.#isReadable(group)) || haveSameValue(entries)) return false
+    for (const { actor, index, value } of entries)
+      for (const { indexes } of all) if (!indexes.lacksValue(actor, index, value)) return false
+    this.#requireCapacity(entries.length)
+    const positions = new Map<Group, number>()
+    for (const group of all) positions.set(group, group.feed.point)
+    for (const { actor, index, value } of entries) {
+      const query = valueQuery(actor, index, value)
+      this.#reads.push({ query, interval: query.interval, positions, isRepeatable: isStillEmpty })
+    }
+    return true
+  }
+
+  /** [TB2, TB3] Whether the local replica of a group can be read as it is. */
+  #isReadable(group: Group): boolean {
+    const { store, groups } = this.#ports.lists
+    const { isHere, feed } = group
+    return isHere && feed.hasState && !feed.isRebuilding && store.isResponsive(nowhereIn(group, groups).key)
+  }
+
   async count(query: Query, own: readonly OwnChange[]): Promise<number> {
     const read = await this.#begin(query)
     const stored = await count(
@@ -162,16 +190,20 @@ export class RangeReader {
   get checks(): Operation[] {
     const { groups } = this.#ports.lists
     if (this.#reads.length === 0) return []
-    return groups.all.flatMap((group): Operation[] => {
-      const ranges = this.#reads.flatMap(read => rangeIn(group, read))
+    const checks: Operation[] = []
+    for (const group of groups.all) {
+      const ranges: RangeRead[] = []
+      for (const read of this.#reads) if (read.positions.has(group)) ranges.push(rangeIn(group, read))
       const [first] = ranges
-      if (first === undefined) return []
+      if (first === undefined) continue
       const key = `${nowhereIn(group, groups).key}/${hash32(`${first.type} ${first.index} ${first.from}`)}`
-      const check = { op: 'check', keyspace, key, version: 0, ranges } as const
+      checks.push({ op: 'check', keyspace, key, version: 0, ranges })
       // They are a check of their own, because the first one may have reached the limit of ranges.
-      const defaults = defaultsRanges(group, this.#reads)
-      return defaults.length === 0 ? [check] : [check, { ...check, key: `${key}d`, ranges: defaults }]
-    })
+      const defaults = this.usesDefaults ? defaultsRanges(group, this.#reads) : []
+      if (defaults.length > 0)
+        checks.push({ op: 'check', keyspace, key: `${key}d`, version: 0, ranges: defaults })
+    }
+    return checks
   }
 
   async #begin(query: Query): Promise<Read> {
@@ -214,8 +246,7 @@ export class RangeReader {
       void read.positions.set(group, Math.min(position, read.positions.get(group) ?? position))
     const isBuilding =
       lists.groups.remoteClient !== undefined && index !== undefined && group.indexes.isBuilding(actor, index)
-    const isLocal = group.isHere && group.feed.hasState && !group.feed.isRebuilding && !isBuilding
-    if (mayBeStale && isLocal && lists.store.isResponsive(nowhereIn(group, lists.groups).key)) {
+    if (mayBeStale && !isBuilding && this.#isReadable(group)) {
       onRead(group.feed.point)
       return selectLocally(group, request)
     }
@@ -230,6 +261,18 @@ export class RangeReader {
   }
 }
 
+function haveSameValue(entries: readonly UniqueEntry[]): boolean {
+  if (entries.length === 1) return false
+  return (
+    new Set(entries.map(({ actor, index, value }) => `${actor.type} ${index} ${value}`)).size < entries.length
+  )
+}
+
+async function isStillEmpty(this: Read, reader: RangeReader): Promise<boolean> {
+  const { items, listing } = await reader.page(this.query, 1, 0, [], true)
+  return items.length + listing.unreadable.length === 0
+}
+
 /** All that an attempt takes from a page. It reads the states separately, with their versions. */
 function entriesOf({ items, listing: { next, unreadable } }: Page): string {
   return JSON.stringify([items.map(({ position }) => position), next, unreadable])
@@ -239,9 +282,8 @@ function entriesOf({ items, listing: { next, unreadable } }: Page): string {
 function defaultsRanges(group: Group, reads: readonly Read[]): RangeRead[] {
   const earliest = new Map<number, RangeRead[]>()
   for (const read of reads) {
-    const [range] = read.usesDefaults ? rangeIn(group, read) : []
-    if (range === undefined) continue
-    const { type, index, position } = range
+    if (!read.usesDefaults || !read.positions.has(group)) continue
+    const { type, index, position } = rangeIn(group, read)
     if (position >= (earliest.get(index)?.[0]?.position ?? Number.POSITIVE_INFINITY)) continue
     const others = otherDefaults(read.query.actor, read.query.index as string)
     earliest.set(
@@ -252,9 +294,8 @@ function defaultsRanges(group: Group, reads: readonly Read[]): RangeRead[] {
   return [...earliest.values()].flat()
 }
 
-function rangeIn(group: Group, { query: { actor, index }, interval, positions }: Read): RangeRead[] {
-  const position = positions.get(group)
-  if (position === undefined) return []
+function rangeIn(group: Group, { query: { actor, index }, interval, positions }: Read): RangeRead {
   const id = index === undefined ? keyIndex : labelId(actor, index)
-  return [{ type: actor.type, index: id, ...labelBounds(interval.from, interval.to), position }]
+  const position = positions.get(group) as number
+  return { type: actor.type, index: id, ...labelBounds(interval.from, interval.to), position }
 }

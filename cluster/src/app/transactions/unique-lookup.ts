@@ -1,15 +1,13 @@
 /** [UQ1] A write that adds a value to a unique index makes a validated query for that value. */
 
 import { DefiniteError } from '../../client/errors.ts'
-import type { UniqueLookup } from '../calls/actor-calls.ts'
-import type { Actor } from '../model/actors/definition.ts'
+import type { UniqueLookup, UniquePorts } from '../calls/actor-calls.ts'
 import { NewerState } from '../model/actors/row.ts'
-import { keyAt } from '../model/indexes/encoding.ts'
 import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { isIndexFailure } from '../model/indexes/index-values.ts'
 import { constraintName } from '../model/indexes/recorded-indexes.ts'
 import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
-import type { Query } from '../queries/query.ts'
+import { valueQuery } from '../queries/query.ts'
 import { causeOf } from '../queries/readable.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { maxUnknown } from '../replica/seek.ts'
@@ -22,6 +20,7 @@ class UncheckedValue extends DefiniteError {}
 export function uniqueLookup(lists: ListPorts): UniqueLookup {
   const lookUp: UniqueLookup = async (entries, caller, mode) => {
     const ranges = new RangeReader({ lists, caller, ...mode })
+    if (ranges.probe(entries)) return { checks: ranges.checks, duplicates: [] }
     const distinct = new Map(entries.map(entry => [`${entry.index} ${entry.value}${entry.key}`, entry]))
     try {
       const duplicates = await duplicatesAmong(ranges, new OwnWrites(), [...distinct.values()])
@@ -36,10 +35,12 @@ export function uniqueLookup(lists: ListPorts): UniqueLookup {
   return lookUp
 }
 
-/** `value` is encoded. */
-export function valueQuery(actor: Actor, index: string, value: string): Query {
-  const interval = { from: value, to: `${value.slice(0, -1)}\x01`, reverse: false, exact: value }
-  return { actor, prefix: '', index, interval, cursorAt: keyAt }
+/** [UQ17] The checks that the commit needs, if the local replicas show at once that no actor has any of the values. */
+export function uniqueProbe(lists: ListPorts): UniquePorts['probe'] {
+  return (entries, caller) => {
+    const ranges = new RangeReader({ lists, caller, mayBeStale: true })
+    return ranges.probe(entries) ? ranges.checks : undefined
+  }
 }
 
 /**

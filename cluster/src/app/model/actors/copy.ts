@@ -17,11 +17,14 @@ export function copyOf<T>(value: T): T {
   return (captureJson(value)?.value ?? copyWithin(value, new Map())) as T
 }
 
-/** Undefined unless the value is plain JSON, or a tree that also has dates. Other values keep their classes, undefined fields and shared parts. */
-export function captureJson(value: unknown): Captured | undefined {
+/**
+ * Undefined unless the value is plain JSON, or a tree that also has dates. Other values keep their classes, undefined fields and shared
+ * parts. `isOnlyStored`: storing it would separate its shared parts anyway.
+ */
+export function captureJson(value: unknown, isOnlyStored = false): Captured | undefined {
   const copy = tryCapture(value)
   if (copy instanceof Unstorable || copy.isNormalized) return undefined
-  return !copy.hasTags || isPlainTree(value, new Set()) ? copy : undefined
+  return !copy.hasTags || isOnlyStored || isPlainTree(value, new Set()) ? copy : undefined
 }
 
 /** False if a capture would separate shared parts, drop a hidden property such as the `unreadable` of a page, or miss the size of a bigint. */

@@ -32,7 +32,7 @@ import { DraftTimers, definesTimer } from './draft-timers.ts'
 import { type Fields, only } from './earlier-defaults.ts'
 import { withNumbers } from './field-values.ts'
 import { keyspace, rowKey } from './keys.ts'
-import { recordMethodOf } from './records.ts'
+import { onlyStoresArguments, recordMethodOf } from './records.ts'
 import { definitionForCall, type Registry } from './registry.ts'
 import {
   captureState,
@@ -200,7 +200,11 @@ export class Draft {
     const method = Object.hasOwn(definition.on, name) ? definition.on[name] : undefined
     if (method === undefined) throw usageError(`${type} has no method ${name}`)
     const schema = definition.schema?.args?.[name]
-    const own = sharesValues ? args : isInternal ? copyTree(args) : copyOf(args)
+    // The row gets a copy of the state, so nothing else has the result of a record's method.
+    const isPlainRecord =
+      onlyStoresArguments({ type, definition }, name) && (this.#counters ?? this.#collections) === undefined
+    const needsNoCopy = sharesValues || isPlainRecord
+    const own = needsNoCopy ? args : isInternal ? copyTree(args) : copyOf(args)
     // A schema may return an object that it also returns to other calls, such as a default.
     const given =
       schema === undefined ? own : copyOf(checkedArguments(schema, own, `the arguments of ${name}`))
@@ -213,7 +217,7 @@ export class Draft {
       run.isAssigned = recordMethodOf(method) === 'create'
       const mustObserve = !run.isAssigned && this.#mustObserve
       const result = mustObserve ? observeAssignments(run.state, onAssign, body) : body()
-      if (sharesValues) return result
+      if (needsNoCopy) return result
       return isInternal
         ? copyTree(result)
         : answerOf(result, run.counters.size > 0 || run.collections !== undefined)

@@ -80,18 +80,28 @@ export function recordMethodOf(method: object | undefined): string | undefined {
   return method && namesOfMethods.get(method)
 }
 
+/** Whether a method is one of a record, whose arguments no code of the application sees, and which nothing changes. */
+export function onlyStoresArguments({ definition: { on, schema } }: Actor, name: string): boolean {
+  return recordMethodOf(on[name]) !== undefined && schema?.args?.[name] === undefined
+}
+
 function assign(definition: RecordDefinition, method: string, state: Fields, fields: unknown): void {
   const subject = `${definition.type}.${method}`
   if (Object.prototype.toString.call(fields) !== '[object Object]')
     throw new Invalid(`${subject} needs an object with the fields to set`)
-  const given = Object.entries(fields as Fields).filter(([, value]) => value !== undefined)
-  const unknown = unknownField(definition, state, given)
+  const given = fields as Fields
+  const names = Object.keys(given)
+  const unknown = names.every(name => Object.hasOwn(state, name))
+    ? undefined
+    : unknownField(definition, state, given)
   if (unknown !== undefined) {
     const hint = suggestion(unknown, Object.keys(definition.state()))
     throw new Invalid(`${subject}: the state has no field ${JSON.stringify(unknown)}; ${hint}`)
   }
-  for (const [name, value] of given) {
+  for (const name of names) {
+    const value = given[name]
     const field = state[name]
+    if (value === undefined) continue
     if (field instanceof Counter) setCounter(field, value, `${subject}: ${name}`)
     else if (field instanceof Collection) setEntries(field, value, `${subject}: ${name}`)
     else state[name] = value
@@ -102,8 +112,9 @@ function assign(definition: RecordDefinition, method: string, state: Fields, fie
 function unknownField(
   { type, state: initial, schema }: RecordDefinition,
   state: Fields,
-  given: readonly (readonly [string, unknown])[],
+  fields: Fields,
 ): string | undefined {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined)
   // A field whose initial value is undefined is not stored.
   const added = given
     .map(([name]) => name)

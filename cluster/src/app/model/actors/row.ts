@@ -40,15 +40,17 @@ export class NewerState extends SynodError {
   override readonly name = 'NewerState'
 }
 
+const noCounters: ReadonlyMap<string, Counter> = new Map()
+
 /** The counters have rows of their own, so they are apart. Parts of the state may be constants of the application. */
 export function firstState(actor: Actor): {
   readonly state: object
   readonly counters: ReadonlyMap<string, Counter>
 } {
   const state = withoutCollections(actor, actor.definition.state())
+  if (!Object.values(state).some(value => value instanceof Counter)) return { state, counters: noCounters }
   const fields = Object.entries(state)
   const counters = new Map(fields.filter((field): field is [string, Counter] => field[1] instanceof Counter))
-  if (counters.size === 0) return { state, counters }
   return { state: Object.fromEntries(fields.filter(([name]) => !counters.has(name))), counters }
 }
 

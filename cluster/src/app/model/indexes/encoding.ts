@@ -35,6 +35,9 @@ const maxCharacters = 900
 export const afterElements = '~'
 
 const double = Buffer.alloc(8)
+const bits = new DataView(double.buffer, double.byteOffset)
+const hexDigits = '0123456789abcdef'
+const digits = Array.from({ length: 16 }, () => 0)
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are the terminators.
 const escapedUnits = /[\x00-\x02\ud7ff-\uffff]/g
 
@@ -50,16 +53,24 @@ export function encodeElements(value: IndexedValue): string {
     case 'string':
       return `s${value.search(escapedUnits) < 0 ? value : value.replace(escapedUnits, escapeUnit)}\x01`
     default:
-      return isCompound(value) ? value.map(encodeElements).join('') : `d${encodeDouble(value.getTime())}`
+      if (!isCompound(value)) return `d${encodeDouble(value.getTime())}`
   }
+  let encoded = ''
+  for (const element of value) encoded += encodeElements(element)
+  return encoded
 }
 
 function encodeDouble(value: number): string {
   // Adding 0 turns -0 into 0.
-  double.writeDoubleBE(value + 0)
-  double.writeInt32BE(double.readInt32BE(0) ^ (value < 0 ? -1 : 1 << 31), 0)
-  if (value < 0) double.writeInt32BE(~double.readInt32BE(4), 4)
-  return double.toString('hex')
+  bits.setFloat64(0, value + 0)
+  const high = bits.getInt32(0) ^ (value < 0 ? -1 : 1 << 31)
+  const low = value < 0 ? ~bits.getInt32(4) : bits.getInt32(4)
+  // This is several times as fast as `toString`.
+  for (let at = 0; at < 8; at++) {
+    digits[at] = hexDigits.charCodeAt((high >>> (28 - 4 * at)) & 15)
+    digits[at + 8] = hexDigits.charCodeAt((low >>> (28 - 4 * at)) & 15)
+  }
+  return String.fromCharCode(...digits)
 }
 
 function encodeBigint(value: bigint): string {
@@ -82,6 +93,11 @@ function escapeUnit(unit: string): string {
 
 export function encode(value: IndexedValue): string {
   return `${encodeElements(value)}\0`
+}
+
+/** The exclusive upper bound of the positions with an encoded value. */
+export function endOfValue(encoded: string): string {
+  return `${encoded.slice(0, -1)}\x01`
 }
 
 /** Whether an encoded value, or a position, has a null element. */

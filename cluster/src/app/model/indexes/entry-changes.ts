@@ -2,6 +2,7 @@
 import type { Actor } from '../actors/definition.ts'
 import { rowKey } from '../actors/keys.ts'
 import type { Row } from '../actors/row.ts'
+import { fieldIndexOf, haveSameFields } from './field-index.ts'
 import { positionsIn, requirePositions } from './index-values.ts'
 
 /** In the order of the actor's indexes. Null where the function fails. */
@@ -44,13 +45,22 @@ export function rowWrite(
   return { actor, key, row, storedRow, entryChanges }
 }
 
+interface Evaluated {
+  readonly row: Row | undefined
+  readonly entries: Entries
+  changes: readonly EntryChange[] | undefined
+}
+
+const none: readonly string[] = []
+
 export class EntryChanges {
   readonly #actor: Actor
   readonly #rowKey: string
   readonly #names: readonly string[]
   readonly #stored: Row | undefined
-  #before: Entries | undefined
-  #after: { readonly row: Row | undefined; readonly entries: Entries } | undefined
+  /** Filled as they are needed. */
+  readonly #before: Entries[number][] = []
+  #after: Evaluated | undefined
 
   constructor(actor: Actor, rowKey: string, stored: Row | undefined) {
     this.#actor = actor
@@ -62,24 +72,37 @@ export class EntryChanges {
   /** Throws if an index function fails for the row. */
   check(row: Row | undefined): void {
     const change = { row: this.#rowKey, kept: row }
-    this.#after = { row, entries: this.#names.map(name => requirePositions(this.#actor, name, change)) }
+    const entries = this.#names.map(name => requirePositions(this.#actor, name, change))
+    this.#after = { row, entries, changes: undefined }
   }
 
   /** From the stored row to this one, for each index. */
-  to(row: Row | undefined): EntryChange[] {
-    this.#before ??= this.#entriesOf(this.#stored)
+  to(row: Row | undefined): readonly EntryChange[] {
     if (this.#after === undefined || this.#after.row !== row)
-      this.#after = { row, entries: this.#entriesOf(row) }
-    const [allBefore, allAfter] = [this.#before, this.#after.entries]
+      this.#after = { row, entries: this.#entriesOf(row), changes: undefined }
+    this.#after.changes ??= this.#changesTo(this.#after)
+    return this.#after.changes
+  }
+
+  #changesTo({ row, entries }: Evaluated): EntryChange[] {
     return this.#names.map((index, at) => {
-      const [before, after] = [allBefore[at], allAfter[at]]
+      const after = entries[at]
+      const fields = after?.length ? fieldIndexOf(this.#actor, index) : undefined
+      const before =
+        fields && haveSameFields(fields, this.#stored, row) ? after : this.#storedEntries(index, at)
       return {
         index,
-        added: missingIn(before ?? [], after ?? []),
-        removed: missingIn(after ?? [], before ?? []),
+        added: missingIn(before ?? none, after ?? none),
+        removed: missingIn(after ?? none, before ?? none),
         isKnown: before !== null && after !== null,
       }
     })
+  }
+
+  #storedEntries(index: string, at: number): Entries[number] {
+    if (this.#before[at] === undefined)
+      this.#before[at] = positionsIn(this.#actor, index, { row: this.#rowKey, kept: this.#stored })
+    return this.#before[at]
   }
 
   #entriesOf(row: Row | undefined): Entries {
@@ -88,8 +111,9 @@ export class EntryChanges {
 }
 
 /** Those of `entries` that `others` lacks. */
-export function missingIn(others: readonly string[], entries: readonly string[]): string[] {
-  if (others.length <= 1) return entries.filter(entry => entry !== others[0])
+export function missingIn(others: readonly string[], entries: readonly string[]): readonly string[] {
+  if (others.length === 0 || entries.length === 0) return entries
+  if (entries.length === 1) return others.includes(entries[0] as string) ? none : entries
   const known = new Set(others)
   return entries.filter(entry => !known.has(entry))
 }

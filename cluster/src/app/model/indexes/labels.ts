@@ -92,31 +92,34 @@ export function labelsOf(write: RowWrite): IndexLabels {
   const recorded = obligations?.actor && rowWrite(obligations.actor, key, storedRow, row)
   // [TX70] The group rejects a write without these, so they come first.
   if (obligations !== undefined || uniqueIndexesOf(actor).length > 0)
-    labels.push(...constraintLabels(write, recorded))
+    addConstraintLabels(labels, write, recorded)
   addEntryLabels(labels, write)
   if (recorded !== undefined) addEntryLabels(labels, recorded)
   return labels
 }
 
-function constraintLabels(
+function addConstraintLabels(
+  labels: (number | string)[],
   { actor, row, obligations }: RowWrite,
   recorded: RowWrite | undefined,
-): Set<number> {
-  const labels = new Set([readsRecordLabel, ...(obligations?.labels ?? [])])
+): void {
+  const start = labels.length
+  const add = (label: number): unknown => labels.includes(label, start) || labels.push(label)
   const addChecked = (owner: Actor, name: string): void => {
     if (isUnconverted(owner, name, row) || differenceOf(owner, name)?.isFromMembers) return
     const { general, withDefaults } = checkLabels(owner, name)
     const fields = fieldIndexOf(owner, name)
-    labels.add(withDefaults)
-    if (fields !== undefined && !(holdsActor(row) && usesDefaults(fields, row as Row))) labels.add(general)
+    add(withDefaults)
+    if (fields !== undefined && !(holdsActor(row) && usesDefaults(fields, row as Row))) add(general)
   }
+  add(readsRecordLabel)
+  obligations?.labels.forEach(add)
   for (const name of uniqueIndexesOf(actor)) {
-    labels.add(constraintId(actor.type, name))
+    add(constraintId(actor.type, name))
     addChecked(actor, name)
   }
-  if (recorded === undefined) return labels
+  if (recorded === undefined) return
   for (const { index, isKnown } of recorded.entryChanges) if (isKnown) addChecked(recorded.actor, index)
-  return labels
 }
 
 /** [UQ13] Only an import writes an older row. Without labels, it returns the constraint to pending. */
@@ -133,13 +136,14 @@ function addEntryLabels(
     const id = labelId(actor, index)
     // Two names can have the same fields.
     if (!isKnown || labels.includes(id) || isUnconverted(actor, index, row)) continue
-    const own = [id, ...added.map(truncated), ...removed.map(truncated)]
-    const fields = fieldIndexOf(actor, index)
-    if (fields !== undefined && holdsActor(storedRow) && usesDefaults(fields, storedRow as Row))
-      own.push(defaultsLabel(fields))
-    if (length + lengthOf(own) > transactionLimits.labelsLength) continue
-    length += lengthOf(own)
-    labels.push(...own)
+    const start = labels.push(id) - 1
+    for (const entry of added) labels.push(truncated(entry))
+    for (const entry of removed) labels.push(truncated(entry))
+    const fields = holdsActor(storedRow) ? fieldIndexOf(actor, index) : undefined
+    if (fields !== undefined && usesDefaults(fields, storedRow as Row)) labels.push(defaultsLabel(fields))
+    const own = lengthOf(labels, start)
+    if (length + own > transactionLimits.labelsLength) labels.length = start
+    else length += own
   }
 }
 
@@ -170,11 +174,13 @@ export function mergedLabels(first: IndexLabels, second: IndexLabels): IndexLabe
   return labels
 }
 
-function lengthOf(labels: IndexLabels): number {
-  return labels.reduce<number>(
-    (sum, label) => sum + labelOverhead + (typeof label === 'string' ? label.length : 0),
-    0,
-  )
+function lengthOf(labels: IndexLabels, start = 0): number {
+  let length = 0
+  for (let at = start; at < labels.length; at++) {
+    const label = labels[at]
+    length += labelOverhead + (typeof label === 'string' ? label.length : 0)
+  }
+  return length
 }
 
 /** It preserves the order, except that different entries can become equal. A surrogate pair is not left incomplete. */

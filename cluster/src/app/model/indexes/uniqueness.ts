@@ -46,13 +46,11 @@ function addedBy(write: RowWrite): readonly UniqueEntry[] {
   const { actor, key, row, storedRow } = write
   const names = uniqueIndexesOf(actor)
   if (names.length === 0 || row === storedRow) return none
-  return write.entryChanges
-    .filter(({ index }) => names.includes(index))
-    .flatMap(({ index, added }) =>
-      added
-        .filter(position => !hasNull(position))
-        .map(position => ({ actor, key, index, value: position.slice(0, -key.length) })),
-    )
+  const entries: UniqueEntry[] = []
+  for (const { index, added } of write.entryChanges)
+    for (const position of names.includes(index) ? added : [])
+      if (!hasNull(position)) entries.push({ actor, key, index, value: position.slice(0, -key.length) })
+  return entries
 }
 
 /**
