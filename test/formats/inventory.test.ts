@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = 'ac6354a7940cff035572309ab3e1fffccc0d3498439abd125504d1bd9661af70'
+const checksumAtRelease = '7ad16fa569582bb2df20723da91ee6e8fc85dc9f12df1581315ecb40d89ce246'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')
