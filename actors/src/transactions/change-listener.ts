@@ -4,7 +4,7 @@ import type { Json } from '@synod/runtime/protocol'
 import { assert } from '@synod/runtime/protocol'
 import type { IndexLabels } from '../concurrency/ranges.ts'
 import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
-import { Entry, lookAhead, tableNamed, valueIn } from '../replicated/store/data.ts'
+import { Entry, lookUp, tableNamed, valueIn } from '../replicated/store/data.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
 import { type ReadPlan, RowReader } from '../replicated/store/row-reader.ts'
 import { dataOf } from '../replicated/store/store.ts'
@@ -90,7 +90,7 @@ export function valueAt(
 export function heapSizeAt(store: ReadonlyStore, name: string): number {
   const data = dataOf(store)
   assert(data !== undefined, 'sizes are read from a live store')
-  const row = lookAhead(data, tableNamed(data, 'v'), name)
+  const row = lookUp(data, tableNamed(data, 'v'), name)
   return (row instanceof Entry && row.valueBytes) || heapSizeOf(valueIn(row))
 }
 

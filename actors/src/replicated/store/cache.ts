@@ -6,7 +6,6 @@ import type { StateBudget } from '@synod/runtime/protocol'
 import type { RecentMisses } from './admission.ts'
 import type { Entry, StoreData } from './data.ts'
 import type { Segments } from './segments.ts'
-import { detached } from './stored-value.ts'
 
 export interface RowCache {
   budget: StateBudget
@@ -18,8 +17,6 @@ export interface RowCache {
   hits: number
   misses: number
   recentMisses: RecentMisses | undefined
-  /** [RM24] The last entries that were not admitted, oldest first. */
-  readonly visitors: Entry[]
   /** [IX9] By the ID of their index. They share the budget with the rows. */
   readonly segments: Map<number, Segments>
   segmentBytes: number
@@ -34,7 +31,6 @@ export function emptyCache(): RowCache {
     hits: 0,
     misses: 0,
     recentMisses: undefined,
-    visitors: [],
     segments: new Map(),
     segmentBytes: 0,
   }
@@ -45,18 +41,6 @@ export function addToCache({ cache }: StoreData, entry: Entry): void {
   evictDownTo(cache, cache.budget.cacheBytes - entry.bytes)
   entry.cachedAt = cache.entries.push(entry) - 1
   cache.bytes += entry.bytes
-}
-
-/** These bound the memory of visitors, whose sizes are not accounted once they are evicted. */
-export const visitorLimits = { count: 128, valueBytes: 8 << 10 } as const
-
-/** [RM24] The entry is in the cache, with the value as it was decoded. The oldest visitor leaves if it has been read. */
-export function addVisitor(cache: RowCache, entry: Entry): void {
-  if (cache.visitors.push(entry) <= visitorLimits.count) return
-  const oldest = cache.visitors.shift() as Entry
-  if (oldest.cachedAt < 0) return
-  if (oldest.isUsed) evict(cache, oldest)
-  else oldest.value = detached(oldest.value).value
 }
 
 /** The entry stays in its table. */
@@ -82,12 +66,10 @@ function evictDownTo(cache: RowCache, budgetBytes: number): void {
     // The newest entry takes the position of an evicted one, so the hand passes it.
     const entry = cache.entries[cache.hand++] as Entry
     if (entry.isUsed) entry.isUsed = false
-    else evict(cache, entry)
+    else {
+      removeFromCache(cache, entry)
+      entry.table.rows.delete(entry.name)
+      if (entry.value !== undefined) entry.table.evicted++
+    }
   }
-}
-
-function evict(cache: RowCache, entry: Entry): void {
-  removeFromCache(cache, entry)
-  entry.table.rows.delete(entry.name)
-  if (entry.value !== undefined) entry.table.evicted++
 }

@@ -13,14 +13,13 @@ import {
   type StateReader,
   type StorageError,
 } from '@synod/runtime/protocol'
-import { admitsRow } from './admission.ts'
-import { addToCache, addVisitor, emptyCache, type RowCache, removeFromCache, visitorLimits } from './cache.ts'
+import { addToCache, emptyCache, type RowCache, removeFromCache } from './cache.ts'
 import { type DirtyEntries, noDirtyEntries } from './dirty-entries.ts'
 import { localPrefix, readRow, rowPrefix } from './format.ts'
 import type { Indexes } from './indexes.ts'
 import { covers, numberedName, partsOfName, replaceAt, type SequenceRing, valueAt } from './sequence-ring.ts'
 import { insertKey, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
-import { type Detached, detached, detachedName, heapSizeOf } from './stored-value.ts'
+import { type Detached, detached, detachedName } from './stored-value.ts'
 
 /** The heap that an entry uses, with its slots in a map and a list, and the header of its name. */
 const entryBytes = 200
@@ -305,18 +304,6 @@ export function lookUp(data: StoreData, table: TableData, name: string): unknown
 /** Absence is cached too: a command usually reads a new row before it puts it. */
 function fetchEntry(data: StoreData, table: TableData, name: string): Entry {
   return cacheRow(data, table, name, detached(readRow(data, table.filePrefix + name)))
-}
-
-/** [RM24] As `lookUp`, for a row that a read is about to need once. */
-export function lookAhead(data: StoreData, table: TableData, name: string): unknown {
-  if (table.evicted === 0 || table.rows.has(name) || admitsRow(data.cache, name))
-    return lookUp(data, table, name)
-  const value = readRow(data, table.filePrefix + name)
-  const bytes = heapSizeOf(value)
-  if (bytes > visitorLimits.valueBytes) return cacheRow(data, table, name, detached(value))
-  const entry = cacheRow(data, table, name, { value, bytes })
-  addVisitor(data.cache, entry)
-  return entry
 }
 
 /** The table has no entry with this name, and the value is the one in the file. */

@@ -1,8 +1,7 @@
 import { decode } from '@synod/runtime/protocol'
 import { seededRandom } from '@synod/runtime/simulation'
 import { expect, test, vi } from 'vitest'
-import { visitorLimits } from './cache.ts'
-import { lookAhead, lookUp, type StoreData, tableNamed, valueIn } from './data.ts'
+import { lookUp, type StoreData, tableNamed, valueIn } from './data.ts'
 import { freeze, nextBatch, thaw } from './file.ts'
 import { RowReader } from './row-reader.ts'
 import { checkpoint, diskStore, noLimits } from './store.fixture.ts'
@@ -48,11 +47,7 @@ function crowded() {
     const cached = [...table.rows.keys()].filter(name => !names.has(name)).length
     return { reads: data.fileReads - fileReads, decoded: vi.mocked(decode).mock.calls.length, cached }
   }
-  /** A read-only call first asks for the size of its row. */
-  const get = (n: number): unknown => {
-    lookAhead(data, table, nameOf(n))
-    return valueIn(lookUp(data, table, nameOf(n)))
-  }
+  const get = (n: number): unknown => valueIn(lookUp(data, table, nameOf(n)))
   return { ...store, table, costOf, get }
 }
 
@@ -69,32 +64,10 @@ test('[RM24] a cold page reads and decodes each row once, and is cached when it 
   expect(costOf(() => fileReadsOf(data, 100, 125))).toEqual({ reads: 1, decoded: 25, cached: 25 })
 })
 
-test('[RM24] a cold get reads and decodes its row once, and the row stays if it misses again', () => {
+test('[RM24] a cold get reads and decodes its row once', () => {
   const { costOf, get } = crowded()
-  const getOthers = (from: number): void => {
-    for (let n = from; n < from + 2 * visitorLimits.count; n++) get(n)
-  }
   expect(costOf(() => get(0))).toMatchObject({ reads: 1, decoded: 1 })
   expect(costOf(() => get(0))).toMatchObject({ reads: 0, decoded: 0 })
-  getOthers(100)
-  expect(costOf(() => get(0))).toMatchObject({ reads: 1, decoded: 1 })
-  getOthers(500)
-  expect(costOf(() => get(0))).toMatchObject({ reads: 0, decoded: 0 })
-})
-
-test('[RM24] a row that awaits its read, or has changed, outlasts later cold gets', () => {
-  const { data, table, writer, budget, costOf, get } = crowded()
-  lookAhead(data, table, nameOf(0))
-  get(1)
-  writer.put(`v/${nameOf(1)}`, 'changed')
-  writer.commit()
-  // The cache stays full, but evicts nothing for lack of space.
-  for (let n = 100; n < 100 + 2 * visitorLimits.count; n++) {
-    budget.cacheBytes = data.cache.bytes + 1_000
-    get(n)
-  }
-  expect(costOf(() => expect([get(0), get(1)]).toEqual(['x'.repeat(200), 'changed'])).reads).toBe(0)
-  expect(table.evicted + table.rows.size).toBe(3_000)
 })
 
 test('[RM24] a long page reads ahead, and leaves the rows of calls in the cache', () => {
