@@ -5,6 +5,7 @@
 import { Session } from 'node:inspector/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promiseHooks } from 'node:v8'
+import type { Application } from '../application/application.ts'
 
 const session = new Session()
 session.connect()
@@ -33,7 +34,10 @@ const create = (target: Pick<typeof app, 'get'>) => () => {
 }
 await app.transaction(tx => times(200, create(tx)))
 // After a checkpoint and a restart, the rows are in the file, and not in the cache.
-const store = app.wiring.groups.all[0].feed.contents as { dirty: number; frozen: unknown }
+const store = (app as unknown as Application).wiring.groups.all[0].feed.contents as {
+  dirty: number
+  frozen: unknown
+}
 while (store.dirty > 0 || store.frozen !== undefined) await sleep(100)
 await app.leave()
 app = await join(options)

@@ -60,7 +60,6 @@ test('[UQ17] a transaction cannot add one value twice, or more values than it ma
   }))
 
 test('[UQ17] a value that only a default gives to a stored actor is taken', () => {
-  const Earlier = actor({ type: 'users', state: () => ({ name: '' }) })
   const Later = actor({
     type: 'users',
     state: () => ({ name: '', email: 'none' }),
@@ -68,7 +67,7 @@ test('[UQ17] a value that only a default gives to a stored actor is taken', () =
   })
   return deploy({ actors: [Later] }, async ({ members: [app] }) => {
     await app.get(Later, 'new').create({ email: 'new' })
-    const value = { state: Earlier.definition.state() }
+    const value = { state: { name: '' } }
     const put = {
       op: 'put',
       keyspace: 'app',
@@ -97,6 +96,6 @@ test('[AP214] a conflict repeats only its own batch, and later calls to that act
     const calls = ['a', 'b', 'c', 'b'].map((key, at) => app.get(Log, key).append(`${key}${at}`))
     expect(await Promise.all(calls)).toEqual([2, 3, 2, 4])
     expect(commits.mock.calls[0]?.[0].map(({ key }) => key)).toEqual(['a/logs', 'b/logs', 'c/logs'])
-    const runs = Object.groupBy(append.mock.calls, ([, entry]) => entry)
+    const runs = Object.groupBy(append.mock.calls, ([, entry]): string => entry)
     expect([runs.a0?.length, runs.b1?.length, runs.c2?.length]).toEqual([1, 2, 1])
   }))
