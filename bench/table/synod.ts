@@ -1,4 +1,4 @@
-/** The table on Synod. With function indexes, it needs only the API of release 759e6106, for `--against`. */
+/** The table on Synod. With `--function-indexes`, it needs only the API of release 759e6106. */
 import { createServer } from 'node:http'
 import type * as Synod from '../../cluster/src/app/index.ts'
 import { rowKey } from '../../cluster/src/app/model/actors/keys.ts'

@@ -30,7 +30,7 @@ type Findings = { readonly figures: Figure[]; readonly values: Value[]; readonly
 
 export async function benchTable(options: BenchOptions): Promise<BenchReport> {
   const { rows = tableDefaults.rows, parts = tableParts, against, progress } = options
-  const hasFunctionIndexes = options.functionIndexes ?? against !== undefined
+  const hasFunctionIndexes = options.functionIndexes === true
   const findings: Findings = { figures: [], values: [], notes: [] }
   const workloads = (Object.keys(tableWorkloads) as WorkloadName[]).filter(
     name => options.workloads?.includes(name) ?? true,
