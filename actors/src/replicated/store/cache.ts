@@ -3,7 +3,6 @@
  * hit only sets a flag.
  */
 import type { StateBudget } from '@synod/runtime/protocol'
-import type { RecentMisses } from './admission.ts'
 import type { Entry, StoreData } from './data.ts'
 import type { Segments } from './segments.ts'
 
@@ -16,7 +15,8 @@ export interface RowCache {
   /** Lookups in disk tables that found an entry, and those that read the file. */
   hits: number
   misses: number
-  recentMisses: RecentMisses | undefined
+  /** [RM24] The misses of long pages in a full cache. */
+  scannedRows: number
   /** [IX9] By the ID of their index. They share the budget with the rows. */
   readonly segments: Map<number, Segments>
   segmentBytes: number
@@ -30,7 +30,7 @@ export function emptyCache(): RowCache {
     bytes: 0,
     hits: 0,
     misses: 0,
-    recentMisses: undefined,
+    scannedRows: 0,
     segments: new Map(),
     segmentBytes: 0,
   }

@@ -19,7 +19,7 @@ import { localPrefix, readRow, rowPrefix } from './format.ts'
 import type { Indexes } from './indexes.ts'
 import { covers, numberedName, partsOfName, replaceAt, type SequenceRing, valueAt } from './sequence-ring.ts'
 import { insertKey, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
-import { type Detached, detached, detachedName } from './stored-value.ts'
+import { detached, detachedName } from './stored-value.ts'
 
 /** The heap that an entry uses, with its slots in a map and a list, and the header of its name. */
 const entryBytes = 200
@@ -303,11 +303,7 @@ export function lookUp(data: StoreData, table: TableData, name: string): unknown
 
 /** Absence is cached too: a command usually reads a new row before it puts it. */
 function fetchEntry(data: StoreData, table: TableData, name: string): Entry {
-  return cacheRow(data, table, name, detached(readRow(data, table.filePrefix + name)))
-}
-
-/** The table has no entry with this name, and the value is the one in the file. */
-export function cacheRow(data: StoreData, table: TableData, name: string, { value, bytes }: Detached): Entry {
+  const { value, bytes } = detached(readRow(data, table.filePrefix + name))
   const entry = asEntry(table, name, value)
   entry.valueBytes = bytes
   if (value !== undefined) table.evicted--

@@ -1,15 +1,9 @@
-import { decode } from '@synod/runtime/protocol'
 import { seededRandom } from '@synod/runtime/simulation'
 import { expect, test, vi } from 'vitest'
-import { lookUp, type StoreData, tableNamed, valueIn } from './data.ts'
+import { type StoreData, tableNamed } from './data.ts'
 import { freeze, nextBatch, thaw } from './file.ts'
 import { RowReader } from './row-reader.ts'
 import { checkpoint, diskStore, noLimits } from './store.fixture.ts'
-
-vi.mock('@synod/runtime/protocol', async importOriginal => {
-  const original = await importOriginal<{ decode: typeof decode }>()
-  return { ...original, decode: vi.fn(original.decode) }
-})
 
 const nameOf = (n: number): string => `${10_000 + n}`
 const lengthOf = (row: string): number => row.length
@@ -34,40 +28,14 @@ function fileReadsOf(data: StoreData, from: number, to: number, step = 1): numbe
   return data.fileReads - before
 }
 
-/** Its cache is full of the last rows. */
-function crowded() {
-  const store = filled(3_000, 200_000)
-  for (let n = 2_500; n < 3_000; n++) store.writer.get(`v/${nameOf(n)}`)
-  const { data } = store
-  const table = tableNamed(data, 'v')
-  const costOf = (read: () => unknown) => {
-    const [fileReads, names] = [data.fileReads, new Set(table.rows.keys())]
-    vi.mocked(decode).mockClear()
-    read()
-    const cached = [...table.rows.keys()].filter(name => !names.has(name)).length
-    return { reads: data.fileReads - fileReads, decoded: vi.mocked(decode).mock.calls.length, cached }
-  }
-  const get = (n: number): unknown => valueIn(lookUp(data, table, nameOf(n)))
-  return { ...store, table, costOf, get }
-}
-
-test('[RM24] a cold page reads and decodes each row once, and is cached when it repeats', () => {
-  const { data, costOf } = crowded()
-  const page = (): void => {
-    const reader = readerOf(data, 25, false)
+test('[RM24] a cold page reads each row once, and none when it repeats', () => {
+  const { data } = filled(3_000, 200_000)
+  const fileReadsOfPage = (): number => {
+    const [before, reader] = [data.fileReads, readerOf(data, 25, false)]
     for (let n = 0; n < 25; n++) reader.get(nameOf(97 * n))
+    return data.fileReads - before
   }
-  expect(costOf(page)).toEqual({ reads: 25, decoded: 25, cached: 0 })
-  expect(costOf(page)).toEqual({ reads: 25, decoded: 25, cached: 25 })
-  expect(costOf(page)).toEqual({ reads: 0, decoded: 0, cached: 0 })
-  expect(costOf(() => fileReadsOf(data, 100, 125))).toEqual({ reads: 1, decoded: 25, cached: 0 })
-  expect(costOf(() => fileReadsOf(data, 100, 125))).toEqual({ reads: 1, decoded: 25, cached: 25 })
-})
-
-test('[RM24] a cold get reads and decodes its row once', () => {
-  const { costOf, get } = crowded()
-  expect(costOf(() => get(0))).toMatchObject({ reads: 1, decoded: 1 })
-  expect(costOf(() => get(0))).toMatchObject({ reads: 0, decoded: 0 })
+  expect([fileReadsOfPage(), fileReadsOfPage()]).toEqual([25, 0])
 })
 
 test('[RM24] a long page reads ahead, and leaves the rows of calls in the cache', () => {

@@ -1,10 +1,8 @@
-/** [RM24] Reads the rows of one page of a query. Rows that are read once leave a full cache as it is. */
+/** [RM24] Reads the rows of one page of a query. A long page leaves the cache to the rows that calls need. */
 import type { StatePage } from '@synod/runtime/protocol'
-import { admitsRow } from './admission.ts'
-import { cacheRow, Entry, lookUp, type StoreData, type TableData, valueIn } from './data.ts'
+import { Entry, lookUp, type StoreData, type TableData, valueIn } from './data.ts'
 import { decodeRow, endOfPrefix, readPage, readRow } from './format.ts'
 import { positionIn } from './sorted-keys.ts'
-import { detached } from './stored-value.ts'
 
 export interface ReadPlan {
   /** The page has at most this many rows. */
@@ -14,6 +12,17 @@ export interface ReadPlan {
   /** The rows are unlikely to be read again, so none is added to the cache. */
   readonly isSinglePass?: boolean
 }
+
+export const rowReadLimits = {
+  /** A page with a higher limit is long. */
+  shortPage: 256,
+  /** A query without a limit often has few results, so the first rows of a long page are cached too. */
+  leadingRows: 32,
+  /** One in so many other rows is cached, so that a long page that is read again and again ends up in the cache. */
+  admissionPeriod: 32,
+  /** Below this share of its budget, the cache takes a row without evicting another. */
+  freeShare: 0.9,
+} as const
 
 /** Reading ahead stops if fewer than one in `maxSparseness` of its rows were needed. */
 const readAhead = { minRows: 32, maxRows: 256, maxBytes: 256 << 10, maxSparseness: 8 } as const
@@ -25,7 +34,7 @@ export class RowReader<Row> {
   readonly #data: StoreData
   readonly #table: TableData
   readonly #measure: (row: Row) => number
-  readonly #limit: number
+  #cachedRows: number
   #readsAhead: boolean
   readonly #isSinglePass: boolean
   /** It has all rows of the file from `#pageStart` to its last key. */
@@ -38,13 +47,13 @@ export class RowReader<Row> {
     this.#data = data
     this.#table = table
     this.#measure = measure
-    this.#limit = plan.limit
+    this.#cachedRows = plan.limit <= rowReadLimits.shortPage ? plan.limit : rowReadLimits.leadingRows
     this.#readsAhead = plan.isAscending
     this.#isSinglePass = plan.isSinglePass === true
   }
 
   get(name: string): Row | undefined {
-    const found = this.#find(name)
+    const found = this.#usesCache(name) ? lookUp(this.#data, this.#table, name) : this.#fromFile(name)
     const row = valueIn(found) as Row | undefined
     if (row === undefined) return undefined
     if (found instanceof Entry) {
@@ -54,18 +63,17 @@ export class RowReader<Row> {
     return row
   }
 
-  #find(name: string): unknown {
-    const data = this.#data
-    if (this.#table.evicted === 0 || this.#table.rows.has(name)) return lookUp(data, this.#table, name)
-    const value = this.#fromFile(name)
-    if (!this.#isSinglePass && admitsRow(data.cache, name))
-      return cacheRow(data, this.#table, name, detached(value))
-    data.cache.misses++
-    return value
+  #usesCache(name: string): boolean {
+    const { cache } = this.#data
+    if (this.#isSinglePass) return this.#table.evicted === 0 || this.#table.rows.has(name)
+    if (this.#cachedRows-- > 0 || this.#table.evicted === 0) return true
+    if (cache.bytes + cache.segmentBytes < rowReadLimits.freeShare * cache.budget.cacheBytes) return true
+    return this.#table.rows.has(name) || ++cache.scannedRows % rowReadLimits.admissionPeriod === 0
   }
 
   #fromFile(name: string): unknown {
     const key = this.#table.filePrefix + name
+    this.#data.cache.misses++
     const page = this.#readsAhead && key >= this.#pageStart ? this.#pageWith(key) : undefined
     if (page === undefined) return readRow(this.#data, key)
     this.#pageHits++
@@ -82,7 +90,7 @@ export class RowReader<Row> {
     this.#page = readPage(this.#data, {
       from: key,
       to: endOfPrefix(this.#table.filePrefix),
-      maxRows: Math.min(Math.max(readAhead.minRows, 2 * lastRows), readAhead.maxRows, this.#limit),
+      maxRows: Math.min(Math.max(readAhead.minRows, 2 * lastRows), readAhead.maxRows),
       maxBytes: readAhead.maxBytes,
     })
     this.#pageStart = key

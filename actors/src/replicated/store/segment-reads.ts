@@ -1,5 +1,4 @@
 /** [IX8] Reads, counts and skips the entries of an index through its segments, and fills in those that it needs. */
-import { missesAgain } from './admission.ts'
 import type { StoreData } from './data.ts'
 import { scanNames } from './scan.ts'
 import {
@@ -52,7 +51,7 @@ export function* cachedNames(
     let at = segmentAt(segments, start, reverse)
     const { count, names: cached } = segments.all[at] as Segment
     if (cached === undefined) {
-      const size = sizeToCache(store, segments, start, limit)
+      const size = sizeToCache(store, segments, limit)
       if (size === 0) {
         const expectedRows = limit !== undefined && limit >= 1 && limit <= segments.span ? limit : undefined
         return yield* scanNames(store, store.local, { from, to, reverse, expectedRows })
@@ -68,20 +67,14 @@ export function* cachedNames(
 }
 
 /** [IX10] The number of entries of a new segment for a read that has missed, or 0 if the read bypasses the segments. */
-function sizeToCache(
-  { cache }: StoreData,
-  segments: Segments,
-  start: string,
-  limit: number | undefined,
-): number {
+function sizeToCache({ cache }: StoreData, segments: Segments, limit: number | undefined): number {
   const { span } = segments
   if (span > maxCachedSpan) return 0
   if (limit === undefined || hasSpareCapacity(cache)) return span
   // The limit may come from a client.
   if (!Number.isInteger(limit) || limit < 1) return 0
   const isPage = limit > admission.lookupEntries && limit <= span
-  const isAdmitted = isPage ? missesAgain(cache, start) : ++segments.misses % admission.period === 0
-  return isAdmitted ? Math.min(span, limit + 1) : 0
+  return isPage || ++segments.misses % admission.period === 0 ? Math.min(span, limit + 1) : 0
 }
 
 /**

@@ -158,10 +158,9 @@ test('[IX10] a lookup in a large index reads only its value, and is cached if it
   expect(entriesRead(value, 2)).toBe(0)
 })
 
-test.each([false, true])('[IX10] a page that repeats caches only its entries (reverse: %s)', reverse => {
+test.each([false, true])('[IX10] a page of a large index caches only its entries (reverse: %s)', reverse => {
   const { entriesRead } = crowdedIndex()
   const range = { from: '1007000', to: '1008000', reverse }
-  expect(entriesRead(range, 25)).toBe(25)
   expect(entriesRead(range, 25)).toBe(27)
   expect(entriesRead(range, 25)).toBe(0)
 })
