@@ -29,7 +29,7 @@ type Result = Side & { readonly samples: Sample[] }
 type Findings = { readonly figures: Figure[]; readonly values: Value[]; readonly notes: string[] }
 
 export async function benchTable(options: BenchOptions): Promise<BenchReport> {
-  const { rows = tableDefaults.rows, parts = tableParts, against, progress } = options
+  const { rows = tableDefaults.rows, parts = tableParts, progress } = options
   const hasFunctionIndexes = options.functionIndexes === true
   const findings: Findings = { figures: [], values: [], notes: [] }
   const workloads = (Object.keys(tableWorkloads) as WorkloadName[]).filter(
