@@ -4,10 +4,11 @@ import type { Json } from '@synod/runtime/protocol'
 import type { ActorName, ActorSummary, TimerSummary } from '../../node/routes/actor-messages.ts'
 import { typeForm } from '../model/actors/definition.ts'
 import { isFields, isRow, type Row } from '../model/actors/row.ts'
-import { isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
+import { encodeRow, isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import type { Head } from '../model/collections/format.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { internalTypes } from '../model/internal-types.ts'
+import { isEncodedJournal, journalIn } from '../model/sagas/journal-format.ts'
 import { delaysIn } from '../model/schedules/timers.ts'
 import { hasTagKeys } from '../model/values/tags.ts'
 
@@ -31,14 +32,24 @@ export function summarize(
   const empty = { type, key, version, timers: [], collections: [], pendingSagas: [] }
   if (version === 0) return empty
   if (!isRow(value)) return { ...empty, state: value as Json, isInvalid: true }
+  const shown = withJournalAsTree(value)
   return {
     ...empty,
-    ...(!value.isPlaceholder && { state: value.state, stateVersion: stateVersionOf(value) }),
-    ...(!isTaggedRow(value) && hasTagKeys(value.state) && { isLiteral: true }),
+    ...(!value.isPlaceholder && { state: shown.state, stateVersion: stateVersionOf(value) }),
+    ...(!isTaggedRow(shown) && hasTagKeys(shown.state) && { isLiteral: true }),
     timers: timersOf(value, now),
     collections: storedHeads(value).map(([name, { length }]) => ({ name, length })),
     pendingSagas: (value.outbox ?? []).map(saga => ({ type: String(saga.type), key: String(saga.key) })),
   }
+}
+
+/** [DA1] A journal looks the same in both of its stored forms (SG61). */
+function withJournalAsTree(row: Row): Row {
+  const state = row.state as object
+  const $saga = isEncodedJournal(state) ? journalIn(state) : undefined
+  if ($saga === undefined) return row
+  const { $sagaHead: _, $sagaText: __, ...others } = state as Record<string, unknown>
+  return encodeRow({ state: { $saga, ...others } as never })
 }
 
 function timersOf(row: Row, now: ClusterTime): TimerSummary[] {
