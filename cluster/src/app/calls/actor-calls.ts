@@ -252,6 +252,8 @@ export class ActorCalls {
     const store = this.#store
     const serve = (first: FirstAttempt): void => void this.#serveAndContinue(queue, actor, calls, first)
     const caller = callerOf(calls)
+    // [AP19] The methods of a batch that waits must not run yet, or it would hold all that they have created.
+    if (!store.callQueue.tryAcquire()) return void serve({ stored: undefined, caller })
     let stored: StoredActor | undefined
     let execution: Execution | undefined
     let operations: readonly Operation[] | undefined
@@ -263,8 +265,10 @@ export class ActorCalls {
     } catch {
       // `#serve` gets the same error, and knows which calls it concerns.
     }
-    if (execution === undefined || operations === undefined || !store.callQueue.tryAcquire())
+    if (execution === undefined || operations === undefined) {
+      store.callQueue.release()
       return void serve({ stored, execution, caller })
+    }
     const { draft, settlers } = execution
     entry.known = undefined
     store.commitBatcher.add({

@@ -99,3 +99,18 @@ test('[AP214] a conflict repeats only its own batch, and later calls to that act
     const runs = Object.groupBy(append.mock.calls, ([, entry]): string => entry)
     expect([runs.a0?.length, runs.b1?.length, runs.c2?.length]).toEqual([1, 2, 1])
   }))
+
+test('[AP19, AP214] a method does not run while its batch waits for a place in the call queue', () =>
+  deploy({ actors: [Log] }, async ({ members: [app], environment }) => {
+    await app.get(Log, 'a').append('first')
+    await environment.sleep(1_000)
+    const { callQueue } = app.wiring.listPorts.store
+    let held = 0
+    while (callQueue.tryAcquire()) held++
+    const append = vi.spyOn(Log.definition.on, 'append')
+    const call = app.get(Log, 'b').append('late')
+    await environment.sleep(100)
+    const earlyRuns = append.mock.calls.length
+    while (held-- > 0) callQueue.release()
+    expect([earlyRuns, await call]).toEqual([0, 1])
+  }))
