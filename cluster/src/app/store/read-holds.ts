@@ -1,5 +1,5 @@
 /** [TX60, TX61] Keeps writers away from what a transaction has read, until its next attempt commits. */
-import type { Operation } from '@synod/actors'
+import { type Operation, type RangeRead, transactionLimits } from '@synod/actors'
 import { AccessDenied } from '../../client/errors.ts'
 import { checksOf, type HeldReads, readOnly } from '../../client/optimistic-retry.ts'
 import type { GroupOf } from './commit-batcher.ts'
@@ -45,15 +45,17 @@ export async function holdReads(
     if (error instanceof AccessDenied) return undefined
     throw error
   }
+  let locksTypes = false
   return {
     passTo(operations) {
       for (const { key } of operations) held.delete(groupOf(key))
-      return withHold(operations, 0)
+      return withHold(locksTypes ? operations.map(withWholeTypes) : operations, 0)
     },
     async lockTypes(operations) {
       const wide = operations.flatMap(wholeTypesOf)
       for (const check of wide) held.set(groupOf(check.key), check)
       if (wide.length > 0) await lock(wide)
+      locksTypes = true
     },
     release() {
       for (const { keyspace, key } of held.values()) {
@@ -69,7 +71,29 @@ export async function holdReads(
 
 function wholeTypesOf(check: Operation): Operation[] {
   if (check.op !== 'check' || check.ranges === undefined) return []
-  const types = new Set(check.ranges.map(({ type }) => type))
-  const ranges = Array.from(types, type => ({ type, index: unlabelledIndex, from: '', position: 0 }))
-  return [{ ...check, ranges }]
+  return [{ ...check, ranges: typeRanges(check.ranges).map(range => ({ ...range, position: 0 })) }]
+}
+
+/**
+ * [TQ8] The coordinating group checks its ranges only after the others have prepared, so the commit must keep the types locked.
+ * No write of them has followed the latest read, which is all that such a range requires.
+ */
+function withWholeTypes(check: Operation): Operation {
+  if (check.op !== 'check' || check.ranges === undefined) return check
+  const ranges = [...check.ranges, ...typeRanges(check.ranges)]
+  return ranges.length <= transactionLimits.ranges ? { ...check, ranges } : check
+}
+
+function typeRanges(ranges: readonly RangeRead[]): RangeRead[] {
+  return Array.from(
+    Map.groupBy(ranges, ({ type }) => type),
+    ([type, own]) => {
+      return {
+        type,
+        index: unlabelledIndex,
+        from: '',
+        position: Math.max(...own.map(({ position }) => position)),
+      }
+    },
+  )
 }

@@ -1,7 +1,8 @@
 import { windowLimits } from '@synod/actors'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, unique } from '../index.ts'
+import { Draft } from '../model/actors/draft.ts'
 import type { Transaction as Tx } from '../model/transaction.ts'
 import { type Deployment, deploy } from '../queries/deployments.fixture.ts'
 
@@ -127,7 +128,10 @@ describe.each<[string, number | undefined, boolean]>([
 
   test('[TQ8] a call adds a unique value beside steady writes', () =>
     run(async (app, other) => {
+      const attempts = vi.spyOn(Draft.prototype, 'run')
       await beside(other, Array(12).fill('bo'), () => app.get(Post, 'own').create({ slug: 'hello' }))
+      expect((attempts.mock.contexts as Draft[]).filter(({ key }) => key === 'own').length).toBeLessThan(10)
+      attempts.mockRestore()
       expect(await app.count(Post, 'slug', 'hello')).toBe(1)
     }))
 
