@@ -57,6 +57,7 @@ async function fillLog(): Promise<void> {
 
 /** A message cannot carry a range, so a plain object stands for one. */
 function searchOf({ value }: { readonly value: unknown }): unknown {
+  if (value === null) return library.isNull
   return value?.constructor === Object ? library.range(value as object) : value
 }
 

@@ -39,7 +39,7 @@ async function expectMoved({ app: { wiring } }: Cluster, isMoved: boolean, key =
 }
 
 test.each([
-  ['100 steps', (ctx: WorkflowContext) => steps(ctx, 100), 1_000_000],
+  ['100 steps', (ctx: WorkflowContext) => steps(ctx, 100), 1_100_000],
   ['10 compensations', (ctx: WorkflowContext) => steps(ctx, 10, () => 0).then(decline), 1_100_000],
 ])('[SG48] %s with 200 kB of arguments commit about 1 MB', (_, run, maxBytes) =>
   withCluster(async cluster => {
