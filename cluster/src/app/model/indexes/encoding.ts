@@ -36,8 +36,6 @@ export const afterElements = '~'
 
 const double = Buffer.alloc(8)
 const bits = new DataView(double.buffer, double.byteOffset)
-const hexDigits = '0123456789abcdef'
-const digits = Array.from({ length: 16 }, () => 0)
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are the terminators.
 const escapedUnits = /[\x00-\x02\ud7ff-\uffff]/g
 
@@ -65,12 +63,7 @@ function encodeDouble(value: number): string {
   bits.setFloat64(0, value + 0)
   const high = bits.getInt32(0) ^ (value < 0 ? -1 : 1 << 31)
   const low = value < 0 ? ~bits.getInt32(4) : bits.getInt32(4)
-  // This is several times as fast as `toString`.
-  for (let at = 0; at < 8; at++) {
-    digits[at] = hexDigits.charCodeAt((high >>> (28 - 4 * at)) & 15)
-    digits[at + 8] = hexDigits.charCodeAt((low >>> (28 - 4 * at)) & 15)
-  }
-  return String.fromCharCode(...digits)
+  return (high >>> 0).toString(16).padStart(8, '0') + (low >>> 0).toString(16).padStart(8, '0')
 }
 
 function encodeBigint(value: bigint): string {

@@ -88,14 +88,6 @@ test.each([
   expect(() => storableCopy(value, 'it')).toThrow(message)
 })
 
-test('[VL1] a date is stored as the text of `toISOString`', () => {
-  const recent = fc.date({ min: new Date('0990-01-01'), max: new Date('+010010-01-01'), noInvalidDate: true })
-  const property = fc.property(fc.oneof(recent, fc.date({ noInvalidDate: true })), date => {
-    expect(tag(date)).toEqual({ $date: date.toISOString() })
-  })
-  fc.assert(property, { numRuns: 1_000 })
-})
-
 test('[VL1] a date of another realm is stored', () => {
   expect(storableCopy(runInNewContext('({ at: new Date(5) })'), 'it')).toStrictEqual({ at: new Date(5) })
 })

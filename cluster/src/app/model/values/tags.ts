@@ -46,25 +46,13 @@ export function tag(value: unknown): Json {
   if (typeof value === 'string' && !value.isWellFormed()) return { $utf16: JSON.stringify(value) }
   if (typeof value !== 'object' || value === null) return value as Json
   if (Array.isArray(value)) return value.map(tag)
-  if (isDate(value)) return { $date: dateText(value) }
+  if (isDate(value)) return { $date: value.toISOString() }
   const fields: Record<string, Json> = {}
   for (const name of Object.keys(value)) {
     const part = (value as Fields)[name]
     if (part !== undefined) fields[name[0] === '$' && tagKey.test(name) ? `$${name}` : name] = tag(part)
   }
   return fields
-}
-
-const digitPairs = Array.from({ length: 100 }, (_, number) => String(number).padStart(2, '0'))
-
-/** The result of `toISOString`, which takes as long as tagging the whole rest of a row. */
-function dateText(date: Date): string {
-  const year = date.getUTCFullYear()
-  if (!(year >= 1_000 && year <= 9_999)) return date.toISOString()
-  const ms = date.getUTCMilliseconds()
-  const day = `${year}-${digitPairs[date.getUTCMonth() + 1]}-${digitPairs[date.getUTCDate()]}`
-  const time = `${digitPairs[date.getUTCHours()]}:${digitPairs[date.getUTCMinutes()]}:${digitPairs[date.getUTCSeconds()]}`
-  return [day, 'T', time, '.', digitPairs[Math.floor(ms / 10)], ms % 10, 'Z'].join('')
 }
 
 /**
