@@ -84,15 +84,10 @@ export class CommitBatcher {
     const operations = parts.flatMap(part => part.operations)
     const merged = mayMerge && operations.some(hasRanges) ? mergeRanges(operations, this.#groupOf) : undefined
     const caller = callerOf(parts)
+    let received: readonly OperationResult[]
     try {
       const commit = this.#commit(merged?.operations ?? operations, caller, parts.length > 1)
-      const received = await commit.finally(() => shareTransactionId(parts, caller))
-      const results = merged?.positions.map(at => received[at] as OperationResult) ?? received
-      let from = 0
-      for (const { operations: own, resolve } of parts) {
-        resolve(results.slice(from, from + own.length))
-        from += own.length
-      }
+      received = await commit.finally(() => shareTransactionId(parts, caller))
     } catch (error) {
       if (error instanceof Stalled) this.#retry(...parts.map(part => [part]))
       else if (merged === undefined || !isRejection(error)) this.#fail(parts, error)
@@ -100,6 +95,13 @@ export class CommitBatcher {
         this.#fail(parts, atOperation(error, merged.positions.indexOf(error.operation)))
       // The rejection of a merged check does not show which part has caused it.
       else this.#retry(parts)
+      return
+    }
+    const results = merged?.positions.map(at => received[at] as OperationResult) ?? received
+    let from = 0
+    for (const { operations: own, resolve } of parts) {
+      resolve(results.slice(from, from + own.length))
+      from += own.length
     }
   }
 
