@@ -58,7 +58,7 @@ export interface Committer {
    */
   refresh?(isNeeded: boolean): Promise<readonly Operation[]>
   /** The conflicts of attempts that ran elsewhere. */
-  readonly conflicts?: ConflictHistory
+  readonly conflicts?: ConflictHistory | undefined
   /** Further keys to claim after this operation has failed. */
   readonly contendedWith?: (failed: Operation) => readonly OnKey[]
   /** [CL20] Whether the keys may lie in several groups. */

@@ -36,7 +36,7 @@ export async function readState<On extends Methods, State extends object>(
   const loading = loadDefaults(store, actor, caller)
   if (loading !== undefined) await loading
   const kind = (bound?.maxAgeMs ?? 0) === 0 ? 'linearizable' : 'stale'
-  const stored = await actorCalls.admitRead(rowKey(actor.type, key), kind, caller, () =>
+  const stored = await actorCalls.retries.admitRead(rowKey(actor.type, key), kind, caller, () =>
     store.readWithin(actor, key, bound, caller),
   )
   return { state: stateWithCounters(actor, key, stored), ageMs: stored.ageMs } as ReadResult<State>

@@ -1,6 +1,7 @@
 import { constraintId } from '@synod/actors'
 import { afterEach, expect, test, vi } from 'vitest'
 import { actor, UniqueViolation, unique } from '../index.ts'
+import { encode } from '../model/indexes/encoding.ts'
 import { deploy, numbered } from '../queries/deployments.fixture.ts'
 import { Store } from '../store/store.ts'
 import { RangeReader } from './range-reader.ts'
@@ -28,6 +29,23 @@ test.each([undefined, 3])('[UQ17] free values need no query, with replicas: %s',
     await expect(app.get(User, 'c').create({ email: 'a1000' })).rejects.toThrow(UniqueViolation)
   }),
 )
+
+test('[UQ17, TQ7] a refresh renews a probe only while its value is free', () =>
+  deploy({ actors: [User] }, async ({ members: [app], environment }) => {
+    await app.get(User, 'first').create({ email: 'first' })
+    await environment.sleep(1_000)
+    const isRenewedAfter = (email: string, written: string) =>
+      app.wiring.calls.unrecorded(async caller => {
+        const ranges = new RangeReader({ lists: app.wiring.listPorts, caller, mayBeStale: true })
+        const actor = app.wiring.registry.require(User)
+        expect(ranges.probe([{ actor, key: 'new', index: 'email', value: encode(email) }])).toBe(true)
+        const before = JSON.stringify(ranges.checks)
+        await app.get(User, written).create({ email: written })
+        await ranges.refresh()
+        return JSON.stringify(ranges.checks) !== before
+      })
+    expect([await isRenewedAfter('a', 'b'), await isRenewedAfter('c', 'c')]).toEqual([true, false])
+  }))
 
 test('[UQ17] [TB22] of equal values in one tick, on all members, one is stored, and the other calls succeed', () =>
   deploy({ actors: [User] }, async ({ members }) => {

@@ -1,7 +1,7 @@
 /** [UQ1] A write that adds a value to a unique index makes a validated query for that value. */
 
 import { DefiniteError } from '../../client/errors.ts'
-import type { UniqueLookup, UniquePorts } from '../calls/actor-calls.ts'
+import type { UniqueLookup, UniquePorts } from '../calls/actor-batch.ts'
 import { NewerState } from '../model/actors/row.ts'
 import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { isIndexFailure } from '../model/indexes/index-values.ts'

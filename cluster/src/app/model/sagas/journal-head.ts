@@ -22,7 +22,7 @@ export interface JournalHead {
   /** `wake`: since its timer was due. `parked`: a step is. Absent if the run cannot become stuck. */
   stalledSince?: number | 'wake' | 'parked'
   hasGeneratedKey?: true
-  /** [JB15] */
+  /** [JB15] Another run with this key waits for this one to end. */
   hasSuccessor?: true
   /** It is a workflow, or has a step with a queue. */
   mayUseQueue?: true
