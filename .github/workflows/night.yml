@@ -40,7 +40,7 @@ jobs:
         with:
           # Tests run programs of released commits.
           fetch-depth: 0
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nginx haproxy prometheus caddy age
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nginx haproxy prometheus caddy age postgresql
       # The tests fetch Jaeger with micromamba.
       - uses: mamba-org/setup-micromamba@v2
       # The operator sequences mount small disks in user namespaces.

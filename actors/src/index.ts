@@ -110,6 +110,17 @@ export {
   isConstraintKey,
   readsRecordLabel,
 } from './transactions/constraints.ts'
+export {
+  activeFeeds,
+  feedMarkKey,
+  feedMarkPrefix,
+  feedOfMark,
+  feedRecordKey,
+  feedShardOf,
+  feedShards,
+  isFeedKey,
+  type MarkedFeed,
+} from './transactions/feed-marks.ts'
 export { windowLimits } from './transactions/label-window.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'

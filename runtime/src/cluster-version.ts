@@ -31,6 +31,8 @@ export const featureVersions = {
   chunks: 8,
   /** A small journal is stored as a head and a text (SG61). */
   journalHeads: 8,
+  /** Groups mark the writes of the types that have a feed (TX82, TX83). */
+  feeds: 8,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

@@ -56,6 +56,7 @@ const library: Readonly<Record<string, string>> = {
   workflows: 'the planner that replays a workflow',
   workers: 'the list of workers, and the work that has none',
   jobs: 'handles of runs, schedules, and commands for queues',
+  feeds: 'delivery of the changes of a type to another system',
   erasure: 'erasure of a tenant',
   migration: 'checks and migrations of all stored data',
   inspection: 'reads without definitions, calls by name, and losses of raw writes',

@@ -37,6 +37,7 @@ import type { InitialStateRecord } from '../../cluster/src/app/model/actors/init
 import type { Row } from '../../cluster/src/app/model/actors/row.ts'
 import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/format.ts'
 import type { ErasureRow } from '../../cluster/src/app/model/erasure/marker-format.ts'
+import type { FeedPass, FeedRecord } from '../../cluster/src/app/model/feeds/format.ts'
 import type { OnceRecord } from '../../cluster/src/app/model/idempotency/once.ts'
 import type { StoredConstraint } from '../../cluster/src/app/model/indexes/constraints.ts'
 import type { Chunk, Payload } from '../../cluster/src/app/model/jobs/chunks.ts'
@@ -141,6 +142,8 @@ export interface DeclaredTypes {
   'library collection entry': EntryRow
   'library collection marker': Marker
   'library erasure marker': ErasureRow
+  'library feed': FeedRecord
+  'library feed job': FeedPass
   'library row with pages': StoredCursors
   'library idempotency record': OnceRecord
   'library call record': CallRecord

@@ -16,6 +16,7 @@ import { plans } from '../../actors/src/shop/plans.ts'
 import { orders, payment, stock } from '../../actors/src/shop/shop.ts'
 import { constraintId, constraintKeys } from '../../actors/src/transactions/constraints.ts'
 import { hash53 } from '../../actors/src/transactions/dedup/expired-ids.ts'
+import { feedMarkKey, feedRecordKey } from '../../actors/src/transactions/feed-marks.ts'
 import { placementIndexes } from '../../actors/src/transactions/migration/placement-index.ts'
 import { tables, txKey } from '../../actors/src/transactions/rows.ts'
 import { segmentKey } from '../../actors/src/upgrade/segments.ts'
@@ -30,6 +31,7 @@ import { rowsOf } from '../../cluster/src/app/model/actors/stored-actor.ts'
 import { entryKey, entryPrefix, markerKey } from '../../cluster/src/app/model/collections/format.ts'
 import { erasureKey } from '../../cluster/src/app/model/erasure/marker-format.ts'
 import { tombstoneWrites } from '../../cluster/src/app/model/erasure/tombstones.ts'
+import { feedJobKey, feedJobType } from '../../cluster/src/app/model/feeds/format.ts'
 import { onceType } from '../../cluster/src/app/model/idempotency/records.ts'
 import { encodeElements } from '../../cluster/src/app/model/indexes/encoding.ts'
 import { chunkKeyFor, jobKey, rowsOfRun } from '../../cluster/src/app/model/jobs/chunks.ts'
@@ -178,6 +180,12 @@ function keys(): Record<string, unknown> {
     'sample key of a serial ID of Better Auth': authKey(7),
     'sample key of an import checkpoint': checkpointKey('id', { keyspace: 'kv', index: 1 }),
     'sample key of the constraints': constraintKeys[1],
+    'sample keys of a feed': [
+      feedRecordKey(1, 'search'),
+      feedMarkKey('search', 'acme/7'),
+      feedJobType('search'),
+      feedJobKey(1),
+    ],
     'sample label of a constraint': constraintId('users', 'email'),
     'sample key of the clock jumps': clockJumpKeys[1],
     'sample key of an erasure marker': erasureKey('acme/'),

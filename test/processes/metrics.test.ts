@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { actor, connect as connectApp, query, queue, saga, serve } from '../../cluster/src/app/index.ts'
+import { actor, connect as connectApp, feed, query, queue, saga, serve } from '../../cluster/src/app/index.ts'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { connect } from '../../cluster/src/client/index.ts'
 import { ensureServer } from '../server-package.ts'
@@ -71,6 +71,11 @@ async function applicationMetrics() {
     const { url, token } = orders
     const scrape = async () =>
       (await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${token}` } })).text()
+    const runs = [feed({ name: 'guests', of: Guest, run: () => undefined })]
+    const feeder = await connectApp({ urls: [url], token, actors: [Guest], runs, deadlineMs: 60_000 })
+    await until('the feed is recorded', async () => (await scrape()).includes('feed_lag_seconds{')).finally(
+      feeder.close,
+    )
     // The member lacks this type, so a query scans, and the schedule misses runs until the next call.
     const client = await connectApp({
       urls: [url],

@@ -8,6 +8,7 @@ import { reloadGuards } from './constraints.ts'
 import { dropRecord, expireResult, mayExpireResult } from './dedup/capacity.ts'
 import { defaultRetentionMs, isExpired, mayExpire } from './dedup/exactly-once.ts'
 import { recordExpiredId } from './dedup/expired-ids.ts'
+import { reloadFeeds } from './feed-marks.ts'
 import { clearWindow, dropLabels, indexedKeyspace, windowLimits } from './label-window.ts'
 import { assignmentOf, rowKey, table, txId, type UnfinishedRow } from './rows.ts'
 
@@ -73,7 +74,10 @@ export function applyAssign(store: Store, command: AssignShards, { index }: Appl
   store.put(rowKey.assignment, assignment)
   // [TX58] Shard moves and restores change rows without writing them, and both end with an assignment.
   clearWindow(store, index)
-  if (assignment.shards.some(({ keyspace }) => keyspace === indexedKeyspace)) reloadGuards(store)
+  if (assignment.shards.some(({ keyspace }) => keyspace === indexedKeyspace)) {
+    reloadGuards(store)
+    reloadFeeds(store)
+  }
   if (assignment.moving === undefined) store.delete(rowKey.arrival)
   return null
 }

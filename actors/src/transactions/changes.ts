@@ -9,6 +9,7 @@ import { trustedLabels } from '../upgrade/placeholder-labels.ts'
 import { invalidate, track, trackedIndexes } from '../upgrade/tracked-predicates.ts'
 import { isRecordKey, markUnchecked, setGuards } from './constraints.ts'
 import { recordErasure } from './dedup/redaction.ts'
+import { isFeedKey, markForFeeds } from './feed-marks.ts'
 import { eraseLabels, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
@@ -53,7 +54,16 @@ export function applyWrites(
     const { item, mode } = lock
     const before = rowOf(values, lock)
     const version = mode === 'add' ? added : locked
-    assert(before === undefined || version >= before.version, 'versions of a key never go back')
+    if (
+      operation.op === 'delete' &&
+      (before?.version ?? 0) > (operation.maxVersion ?? Number.POSITIVE_INFINITY)
+    )
+      continue
+    // [TX82] A mark takes no lock, so it can change while a raw write to it is prepared.
+    assert(
+      before === undefined || version >= before.version || isFeedKey(operation.key),
+      'versions of a key never go back',
+    )
     // Read before `after` makes a list longer.
     const was = context.changed && told(before?.value)
     const value = after(operation, before?.value, grown)
@@ -66,6 +76,7 @@ export function applyWrites(
     if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
       if (isRecordKey(operation.key)) setGuards(store, value)
       else markUnchecked(store, operation, item, added)
+      markForFeeds(store, operation.key, before?.value, value, added)
       labelled ??= []
       labelled.push({ item, labels: trustedLabels(operation, before?.value, context) })
     }

@@ -4,6 +4,7 @@ import type { Store } from '../replicated/state-machine.ts'
 import type { Assignment } from '../sharding/shard-map.ts'
 import type { Command } from './commands.ts'
 import { reloadGuards } from './constraints.ts'
+import { reloadFeeds } from './feed-marks.ts'
 import { repairWindow } from './label-window.ts'
 import { lockRows } from './prepared-locks.ts'
 import { afterPrefix, rowKey, table } from './rows.ts'
@@ -40,6 +41,7 @@ export function reconcileShard(
   store.delete(rowKey.ranges)
   repairWindow(store)
   reloadGuards(store)
+  reloadFeeds(store)
   for (const [tx, { operations }] of table.prepared(store).scan()) lockRows(store, tx, workOf(operations))
   let answerBytes = 0
   for (const [, { bytes = 0 }] of table.records(store).scan()) answerBytes += bytes

@@ -52,6 +52,8 @@ export type Operation =
       readonly op: 'delete'
       /** [PG1] The placement of a tenant whose erasure ends with this transaction. @internal */
       readonly erases?: number
+      /** [TX83] A key with a higher version is kept, and the transaction still commits. @internal */
+      readonly maxVersion?: number
     } & Replacement)
   /**
    * Adds to an integer, within bounds. Concurrent adds do not lock each other out (escrow). A missing key counts as

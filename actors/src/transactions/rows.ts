@@ -136,6 +136,8 @@ export const rowKey = {
   labels: 'labels',
   /** [TX71] The unique constraints that writers must state. */
   constraints: 'constraints',
+  /** [TX82] The feeds for which writes are marked. */
+  feeds: 'feeds',
   /** [PG1] The erasures whose stored responses are not yet redacted. */
   erasures: 'erasures',
   /** [PG2] The position of the last command that completed a redaction. */

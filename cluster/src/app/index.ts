@@ -21,6 +21,7 @@ export type { App as Application } from './application/application.ts'
 export type { Logger, PinoLogger } from './application/logger.ts'
 export { type Connected, type ConnectionOptions, connect } from './connect/connect.ts'
 export type { EraseOptions, EraseResult } from './erasure/erase.ts'
+export type { FeedControl, FeedStatus } from './feeds/control.ts'
 export type { RunSummary } from './groups/remote/run-queries.ts'
 export type { RunHandle } from './jobs/handle.ts'
 export type { PurgeOptions, PurgePhase, PurgeResult } from './jobs/purge.ts'
@@ -90,6 +91,13 @@ export { Invalid, type Schema } from './model/actors/schema.ts'
 export type { MigrationStep } from './model/actors/steps.ts'
 export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
+export {
+  type Feed,
+  type FeedChange,
+  type FeedContext,
+  type FeedDefinition,
+  feed,
+} from './model/feeds/definition.ts'
 export type { CallOptions } from './model/function-names.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
 export type { Constraint } from './model/indexes/constraints.ts'

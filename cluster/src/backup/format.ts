@@ -65,6 +65,7 @@ export interface Timeline {
   readonly takeover?: Takeover
   readonly lineage?: Lineage
   readonly runPause?: string
+  readonly rewoundAtMs?: number
 }
 
 export function timelineName(timeline: Timeline | undefined): string {

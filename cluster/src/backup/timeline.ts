@@ -13,6 +13,7 @@ export function newTimeline(
 ): RestoredTimeline {
   const id = randomUUID()
   const runPause = pausesRuns ? id : begin.timeline?.runPause
+  const rewoundAtMs = takeover?.hasWholeParent ? begin.timeline?.rewoundAtMs : nowMs
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
   const parent = begin.timeline?.id ?? begin.clusterId ?? begin.map.id
   const origin = begin.timeline?.origin ?? begin.timeline?.parent
@@ -27,6 +28,7 @@ export function newTimeline(
     startedMs: nowMs,
     ...(takeover && { takeover }),
     ...(runPause !== undefined && { runPause }),
+    ...(rewoundAtMs !== undefined && { rewoundAtMs }),
     ...(takeover?.isSeamless &&
       first !== undefined && { lineage: { id: first, generation: generation + 1 } }),
   }

@@ -64,8 +64,15 @@ async function commandSection({ name, summary, load }: ListedCommand): Promise<s
     `### ${name}`,
     ...describe(command),
     ['```sh', ...definition.examples.map(example => `synod ${example}`), '```'].join('\n'),
-    ...command.commands.flatMap(subcommand => [`#### ${name} ${subcommand.name()}`, ...describe(subcommand)]),
+    ...subcommandSections(name, command),
   ].join('\n\n')
+}
+
+function subcommandSections(path: string, { commands }: Command): string[] {
+  return commands.flatMap(subcommand => {
+    const name = `${path} ${subcommand.name()}`
+    return [`#### ${name}`, ...describe(subcommand), ...subcommandSections(name, subcommand)]
+  })
 }
 
 function describe(command: Command): string[] {

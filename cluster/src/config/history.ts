@@ -46,6 +46,8 @@ export const timelineSchema = z.object({
   lineage: lineageSchema.exactOptional(),
   /** [HD32] The ID of the latest drill or staging copy among this timeline and its ancestors. It identifies a pause of the runs. */
   runPause: z.string().exactOptional(),
+  /** [CF11] When the latest timeline that may lack writes of its parent started, among this one and its ancestors. */
+  rewoundAtMs: z.number().exactOptional(),
 })
 export type RestoredTimeline = Readonly<z.output<typeof timelineSchema>>
 

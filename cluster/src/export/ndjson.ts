@@ -1,6 +1,6 @@
 /** The output of an export: a header, the rows, and an end marker (docs/reference/data-formats.md). */
 
-import { isConstraintKey } from '@synod/actors'
+import { isConstraintKey, isFeedKey } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { carried } from '../app/groups/layout.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
@@ -84,6 +84,7 @@ export async function* exportLines(
       actor !== undefined &&
       (isMarkerKey(key) ||
         isConstraintKey(key) ||
+        isFeedKey(key) ||
         clockJumpKeys.includes(key) ||
         isErasureKey(key) ||
         isLibraryRecord(actor, value) ||

@@ -1,5 +1,12 @@
 /** Checks the staged records against the cluster, and writes them lane by lane (SPEC.md, IM3, IM4 and IM9). */
-import { isConstraintKey, locate, type Operation, shopKeyspaces, transactionLimits } from '@synod/actors'
+import {
+  isConstraintKey,
+  isFeedKey,
+  locate,
+  type Operation,
+  shopKeyspaces,
+  transactionLimits,
+} from '@synod/actors'
 import { nanoid } from 'nanoid'
 import { generationLength } from '../app/model/collections/format.ts'
 import type { OnKey } from '../client/optimistic-retry.ts'
@@ -107,7 +114,7 @@ export class Loader {
     }
     // The library's metadata starts with a slash, and no actor's key does.
     const isMetadata = (key: string): boolean =>
-      this.#target.isApplication && (key.startsWith('/') || isConstraintKey(key))
+      this.#target.isApplication && (key.startsWith('/') || isConstraintKey(key) || isFeedKey(key))
     if (
       unique === undefined &&
       [...fewKeys.values()].every(keys => keys !== undefined && [...keys].every(isMetadata))

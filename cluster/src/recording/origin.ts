@@ -1,7 +1,7 @@
 /** [TR16] What caused a request. A record stores it as a label, like `method wallets.withdraw`. */
 import type { Attributes } from './span.ts'
 
-const runKinds = ['job', 'workflow', 'saga'] as const
+const runKinds = ['job', 'workflow', 'saga', 'feed'] as const
 const functionKinds = ['method', 'query', 'mutation', 'transaction', ...runKinds] as const
 /** `call`: another call of the application, like `sagas list`. `internal`: Synod's own background work. */
 const originKinds = [...functionKinds, 'call', 'internal'] as const

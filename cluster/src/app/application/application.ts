@@ -7,6 +7,7 @@ import { withCallSite } from '../calls/call-site.ts'
 import { refuseInBody } from '../calls/nested-calls.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
 import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
+import { type FeedControl, feedControl } from '../feeds/control.ts'
 import { type RunHandle, runHandle } from '../jobs/handle.ts'
 import { type QueueControl, queueControl } from '../jobs/queue-control.ts'
 import { type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
@@ -73,6 +74,8 @@ export class Application {
   readonly schedules: ScheduleControl
   /** Lists, enforces and drops unique constraints. */
   readonly constraints: ConstraintControl
+  /** Lists, reloads and drops feeds. */
+  readonly feeds: FeedControl
   readonly #wiring: Wiring
 
   /** @internal */
@@ -86,6 +89,9 @@ export class Application {
     const { constraints: record, registry, listPorts: lists } = this.#wiring
     this.constraints = pacer.paceMethods(
       constraintControl({ record, registry, lists, call: step => run('constraints', '', step) }),
+    )
+    this.feeds = pacer.paceMethods(
+      feedControl({ lists, runs: this.#wiring, call: step => run('feeds', '', step) }),
     )
   }
 

@@ -11,6 +11,7 @@ import type { FenceGuard } from '../calls/fence-guard.ts'
 import { GarbageCollector } from '../collections/garbage.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { ErasureResumer } from '../erasure/resumption.ts'
+import { FeedDispatcher } from '../feeds/dispatcher.ts'
 import { type Group, type Groups, nowhereIn } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import type { Retention } from '../idempotency/retention.ts'
@@ -147,6 +148,11 @@ export class BackgroundWork {
           log('debug', `the next run of ${key} will be examined again: ${messageOf(error)}`),
         ),
     })
+    const feeds = new FeedDispatcher(group, {
+      ...this.#ports,
+      isActive: () => leads() && !this.#ports.runPause.isActive,
+      call: body => detached(() => calls.background('start feed', '', 'feeds', body)),
+    })
     const scheduler = new TimerScheduler({
       feed,
       environment: store.environment,
@@ -165,6 +171,7 @@ export class BackgroundWork {
         group.offers.expire()
         group.records.sample()
         if (!this.#isFenced) dispatch()
+        feeds.look()
         // Otherwise only the next command would report a snapshot, and an idle group may never get one.
         feed.notice()
         if (leads()) void retention.trim(group)

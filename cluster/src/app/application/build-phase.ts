@@ -1,6 +1,7 @@
 /** [AP114] `next build` evaluates server modules in several processes, often on a machine with production data. */
 
 import { warnOnce } from '../../config/warnings.ts'
+import { feedMethods } from '../feeds/control.ts'
 import { runHandle } from '../jobs/handle.ts'
 import { queueMethods } from '../jobs/queue-control.ts'
 import { scheduleMethods } from '../jobs/schedules.ts'
@@ -39,7 +40,7 @@ export function deferredMethod<Target, Name extends keyof Target>(
 
 /** An application that calls `open` only when it is used. */
 export function deferredApp(open: () => Promise<App>): App {
-  const control = <Part extends 'sagas' | 'queues' | 'schedules' | 'constraints'>(
+  const control = <Part extends 'sagas' | 'queues' | 'schedules' | 'constraints' | 'feeds'>(
     part: Part,
     names: readonly (keyof App[Part])[],
   ): App[Part] =>
@@ -85,5 +86,6 @@ export function deferredApp(open: () => Promise<App>): App {
     queues: control('queues', queueMethods),
     schedules: control('schedules', scheduleMethods),
     constraints: control('constraints', constraintMethods),
+    feeds: control('feeds', feedMethods),
   }
 }

@@ -28,6 +28,8 @@ import { LargeStateQueues } from '../calls/large-states.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
+import { Delivery, type DeliveryPorts } from '../feeds/delivery.ts'
+import { declareFeed, undeliveredOf } from '../feeds/records.ts'
 import { Barriers } from '../groups/barriers.ts'
 import { type Group, type GroupPorts, Groups } from '../groups/groups.ts'
 import { ReadPoints } from '../groups/read-points.ts'
@@ -45,6 +47,7 @@ import { refTo } from '../model/actors/ref.ts'
 import { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller, CapacityCheck, Environment, SessionNode } from '../model/environment.ts'
+import { feedJob } from '../model/feeds/definition.ts'
 import { type OnceActor, onceActor, onceType } from '../model/idempotency/once.ts'
 import {
   type IdempotencyLimits,
@@ -124,6 +127,8 @@ export interface ApplicationPorts extends WorkerOptions {
   /** In a client: whether its member has announced a handover. */
   readonly expectsHandover?: (() => boolean) | undefined
   readonly runPause?: (() => string | undefined) | undefined
+  /** [CF11] On a member, the time of the latest restore that may have lost writes. */
+  readonly rewoundAtMs?: (() => number | undefined) | undefined
   /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
   readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
@@ -157,6 +162,7 @@ const defaultDeadlineMs = 10_000
 const bodyGraceMs = 600
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
+const maxFeedRetryMs = 5_000
 
 export class Wiring {
   readonly registry: Registry
@@ -201,6 +207,9 @@ export class Wiring {
   readonly #warn: NonNullable<ApplicationPorts['warn']>
   readonly cluster: object
   readonly #recordings = new WeakMap<Actor, Promise<void>>()
+  readonly #feedJobs = new WeakMap<Saga, Saga>()
+  /** Resolves when the feeds that this process last defined are recorded. */
+  feedsDeclared: Promise<unknown> | undefined
   #lastReload: Promise<unknown> = Promise.resolve()
   /** Whether `end` was called. */
   hasEnded = false
@@ -454,6 +463,7 @@ export class Wiring {
       journals,
       log,
       clusterId,
+      undelivered: (prefix, caller) => undeliveredOf(store, prefix, caller),
       eraseDependents: async tenant => {
         for (const actor of this.registry.actors.values())
           await actor.eraseDependents?.(application as never, tenant)
@@ -505,6 +515,11 @@ export class Wiring {
     if (ports.started === undefined) startTimers()
     else void ports.started.then(startTimers)
     this.#preloadDefaults()
+    if (!ports.checksDefinitions) this.#declareFeeds()
+  }
+
+  get rewoundAtMs(): number | undefined {
+    return this.#ports.rewoundAtMs?.()
   }
 
   /** [AP91] Adds definitions. Returns whether the latest definition of a type has changed. */
@@ -568,7 +583,48 @@ export class Wiring {
   }
 
   #register(actors: readonly Actor[], runs: readonly Saga[] = []): boolean {
-    return this.registry.register([...actors, ...runs], checkDefinitions(actors, runs))
+    const bound = runs.map(run => this.#withDelivery(run))
+    return this.registry.register([...actors, ...bound], checkDefinitions(actors, runs))
+  }
+
+  /** Gives a feed the job that delivers it through this application. */
+  #withDelivery(run: Saga): Saga {
+    const { feed } = run
+    if (feed === undefined) return run
+    const ports = (): DeliveryPorts => ({
+      lists: this.listPorts,
+      registry: this.registry,
+      stats: this.stats,
+      caller: async () => ({ dueAt: await this.#begin() }),
+      isLeaving: () => this.hasEnded,
+    })
+    return getOrCreate(this.#feedJobs, run, () => ({
+      ...feedJob(feed.name, (pass, context) => new Delivery(ports(), feed, context).run(pass)),
+      feed,
+    }))
+  }
+
+  /** [CF2] Only a worker records its feeds, so that a command which merely loads the code changes nothing. */
+  #declareFeeds(): void {
+    const { worker = true, environment } = this.#ports
+    const feeds = [...this.registry.sagas.values()].flatMap(({ feed }) => feed ?? [])
+    if (!worker || feeds.length === 0) return
+    const declarations = feeds.map(feed => {
+      let hasWarned = false
+      const warnOnce = (code: string, message: string): void => {
+        if (!hasWarned) this.#warn(code, message)
+        hasWarned = true
+      }
+      return runStartupCheck(
+        async () => declareFeed(this.listPorts, feed, { dueAt: await this.#begin() }, warnOnce),
+        (_, message) => this.#warn('SYNOD_FEED_REJECTED', message),
+        () => this.hasEnded,
+        environment,
+        `record the feed ${feed.name}`,
+        maxFeedRetryMs,
+      )
+    })
+    this.feedsDeclared = Promise.all(declarations)
   }
 
   /** [SC3] A call loads the defaults that it needs, but an index build has no caller, and a read with `maxAgeMs` may have no quorum. */
@@ -599,6 +655,8 @@ export class Wiring {
     const actors = [...this.registry.actors.values()]
     await this.checkDefinitions()
     await this.#record(actors, this.#ports.access !== undefined, report)
+    // That check takes any row for existing data, so the records of feeds follow it.
+    this.#declareFeeds()
   }
 
   #record(actors: readonly Actor[], isClient: boolean, report: (message: string) => void): Promise<void> {

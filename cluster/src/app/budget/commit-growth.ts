@@ -4,6 +4,7 @@ import { storageGrowth } from '../../node/capacity/growth.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../model/collections/format.ts'
+import { feedJobPrefix } from '../model/feeds/format.ts'
 import { mutationKeyInfix, onceType } from '../model/idempotency/records.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { placeOf } from '../model/jobs/chunks.ts'
@@ -31,14 +32,15 @@ export function growthOfChanges(changes: readonly RowChange[]): number {
   // Each queue has one row for its slots, whose size is limited, so an operator can always control it.
   const others = changes.filter(({ rowKey: row }) => row !== slotsRow(queueIn(row) ?? ''))
   const larger = others.filter(({ isLarger }) => isLarger)
-  if (larger.length > 0) return larger.every(isPromotion) ? storageGrowth.backlog : storageGrowth.rows
+  if (larger.length > 0) return larger.every(continuesWork) ? storageGrowth.backlog : storageGrowth.rows
   if (others.length === 0 || others.some(({ isSmaller }) => isSmaller)) return storageGrowth.nothing
   return others.some(({ actor }) => actor.isInternal) ? storageGrowth.backlog : storageGrowth.change
 }
 
-/** [SG18] A job that leaves its chunk has started already. */
-function isPromotion({ rowKey: row, actor }: RowChange): boolean {
-  return actor.isInternal === true && placeOf(actorIn(row)?.key ?? '') !== undefined
+/** [SG18, CF12] A job that leaves its chunk has started already, and that of a feed deletes marks. */
+function continuesWork({ rowKey: row, actor }: RowChange): boolean {
+  const { type = '', key = '' } = actorIn(row) ?? {}
+  return actor.isInternal === true && (placeOf(key) !== undefined || type.startsWith(feedJobPrefix))
 }
 
 function isMutationRecord(row: string): boolean {

@@ -33,6 +33,11 @@ export interface ErasurePorts extends MarkerPorts {
   readonly journals: JournalStore
   /** [BA15] Deletes the actors that belong to the tenant, but have other keys. */
   eraseDependents(tenant: string): Promise<void>
+  /** [CF10] The first change under this prefix that a feed has yet to deliver. */
+  undelivered(
+    prefix: string,
+    caller: Caller,
+  ): Promise<{ readonly name: string; readonly mark: string } | undefined>
   /** Runs one step as a call with its own timeout. */
   call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
 }
@@ -94,6 +99,7 @@ export class Erasure {
           `another process ended the erasure of ${this.#prefix}, and the tenant has rows: erase again, unless it was reopened`,
         )
       }
+      if (error instanceof ErasureIncomplete) throw error
       const isBlocked = error instanceof ErasureBlocked
       const isAccurate = isBlocked || (!this.#hasCancelled && !(error instanceof IndefiniteError))
       if (isAccurate && this.#deletedRows === 0 && !(isBlocked && this.#marker.isPending)) throw error
@@ -125,8 +131,9 @@ export class Erasure {
       })
     } catch (error) {
       if (!(error instanceof Superseded)) throw error
-      if (await this.#verify()) return true
-      throw error
+      if (!(await this.#verify())) throw error
+      await this.#awaitFeeds(false)
+      return true
     }
   }
 
@@ -141,9 +148,27 @@ export class Erasure {
       await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, row => !isAuxiliary(row)))
       await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, isAuxiliary))
       await this.#ports.eraseDependents(this.#prefix.slice(0, -1))
+      if (!this.#isResumed) await this.#awaitFeeds(true)
       const isEmpty = await this.#ports.call(caller => this.#finish(caller, pass === maxPasses))
       if (isEmpty || pass === maxPasses) return isEmpty
     }
+  }
+
+  /** [CF10] Waits as long as the feeds make progress. Their marks have the tenant's keys, so the purge must follow them. */
+  async #awaitFeeds(hasMarker: boolean): Promise<void> {
+    const { call, undelivered } = this.#ports
+    const awaitProgress = async (caller: Caller): Promise<boolean> => {
+      const first = await undelivered(this.#prefix, caller)
+      if (first === undefined) return false
+      while (await this.#pause(caller)) {
+        if (hasMarker) await this.#marker.renew(caller)
+        if ((await undelivered(this.#prefix, caller))?.mark !== first.mark) return true
+      }
+      throw new ErasureIncomplete(
+        `the rows of ${this.#prefix} are deleted, but feed ${first.name} has not delivered that yet: see synod app feed list, and erase again`,
+      )
+    }
+    while (await call(awaitProgress));
   }
 
   /** [ER4] Resolves to whether the tenant is empty. */

@@ -293,6 +293,7 @@ export class Member {
       started,
       checksDefinitions: true,
       runPause: () => hosted.timeline()?.runPause,
+      rewoundAtMs: () => hosted.timeline()?.rewoundAtMs,
       flush: () => running.runTurn(),
       isInTurn: () => running.kernel?.isInTurn === true,
       process: { member: node, host: hostname(), pid: process.pid },

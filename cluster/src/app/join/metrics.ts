@@ -4,6 +4,7 @@ import { unfinishedStates } from '../../node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Application } from '../application/application.ts'
 import { missingConstraintMetric } from '../application/constraint-status.ts'
+import { feedMetrics } from '../feeds/metrics.ts'
 import type { Group } from '../groups/groups.ts'
 import { telemetryOf } from '../live/telemetry.ts'
 import { queueIn, queueRow, queueType, stateIn } from '../model/queues/queue-actor.ts'
@@ -61,6 +62,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ...telemetryOf(wiring).metrics(),
     ...queueMetrics(local),
     ...scheduleMetrics(local),
+    ...feedMetrics(local, wiring.runPause.isActive, wiring.rewoundAtMs),
     ...(wiring.unserved === undefined ? [] : [wiring.unserved.metric]),
     gauge(
       'synod_app_queue_suspended',

@@ -91,6 +91,7 @@ export function readName(
 interface RunType {
   readonly type: string
   readonly workflow?: unknown
+  readonly feed?: { readonly name: string }
   readonly specs: readonly { readonly isJob?: boolean | undefined }[]
 }
 
@@ -99,7 +100,7 @@ export function runKind({ workflow, specs }: RunType): 'job' | 'saga' | 'workflo
 }
 
 export function runName(run: RunType): FunctionName {
-  return functionName(runKind(run), run.type)
+  return run.feed ? functionName('feed', run.feed.name) : functionName(runKind(run), run.type)
 }
 
 const checkOptions: OptionCheck = optionCheck<CallOptions>('transaction', { name: true })

@@ -1,6 +1,6 @@
 /** The stored indexes of an application's replica: the keys of each type, and the application's own (AP38, AP54). */
 
-import type { IndexDefinition } from '@synod/actors'
+import { feedOfMark, type IndexDefinition } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Fields } from '../model/actors/earlier-defaults.ts'
 import { actorIn } from '../model/actors/keys.ts'
@@ -42,7 +42,7 @@ function listedActor(row: string): ReturnType<typeof actorIn> {
   return actor?.type === onceType || actor?.type.includes('#') ? undefined : actor
 }
 
-/** [DA8] The same for the rows of counters, whose type is `<type>#<field>`. An actor may have no other row. */
+/** [DA8] The same for the rows of counters, whose type is `<type>#<field>`. An actor may have no other row. It also counts the marks of each feed. */
 export const counterIndex = rowIndex({
   name: 'counters',
   version: 1,
@@ -52,10 +52,17 @@ export const counterIndex = rowIndex({
     return counter && `${counter.type}/${counter.key}`
   },
   tally(row) {
+    const feed = feedOfMark(row)
+    if (feed !== undefined) return [[markCounter(feed), 1]]
     const counter = counterIn(row)
     return counter && [[counter.type, 1]]
   },
 })
+
+/** No type starts with this character. */
+export function markCounter(feed: string): string {
+  return `#${feed}`
+}
 
 function counterIn(row: string): ReturnType<typeof actorIn> {
   const name = row.includes('#') ? actorIn(row) : undefined

@@ -27,6 +27,7 @@ import {
   counterIndex,
   type IndexDefinitions,
   keyIndex,
+  markCounter,
   storedNameOf,
   unknownPrefix,
 } from './index-definitions.ts'
@@ -347,6 +348,7 @@ export class Indexes {
     const byType = new Map<string, Map<string, number>>()
     let remaining = maxCountedTypes
     for (const [name, size] of index.counters()) {
+      if (name.startsWith(markCounter(''))) continue
       if (remaining-- === 0) break
       const type = name.slice(0, name.indexOf('#'))
       byType.set(type, (byType.get(type) ?? new Map<string, number>()).set(name, size))

@@ -538,7 +538,8 @@ export class SagaEngine {
 
   #statsOf(saga: Saga): RunStats | undefined {
     const { stats } = this.#ports
-    return stats && new RunStats(stats, runName(saga))
+    // A feed counts the calls of its own function.
+    return stats && saga.feed === undefined ? new RunStats(stats, runName(saga)) : undefined
   }
 
   #countersOf(type: string): SagaCounters {

@@ -3,6 +3,7 @@
 import type { Random } from '@synod/runtime/simulation'
 import type { ReadOptions } from '../../client/read-options.ts'
 import type { App } from '../application/application.ts'
+import { feedMethods } from '../feeds/control.ts'
 import { runHandle } from '../jobs/handle.ts'
 import { queueMethods } from '../jobs/queue-control.ts'
 import { scheduleMethods } from '../jobs/schedules.ts'
@@ -52,6 +53,7 @@ export class AnyProcess implements App, LiveHost {
   readonly queues: App['queues'] = this.#control('queues', queueMethods)
   readonly schedules: App['schedules'] = this.#control('schedules', scheduleMethods)
   readonly constraints: App['constraints'] = this.#control('constraints', constraintMethods)
+  readonly feeds: App['feeds'] = this.#control('feeds', feedMethods)
   readonly start: App['start'] = async (type, ...input) =>
     this.handle(type, (await this.#program.calling(this.#one().application.start(type, ...input))).key)
   readonly startMany: App['startMany'] = async (type, ...rest) =>
@@ -185,7 +187,7 @@ export class AnyProcess implements App, LiveHost {
     )
   }
 
-  #control<Part extends 'sagas' | 'queues' | 'schedules' | 'constraints'>(
+  #control<Part extends 'sagas' | 'queues' | 'schedules' | 'constraints' | 'feeds'>(
     part: Part,
     names: readonly (keyof App[Part])[],
   ): App[Part] {

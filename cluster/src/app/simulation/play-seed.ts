@@ -90,6 +90,8 @@ export async function playSeed(
       return within(caller, () => Promise.race([run(), caller.ended]))
     }
     const all = async () => {
+      const declared = used[0]?.application.wiring.feedsDeclared
+      if (declared !== undefined) await user.calling(declared)
       const result = await (callers === undefined
         ? program(app, 0)
         : Promise.all(Array.from({ length: callers }, call)))

@@ -17,6 +17,7 @@ import type { ApplicationPorts } from '../application/wiring.ts'
 import type { CallLog } from '../calls/call-log.ts'
 import { MemberPool } from '../connect/member-pool.ts'
 import { clientPorts } from '../connect/remote-node.ts'
+import { feedsIn, lacksJob } from '../feeds/dispatcher.ts'
 import { fewestThatShare, layoutFor } from '../groups/layout.ts'
 import type { MemberInfo } from '../groups/remote/client-protocol.ts'
 import { remoteServer } from '../groups/remote/server.ts'
@@ -259,9 +260,11 @@ export function hasDelays({ node, members, feed }: Replica): boolean {
   return members.includes(node) && timerIndex.hasDelays(feed)
 }
 
-function idleMs({ node, members, feed, time }: Replica): number {
+function idleMs(replica: Replica): number {
+  const { node, members, feed, time } = replica
   if (!members.includes(node)) return Number.POSITIVE_INFINITY
   if (time === undefined || feed.runs?.lanes().length !== 0) return 0
+  if (feedsIn(replica).some(name => lacksJob(replica, name))) return 0
   return timerIndex.nextDueMs(feed, time) - time.earliestMs
 }
 

@@ -56,6 +56,7 @@ export const app: CommandDefinition = {
     `app call wallets acme/ann deposit '{"amount":5}' --url 3001/_synod`,
     'app call wallets acme/ann close --module actors.js --idempotency-key ticket-42 --url 3001/_synod',
     'app enforce users email --module actors.js --url 3001/_synod',
+    'app feed list --url 3001/_synod',
   ],
   define(command) {
     const add = (usage: string, summary: string): Command => clusterSubcommand(command, usage, summary)
@@ -107,6 +108,20 @@ export const app: CommandDefinition = {
     addMigrationCommands(add)
     add('drop-constraint <type> <index>', 'accept writers that lack a unique constraint').action(
       async (type, index, options) => (await constraints()).dropConstraint(type, index, options),
+    )
+    const feeds = () => import('./app-feeds.ts')
+    const feed = command
+      .command('feed')
+      .description('list, reload and drop feeds')
+      .helpOption('-h, --help', 'show this help')
+    clusterSubcommand(feed, 'list', 'list the feeds, with their backlogs and errors').action(async options =>
+      (await feeds()).listFeeds(options),
+    )
+    clusterSubcommand(feed, 'reload <name>', 'deliver all existing actors again').action(
+      async (name, options) => (await feeds()).reloadFeed(name, options),
+    )
+    clusterSubcommand(feed, 'drop <name>', 'end a feed, and delete its backlog').action(
+      async (name, options) => (await feeds()).dropFeed(name, options),
     )
   },
 }

@@ -121,7 +121,7 @@ const rowFields: Partial<Record<Operation['op'], z.ZodRawShape>> = {
       .max(2 * transactionLimits.labels)
       .optional(),
   },
-  delete: { erases: hash.optional(), indexLabels },
+  delete: { erases: hash.optional(), maxVersion: z.int().min(0).optional(), indexLabels },
   add: { yields: z.literal(true).optional() },
 }
 const rowOperationKinds = operationKinds.map(kind =>

@@ -9,6 +9,7 @@ const functionKinds = [
   'job',
   'workflow',
   'saga',
+  'feed',
   'other',
 ] as const
 

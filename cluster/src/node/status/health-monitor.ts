@@ -48,10 +48,7 @@ const expressions = {
     return mapped(read('synod_sagas_stuck', 'type'), (stuck, type) => stuck - (parked.get(type) ?? 0))
   },
   SagaFailed: ({ read }) => read('synod_sagas_recently_failed', 'type'),
-  QueueBacklogOld: ({ read }) => {
-    const age = 'synod_app_queue_oldest_age_seconds'
-    return mapped(read(age, 'queue'), (_, queue) => Math.max(...read(age, 'group', { queue }).values()))
-  },
+  QueueBacklogOld: query => maxByGroup(query, 'synod_app_queue_oldest_age_seconds', 'queue'),
   ScheduleStalled: ({ read }) => {
     const delay = 'synod_app_schedule_delay_seconds'
     // A schedule may well skip dates while a healthy run takes long.
@@ -60,6 +57,8 @@ const expressions = {
       Math.max(...causes.flatMap(cause => [...read(delay, 'group', { type, cause }).values()])),
     )
   },
+  FeedBehind: query => maxByGroup(query, 'synod_app_feed_lag_seconds', 'feed'),
+  FeedNeedsReload: query => maxByGroup(query, 'synod_app_feed_needs_reload', 'feed'),
   ConstraintMissing: ({ read }) => read('synod_app_constraints_missing', 'type'),
   IdempotencyKeysNearLimit: ({ read }) => {
     const limits = read('synod_app_idempotency_max_keys', 'group')
@@ -217,6 +216,12 @@ function scalar(value: number): Values {
 
 function mapped(values: Values, change: (value: number, subject: string) => number): Values {
   return new Map(Array.from(values, ([subject, value]) => [subject, change(value, subject)]))
+}
+
+function maxByGroup({ read }: Query, metric: string, by: string): Values {
+  return mapped(read(metric, by), (_, subject) =>
+    Math.max(...read(metric, 'group', { [by]: subject }).values()),
+  )
 }
 
 function increase(range: readonly Values[]): Values {

@@ -40,6 +40,8 @@ export const healthRules = {
   TokensDisabled: { threshold: 0, forSeconds: 900 },
   InactiveTokenUsed: { threshold: 0, forSeconds: 60, windowSeconds: 300 },
   AccessDeniedOften: { threshold: 10, forSeconds: 900, windowSeconds: 300 },
+  FeedBehind: { threshold: 120, forSeconds: 0 },
+  FeedNeedsReload: { threshold: 0, forSeconds: 0 },
   WorkerMissing: { threshold: 0, forSeconds: 30 },
   SagaParked: { threshold: 0, forSeconds: 60 },
   SagaStuck: { threshold: 0, forSeconds: 900 },

@@ -87,6 +87,8 @@ const expressions: Record<AlertName, string> = {
   TokensDisabled: `${across('synod_tokens_disabled')} > $T`,
   InactiveTokenUsed: 'increase(synod_auth_rejections_total{reason=~"expired|disabled"}[$W]) > $T',
   AccessDeniedOften: 'increase(synod_auth_rejections_total{reason!~"expired|disabled"}[$W]) > $T',
+  FeedBehind: `${across('synod_app_feed_lag_seconds', 'feed')} > $T`,
+  FeedNeedsReload: `${across('synod_app_feed_needs_reload', 'feed')} > $T`,
   WorkerMissing: `${across('synod_app_unserved_work', 'type')} > $T`,
   SagaParked: `${across('synod_sagas{state="parked"}', 'type')} > $T`,
   SagaStuck: `${across('(synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"})', 'type')} > $T`,
@@ -163,6 +165,10 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
     metric('synod_auth_rejections_total', Math.ceil(value) * Math.floor(seconds / 295), {
       reason: 'invalid',
     }),
+  ],
+  FeedBehind: value => [metric('synod_app_feed_lag_seconds', value, { group: 'app.0', feed: 'search' })],
+  FeedNeedsReload: value => [
+    metric('synod_app_feed_needs_reload', value, { group: 'app.0', feed: 'search' }),
   ],
   WorkerMissing: value => [metric('synod_app_unserved_work', value, { group: 'app.0', type: 'mail' })],
   SagaParked: value => [parked(value), metric('synod_sagas', 9, { type: 'orders', state: 'running' })],

@@ -83,6 +83,16 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     'Clients that use them are rejected.',
     'Revoke those that you no longer trust, and enable the others (synod token enable --all).',
   ],
+  FeedBehind: (_, feeds) => [
+    'Feeds are behind.',
+    `The backlog of ${feeds} has not been delivered for over ${healthRules.FeedBehind.threshold / 60} minutes.`,
+    'See the error (synod app feed list), and fix the destination or the actor that it names. Without an error, start a worker that defines the feed, or make its run faster. If its code is gone: synod app feed drop.',
+  ],
+  FeedNeedsReload: (_, feeds) => [
+    'Feeds need a reload.',
+    `The cluster was restored, so the destinations of ${feeds} may have changes that it lacks.`,
+    'Deliver all actors again: synod app feed reload.',
+  ],
   WorkerMissing: (_, types) => [
     'Due work has no worker.',
     `No running process can do the work of type ${types}.`,

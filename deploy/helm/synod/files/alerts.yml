@@ -229,6 +229,24 @@ groups:
         labels: { severity: warning, cluster: *cluster }
         annotations:
           summary: "{{ or $labels.node $labels.instance }} keeps denying access ({{ $labels.reason }}); see its audit log"
+      - alert: FeedBehind
+        expr: |
+          max by (cluster, namespace, job, cluster_id, feed) (
+            synod_app_feed_lag_seconds
+            * on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info
+          ) > 120
+        labels: { severity: warning, cluster: *cluster }
+        annotations:
+          summary: "feed {{ $labels.feed }} is behind; see `synod app feed list`"
+      - alert: FeedNeedsReload
+        expr: |
+          max by (cluster, namespace, job, cluster_id, feed) (
+            synod_app_feed_needs_reload
+            * on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info
+          ) > 0
+        labels: { severity: warning, cluster: *cluster }
+        annotations:
+          summary: "the cluster was restored; run `synod app feed reload {{ $labels.feed }}`"
       - alert: WorkerMissing
         expr: |
           max by (cluster, namespace, job, cluster_id, type) (

@@ -25,6 +25,7 @@ import { untag } from '../../model/values/tags.ts'
 import type { ChangeFeed } from '../../replica/change-feed.ts'
 import { otherIn } from '../../replica/choices.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
+import { backlogIn, feedRecordsIn, markedActors } from '../../replica/feed-marks.ts'
 import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
 import type { Mismatch } from '../../replica/scan-reports.ts'
 import { batchBytes, isSkipPending } from '../../replica/seek.ts'
@@ -97,6 +98,7 @@ async function readAtPoint(
       return readRuns(group, index, query)
     }
     if (query.type === 'entries') return entries(group, query)
+    if (query.type === 'feed') return feedPage(group, query)
     if (query.type === 'snapshot' && (query.range.keys !== '' || query.maxBytes === 0)) return respond()
     // A reload may replace the definition meanwhile.
     const wanted = indexFor(query, ports)
@@ -172,6 +174,17 @@ function entries({ feed }: Group, query: QueryOf<'entries'>): QueryResponses['en
     items.push({ key: row, ...found })
   }
   return { items }
+}
+
+function feedPage({ replica, feed }: Group, { range }: QueryOf<'feed'>): QueryResponses['feed'] {
+  const backlog = backlogIn(replica, range.name)
+  if (backlog === undefined) throw new Unavailable('the index of counters is being built: retry later')
+  return {
+    ...markedActors(replica, range),
+    records: feedRecordsIn(replica, range.name),
+    backlog,
+    point: feed.point,
+  }
 }
 
 export function time(group: Group, { retentionMs }: HandlerPorts): QueryResponses['time'] | undefined {

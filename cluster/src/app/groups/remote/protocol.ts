@@ -14,6 +14,7 @@ import { declaredIndex, uniqueIndexesOf } from '../../model/indexes/markers.ts'
 import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
+import type { MarkedActor, MarkRange, StoredFeed } from '../../replica/feed-marks.ts'
 import type { StoredShape } from '../../replica/field-indexes.ts'
 import { indexDefinitionOf } from '../../replica/index-definitions.ts'
 import type { TypeCount } from '../../replica/indexes.ts'
@@ -152,6 +153,8 @@ type QueryBody =
       readonly barrier: Barrier
       readonly point: number
     } & EntryRange)
+  /** [CF4] The records of a feed, and a page of its marked actors. */
+  | { readonly type: 'feed'; readonly range: MarkRange; readonly barrier: Barrier; readonly point: number }
   /** A long poll for their later changes. */
   | {
       readonly type: 'changes'
@@ -212,6 +215,15 @@ export interface QueryResponses extends RunResponses {
   readonly entries: {
     readonly items: readonly (Found & { readonly key: string })[]
     readonly readPoint?: PassedBarrier
+  }
+  readonly feed: {
+    readonly records: readonly StoredFeed[]
+    readonly items: readonly MarkedActor[]
+    readonly more: boolean
+    /** The number of all marks. */
+    readonly backlog: number
+    /** The position of the replica. */
+    readonly point: number
   }
   readonly changes:
     | {

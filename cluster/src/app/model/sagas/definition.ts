@@ -5,6 +5,7 @@ import { milliseconds, usageError } from '@synod/runtime/protocol'
 import { requireKnownOptions } from '../../../config/unknown-options.ts'
 import { checkType, type methods } from '../actors/definition.ts'
 import type { Schema } from '../actors/schema.ts'
+import type { FeedDefinition } from '../feeds/definition.ts'
 import { isQueue, type Queue } from '../queues/definition.ts'
 import type { Transaction } from '../transaction.ts'
 import type { MustReturnStorableData, MustTakeStorableData } from '../values/storable.ts'
@@ -288,6 +289,8 @@ export interface Saga<Of extends Steps = Steps> {
   readonly onFailure?: SagaDefinition['onFailure']
   /** @internal */
   readonly workflow?: WorkflowCode
+  /** @internal */
+  readonly feed?: FeedDefinition
   /** @internal */
   readonly argsSchema?: Schema | undefined
   /** @internal */
