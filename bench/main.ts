@@ -10,6 +10,7 @@ import { benchCheckout } from './checkout.ts'
 import { benchContended } from './contended.ts'
 import { benchDashboard } from './dashboard.ts'
 import { benchFailover } from './failover.ts'
+import { benchFeeds, feedParts } from './feeds/feeds.ts'
 import { type BenchReport, misses, printReport } from './figures/figure.ts'
 import { thisMachine } from './figures/machine.ts'
 import { benchGrow } from './grow.ts'
@@ -75,6 +76,7 @@ const benches: Readonly<Record<string, Bench>> = {
     systems: workflowSystems,
   },
   live: { run: benchLive, seconds: liveDefaults.seconds, parts: liveParts },
+  feeds: { run: benchFeeds, parts: feedParts },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },
@@ -209,7 +211,7 @@ await new Command('bench')
   .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
   .option('--transfer-actors <n>', 'size: actors to send over the slow link (default: all)', actorCount)
   .addOption(
-    listOption('--parts <list>', 'size, workflows, import, live, table: run only some of', [
+    listOption('--parts <list>', 'size, workflows, import, live, feeds, table: run only some of', [
       ...new Set([...sizeParts, ...workflowParts, ...importParts, ...liveParts, ...tableParts]),
     ]),
   )
