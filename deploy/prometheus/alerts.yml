@@ -257,6 +257,16 @@ groups:
         labels: { severity: warning, cluster: *cluster }
         annotations:
           summary: "due work of type {{ $labels.type }} has no worker; see `synod queue workers`"
+      - alert: MessageStuck
+        expr: |
+          max by (cluster, namespace, job, cluster_id, type) (
+            synod_app_message_age_seconds
+            * on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info
+          ) > 60
+        for: 30s
+        labels: { severity: warning, cluster: *cluster }
+        annotations:
+          summary: "messages of type {{ $labels.type }} are not delivered; fix the receiver, or use `synod app drop-message`"
       - alert: SagaParked
         expr: |
           max by (cluster, namespace, job, cluster_id, type) (

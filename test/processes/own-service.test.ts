@@ -26,6 +26,7 @@ const pages = [
   'tutorial/three-processes',
   'how-to/transactions',
   'how-to/timers',
+  'how-to/messages',
   'reference/sagas',
   'how-to/workflows',
   'how-to/queries',
@@ -43,6 +44,7 @@ const testedElsewhere = [
   'Rename a field without failed calls',
   'Common patterns',
   'Queues',
+  'Repair a stuck message',
 ]
 /** The code blocks that no test has used yet. Installation and bundling (`bash` blocks) have their own test files. */
 const unused = new Set<Block>()
@@ -175,7 +177,7 @@ test('one process calls an actor, and finds its state again', async () => {
   await follow('tutorial/first-actor')
 })
 
-test.each(['transactions', 'timers', 'workflows', 'queries', 'relations', 'testing'])(
+test.each(['transactions', 'timers', 'messages', 'workflows', 'queries', 'relations', 'testing'])(
   'the examples of how-to/%s run',
   name => follow(`how-to/${name}`),
 )

@@ -103,6 +103,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/simulation/queued-work.test.ts',
   'cluster/src/app/simulation/step-faults.test.ts',
   'cluster/src/app/timers/dates-simulated.test.ts',
+  'cluster/src/app/timers/messages-random.test.ts',
   'cluster/src/app/timers/outbox.test.ts',
   'cluster/src/app/transactions/queries-simulated.test.ts',
   'cluster/src/app/transactions/serializable-simulated.test.ts',

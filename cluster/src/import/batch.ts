@@ -8,6 +8,7 @@ import { decodeRow, encodeRow } from '../app/model/actors/row-encoding.ts'
 import { type Heads, headIn, markerKey } from '../app/model/collections/format.ts'
 import { garbageMarker } from '../app/model/collections/writes.ts'
 import { scheduledIn } from '../app/model/schedules/agenda.ts'
+import { isMessage } from '../app/model/schedules/timers.ts'
 import type { Checkpoint, Counts, Outcome, PartialActor } from './checkpoint.ts'
 import { counterNamesOf, type ExistingRows, firstEntryKey, headsWith, storedRowOf } from './existing.ts'
 import {
@@ -26,6 +27,8 @@ export const batchLimits = { rows: 500, bytes: 512 << 10 } as const
 
 export interface BatchInput {
   readonly checkpoint: Checkpoint
+  /** The row of that checkpoint. */
+  readonly importRow: string
   readonly existing: ExistingRows
   readonly staging: Staging
   readonly maxRows: number
@@ -156,7 +159,7 @@ export class Batch {
   /** The actor's row, its counters, and the markers of the collections that it replaces. */
   #actorWrites(record: ImportRecord, heads: Heads | undefined): Operation[] {
     const { counters = {}, replaces } = record.actor ?? {}
-    const { existing, staging, clock } = this.#input
+    const { existing, staging, clock, importRow } = this.#input
     const stored = storedRowOf(record, existing)
     let row = actorRowOf(record)
     if (row?.timers !== undefined) {
@@ -164,6 +167,9 @@ export class Batch {
       row = carried(record.value as Json, timeMs, -jumpsMs) as unknown as Row
     }
     if (row !== undefined && heads !== undefined) row = { ...row, collections: heads }
+    // [OB8] A receiver may be imported later.
+    if (row?.outbox !== undefined)
+      row = { ...row, outbox: row.outbox.map(one => (isMessage(one) ? { ...one, importRow } : one)) }
     if (stored !== undefined) {
       const merged = replacement(decodeRow(stored), decodeRow(row), replaces)
       row = merged && encodeRow(merged)
@@ -200,7 +206,7 @@ function lengthOf(heads: Heads): number {
   return Object.values(heads).reduce((sum, { length }) => sum + length, 0)
 }
 
-/** [IM6] Adds what survives of the stored row. A saga that the actor has requested always starts (WT8). */
+/** [IM6] Adds what survives of the stored row. No request in its outbox is lost (WT8, OB8). */
 function replacement(
   stored: Row,
   row: Row | undefined,
@@ -214,8 +220,11 @@ function replacement(
   const { outbox, state, form = 1 } = stored
   if (outbox === undefined) return row
   if (row === undefined) return { state, form, outbox, isPlaceholder: true }
-  const added = row.outbox?.filter(
-    ({ type, key }) => !outbox.some(one => one.type === type && one.key === key),
+  const { imported = [], runs = [] } = Object.groupBy(row.outbox ?? [], one =>
+    isMessage(one) ? 'imported' : 'runs',
   )
-  return { ...row, outbox: [...outbox, ...(added ?? [])] }
+  const added = runs.filter(({ type, key }) => !outbox.some(one => one.type === type && one.key === key))
+  // The messages of the input are older, and must wait for the import.
+  const kept = outbox.filter(({ id }) => !imported.some(one => one.id === id))
+  return { ...row, outbox: [...imported, ...kept, ...added] }
 }

@@ -9,6 +9,7 @@ import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/
 import { isFields, isRow, type Row, withDefaults } from '../app/model/actors/row.ts'
 import { decodeRow, encodeRow, isTaggedRow, stateVersionOf } from '../app/model/actors/row-encoding.ts'
 import { type EntryName, parseEntryKey } from '../app/model/collections/format.ts'
+import { isMessage } from '../app/model/schedules/timers.ts'
 import { valuesEqual } from '../app/model/values/value.ts'
 import { isShopValue } from '../node/socket/shop-import.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
@@ -98,6 +99,7 @@ export class ExportRows {
   #withoutClock = 0
   #foreignValues = 0
   #pendingSagas = 0
+  #pendingMessages = 0
 
   constructor(staging: Staging, cluster: Cluster, selection: ExportSelection, reporter: Reporter) {
     this.#staging = staging
@@ -224,7 +226,10 @@ export class ExportRows {
     const row = this.#withDefaults(type, value)
     if (row !== value) checkValue(row, socketLimits.rowLevels)
     if (isTaggedRow(value)) untagInput([value.state, value.outbox])
-    this.#pendingSagas += value.outbox?.length ?? 0
+    for (const request of value.outbox ?? []) {
+      if (isMessage(request)) this.#pendingMessages += 1
+      else this.#pendingSagas += 1
+    }
     const sourceMs = typeof clockMs === 'number' ? clockMs : this.#selection.sourceUptimeMs
     if (value.timers !== undefined && sourceMs === undefined) this.#withoutClock += 1
     return { ...owner, value: carried(row, -(sourceMs ?? 0)), actor: {} }
@@ -287,6 +292,10 @@ export class ExportRows {
     if (this.#pendingSagas > 0)
       this.#reporter.warning(
         `the export has ${counted(this.#pendingSagas, 'pending run request')} ("outbox"), which the target starts even if the source cluster has done so since`,
+      )
+    if (this.#pendingMessages > 0)
+      this.#reporter.warning(
+        `the export has ${counted(this.#pendingMessages, 'pending message')}, which the target delivers after the import, even if the source cluster has done so since`,
       )
     if (this.#withoutClock === 0) return
     this.#reporter.warning(

@@ -9,6 +9,7 @@ import {
 } from '@synod/actors'
 import { nanoid } from 'nanoid'
 import { generationLength } from '../app/model/collections/format.ts'
+import { isMessage } from '../app/model/schedules/timers.ts'
 import type { OnKey } from '../client/optimistic-retry.ts'
 import { Failure } from '../process/failure.ts'
 import { counted } from '../text/format.ts'
@@ -236,9 +237,12 @@ export class Loader {
     switch (await compare(record, existing, this.#staging, this.#target)) {
       case 'absent':
         return 'created'
-      case 'equal':
-        // The comparison ignores when timers are due.
-        return onConflict === 'replace' && actorRowOf(record)?.timers !== undefined ? 'replaced' : 'unchanged'
+      case 'equal': {
+        // The comparison ignores when timers are due, and the messages whose receivers are replaced too.
+        const row = actorRowOf(record)
+        const mayDiffer = row?.timers !== undefined || row?.outbox?.some(isMessage) === true
+        return onConflict === 'replace' && mayDiffer ? 'replaced' : 'unchanged'
+      }
       case 'different':
         if (onConflict !== 'fail') return onConflict === 'skip' ? 'skipped' : 'replaced'
         return {
@@ -252,7 +256,7 @@ export class Loader {
   }
 
   async #plan(
-    { keyspace, checkpoint, mustRead, share }: LaneState,
+    { keyspace, checkpoint, place, mustRead, share }: LaneState,
     records: readonly ImportRecord[],
   ): Promise<Step> {
     const staging = this.#staging
@@ -269,6 +273,7 @@ export class Loader {
       clocks.set(group, await this.#target.clock(group))
     const batch = new Batch({
       checkpoint,
+      importRow: place.key,
       existing,
       staging,
       maxRows: Math.ceil(share * batchLimits.rows),

@@ -9,7 +9,7 @@ export interface PrintedActor {
   readonly state: Fields | undefined
   readonly stateVersion: number
   readonly counters: Fields
-  /** It has timers, collection entries or pending sagas, which the output only summarizes. */
+  /** It has timers, collection entries or an outbox, which the output only summarizes. */
   readonly hasOtherParts: boolean
 }
 
@@ -33,6 +33,6 @@ export function printedActor(row: Fields, expectedType: string): PrintedActor | 
     state: (row.isLiteral === true ? state : untagInput(state)) as Fields | undefined,
     stateVersion,
     counters: Object.fromEntries(counters.map(({ name, value }) => [name, value])),
-    hasOtherParts: summaries.some(name => (row[name] as unknown[]).length > 0),
+    hasOtherParts: 'pendingMessages' in row || summaries.some(name => (row[name] as unknown[]).length > 0),
   }
 }

@@ -2,7 +2,7 @@
 import type { Attributes } from './span.ts'
 
 const runKinds = ['job', 'workflow', 'saga', 'feed'] as const
-const functionKinds = ['method', 'query', 'mutation', 'transaction', ...runKinds] as const
+const functionKinds = ['method', 'message', 'query', 'mutation', 'transaction', ...runKinds] as const
 /** `call`: another call of the application, like `sagas list`. `internal`: Synod's own background work. */
 const originKinds = [...functionKinds, 'call', 'internal'] as const
 

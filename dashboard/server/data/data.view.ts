@@ -168,7 +168,7 @@ export const storedActor = view({
       error instanceof ActorNotFound ? undefined : unreadable(error),
     )
     if (stored === undefined) return {}
-    const { state, counters, timers, pendingSagas, ...rest } = stored
+    const { state, counters, timers, pendingSagas, pendingMessages = [], ...rest } = stored
     const excess = ({ length }: readonly unknown[]): number => Math.max(0, length - maxRows.scheduled)
     return {
       actor: {
@@ -180,7 +180,8 @@ export const storedActor = view({
           ...(schedule && { schedule: `${schedule.cron}, ${schedule.timeZone}, missed: ${schedule.missed}` }),
         })),
         pendingSagas: pendingSagas.slice(0, maxRows.scheduled),
-        omitted: excess(timers) + excess(pendingSagas),
+        pendingMessages: pendingMessages.slice(0, maxRows.scheduled),
+        omitted: excess(timers) + excess(pendingSagas) + excess(pendingMessages),
         sagaSummary: runSummaryIn(query.type, query.key, state),
         shellName: `${query.type} ${shellWord(query.key)}`,
       },

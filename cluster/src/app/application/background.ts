@@ -8,6 +8,7 @@ import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import { type CallRunner, inBackground } from '../calls/call-runner.ts'
 import type { FenceGuard } from '../calls/fence-guard.ts'
+import type { FunctionStats } from '../calls/function-stats.ts'
 import { GarbageCollector } from '../collections/garbage.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { ErasureResumer } from '../erasure/resumption.ts'
@@ -16,8 +17,9 @@ import { type Group, type Groups, nowhereIn } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import type { Retention } from '../idempotency/retention.ts'
 import { startDueRun } from '../jobs/schedules.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
-import { actorIn } from '../model/actors/keys.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { firstDue, type Row } from '../model/actors/row.ts'
 import { isMarkerKey } from '../model/collections/format.ts'
@@ -33,8 +35,7 @@ import { messageOf } from '../model/sagas/errors.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
 import { restoredSpan } from '../model/sagas/step-spans.ts'
 import { OutboxFull } from '../model/schedules/agenda.ts'
-import { dueTimers } from '../model/schedules/timers.ts'
-import type { Transaction } from '../model/transaction.ts'
+import { dueTimers, type OutboxRequest } from '../model/schedules/timers.ts'
 import { QueueExchange } from '../queues/exchange.ts'
 import { holdsIdleSlot } from '../queues/idle-slots.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
@@ -47,11 +48,13 @@ import type { JournalStore } from '../sagas/journal-store.ts'
 import type { RunPause } from '../sagas/run-pause.ts'
 import type { Store } from '../store/store.ts'
 import { clockJumpWrites } from '../timers/clock-jumps.ts'
-import { isCodeError } from '../timers/code-errors.ts'
+import { isCodeError, isRequestError } from '../timers/code-errors.ts'
 import { MemberWorkers } from '../timers/member-workers.ts'
 import { drainOutbox, type OutboxPorts } from '../timers/outbox.ts'
 import { TimerScheduler } from '../timers/timer-scheduler.ts'
 import { pollForWork, type WorkPollPorts } from '../timers/work-poller.ts'
+import type { Drafts } from '../transactions/drafts.ts'
+import type { TransactionPorts } from '../transactions/execution.ts'
 import type { WorkerDirectory } from '../workers/directory.ts'
 import { UnservedWork } from '../workers/unserved-work.ts'
 
@@ -82,7 +85,11 @@ export interface BackgroundPorts {
   readonly isWorker: boolean
   /** Resolves to the deadline of a call that begins now. */
   begin(): Promise<number>
-  transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
+  readonly stats: FunctionStats | undefined
+  transact<Result>(
+    body: (tx: Drafts) => Promise<Result>,
+    options?: Pick<TransactionPorts, 'senderBacklog'>,
+  ): (caller: Caller) => Promise<Result>
 }
 
 const offerAfterMs = 1_000
@@ -399,7 +406,7 @@ export class BackgroundWork {
 
   /** `offered`: the row, in a client. */
   async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
-    const { groups, registry, engine, calls, actorCalls, once, transact, onTimerError } = this.#ports
+    const { groups, registry, engine, calls, actorCalls, once, onTimerError } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
     if (type === scheduleType || type === dedupeType || type === chunkType)
@@ -413,17 +420,8 @@ export class BackgroundWork {
     if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
     const { feed, now } = groups.of(row)
     const stored = offered ?? feed.kept(row)?.row
-    const transaction: OutboxPorts['transaction'] = (body, trace) => {
-      const parent = trace && restoredSpan(trace)
-      // A process without an SDK has no span of its own, and passes the trace on.
-      const traced = (caller: Caller): Caller => ({ ...caller, spans: caller.spans ?? (parent && [parent]) })
-      return inSpan(parent, () =>
-        calls.run(`${type} outbox`, key, caller => transact(body)(traced(caller)), inBackground),
-      )
-    }
-    const ports = { sagas: registry.sagas, transaction }
-    const failure = stored?.outbox && (await drainOutbox(ports, actor, key, stored.outbox))
-    if (failure !== undefined && isCodeError(failure.error)) onTimerError?.(type, key, failure)
+    const failure = stored?.outbox && (await this.#drain(actor, key, stored.outbox, now))
+    if (failure !== undefined && isRequestError(failure.error)) onTimerError?.(type, key, failure)
     if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return failure
     const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {
       if (isCodeError(error)) onTimerError?.(type, key, { timer: dueTimers(stored, now).join(', '), error })
@@ -433,6 +431,34 @@ export class BackgroundWork {
     if (thrown === undefined || thrown.error instanceof OutboxFull) return failure
     onTimerError?.(type, key, thrown)
     return thrown
+  }
+
+  #drain(
+    actor: Actor,
+    key: string,
+    requests: readonly OutboxRequest[],
+    now: Group['now'],
+  ): Promise<TimerFailure | undefined> {
+    const { registry, stats, store, calls, transact, begin } = this.#ports
+    const ports: OutboxPorts = {
+      registry,
+      stats,
+      wallMs: () => now().wallMs,
+      nowMs: () => store.environment.nowMs(),
+      rowExists: async row =>
+        (await store.readRows([{ keyspace, key: row }], { dueAt: await begin() }))[0]?.version !== 0,
+      transaction(body, { trace, label }) {
+        const parent = trace && restoredSpan(trace)
+        const run = transact(body, { senderBacklog: requests.length })
+        // A process without an SDK has no span of its own, and passes the trace on.
+        const traced = (caller: Caller): Promise<void> =>
+          run({ ...caller, spans: caller.spans ?? (parent && [parent]) })
+        return inSpan(parent, () =>
+          calls.run(`${actor.type} outbox`, key, traced, { ...inBackground, label }),
+        )
+      },
+    }
+    return drainOutbox(ports, { actor, key }, requests)
   }
 }
 

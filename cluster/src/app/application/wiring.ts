@@ -9,6 +9,7 @@ import {
   milliseconds,
   newestClusterVersion,
   type Request,
+  supports,
 } from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
 import type { WorkerProcess } from '../../node/admin/worker-messages.ts'
@@ -151,6 +152,8 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly memberLimits?: (() => IdempotencyLimits) | undefined
   /** The cluster version whose formats this process may write. By default, it is the newest one. */
   readonly clusterVersion?: (() => number) | undefined
+  /** [LV6] A new cluster may serve calls before it has the newest version, but it cannot be rolled back. */
+  readonly isNewCluster?: (() => boolean) | undefined
   /** A restored cluster has a new ID. Undefined until this process knows it. */
   readonly clusterId?: (() => string | undefined) | undefined
   /** The same object for all applications of this cluster that share a process, as in a simulation. */
@@ -239,7 +242,10 @@ export class Wiring {
     this.fence = new FenceGuard(node.fence, this.pacer)
     this.#deadlineMs = deadlineMs
     this.cluster = ports.cluster ?? this
-    this.registry = new Registry(actor => this.#bind(actor))
+    this.registry = new Registry(
+      actor => this.#bind(actor),
+      () => supports(clusterVersion(), 'messages') || ports.isNewCluster?.() === true,
+    )
     this.#warn = warn
     this.#register(ports.actors, ports.runs)
     const budget = applicationBudget(ports.budget, capacityError)
@@ -489,7 +495,8 @@ export class Wiring {
       log,
       isWorker,
       begin: () => this.#begin(),
-      transact: body => this.transact(body),
+      stats: this.stats,
+      transact: (body, options) => this.transact(body, options),
     })
     this.#background = background
     this.unserved = background.unserved
@@ -775,7 +782,7 @@ export class Wiring {
 
   transact<Result>(
     body: (tx: Drafts) => Promise<Result>,
-    options?: Pick<TransactionPorts, 'skipsQueue'>,
+    options?: Pick<TransactionPorts, 'skipsQueue' | 'senderBacklog'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
     return caller => transact(parts, tx => asBody(this.cluster, tx.pace, () => body(tx)), caller)

@@ -1,6 +1,6 @@
 /** [WT25] Decides how long calls and transactions wait for capacity in an actor's outbox. */
 import type { Environment } from '../model/environment.ts'
-import type { SagaRequest } from '../model/schedules/timers.ts'
+import { describeRequest, type OutboxRequest } from '../model/schedules/timers.ts'
 
 const pauseMs = { first: 5, max: 100 } as const
 /** The end of a deadline is left for the commit, whose outcome would be unknown if it were cut short. */
@@ -18,12 +18,12 @@ export class OutboxWait {
   }
 
   /** Whether a call should run again after a pause. `startMs` and `dueAt` are its start and its deadline. */
-  shouldWait(outbox: readonly SagaRequest[], startMs: number, dueAt: number): boolean {
+  shouldWait(outbox: readonly OutboxRequest[], startMs: number, dueAt: number): boolean {
     const newest = outbox.at(-1)
     // The call has exceeded the limit with its own requests.
     if (newest === undefined) return false
     const nowMs = this.#clock.nowMs()
-    const contents = `${outbox.length} ${newest.atMs} ${newest.type} ${newest.key}`
+    const contents = `${outbox.length} ${newest.atMs} ${describeRequest(newest)}`
     if (this.#seen?.contents !== contents) this.#seen = { contents, sinceMs: nowMs }
     const stalledMs = nowMs - this.#seen.sinceMs
     const deadlineMs = dueAt - startMs

@@ -127,6 +127,7 @@ interface HeldDraft {
 
 /** For one transaction. An attempt that must wait for a backlog is abandoned, so that it holds no claims meanwhile. */
 export class TransactionBacklogs {
+  awaitsOutbox = true
   readonly #actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>
   readonly #clock: Clock
   readonly #caller: Caller
@@ -179,7 +180,7 @@ export class TransactionBacklogs {
       // Stack traces have ten frames. A further function here would cut off the line of the transaction's body (AP17).
       return held === undefined ? draft.run(method, span) : this.#runHeld(held, method, span)
     } catch (error) {
-      if (error instanceof OutboxFull && this.#outboxFull === undefined) {
+      if (error instanceof OutboxFull && this.awaitsOutbox && this.#outboxFull === undefined) {
         this.#outboxWait ??= new OutboxWait(this.#clock)
         if (this.#outboxWait.shouldWait(draft.initialOutbox ?? [], this.#startMs, this.#caller.dueAt))
           this.#outboxFull = error

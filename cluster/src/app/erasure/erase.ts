@@ -11,7 +11,8 @@ import { ErasureBlocked, ErasureIncomplete } from '../model/erasure/errors.ts'
 import type { ErasurePhase } from '../model/erasure/marker-format.ts'
 import type { RecordSettings } from '../model/idempotency/records.ts'
 import { awaitsReporter, isTerminal } from '../model/sagas/journal.ts'
-import type { JournalStore } from '../sagas/journal-store.ts'
+import { describeRequest, isMessage } from '../model/schedules/timers.ts'
+import type { JournalStore, SagaName } from '../sagas/journal-store.ts'
 import { ErasureMarker, type MarkerPorts, Superseded } from './marker.ts'
 import { deletionOf, hasOpenSaga, isAuxiliary, type Page, scanTenant, type TenantRow } from './tenant-rows.ts'
 
@@ -321,8 +322,18 @@ export class Erasure {
 
   #blocked(open: readonly TenantRow[]): ErasureBlocked {
     const sagas = open
-      .flatMap(row => (row.journal === undefined ? row.requested : [row]))
+      .flatMap((row): readonly SagaName[] =>
+        row.journal ? [row] : row.requested.filter(one => !isMessage(one)),
+      )
       .map(({ type, key }) => ({ type, key }))
+    const [sender] = open
+    const message = sender?.requested[0]
+    if (sagas.length === 0 && message !== undefined)
+      return new ErasureBlocked(
+        `${this.#prefix} was not erased, because ${describeRequest(message)} of ${sender?.type} ${sender?.key} has not been delivered: ` +
+          'fix the error in the log, or discard it with synod app drop-message, and erase again',
+        sagas,
+      )
     const action = adviceFor(open[0]?.journal)
     const remedy = this.#cancelsSagas
       ? 'Cancellations stay in effect'
@@ -356,5 +367,7 @@ function adviceFor(journal: TenantRow['journal']): string {
 }
 
 function unfinished([saga]: ErasureBlocked['sagas']): string {
-  return `run ${saga?.type} ${saga?.key} has not finished`
+  return saga === undefined
+    ? 'a message has not been delivered'
+    : `run ${saga.type} ${saga.key} has not finished`
 }

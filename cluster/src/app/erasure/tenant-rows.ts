@@ -12,6 +12,7 @@ import { onceType, type Period, type RecordSettings } from '../model/idempotency
 import { isDeletable } from '../model/sagas/journal.ts'
 import { type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
 import { periodOfRun } from '../model/sagas/retention.ts'
+import type { OutboxRequest } from '../model/schedules/timers.ts'
 import type { SagaName } from '../sagas/journal-store.ts'
 import type { Store } from '../store/store.ts'
 import { missingRetentionMs, periodOfOnce } from '../upgrade/retention.ts'
@@ -23,8 +24,8 @@ export interface TenantRow extends SagaName, RetentionMark {
   readonly row: string
   readonly version: number
   readonly journal: StoredJournal | undefined
-  /** The sagas that the actor has requested with `context.run`, and that have not started. */
-  readonly requested: readonly SagaName[]
+  /** The outbox of an actor. */
+  readonly requested: readonly OutboxRequest[]
   readonly expiresAtMs: number | undefined
   /** Undefined if the row is not a record. */
   readonly period: Period | undefined

@@ -1,4 +1,5 @@
 /** [DA6] What an actor loses if a raw write replaces or deletes one of its rows. Pure. */
+
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '@synod/runtime/protocol'
 import { quoted } from '../../config/command.ts'
@@ -9,7 +10,7 @@ import { isFields, isRow, type Row } from '../model/actors/row.ts'
 import { isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import { headIn, jsonBytes, parseEntryKey } from '../model/collections/format.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
-import { timerIn } from '../model/schedules/timers.ts'
+import { describeRequest, isMessage, timerIn } from '../model/schedules/timers.ts'
 import { isApplicationType, storedHeads } from './summary.ts'
 
 /** These bound the response to a transaction, which has up to 1,000 warnings. */
@@ -47,7 +48,7 @@ function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss |
     .map(timer => `the timer ${timer}`)
   const sagas = (before.outbox ?? [])
     .filter(request => !after?.outbox?.some(kept => isDeepStrictEqual(kept, request)))
-    .map(({ type, key }) => `the pending run ${type} ${key}`)
+    .map(one => `the pending ${isMessage(one) ? describeRequest(one) : `run ${one.type} ${one.key}`}`)
   const parts = [...collections, ...timers, ...sagas]
   // A row without `form` has version 1, so the next call would migrate a state that is already current.
   if (after !== undefined && isTaggedRow(before) && !isTaggedRow(after))

@@ -9,7 +9,7 @@ import type { Head } from '../model/collections/format.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { isEncodedJournal, journalIn } from '../model/sagas/journal-format.ts'
-import { delaysIn } from '../model/schedules/timers.ts'
+import { delaysIn, isMessage } from '../model/schedules/timers.ts'
 import { hasTagKeys } from '../model/values/tags.ts'
 
 /** Whether it can be the type of an actor or a saga, unlike those of the library's own rows. */
@@ -33,13 +33,25 @@ export function summarize(
   if (version === 0) return empty
   if (!isRow(value)) return { ...empty, state: value as Json, isInvalid: true }
   const shown = withJournalAsTree(value)
+  const { runs = [], messages } = Object.groupBy(value.outbox ?? [], one =>
+    isMessage(one) ? 'messages' : 'runs',
+  )
+  const nameOf = (one: ActorName): ActorName => ({ type: String(one.type), key: String(one.key) })
   return {
     ...empty,
     ...(!value.isPlaceholder && { state: shown.state, stateVersion: stateVersionOf(value) }),
     ...(!isTaggedRow(shown) && hasTagKeys(shown.state) && { isLiteral: true }),
     timers: timersOf(value, now),
     collections: storedHeads(value).map(([name, { length }]) => ({ name, length })),
-    pendingSagas: (value.outbox ?? []).map(saga => ({ type: String(saga.type), key: String(saga.key) })),
+    pendingSagas: runs.map(nameOf),
+    ...(messages && {
+      pendingMessages: messages.map(one => ({
+        ...nameOf(one),
+        id: String(one.id),
+        method: String(one.method),
+        sentAt: one.atMs,
+      })),
+    }),
   }
 }
 

@@ -32,6 +32,7 @@ export interface ClientServicePorts {
   timeline?(): RestoredTimeline | undefined
   runPause?(): string | undefined
   level(): number
+  isNewCluster?(): boolean
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
   readonly onFunctionCounts?: CountsListener
@@ -203,6 +204,7 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
     ...(lineage && { lineage }),
     ...(runPause !== undefined && { runPause }),
     level: level(),
+    ...(ports.isNewCluster?.() && { isNewCluster: true }),
     groups,
     idempotency,
     canWrite,

@@ -12,6 +12,7 @@ import { scanMetric } from '../replica/scan-reports.ts'
 import { scheduleDelays } from '../replica/schedule-index.ts'
 import { tryRead } from '../replica/try-read.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
+import { messageAgeMetric } from '../timers/message-ages.ts'
 
 /** [IK7] How long a failure is reported, unless its run is restarted or deleted. */
 const recentFailureMs = 3_600_000
@@ -63,6 +64,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ...queueMetrics(local),
     ...scheduleMetrics(local),
     ...feedMetrics(local, wiring.runPause.isActive, wiring.rewoundAtMs),
+    messageAgeMetric(local),
     ...(wiring.unserved === undefined ? [] : [wiring.unserved.metric]),
     gauge(
       'synod_app_queue_suspended',

@@ -1,6 +1,6 @@
-/** [AP141] Finds the errors of application code that no caller receives: those that park a run or fail a timer. */
+/** [AP141] Finds the errors of application code that no caller receives: those that park a run or fail a timer or a message. */
 import type { Group } from '../groups/groups.ts'
-import type { TimerFailure } from '../model/actors/draft-timers.ts'
+import { subjectOf, type TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf, stackOf } from '../model/sagas/errors.ts'
@@ -33,9 +33,10 @@ export class BackgroundErrors {
     this.#report = report
   }
 
-  onTimerError(type: string, key: string, { timer, error }: TimerFailure): void {
+  onTimerError(type: string, key: string, failure: TimerFailure): void {
+    const { error } = failure
     const details = stackOf(error) ?? messageOf(error)
-    this.#report({ type, summary: `timer ${timer} of ${type} ${key} failed`, details })
+    this.#report({ type, summary: `${subjectOf(failure)} of ${type} ${key} failed`, details })
   }
 
   /** Observes a call or step, under the name that its trace has. */

@@ -23,7 +23,7 @@ export interface SimulateOptions {
    */
   readonly faults?: boolean
   /**
-   * Whether the simulation fails when an error in your code parks a workflow or saga, or fails a timer. Otherwise the
+   * Whether the simulation fails when an error in your code parks a workflow or saga, or fails a timer or a message. Otherwise the
    * error is only printed. Injected faults do not count. Default: true.
    */
   readonly failOnBackgroundErrors?: boolean

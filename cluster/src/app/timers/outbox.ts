@@ -1,90 +1,191 @@
-/** [WT8, WT9] Starts the sagas that an actor has requested with `context.run`. */
-import { usageError } from '@synod/runtime/protocol'
+/** [WT8, WT9, OB1] Starts the runs that an actor has requested, and delivers the messages that it has sent. */
+import { getOrCreate, type Json, usageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import { CallMeter, type FunctionStats } from '../calls/function-stats.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import { takeFromOutbox } from '../model/actors/draft.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import { type FunctionName, functionName, labelOf } from '../model/function-names.ts'
 import { storedRequest } from '../model/jobs/arguments.ts'
-import type { Saga } from '../model/sagas/definition.ts'
-import type { SagaRequest } from '../model/schedules/timers.ts'
-import type { Transaction } from '../model/transaction.ts'
+import { messageOf } from '../model/sagas/errors.ts'
+import { OutboxFull } from '../model/schedules/agenda.ts'
+import { describeRequest, isMessage, type Message, type OutboxRequest } from '../model/schedules/timers.ts'
+import { tag } from '../model/values/tags.ts'
+import type { Drafts } from '../transactions/drafts.ts'
 
 export interface OutboxPorts {
-  readonly sagas: ReadonlyMap<string, Saga>
+  readonly registry: Registry
+  readonly stats: FunctionStats | undefined
+  /** In Unix milliseconds. */
+  wallMs(): number
+  nowMs(): number
+  rowExists(row: string): Promise<boolean>
   /** [WT20] Runs in `trace`, if given. */
-  transaction<Result>(
-    body: (tx: Transaction) => Promise<Result>,
-    trace: SagaRequest['trace'],
-  ): Promise<Result>
+  transaction(
+    body: (tx: Drafts) => Promise<void>,
+    details: { readonly trace: OutboxRequest['trace']; readonly label: string | undefined },
+  ): Promise<void>
 }
 
-type Outbox = Actor<{ take(state: object, request: SagaRequest): SagaRequest | undefined }>
+interface Sender {
+  readonly actor: Actor
+  readonly key: string
+}
 
-/** Calls wait while a backlog of runs fills the outbox (WT18), so requests share transactions. */
+/** Calls wait while a backlog fills the outbox (WT18), so requests share transactions. */
 const maxBatchSize = 25
+/** A receiver with a full outbox is normal under load. From this age on, its message is logged, and retried with backoff. */
+const maxSilentWaitMs = 10_000
 
 /** The identities of indexes are computed once for each definition. */
-const outboxes = new WeakMap<Actor, Outbox>()
+const outboxes = new WeakMap<Actor, Actor>()
 
-function outboxOf(actor: Actor): Outbox {
-  const definition = { ...actor.definition, on: { take: (): void => undefined } }
+/** The same row, but its timers do not fire, because they may be waiting for the outbox. */
+function outboxOf(actor: Actor): Actor {
   // It shares the record of the type, because it stores the migrated state.
-  const { type, earlierDefaults } = actor
-  const outbox = outboxes.get(actor) ?? {
+  const { type, definition, earlierDefaults } = actor
+  return getOrCreate(outboxes, actor, () => ({
     type,
-    definition,
+    definition: { ...definition },
     ...(earlierDefaults && { earlierDefaults }),
     isInternal: true,
     isOutbox: true,
-  }
-  outboxes.set(actor, outbox)
-  return outbox
+  }))
 }
 
-/** `requests` may be outdated. Resolves to the first failure, and throws if the cluster is unavailable. */
+/**
+ * Resolves to the first failure, and throws if a part of the cluster is unavailable. `requests` may be outdated: an outbox
+ * only grows at its end, so they still include all that precede any of them.
+ */
 export async function drainOutbox(
-  { sagas, transaction }: OutboxPorts,
-  actor: Actor,
-  key: string,
-  requests: readonly SagaRequest[],
+  ports: OutboxPorts,
+  sender: Sender,
+  requests: readonly OutboxRequest[],
 ): Promise<TimerFailure | undefined> {
-  const outbox = outboxOf(actor)
   let failure: TimerFailure | undefined
-  const batches = batchesOf(requests)
-  for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
+  let outage: unknown
+  /** [OB2] Their later requests must wait. */
+  const blocked = new Set<string>()
+  const targetOf = ({ type, key }: OutboxRequest): string => `${type} ${key}`
+  const block = (request: OutboxRequest, error?: unknown): void => {
+    blocked.add(targetOf(request))
+    if (error !== undefined) failure ??= { timer: describeRequest(request), error, isRequest: true }
+  }
+  for (const [row = '', imported] of Map.groupBy(requests, ({ importRow }) => importRow))
+    if (row !== '' && (await ports.rowExists(row)))
+      for (const request of imported)
+        block(request, new Unavailable('it waits for the import that has written it: let that finish'))
+  const batches = batchesOf(sender, requests)
+  while (batches.length > 0) {
+    const batch = batches.shift()?.filter(request => !blocked.has(targetOf(request))) ?? []
     const [first] = batch
+    if (first === undefined) continue
+    const startMs = ports.nowMs()
     try {
-      const starts = batch.map(request => ({ request, saga: sagaFor(request, sagas) }))
-      await transaction(async tx => {
-        for (const { request, saga } of starts) {
-          const taken = await tx.get(outbox, key).take(request)
-          if (taken !== undefined) await tx.run(saga, taken.key, taken.args as never, storedRequest)
-        }
-      }, first.trace)
+      for (const message of await commitBatch(ports, sender, batch))
+        meterOf(ports, message)?.end(ports.nowMs() - startMs)
     } catch (error) {
-      if (batch.length > 1) batches.unshift(...batch.map((request): Batch => [request]))
-      else if (error instanceof Unavailable || error instanceof IndefiniteError) throw error
-      else failure ??= { timer: `run(${first.type} ${first.key})`, error }
+      if (batch.length > 1) batches.unshift(...batch.map(request => [request]))
+      else if (error instanceof OutboxFull)
+        block(first, ports.wallMs() - first.atMs > maxSilentWaitMs ? error : undefined)
+      else if (error instanceof Unavailable || error instanceof IndefiniteError) {
+        block(first)
+        outage ??= error
+      } else {
+        block(first, error ?? new Error('its method has thrown nothing'))
+        if (isMessage(first))
+          countFailure(meterOf(ports, first), sender, first, error, ports.nowMs() - startMs)
+      }
     }
   }
+  if (outage !== undefined) throw outage
   return failure
 }
 
-type Batch = [SagaRequest, ...SagaRequest[]]
+/** Resolves to the messages that it has delivered. Another process may have delivered the others. */
+async function commitBatch(
+  { registry, transaction }: OutboxPorts,
+  sender: Sender,
+  batch: readonly OutboxRequest[],
+): Promise<readonly Message[]> {
+  const first = batch[0] as OutboxRequest
+  // A transaction has one draft of each row.
+  const outbox = isToItself(sender, first) ? sender.actor : outboxOf(sender.actor)
+  let messages: Message[] = []
+  const deliver = async (tx: Drafts, { type, key, method, args }: Message): Promise<unknown> => {
+    const receiver = registry.actors.get(type)
+    if (receiver === undefined) throw usageError(`actor type ${type} is not registered: add it to \`actors\``)
+    return tx.call(receiver, key, { name: method, args })
+  }
+  const body = async (tx: Drafts): Promise<void> => {
+    messages = []
+    for (const request of batch) {
+      const taken = (await tx.call(outbox, sender.key, takeFromOutbox(request))) as OutboxRequest | undefined
+      if (taken === undefined) continue
+      if (isMessage(taken)) messages.push(taken)
+      else {
+        const saga = registry.sagas.get(taken.type)
+        if (saga === undefined)
+          throw usageError(`run type ${taken.type} is not registered: add it to \`runs\``)
+        await tx.run(saga, taken.key, taken.args as never, storedRequest)
+      }
+    }
+    // The rows are read concurrently. The methods of one actor still run in the order of their calls.
+    await Promise.all(messages.map(message => deliver(tx, message)))
+  }
+  await transaction(body, {
+    trace: first.trace,
+    label: isMessage(first) ? labelOf(nameOf(first)) : undefined,
+  })
+  return messages
+}
+
+/** [OB7] Resolves to the message, with tags in its arguments, or to undefined if it is not pending. */
+export async function dropMessage(
+  tx: Drafts,
+  { actor, key }: Sender,
+  id: string,
+): Promise<Message | undefined> {
+  const taken = await tx.call(outboxOf(actor), key, takeFromOutbox({ id }))
+  return taken === undefined ? undefined : (tag(taken as Json) as unknown as Message)
+}
+
+function isToItself({ actor, key }: Sender, request: OutboxRequest): boolean {
+  return request.type === actor.type && request.key === key
+}
 
 /** Groups consecutive requests of the same span. */
-function batchesOf(requests: readonly SagaRequest[]): Batch[] {
-  const batches: Batch[] = []
+function batchesOf(sender: Sender, requests: readonly OutboxRequest[]): OutboxRequest[][] {
+  const batches: OutboxRequest[][] = []
+  const kindOf = (request: OutboxRequest): string =>
+    `${request.trace?.traceparent} ${isToItself(sender, request)}`
   for (const request of requests) {
-    const last = batches.at(-1)
-    const hasSameSpan = last?.[0].trace?.traceparent === request.trace?.traceparent
-    if (last !== undefined && last.length < maxBatchSize && hasSameSpan) last.push(request)
+    const last = batches.at(-1) ?? []
+    if (last[0] !== undefined && last.length < maxBatchSize && kindOf(last[0]) === kindOf(request))
+      last.push(request)
     else batches.push([request])
   }
   return batches
 }
 
-function sagaFor({ type }: SagaRequest, sagas: OutboxPorts['sagas']): Saga {
-  const saga = sagas.get(type)
-  if (saga === undefined) throw usageError(`run type ${type} is not registered: add it to \`runs\``)
-  return saga
+function nameOf({ type, method }: Message): FunctionName {
+  return functionName('message', `${type}.${method}`)
+}
+
+function meterOf({ stats }: OutboxPorts, message: Message): CallMeter | undefined {
+  return stats && new CallMeter(stats, nameOf(message))
+}
+
+/** The Functions page shows the last error, which must tell the operator where the message is. */
+function countFailure(
+  meter: CallMeter | undefined,
+  sender: Sender,
+  { id }: Message,
+  error: unknown,
+  ms: number,
+): void {
+  const located = new Error(`message ${id} of ${sender.actor.type} ${sender.key}: ${messageOf(error)}`)
+  meter?.fail(Object.assign(located, { name: error instanceof Error ? error.name : 'Error' }))
+  meter?.end(ms)
 }

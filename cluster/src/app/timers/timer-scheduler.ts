@@ -11,7 +11,7 @@ import type { ApplicationBudget } from '../budget/application-budget.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { LargeTimerQueue } from '../budget/large-timers.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
-import type { TimerFailure } from '../model/actors/draft-timers.ts'
+import { subjectOf, type TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { type Change, isRow, type Row } from '../model/actors/row.ts'
 import type { ClusterTime, Environment } from '../model/environment.ts'
@@ -249,7 +249,8 @@ export class TimerScheduler {
     if (atMs < this.#wakeMs) this.#wake()
   }
 
-  #log(level: 'warn' | 'error', row: string, { timer, error }: TimerFailure): void {
+  #log(level: 'warn' | 'error', row: string, failure: TimerFailure): void {
+    const { timer, error } = failure
     const { environment, log } = this.#ports
     const minute = Math.floor(environment.nowMs() / 60_000)
     const lines = minute === this.#logged.minute ? this.#logged.lines + 1 : 1
@@ -257,7 +258,11 @@ export class TimerScheduler {
     if (this.#isOver || lines > maxLogLinesPerMinute) return
     const { type, key } = actorIn(row) ?? {}
     const fields = { actor: type, key, timer, stack: error instanceof Error ? error.stack : undefined }
-    log(level, `timer ${timer} of ${type} ${key} failed and will be retried: ${messageOf(error)}`, fields)
+    log(
+      level,
+      `${subjectOf(failure)} of ${type} ${key} failed and will be retried: ${messageOf(error)}`,
+      fields,
+    )
     if (lines === maxLogLinesPerMinute) log('warn', 'further timer failures in this minute are not logged')
   }
 

@@ -3,7 +3,7 @@ import type { Group } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import type { LaneCapacity, WorkQuery, WorkResponse } from '../groups/remote/client-protocol.ts'
 import { workLimits } from '../groups/work-offers.ts'
-import type { TimerFailure } from '../model/actors/draft-timers.ts'
+import { subjectOf, type TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
@@ -46,10 +46,14 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
     const failure = await ports.fire(change).catch((error: unknown) => ({ error }))
     if (failure === undefined || hasEnded) return
     const { type, key } = actorIn(change.row) ?? {}
-    log('warn', `a timer of ${type} ${key} failed and will be retried: ${messageOf(failure.error)}`, {
-      actor: type,
-      key,
-    })
+    log(
+      'warn',
+      `${'timer' in failure ? subjectOf(failure) : 'a timer'} of ${type} ${key} failed and will be retried: ${messageOf(failure.error)}`,
+      {
+        actor: type,
+        key,
+      },
+    )
   }
   for (let announceAt = environment.nowMs(); !hasEnded; ) {
     if (ports.isPaused?.()) {

@@ -11,7 +11,7 @@ import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../model/actors/definition.ts'
-import { Draft } from '../model/actors/draft.ts'
+import { Draft, type Method } from '../model/actors/draft.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -96,6 +96,8 @@ export interface DraftPorts {
   readonly sagas: SagaCommands
   readonly caller: Caller
   readonly backlogs: TransactionBacklogs
+  /** [OB4] In a delivery: the length of the sender's outbox. */
+  readonly senderBacklog?: number | undefined
   /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
   readonly obligationsOf: (actor: Actor) => Obligations | undefined
 }
@@ -132,19 +134,22 @@ export class Drafts implements Transaction {
   get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
     const actor = this.#ports.registry.prefer(given)
     checkKey(actor.type, key)
-    return refTo(given, async method => {
-      const { backlogs, caller, pace } = this.#ports
-      try {
-        this.#requireOpen()
-        const draft = await this.#draftOf(actor, key)
-        this.#queries?.onRun(draft)
-        return backlogs.run(draft, method, caller.spans?.[0])
-      } finally {
-        // The pause follows the method, so methods still run in the order of their calls.
-        const pause = pace.pause()
-        if (pause !== undefined) await pause
-      }
-    })
+    return refTo(given, method => this.call(actor, key, method))
+  }
+
+  /** `actor` must be the copy that this process uses. */
+  async call(actor: Actor, key: string, method: Method): Promise<unknown> {
+    const { backlogs, caller, pace } = this.#ports
+    try {
+      this.#requireOpen()
+      const draft = await this.#draftOf(actor, key)
+      this.#queries?.onRun(draft)
+      return backlogs.run(draft, method, caller.spans?.[0])
+    } finally {
+      // The pause follows the method, so methods still run in the order of their calls.
+      const pause = pace.pause()
+      if (pause !== undefined) await pause
+    }
   }
 
   get read(): Database['read'] {
@@ -474,6 +479,7 @@ export class Drafts implements Transaction {
           timers,
           obligations,
           this.#ports.registry,
+          this.#ports.senderBacklog,
         ),
     )
   }

@@ -33,7 +33,8 @@ import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'sagas'> {
+export interface TransactionPorts
+  extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'sagas' | 'senderBacklog'> {
   readonly store: Store
   readonly sequencer: Sequencer
   readonly constraints: ConstraintRecord
@@ -73,6 +74,8 @@ export async function transact<Result>(
   caller: Caller,
 ): Promise<Result> {
   const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller)
+  // [OB4] A delivery that waited would hold up the other receivers of its sender.
+  backlogs.awaitsOutbox = parts.senderBacklog === undefined
   for (let earlier: number | undefined; ; ) {
     const execution = new Execution(parts, body, caller, backlogs)
     try {
@@ -297,6 +300,7 @@ class Execution<Result> {
       timeFor,
       reserve,
       backlogs,
+      senderBacklog: this.#parts.senderBacklog,
       obligationsOf: this.#parts.constraints.known.obligationsOf,
       read,
       guess,

@@ -98,6 +98,14 @@ export const app: CommandDefinition = {
       )
       .option('--tagged', 'read {"$date":"…"} and {"$bigint":"…"} as a Date and a bigint')
       .action(call)
+    add(
+      'drop-message <type> <key> <id>',
+      'discard a message that an actor has sent, and that cannot be delivered',
+    )
+      .requiredOption('--module <file>', 'a module that exports the type of the sender')
+      .action(async (type, key, id, options) =>
+        (await import('./app-messages.ts')).dropMessageCommand(type, key, id, options),
+      )
     const constraints = () => import('./app-constraints.ts')
     add('constraints', 'list the unique constraints, and their states').action(async options =>
       (await constraints()).listConstraints(options),

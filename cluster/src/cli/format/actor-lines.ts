@@ -63,6 +63,10 @@ export function actorText(actor: ActorDetails): string {
       return `timer ${name}: due ${new Date(dueAt).toJSON()}${cron}`
     }),
     ...actor.pendingSagas.map(saga => `run ${saga.type} ${saga.key}: waiting to start`),
+    ...(actor.pendingMessages ?? []).map(
+      ({ id, method, type, key, sentAt }) =>
+        `message ${id}: ${method} to ${type} ${key}, sent ${new Date(sentAt).toJSON()}`,
+    ),
     ...actor.collections.map(
       ({ name, length }) =>
         `collection ${name}: length ${length}; read it with --collection ${shellWord(name)}`,

@@ -3,6 +3,7 @@ import { z } from 'zod'
 
 const functionKinds = [
   'method',
+  'message',
   'query',
   'mutation',
   'transaction',

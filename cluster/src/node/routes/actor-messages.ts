@@ -48,6 +48,16 @@ export interface ActorSummary extends ActorName {
   readonly collections: readonly { readonly name: string; readonly length: number }[]
   /** Requested with `context.run`, and not started yet. */
   readonly pendingSagas: readonly ActorName[]
+  /** Sent, and not delivered yet. Absent if there are none. */
+  readonly pendingMessages?: readonly PendingMessage[]
+}
+
+/** `type` and `key` name the receiver. */
+export interface PendingMessage extends ActorName {
+  readonly id: string
+  readonly method: string
+  /** In Unix milliseconds. */
+  readonly sentAt: number
 }
 
 export interface ActorDetails extends ActorSummary {

@@ -92,7 +92,13 @@ const actorFields = {
   collections: listOf(record({ name: string, length: integer })),
   pendingSagas: listOf(record({ type: string, key: string })),
 }
-const stateFields = { state: value, stateVersion: integer, isInvalid: boolean, isLiteral: boolean }
+const stateFields = {
+  pendingMessages: listOf(record({ type: string, key: string, id: string, method: string, sentAt: integer })),
+  state: value,
+  stateVersion: integer,
+  isInvalid: boolean,
+  isLiteral: boolean,
+}
 
 export const actorResponses = {
   types: record({

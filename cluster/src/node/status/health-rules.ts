@@ -43,6 +43,7 @@ export const healthRules = {
   FeedBehind: { threshold: 120, forSeconds: 0 },
   FeedNeedsReload: { threshold: 0, forSeconds: 0 },
   WorkerMissing: { threshold: 0, forSeconds: 30 },
+  MessageStuck: { threshold: 60, forSeconds: 30 },
   SagaParked: { threshold: 0, forSeconds: 60 },
   SagaStuck: { threshold: 0, forSeconds: 900 },
   SagaFailed: { threshold: 0, forSeconds: 0 },

@@ -90,6 +90,7 @@ const expressions: Record<AlertName, string> = {
   FeedBehind: `${across('synod_app_feed_lag_seconds', 'feed')} > $T`,
   FeedNeedsReload: `${across('synod_app_feed_needs_reload', 'feed')} > $T`,
   WorkerMissing: `${across('synod_app_unserved_work', 'type')} > $T`,
+  MessageStuck: `${across('synod_app_message_age_seconds', 'type')} > $T`,
   SagaParked: `${across('synod_sagas{state="parked"}', 'type')} > $T`,
   SagaStuck: `${across('(synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"})', 'type')} > $T`,
   SagaFailed: `${across('synod_sagas_recently_failed', 'type')} > $T`,
@@ -171,6 +172,9 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
     metric('synod_app_feed_needs_reload', value, { group: 'app.0', feed: 'search' }),
   ],
   WorkerMissing: value => [metric('synod_app_unserved_work', value, { group: 'app.0', type: 'mail' })],
+  MessageStuck: value => [
+    metric('synod_app_message_age_seconds', value, { group: 'app.0', type: 'tickets' }),
+  ],
   SagaParked: value => [parked(value), metric('synod_sagas', 9, { type: 'orders', state: 'running' })],
   SagaStuck: value => [parked(0), metric('synod_sagas_stuck', value, { type: 'orders' })],
   SagaFailed: value => [metric('synod_sagas_recently_failed', value, { type: 'mails' })],

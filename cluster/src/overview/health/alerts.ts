@@ -98,6 +98,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     `No running process can do the work of type ${types}.`,
     `Start a worker that defines ${types}; the work then continues. To see when each worker was last seen: synod queue workers.`,
   ],
+  MessageStuck: (_, types) => [
+    'Messages are not delivered.',
+    `Actors of type ${types} have messages that have waited for over a minute.`,
+    'The log and the Functions page name each message and its error. Fix the receiver, or discard the message: synod app drop-message.',
+  ],
   SagaParked: (_, types) => [
     'Runs are parked.',
     `Runs of type ${types} are waiting for an operator.`,

@@ -85,6 +85,7 @@ function ActorFacts({ actor }: ActorProps): ReactNode {
     counters,
     timers,
     pendingSagas,
+    pendingMessages = [],
     omitted,
     sagaSummary,
     shellName,
@@ -120,7 +121,19 @@ function ActorFacts({ actor }: ActorProps): ReactNode {
           <Literal text={pendingSagas.map(({ type, key }) => `${type} ${key}`).join(', ')} />
         </Fact>
       )}
-      {omitted > 0 && <Fact name="Not shown">{digits(omitted)} more timers or pending runs</Fact>}
+      {pendingMessages.length > 0 && (
+        <Fact name="Pending messages">
+          {pendingMessages.map(({ id, method, type, key, sentAt }) => (
+            <p key={id}>
+              <Literal text={`${method} to ${type} ${key}`} /> was sent {dateTime(sentAt)}{' '}
+              <span className="text-ink2">
+                (ID <Literal text={id} />)
+              </span>
+            </p>
+          ))}
+        </Fact>
+      )}
+      {omitted > 0 && <Fact name="Not shown">{digits(omitted)} more timers, runs or messages</Fact>}
       <Fact name="Version">
         row {digits(version)}, state {stateVersion}
       </Fact>

@@ -41,6 +41,12 @@ export interface Context<Timers extends string = string> {
     key: string,
     ...args: undefined extends RunInput<Of>[0] ? [args?: RunInput<Of>[0]] : [args: RunInput<Of>[0]]
   ): void
+  /**
+   * Returns the methods of another actor, or of this one, as messages: `send(Agent, key).release(args)`. A message commits with this
+   * method or timer, and is applied exactly once soon afterwards, in order for each pair of actors. It has no result. If its
+   * method throws, it is retried, and later messages of the pair wait. The arguments may have up to 8 KiB.
+   */
+  send<On extends Methods>(actor: Actor<On>, key: string): Receiver<On>
   /** Cancels a timer. Does nothing if the timer is not set. */
   cancelTimer(name: Timers): void
   /**
@@ -199,7 +205,7 @@ export interface Actor<
   readonly isInternal?: true
   /** Its methods only replace the fields of the state, and neither they nor their callers change a value in place (SG60). @internal */
   readonly sharesValues?: true
-  /** Its only method takes a request from the outbox, and it fires no timers (WT8). @internal */
+  /** It only takes requests from the outbox, and fires no timers (WT8). @internal */
   readonly isOutbox?: true
   /**
    * An adapter has derived it from the schema of another library, and may do so again (BA18). The initial state has only the
@@ -266,6 +272,11 @@ export type EntryOf<Type extends Actor, Name extends CollectionOf<Type>> = Entry
 export type Ref<On extends Methods> = {
   readonly [Name in keyof On]: CallWithInput<On[Name], Promise<Answered<On[Name]>>> &
     ((...args: Args<On[Name]>) => Promise<Answered<On[Name]>>)
+}
+
+/** The result of `send`. Each method takes the argument of the actor's method, and sends it as a message. */
+export type Receiver<On extends Methods> = {
+  readonly [Name in keyof On]: CallWithInput<On[Name], void> & ((...args: Args<On[Name]>) => void)
 }
 
 /** The state of an actor type in lists and subscriptions, which omit counters: `StateOf<typeof Seat>`. */

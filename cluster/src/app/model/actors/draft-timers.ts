@@ -16,6 +16,12 @@ import type { Row } from './row.ts'
 export interface TimerFailure {
   readonly timer: string
   readonly error: unknown
+  /** `timer` describes a request in the outbox instead. */
+  readonly isRequest?: true
+}
+
+export function subjectOf({ timer, isRequest }: TimerFailure): string {
+  return isRequest ? timer : `timer ${timer}`
 }
 
 /** The draft on which the timers fire. */

@@ -8,6 +8,7 @@
 import type { Operation } from '@synod/actors'
 import { type Json, synchronous, usageError } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../../client/tracing.ts'
+import { rejectOptions } from '../../../config/unknown-options.ts'
 import { collectionsOf, withoutCollections } from '../collections/fields.ts'
 import type { Heads } from '../collections/format.ts'
 import { type AppendTotals, MethodChanges } from '../collections/method-changes.ts'
@@ -17,21 +18,21 @@ import type { IndexedValue } from '../indexes/encoding.ts'
 import { type EntryChange, EntryChanges, type Obligations, rowWrite } from '../indexes/entry-changes.ts'
 import { hasValue } from '../indexes/index-values.ts'
 import type { TimerUniqueness } from '../indexes/uniqueness.ts'
-import { Agenda, scheduledIn } from '../schedules/agenda.ts'
+import { Agenda, outboxLimits, scheduledIn } from '../schedules/agenda.ts'
 import type { ScheduleStep } from '../schedules/cron.ts'
 import type { SharedPass } from '../schedules/timer-pass.ts'
-import { type SagaRequest, type Scheduled, timerIn } from '../schedules/timers.ts'
+import { type OutboxRequest, type Scheduled, timerIn } from '../schedules/timers.ts'
 import { storedSizeOf } from '../values/tags.ts'
 import { type Captured, copyValue, valuesEqual } from '../values/value.ts'
 import { observeAssignments } from './assignments.ts'
 import { answerOf, copyOf, copyTree } from './copy.ts'
 import { defineCounter, rowFields } from './counter-fields.ts'
-import type { Actor, Context } from './definition.ts'
+import type { Actor, Context, Methods, Receiver } from './definition.ts'
 import { DraftCounters, type OpenCounters } from './draft-counters.ts'
 import { DraftTimers, definesTimer } from './draft-timers.ts'
 import { type Fields, only } from './earlier-defaults.ts'
 import { withNumbers } from './field-values.ts'
-import { keyspace, rowKey } from './keys.ts'
+import { checkKey, keyspace, rowKey } from './keys.ts'
 import { onlyStoresArguments, recordMethodOf } from './records.ts'
 import { definitionForCall, type Registry } from './registry.ts'
 import {
@@ -59,10 +60,16 @@ export interface Method {
   readonly args: unknown
   /** [AP111] The definition through which it was called. */
   readonly origin?: Actor
+  readonly isTake?: true
 }
 
 /** A call that only waits for the backlog. It resolves to true if a commit of the missed runs was rejected. */
 export const awaitBacklog: Method = { name: '', args: undefined }
+
+/** A call that removes a request from the outbox. It resolves to the stored request, or to undefined. */
+export function takeFromOutbox(request: Partial<OutboxRequest>): Method {
+  return { name: '', args: request, isTake: true }
+}
 
 /** What a method or a timer works on: copies that belong to this run alone, even if it keeps them. */
 interface Run {
@@ -103,8 +110,10 @@ export class Draft {
   readonly #counters: DraftCounters | undefined
   readonly #collections: CollectionWrites | undefined
   readonly #timerUniqueness: TimerUniqueness | undefined
-  /** [AP90] Checks the definitions that methods and timers pass to `context.run`. */
+  /** [AP90] Checks the definitions that methods and timers pass to `context.run` and `send`. */
   readonly #registry: Registry | undefined
+  readonly #unique: () => string
+  readonly #outboxCapacity: number
   /** After the last method or timer that did not throw. */
   #row: Row | undefined
   /** With `alwaysStore`, an assignment stores the row and all counters, whatever their values (AP81). */
@@ -115,7 +124,7 @@ export class Draft {
   /** The latest result of `#differ`. A commit asks for it several times. */
   #compared: readonly [Row | undefined, Row | undefined, boolean] | undefined
 
-  /** Fires the due timers. `timerSpan` is given if the scheduler has asked for that. */
+  /** Fires the due timers. `timerSpan` is given if the scheduler has asked for that, and `senderBacklog` for a delivery. */
   constructor(
     actor: Actor,
     key: string,
@@ -127,7 +136,12 @@ export class Draft {
     timerUniqueness?: TimerUniqueness,
     obligations?: Obligations,
     registry?: Registry,
+    senderBacklog = -1,
   ) {
+    // [OB4] Of the actors that wait for each other's outboxes, the one with the longest can always deliver.
+    const hasReserve = (stored.row?.outbox?.length ?? 0) <= senderBacklog
+    this.#outboxCapacity = hasReserve ? outboxLimits.reservedRequests : outboxLimits.requests
+    this.#unique = unique
     this.#registry = registry
     this.obligations = obligations
     this.#timerUniqueness = timerUniqueness
@@ -179,7 +193,7 @@ export class Draft {
     return migratedRow(this.actor, this.rowKey, row, this.#collections)
   }
 
-  /** An actor that is not stored still needs a row for the sagas that it has requested (WT8). */
+  /** An actor that is not stored still needs a row for its outbox (WT8). */
   #placeholder(outbox: Row['outbox']): Row | undefined {
     const { version: form = 1 } = this.actor.definition
     return outbox && { state: this.#initialState, form, outbox, isPlaceholder: true }
@@ -188,8 +202,7 @@ export class Draft {
   /** Returns a copy of the method's result. If the method throws, the draft is as before. */
   run(method: Method, span?: CallSpan): unknown {
     if (method === awaitBacklog) return this.timers.isBehind
-    if (this.actor.isOutbox)
-      return this.#atomically({}, ({ agenda }) => agenda.take(method.args as SagaRequest))
+    if (method.isTake) return this.#atomically({}, ({ agenda }) => agenda.take(method.args as OutboxRequest))
     const { failure } = this.timers
     return failure ? this.timers.recover(failure, () => this.#call(method, span)) : this.#call(method, span)
   }
@@ -296,7 +309,7 @@ export class Draft {
     const counters = this.#counters?.open() ?? noCounters
     for (const [name, counter] of counters) defineCounter(actor, state, name, counter)
     const collections = this.#collections && new MethodChanges(actor, state, row?.collections, appended)
-    const agenda = new Agenda(row, this.now, actor.isInternal)
+    const agenda = new Agenda(row, this.now, actor.isInternal, this.#outboxCapacity)
     const context: Context = {
       key: this.key,
       now: () => Math.floor(this.now().wallMs),
@@ -311,12 +324,33 @@ export class Draft {
         registry?.lookUp(saga)
         agenda.request(saga, key, withNumbers(input), span)
       },
+      send: (receiver, key) => this.#receiver(receiver, key, agenda, span),
       deleteActor() {
         run.isDeleted = true
       },
     }
     const run: Run = { state, counters, collections, agenda, context, isDeleted: false, isAssigned: false }
     return run
+  }
+
+  #receiver<On extends Methods>(
+    given: Actor<On>,
+    key: string,
+    agenda: Agenda,
+    span?: CallSpan,
+  ): Receiver<On> {
+    if (typeof given?.definition?.on !== 'object')
+      throw usageError('send: the first argument must be an actor type; to start a job, use context.run')
+    const actor = this.#registry?.receiver(given) ?? given
+    checkKey(actor.type, key)
+    const methods = Object.keys(given.definition.on).map(name => {
+      const send = (args?: unknown, surplus?: unknown): void => {
+        if (surplus !== undefined) rejectOptions(`the message ${actor.type}.${name}`, surplus)
+        agenda.send(actor, key, { name, args: withNumbers([args])[0] }, this.#unique(), span)
+      }
+      return [name, send]
+    })
+    return Object.fromEntries(methods)
   }
 
   #delete({ counters, agenda }: Run): void {

@@ -1,7 +1,7 @@
 /** The errors of erasure. */
 import { DefiniteError, IndefiniteError, SynodError } from '../../../client/errors.ts'
 
-/** The tenant has unfinished sagas. Nothing was erased, and nothing will be. */
+/** The tenant has unfinished sagas or undelivered messages. Nothing was erased, and nothing will be. */
 export class ErasureBlocked extends DefiniteError {
   static override readonly code: string = 'SYNOD_ERASURE_BLOCKED'
   override readonly name = 'ErasureBlocked'

@@ -4,7 +4,11 @@ import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import type { CallSpan } from '../../../client/tracing.ts'
 import { nearest } from '../../../config/suggestions.ts'
+import { copyOf } from '../actors/copy.ts'
+import type { Actor } from '../actors/definition.ts'
+import type { Method } from '../actors/draft.ts'
 import { checkKey } from '../actors/keys.ts'
+import { checkedArguments } from '../actors/schema.ts'
 import type { ClusterTime } from '../environment.ts'
 import { parseArgs } from '../jobs/arguments.ts'
 import type { Saga } from '../sagas/definition.ts'
@@ -15,9 +19,10 @@ import { valuesEqual } from '../values/value.ts'
 import { type CronSchedule, nextOccurrence, type ScheduleStep, scheduleOf } from './cron.ts'
 import {
   type DateTimer,
+  describeRequest,
   effectiveMs,
+  type OutboxRequest,
   overdueMs,
-  type SagaRequest,
   type Scheduled,
   timerIn,
 } from './timers.ts'
@@ -41,7 +46,14 @@ export function userDelay(ms: number): TimerDue {
   return new UserDelay(ms) as unknown as TimerDue
 }
 
-export const outboxLimits = { requests: 100, argsBytes: 8_192 } as const
+export const outboxLimits = {
+  requests: 100,
+  /** [OB4] While an actor receives messages from one with a longer outbox. */
+  reservedRequests: 1_000,
+  argsBytes: 8_192,
+} as const
+
+const ownLimit = `a method or timer can add at most ${outboxLimits.requests} messages and runs to its outbox`
 
 /** [WT16] From this length on, a chain of timers that are due at once is treated as a loop. */
 export const maxChainLength = 32
@@ -51,12 +63,13 @@ export function isOutboxBusy(row: Scheduled | undefined): boolean {
   return (row?.outbox?.length ?? 0) >= outboxLimits.requests / 2
 }
 
-/** [WT25] Earlier requests occupy the capacity that this code needs, so it can succeed once they have started. */
+/** [WT25] Earlier requests occupy the capacity that this code needs, so it can succeed once they have left the outbox. */
 export class OutboxFull extends Unavailable {}
 
 export class Agenda {
   readonly #now: () => ClusterTime
   readonly #isInternal: boolean
+  readonly #capacity: number
   #scheduled: Scheduled
   /** The run whose handler is running. */
   #firing: DateTimer | undefined
@@ -64,7 +77,13 @@ export class Agenda {
   #ownRequests = 0
 
   /** `isInternal`: the timers are the library's own, and never catch up. */
-  constructor(row: Scheduled | undefined, now: () => ClusterTime, isInternal = false) {
+  constructor(
+    row: Scheduled | undefined,
+    now: () => ClusterTime,
+    isInternal = false,
+    capacity: number = outboxLimits.requests,
+  ) {
+    this.#capacity = capacity
     this.#isInternal = isInternal
     this.#now = now
     this.#scheduled = scheduledIn(row)
@@ -149,24 +168,47 @@ export class Agenda {
     parseArgs(saga, args)
     const { outbox = [] } = this.#scheduled
     if (outbox.some(one => one.type === type && one.key === key && valuesEqual(one.args, args))) return
-    if (outbox.length >= outboxLimits.requests) {
-      const Rejection = this.#ownRequests < outboxLimits.requests ? OutboxFull : Unavailable
-      throw new Rejection(
-        `${outbox.length} runs of this actor have not started yet; no changes were applied. Retry later, or use tx.run. ` +
-          'If this persists, see node.log',
+    if (this.#ownRequests >= outboxLimits.requests)
+      throw new Unavailable(`${ownLimit}; no changes were applied. Use tx.run for more`)
+    this.#add({ type, key, args }, span)
+  }
+
+  /** [OB1] The row stores the input of the receiver's schema, which the delivery parses again. */
+  send(receiver: Actor, key: string, { name, args: given }: Method, id: string, span?: CallSpan): void {
+    const { type, definition } = receiver
+    const what = `the arguments of the message ${type}.${name}`
+    const args = requireStorable(given, what)
+    if (args !== undefined && storedSizeOf(args) > outboxLimits.argsBytes)
+      throw usageError(`${what} exceed ${outboxLimits.argsBytes} bytes: use a transaction of both actors`)
+    const schema = definition.schema?.args?.[name]
+    if (schema !== undefined) checkedArguments(schema, copyOf(args), what)
+    if (this.#ownRequests >= outboxLimits.requests)
+      throw usageError(`${ownLimit}: start a job that calls the receivers in batches`)
+    this.#add({ id, type, key, method: name, ...(args !== undefined && { args }) }, span)
+  }
+
+  #add(request: Omit<OutboxRequest, 'atMs'>, span: CallSpan | undefined): void {
+    const { outbox = [] } = this.#scheduled
+    if (outbox.length >= this.#capacity)
+      throw new OutboxFull(
+        `the outbox of this actor is full, with ${outbox.length} messages or runs that have not started; no changes were applied. ` +
+          `Retry later. If this persists, see the log for ${describeRequest(outbox[0] as OutboxRequest)}`,
       )
-    }
     const atMs = Math.floor(Math.max(0, this.#now().wallMs))
     const trace = span && storedTraceOf(span)
-    const request = { type, key, args, atMs, ...(trace && { trace }) }
-    this.#scheduled = { ...this.#scheduled, outbox: [...outbox, request] }
+    this.#scheduled = {
+      ...this.#scheduled,
+      outbox: [...outbox, { ...request, atMs, ...(trace && { trace }) }],
+    }
     this.#ownRequests += 1
   }
 
-  /** Removes the oldest request for this saga and key, and returns it. */
-  take({ type, key }: SagaRequest): SagaRequest | undefined {
+  /** Removes the message with this ID, or else the oldest request for this saga and key, and returns it. */
+  take({ id, type, key }: Partial<OutboxRequest>): OutboxRequest | undefined {
     const { outbox = [] } = this.#scheduled
-    const found = outbox.find(one => one.type === type && one.key === key)
+    const found = outbox.find(
+      one => one.id === id && (id !== undefined || (one.type === type && one.key === key)),
+    )
     this.#scheduled = scheduledIn({ ...this.#scheduled, outbox: outbox.filter(one => one !== found) })
     return found
   }

@@ -4,7 +4,7 @@
  */
 import { type Due, DueHeap } from '@synod/runtime/host'
 import type { ClusterTime } from '../environment.ts'
-import type { Scheduled } from './timers.ts'
+import { describeRequest, type Scheduled } from './timers.ts'
 
 interface Entry extends Due {
   readonly row: string
@@ -59,10 +59,10 @@ export class DateQueue {
   }
 }
 
-/** A saga request is due at once, whatever the clock shows. */
+/** A request in the outbox is due at once, whatever the clock shows. */
 export function datesIn({ dates = {}, outbox = [] }: Scheduled): (readonly [name: string, atMs: number])[] {
   return [
     ...Object.entries(dates).map(([name, { atMs }]) => [name, atMs] as const),
-    ...outbox.map(({ type, key }) => [`run(${type} ${key})`, 0] as const),
+    ...outbox.map(request => [describeRequest(request), 0] as const),
   ]
 }

@@ -19,15 +19,33 @@ export function effectiveMs({ atMs, setMs = atMs }: DateTimer): number {
   return Math.max(atMs, setMs)
 }
 
-/** [WT8] A saga that the actor has requested, and that has not started yet. */
-export interface SagaRequest {
+/** [WT8, OB1] A run that the actor has requested and that has not started, or a message that has not been delivered. */
+export interface OutboxRequest {
+  /** Of the run, or of the receiver. */
   readonly type: string
   readonly key: string
-  readonly args: Json
+  /** Only a message may lack them. */
+  readonly args?: Json
   /** When it was requested, in Unix milliseconds. */
   readonly atMs: number
   /** [WT20] Of the call or timer that requested it. */
   readonly trace?: StoredTrace
+  /** These two make it a message. */
+  readonly id?: string
+  readonly method?: string
+  /** [OB8] The message waits while this row, the checkpoint of an import, exists. */
+  readonly importRow?: string
+}
+
+export type Message = OutboxRequest & Required<Pick<OutboxRequest, 'id' | 'method'>>
+
+export function isMessage(request: OutboxRequest): request is Message {
+  return request.id !== undefined
+}
+
+/** For logs and errors. It differs for all messages of an outbox. */
+export function describeRequest({ id, type, key, method }: OutboxRequest): string {
+  return id === undefined ? `run(${type} ${key})` : `message ${id} (${method} to ${type} ${key})`
 }
 
 /** Empty fields are omitted. */
@@ -37,7 +55,7 @@ export interface Scheduled {
   /** [WT27] For those of `timers` that include downtime: when they are due by the steady clock. */
   readonly steady?: Readonly<Record<string, number>>
   readonly dates?: Readonly<Record<string, DateTimer>>
-  readonly outbox?: readonly SagaRequest[]
+  readonly outbox?: readonly OutboxRequest[]
 }
 
 export function timerIn(row: Scheduled | undefined, name: string): number | DateTimer | undefined {

@@ -1,0 +1,41 @@
+/** `synod app drop-message` (../../app/timers/SPEC.md, OB7). */
+import { findCluster, type WhereOptions } from '../../admin-client/find-cluster.ts'
+import { checkKey } from '../../app/model/actors/keys.ts'
+import { dropMessage } from '../../app/timers/outbox.ts'
+import { SynodError } from '../../client/errors.ts'
+import { Failure } from '../../process/failure.ts'
+import { print, printable, printJson, shellWord } from '../output.ts'
+import { loadActorModule } from './actor-module.ts'
+import { connectCommand } from './app-client.ts'
+
+export async function dropMessageCommand(
+  type: string,
+  key: string,
+  id: string,
+  options: WhereOptions & { readonly module: string; readonly json?: true },
+): Promise<void> {
+  const { actor } = await loadActorModule(options.module, type)
+  try {
+    checkKey(type, key)
+    const app = await connectCommand(await findCluster(options, { isDataOnly: true }), { actors: [actor] })
+    const sender = { actor: app.wiring.registry.require(actor), key }
+    const drop = app.wiring.transact(tx => dropMessage(tx, sender, id))
+    const dropped = await app.wiring.calls.run(`${type} drop-message`, key, drop).finally(app.close)
+    if (dropped === undefined)
+      throw new Failure(
+        printable(
+          `${type} ${key} has no pending message ${id}; to list them: synod app get ${type} ${shellWord(key)}`,
+        ),
+      )
+    const { method, args } = dropped
+    if (options.json) printJson({ id, type: dropped.type, key: dropped.key, method, args })
+    else
+      print(
+        printable(
+          `dropped: ${dropped.type} ${dropped.key} ${method} ${JSON.stringify(args) ?? ''}`.trimEnd(),
+        ),
+      )
+  } catch (error) {
+    throw error instanceof SynodError ? new Failure(printable(error.message)) : error
+  }
+}
