@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Application, IndefiniteError, simulate, Unavailable } from 'synod'
 import { expect, test } from 'vitest'
-import { type AgentEvent, type AgentWorkflow, agentWith, Budget, initialCredits } from './agent.ts'
+import { type AgentWorkflow, agentWith, Budget, initialCredits } from './agent.ts'
 import { mockModel, mockTools } from './mocks.ts'
 
 const mails = new Set<string>()
@@ -34,7 +34,7 @@ async function converse(
   let after = -1
   await retry(() => app.transaction(tx => tx.run(Agent, key, task)))
   await retry(async () => {
-    for await (const { index, step, attempt, value } of app.stream<AgentEvent>(Agent, key, { after })) {
+    for await (const { index, step, attempt, value } of app.stream(Agent, key, { after })) {
       expect(index).toBe(after + 1)
       if ('token' in value) {
         const turn = turns.get(step)

@@ -7,10 +7,8 @@ export interface Message {
   readonly text: string
 }
 
-export interface ToolCall {
-  readonly tool: 'search' | 'sendMail'
-  readonly input: string
-}
+const ToolCall = z.object({ tool: z.enum(['search', 'sendMail']), input: z.string() })
+export type ToolCall = z.infer<typeof ToolCall>
 
 export interface Reply {
   readonly text: string
@@ -30,7 +28,11 @@ export type Model = (
 export type Tools = Record<ToolCall['tool'], (input: string, options: CallOptions) => Promise<string>>
 
 /** A value in the stream of a run. */
-export type AgentEvent = { readonly token: string } | { readonly approvalId: string; readonly call: ToolCall }
+const AgentEvent = z.union([
+  z.object({ token: z.string() }),
+  z.object({ approvalId: z.string(), call: ToolCall }),
+])
+type AgentEvent = z.infer<typeof AgentEvent>
 
 interface Task {
   readonly tenant: string
@@ -39,7 +41,7 @@ interface Task {
 
 export const Decision = z.object({ approvalId: z.uuid(), approved: z.boolean() })
 type Signals = { decision: z.infer<typeof Decision> }
-export type AgentWorkflow = Workflow<Task, string, Signals>
+export type AgentWorkflow = Workflow<Task, string, Signals, AgentEvent>
 
 export const initialCredits = 10
 const dayMs = 86_400_000
@@ -62,6 +64,7 @@ export function agentWith(model: Model, tools: Tools, approvalTimeoutMs: number 
   return workflow({
     type: 'agents',
     signals: { decision: Decision },
+    emits: AgentEvent,
     async run(ctx, { tenant, prompt }: Task) {
       const messages: Message[] = [{ role: 'user', text: prompt }]
       for (;;) {
@@ -89,7 +92,7 @@ export function agentWith(model: Model, tools: Tools, approvalTimeoutMs: number 
 
 /** The ID keeps a late or repeated decision from approving another call. */
 async function askApproval(
-  ctx: WorkflowContext<Signals>,
+  ctx: WorkflowContext<Signals, AgentEvent>,
   call: ToolCall,
   timeoutMs: number,
 ): Promise<boolean> {

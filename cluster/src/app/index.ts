@@ -72,6 +72,7 @@ export {
   type IndexFunctions,
   type IndexOf,
   type IndexValue,
+  type Receiver,
   type Ref,
   type StateOf,
   type Taken,
@@ -132,6 +133,7 @@ export type {
   LiveListOptions,
   QueryDatabase,
   ReadResult,
+  StepOutput,
   Unreadable,
 } from './model/reads.ts'
 export {

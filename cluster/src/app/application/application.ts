@@ -51,7 +51,7 @@ import type {
 } from '../model/reads.ts'
 import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
-import type { ReadableResult, WorkflowTypes } from '../model/workflows/definition.ts'
+import type { Emitting, ReadableResult, WorkflowTypes } from '../model/workflows/definition.ts'
 import { count } from '../queries/count.ts'
 import { fetchEntries } from '../queries/entries.ts'
 import { filteredOptions, find, list, resultOf } from '../queries/list.ts'
@@ -236,7 +236,7 @@ export class Application {
    * To resume on any process, pass the last `index` as `after`.
    */
   stream<Value = unknown>(
-    workflow: { readonly type: string },
+    workflow: Emitting<Value> | { readonly type: string },
     key: string,
     options?: StreamOptions,
   ): AsyncGenerator<Emitted<Value>, void, undefined> {

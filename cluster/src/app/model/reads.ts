@@ -17,6 +17,7 @@ import type { IndexRange } from './indexes/range.ts'
 import type { RunResult } from './jobs/definition.ts'
 import type { Saga, Steps } from './sagas/definition.ts'
 import type { RunSnapshot } from './sagas/run-outcome.ts'
+import type { Emitting } from './workflows/definition.ts'
 
 /** An actor in a list or an update. */
 export interface Listed<State> {
@@ -116,6 +117,14 @@ export interface EntryPage<Entry> {
   readonly next: string | undefined
 }
 
+/** An item in the result of `emitted`. */
+export interface StepOutput<Value = unknown> {
+  /** The ID of the step, like `model#3`. */
+  readonly step: string
+  /** In the order in which its latest attempt has emitted them. There is at least one. */
+  readonly values: Value[]
+}
+
 /** The options of `list` and `find` in a query. */
 export interface LiveListOptions<Counters extends boolean>
   extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {
@@ -166,7 +175,12 @@ export interface QueryDatabase {
   exists(actor: Actor, key: string): Promise<boolean>
   /** Reads the phase, the progress and the outcome of a run. Resolves to undefined if the key is unknown or has expired. */
   runStatus<Of extends Steps>(type: Saga<Of>, key: string): Promise<RunSnapshot<RunResult<Of>> | undefined>
+  /**
+   * Reads the values that a workflow has emitted since its start or its latest `continueAs`, by step. Each step has only the
+   * values of its latest attempt. The result is empty if the key is unknown or has expired. Throws a `RangeError` above 1 MiB.
+   */
+  emitted<Value>(type: Emitting<Value>, key: string): Promise<StepOutput<Value>[]>
 }
 
 /** The argument of `app.query`. A function that takes this type also accepts the `db` of a live query, a transaction and the application. */
-export interface Database extends Omit<QueryDatabase, 'now' | 'expiresAt' | 'runStatus'> {}
+export interface Database extends Omit<QueryDatabase, 'now' | 'expiresAt' | 'runStatus' | 'emitted'> {}

@@ -12,6 +12,7 @@ import { rowsOf, stateWithCounters, storedActorOf } from '../model/actors/stored
 import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import type { EntriesOptions, FilterOptions, Listed, LiveListOptions, QueryDatabase } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
+import { readEmitted } from '../queries/emitted.ts'
 import { readEntries } from '../queries/entries.ts'
 import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
 import { bounded, checkListOptions, listing } from '../queries/list.ts'
@@ -175,6 +176,7 @@ export function databaseOf(
       return handled(paced(exists(store, registry.prefer(actor), key, caller)))
     },
     runStatus: (type, key) => handled(paced(readRunStatus(rows, type, key))),
+    emitted: (type, key) => handled(paced(readEmitted(lists.store, rows, type, key))),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))
         throw usageError('expiresAt needs a date, or a time in Unix milliseconds')

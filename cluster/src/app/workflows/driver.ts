@@ -75,7 +75,7 @@ export class Driver {
     this.#scope = scope
     this.#ports = ports
     this.#name = { type: planner.saga.type, key: planner.key }
-    this.#calls = new RunningCalls(planner, scope, ports.pacer)
+    this.#calls = new RunningCalls(planner, scope, ports.pacer, planner.saga.workflow?.emits)
     const { beganMs, length } = this.#run.workflow
     this.#firstPosition = beganMs === undefined ? 0 : length + 1
   }

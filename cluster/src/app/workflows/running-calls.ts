@@ -4,6 +4,7 @@ import { heapSizeOf } from '@synod/actors'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
+import { checked, type Schema } from '../model/actors/schema.ts'
 import { MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
 import { jsonForm } from '../model/sagas/results.ts'
 import { toBuffer } from '../model/values/tags.ts'
@@ -32,6 +33,7 @@ export class RunningCalls {
   readonly #planner: Planner
   readonly #scope: LeaseScope
   readonly #pacer: CallPacer
+  readonly #emits: Schema | undefined
   /** Until their outcome is stored. */
   readonly #calls = new Map<string, RunningCall>()
   /** The stream, with the values in `reports`. */
@@ -41,7 +43,8 @@ export class RunningCalls {
   /** By ID: the running calls that the end of the function has aborted. A cleanup can start others afterwards. */
   readonly #outlived = new Set<string>()
 
-  constructor(planner: Planner, scope: LeaseScope, pacer: CallPacer) {
+  constructor(planner: Planner, scope: LeaseScope, pacer: CallPacer, emits: Schema | undefined) {
+    this.#emits = emits
     this.#pacer = pacer
     this.#planner = planner
     this.#scope = scope
@@ -202,7 +205,7 @@ export class RunningCalls {
   /** Throws at once, because the caller may not await it. */
   #emit({ name, starts = 1, earlierStarts = 0 }: Operation, given: unknown): Promise<void> | undefined {
     const what = `a value that step ${name} emits`
-    const value = requirePayload(given, what, workflowLimits.emittedBytes)
+    const value = requirePayload(checked(this.#emits, given, what), what, workflowLimits.emittedBytes)
     if (value === undefined) throw usageError(`step ${name} emits undefined: use null`)
     const entry = { step: name, attempt: earlierStarts + starts, value }
     const bytes = storedBytes(entry as Json)

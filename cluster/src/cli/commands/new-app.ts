@@ -24,7 +24,7 @@ const common = ['package.json', 'pnpm-workspace.yaml', 'tsconfig.json', 'Dockerf
 /** Folder → its files and subfolders. They replace common files of the same name. */
 const files: Readonly<Record<string, readonly string[]>> = {
   'new-app': ['README.md', 'server.test.ts', 'server.ts'],
-  agent: ['README.md', 'agent.test.ts', 'agent.ts', 'mocks.ts', 'routes.ts', 'server.ts'],
+  agent: ['README.md', 'agent.test.ts', 'agent.ts', 'api.ts', 'ask.ts', 'mocks.ts', 'server.ts'],
   auction: [
     'Dockerfile',
     'README.md',

@@ -30,9 +30,9 @@ export interface UndoContext extends StepContext {
 }
 
 /** The parameter of `ctx.step`. */
-export interface WorkflowStepContext extends UndoContext {
-  /** Appends a storable value to the run's stream, which `app.stream` reads. Await it if the source can outpace the cluster. */
-  emit(value: unknown): Promise<void>
+export interface WorkflowStepContext<Value = unknown> extends UndoContext {
+  /** Appends a storable value to the run's stream, which `db.emitted` and `app.stream` read. Await it if the source can outpace the cluster. */
+  emit(value: Value): Promise<void>
 }
 
 /** The option that all operations except `ctx.sleep` have. */
@@ -78,7 +78,7 @@ type Named<Signals, Name> = Name extends keyof Signals
   : never
 
 /** The first parameter of a workflow. The function may await only these operations. Their results consist of JSON, dates and bigints. */
-export interface WorkflowContext<Signals = Record<string, unknown>> {
+export interface WorkflowContext<Signals = Record<string, unknown>, Value = unknown> {
   /** The key that was passed to `run`. */
   readonly key: string
   /** The `version` of the definition that started this run. */
@@ -86,7 +86,8 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
   /** Calls an external service, at least once. Errors are retried; `Impossible` and `maxAttempts` end in `StepFailed`. */
   step<Result>(
     name: string,
-    call: ((context: WorkflowStepContext) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    call: ((context: WorkflowStepContext<Value>) => Result) &
+      MustReturnStorableData<NoInfer<Awaited<Result>>>,
     options?: WorkflowStepOptions<Awaited<Result>>,
   ): Promise<Awaited<Result>>
   /** Runs a transaction that commits exactly once. If `body` throws, it has no effect, and this throws `StepFailed`. */
@@ -161,6 +162,7 @@ export interface WorkflowDefinition<
   Result = unknown,
   Schemas = Record<string, Schema>,
   Input = unknown,
+  Emits = Schema,
 > extends Omit<SagaDefinition, 'steps'> {
   /** A synchronous, deterministic Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
@@ -168,12 +170,17 @@ export interface WorkflowDefinition<
   readonly version?: number | undefined
   /** A Standard Schema for the value of each signal. Without this option, it accepts any signal. */
   readonly signals?: Schemas | undefined
+  /** A Standard Schema for the values that its steps emit. It types `emit` and `db.emitted`, and its output is stored. */
+  readonly emits?: Emits | undefined
   /** How many runs each process executes at once. Runs that only wait do not count. Default: 1,000. */
   readonly concurrency?: number | undefined
   /** The queues that its steps use. Optional: it lets a deployment change their limits while all runs are waiting. */
   readonly queues?: readonly Queue[] | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
-  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>>, args: Args): Promise<Result>
+  run(
+    ctx: WorkflowContext<SignalValues<Schemas, 'output'>, SchemaType<Emits, 'input'>>,
+    args: Args,
+  ): Promise<Result>
 }
 
 export interface WorkflowStep<Args, Result, Signals> {
@@ -194,13 +201,26 @@ export interface WorkflowTypes<Args, Result> {
   readonly [types]: readonly [Args, Result]
 }
 
+declare const emitted: unique symbol
+/** For the compiler only: the type of the values that a workflow emits. */
+export interface Emitting<Value> {
+  readonly type: string
+  readonly [emitted]?: Value
+}
+
 /** A workflow type, as returned by `workflow`. It is accepted wherever a saga is. */
-export type Workflow<Args = object, Result = unknown, Signals = Record<string, unknown>> = Saga<{
+export type Workflow<
+  Args = object,
+  Result = unknown,
+  Signals = Record<string, unknown>,
+  Value = unknown,
+> = Saga<{
   readonly $workflow: WorkflowStep<Args, Result, Signals>
 }> &
-  WorkflowTypes<Args, Result>
+  WorkflowTypes<Args, Result> &
+  Emitting<Value>
 
-export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals' | 'queues'> {
+export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals' | 'emits' | 'queues'> {
   readonly version: number
 }
 
@@ -221,14 +241,17 @@ export function workflow<
   Result,
   Schemas extends Record<string, Schema> = Record<string, Schema>,
   Input = unknown,
+  Emits extends Schema = Schema,
 >(
-  definition: WorkflowDefinition<Args, Result, Schemas, Input> & StorableRun<StartArgs<Args, Input>, Result>,
-): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
+  definition: WorkflowDefinition<Args, Result, Schemas, Input, Emits> &
+    StorableRun<StartArgs<Args, Input>, Result>,
+): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>, SchemaType<Emits, 'output'>> {
   const {
     type,
     args: argsSchema,
     version = 1,
     signals,
+    emits,
     concurrency,
     queues = [],
     run,
@@ -241,6 +264,7 @@ export function workflow<
     'args',
     'version',
     'signals',
+    'emits',
     'concurrency',
     'queues',
     'run',
@@ -261,6 +285,8 @@ export function workflow<
     if (typeof schema?.['~standard']?.validate !== 'function')
       throw usageError(`${where}: signal ${name} needs a Standard Schema, such as z.boolean()`)
   }
+  if (emits !== undefined && typeof emits?.['~standard']?.validate !== 'function')
+    throw usageError(`${where}: emits must be a Standard Schema, such as z.string()`)
   checkArgsSchema(where, argsSchema)
   // `Invalid` parks the run. A failure would compensate runs in progress whenever a deployment tightens the schema.
   const parseAndRun: typeof run = (ctx, stored) => run(ctx, parseArgs({ type, argsSchema }, stored) as never)
@@ -272,7 +298,7 @@ export function workflow<
     onFailure,
     retention: checkedRetention(where, definition.retention),
     exclusiveAttempts: checkedExclusivity(where, definition.exclusiveAttempts),
-    workflow: { version, run: argsSchema === undefined ? run : parseAndRun, signals, queues },
+    workflow: { version, run: argsSchema === undefined ? run : parseAndRun, signals, emits, queues },
   }
   return defined as never
 }

@@ -170,6 +170,8 @@ export interface WorkflowState {
   hasCancelledChildren?: true | undefined
   /** [WF3] Consecutive replays that parked the run. */
   parks?: number | undefined
+  /** [LQ60] The length of the stream at the latest `continueAs`. Step IDs start again there. */
+  epochStreamStart?: number | undefined
   /** `start`: the index of the first value that is still stored. */
   stream?: { readonly start: number; readonly length: number; readonly bytes: number } | undefined
 }

@@ -241,6 +241,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       start: 0,
       startBytes: undefined,
       epoch: workflow.epoch + 1,
+      epochStreamStart: workflow.stream?.length,
       beganMs: undefined,
       abandoned: undefined,
       restart: undefined,
