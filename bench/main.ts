@@ -18,6 +18,7 @@ import { installCleanup } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { benchImport, defaultRecords, importParts } from './import.ts'
 import { benchLive, liveDefaults, liveParts } from './live/live.ts'
+import { benchMessages } from './messages.ts'
 import { benchPut, warmUpSeconds } from './put.ts'
 import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
@@ -77,6 +78,7 @@ const benches: Readonly<Record<string, Bench>> = {
   },
   live: { run: benchLive, seconds: liveDefaults.seconds, parts: liveParts },
   feeds: { run: benchFeeds, parts: feedParts },
+  messages: { run: benchMessages },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },
