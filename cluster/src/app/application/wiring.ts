@@ -166,6 +166,8 @@ const bodyGraceMs = 600
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
 const maxFeedRetryMs = 5_000
+/** About six seconds. A new cluster, too, has the previous version until its members have met. */
+const feedAttemptsUntilWarning = 5
 
 export class Wiring {
   readonly registry: Registry
@@ -617,10 +619,9 @@ export class Wiring {
     const feeds = [...this.registry.sagas.values()].flatMap(({ feed }) => feed ?? [])
     if (!worker || feeds.length === 0) return
     const declarations = feeds.map(feed => {
-      let hasWarned = false
+      let attempts = 0
       const warnOnce = (code: string, message: string): void => {
-        if (!hasWarned) this.#warn(code, message)
-        hasWarned = true
+        if (++attempts === feedAttemptsUntilWarning) this.#warn(code, message)
       }
       return runStartupCheck(
         async () => declareFeed(this.listPorts, feed, { dueAt: await this.#begin() }, warnOnce),

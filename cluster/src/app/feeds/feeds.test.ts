@@ -71,7 +71,7 @@ test('[CF2] before cluster version 8, a feed writes nothing and warns; afterward
     async cluster => {
       cluster.deploy(destination.feed)
       await writeTickets(cluster.app, ['a'])
-      await cluster.sleep(3_000)
+      await cluster.sleep(15_000)
       expect(rowsOf(cluster)).toEqual(['a/tickets', 'a/tickets#votes'])
       expect(cluster.logs).toEqual(Array(3).fill(expect.stringContaining('synod upgrade --confirm')))
       await expect(cluster.app.feeds.reload('search')).rejects.toThrow('feeds need cluster version 8')

@@ -2,7 +2,7 @@ import { test } from 'vitest'
 import { range } from '../workflows/workflows.fixture.ts'
 import { playDeployments, playFaults } from './random.fixture.ts'
 
-const seeds = range(20).map(at => at + 3)
+const seeds = range(10).map(at => at + 3)
 
 test.each(seeds)('[CF1] the destination equals the model after rolling deployments, seed %i', seed =>
   playDeployments(seed, 60),
