@@ -79,8 +79,13 @@ export function feedControl(ports: FeedControlPorts): FeedControl {
       const ended = await call(caller =>
         updateRecords(lists, name, caller, record => record && { loadedAtMs: record.loadedAtMs }),
       )
-      for (const shard of ended.length > 0 ? feedShards : [])
-        while (await call(caller => deleteMarks(lists, name, shard, caller)));
+      for (const shard of ended.length > 0 ? feedShards : []) {
+        let after: string | undefined = ''
+        while (after !== undefined) {
+          const page: MarkPage = { name, shard, after }
+          after = await call(caller => deleteMarks(lists, page, caller))
+        }
+      }
       // A job that is running ends when it finds no record.
       await deleteRuns(ports.runs, { names: jobsOf(name), selects: () => true, call })
       await call(caller =>
@@ -118,23 +123,29 @@ async function statusOf(
   }
 }
 
-/** Deletes a page, unless a worker has created the feed again. Resolves to whether marks may remain. */
+interface MarkPage {
+  readonly name: string
+  readonly shard: number
+  readonly after: string
+}
+
+/** Deletes a page, unless a worker has created the feed again. Resolves to the next `after`, if marks may remain. */
 async function deleteMarks(
   { store }: ListPorts,
-  name: string,
-  shard: number,
+  { name, shard, after }: MarkPage,
   caller: Caller,
-): Promise<boolean> {
+): Promise<string | undefined> {
   const row = { keyspace, key: feedRecordKey(shard, name) }
   const [found] = await store.readRows([row], caller)
-  if (found === undefined || Object(found.value).type !== undefined) return false
-  const { entries } = await store.scan(feedMarkPrefix(shard, name), undefined, caller, maxFeedBatch)
-  if (entries.length === 0) return false
+  if (found === undefined || Object(found.value).type !== undefined) return undefined
+  const { entries } = await store.scan(feedMarkPrefix(shard, name), after || undefined, caller, maxFeedBatch)
+  if (entries.length === 0) return undefined
   const deletions = entries.map(({ key }): Operation => ({ op: 'delete', keyspace, key }))
-  await store
-    .commit([{ op: 'check', ...row, version: found.version }, ...deletions], caller)
-    .catch((error: unknown) => {
-      if (!isConflict(error)) throw error
-    })
-  return true
+  try {
+    await store.commit([{ op: 'check', ...row, version: found.version }, ...deletions], caller)
+    return entries.at(-1)?.key
+  } catch (error) {
+    if (isConflict(error)) return ''
+    throw error
+  }
 }

@@ -1,5 +1,5 @@
 /** Reads the records and marks of feeds in this process's replica of a group (../feeds/SPEC.md). */
-import { feedMarkPrefix, feedRecordKey, feedShards, sizeOf } from '@synod/actors'
+import { feedMarkPrefix, feedRecordKey, feedShards, type IndexReader, sizeOf } from '@synod/actors'
 import type { Found } from '../../client/optimistic-retry.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { FeedRecord } from '../model/feeds/format.ts'
@@ -51,24 +51,29 @@ export function backlogIn({ feed }: Replica, name: string): number | undefined {
   return feed.index(counterIndex.name)?.count(markCounter(name))
 }
 
-/** [CF4] The page ends with the actor that reaches a limit. */
+/**
+ * [CF4] The page ends with the actor that reaches a limit. It needs the index: a scan of the rows would also visit every mark that
+ * was deleted since the last checkpoint.
+ */
 export function markedActors(
-  replica: Replica,
+  { feed }: Replica,
   { name, of, counters, after, limit }: MarkRange,
+  backlog: number,
 ): { readonly items: readonly MarkedActor[]; readonly more: boolean } {
-  const { feed } = replica
-  const types = [of, ...counters.map(field => `${of}#${field}`)]
   const items: MarkedActor[] = []
+  if (limit === 0 || backlog === 0) return { items, more: backlog > 0 }
+  const types = [of, ...counters.map(field => `${of}#${field}`)]
+  const prefix = `${markCounter(name)}/`
+  const range = { from: after === undefined ? prefix : `${prefix}${after}\0`, to: `${prefix}~` }
+  const keyStart = feedMarkPrefix(0, name).length
   let bytes = 0
-  for (const prefix of shardsIn(replica).map(shard => feedMarkPrefix(shard, name))) {
-    if (after !== undefined && after > prefix && !after.startsWith(prefix)) continue
-    for (const { row: mark } of feed.rows(prefix, after)) {
-      if (items.length >= Math.min(limit, maxFeedBatch) || bytes > batchBytes) return { items, more: true }
-      const key = mark.slice(prefix.length, -1)
-      const found = types.map(type => feed.found(rowKey(type, key)))
-      for (const { value } of found) bytes += sizeOf(value)
-      items.push({ mark, key, found })
-    }
+  for (const position of (feed.index(counterIndex.name) as IndexReader).cachedScan(range, limit + 1)) {
+    if (items.length >= Math.min(limit, maxFeedBatch) || bytes > batchBytes) return { items, more: true }
+    const mark = position.slice(prefix.length)
+    const key = mark.slice(keyStart, -1)
+    const found = types.map(type => feed.found(rowKey(type, key)))
+    for (const { value } of found) bytes += sizeOf(value)
+    if (items.push({ mark, key, found }) === backlog) break
   }
   return { items, more: false }
 }

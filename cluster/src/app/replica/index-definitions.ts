@@ -42,12 +42,14 @@ function listedActor(row: string): ReturnType<typeof actorIn> {
   return actor?.type === onceType || actor?.type.includes('#') ? undefined : actor
 }
 
-/** [DA8] The same for the rows of counters, whose type is `<type>#<field>`. An actor may have no other row. It also counts the marks of each feed. */
+/** [DA8] The same for the rows of counters, whose type is `<type>#<field>`. An actor may have no other row. It also has the marks of each feed. */
 export const counterIndex = rowIndex({
   name: 'counters',
   version: 1,
   isUnchanged: () => true,
   position(row) {
+    const feed = feedOfMark(row)
+    if (feed !== undefined) return `${markCounter(feed)}/${row}`
     const counter = counterIn(row)
     return counter && `${counter.type}/${counter.key}`
   },

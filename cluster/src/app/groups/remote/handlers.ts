@@ -180,7 +180,7 @@ function feedPage({ replica, feed }: Group, { range }: QueryOf<'feed'>): QueryRe
   const backlog = backlogIn(replica, range.name)
   if (backlog === undefined) throw new Unavailable('the index of counters is being built: retry later')
   return {
-    ...markedActors(replica, range),
+    ...markedActors(replica, range, backlog),
     records: feedRecordsIn(replica, range.name),
     backlog,
     point: feed.point,
