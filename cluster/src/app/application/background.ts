@@ -17,7 +17,6 @@ import { type Group, type Groups, nowhereIn } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import type { Retention } from '../idempotency/retention.ts'
 import { startDueRun } from '../jobs/schedules.ts'
-import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -35,7 +34,7 @@ import { messageOf } from '../model/sagas/errors.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
 import { restoredSpan } from '../model/sagas/step-spans.ts'
 import { OutboxFull } from '../model/schedules/agenda.ts'
-import { dueTimers, type OutboxRequest } from '../model/schedules/timers.ts'
+import { dueTimers } from '../model/schedules/timers.ts'
 import { QueueExchange } from '../queues/exchange.ts'
 import { holdsIdleSlot } from '../queues/idle-slots.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
@@ -102,6 +101,7 @@ const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
 export class BackgroundWork {
   readonly unserved: UnservedWork | undefined
   readonly #ports: BackgroundPorts
+  readonly #outboxes: OutboxPorts
   readonly #memberWorkers: MemberWorkers
   /** A turn of the node can start a poll. In `simulate`, a turn lacks the virtual clock that steps need. */
   readonly #context = detached(currentContext)
@@ -112,6 +112,7 @@ export class BackgroundWork {
   constructor(ports: BackgroundPorts) {
     const { node, groups, store, workers: directory } = ports
     this.#ports = ports
+    this.#outboxes = this.#outboxPorts()
     this.#memberWorkers = new MemberWorkers({
       node,
       groups,
@@ -420,7 +421,9 @@ export class BackgroundWork {
     if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
     const { feed, now } = groups.of(row)
     const stored = offered ?? feed.kept(row)?.row
-    const failure = stored?.outbox && (await this.#drain(actor, key, stored.outbox, now))
+    const outbox = stored?.outbox
+    const failure =
+      outbox && (await drainOutbox(this.#outboxes, { actor, key, backlog: outbox.length }, outbox))
     if (failure !== undefined && isRequestError(failure.error)) onTimerError?.(type, key, failure)
     if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return failure
     const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {
@@ -433,23 +436,19 @@ export class BackgroundWork {
     return thrown
   }
 
-  #drain(
-    actor: Actor,
-    key: string,
-    requests: readonly OutboxRequest[],
-    now: Group['now'],
-  ): Promise<TimerFailure | undefined> {
-    const { registry, stats, store, calls, transact, begin } = this.#ports
-    const ports: OutboxPorts = {
+  #outboxPorts(): OutboxPorts {
+    const { registry, stats, store, groups, calls, transact, begin } = this.#ports
+    return {
       registry,
       stats,
-      wallMs: () => now().wallMs,
+      reliefs: new Map(),
+      wallMs: () => groups.all[0].now().wallMs,
       nowMs: () => store.environment.nowMs(),
-      rowExists: async row =>
-        (await store.readRows([{ keyspace, key: row }], { dueAt: await begin() }))[0]?.version !== 0,
-      transaction(body, { trace, label }) {
+      read: async key =>
+        (await store.readRows([{ keyspace, key }], { dueAt: await begin() }))[0]?.value ?? undefined,
+      transaction(body, { trace, label }, { actor, key, backlog }) {
         const parent = trace && restoredSpan(trace)
-        const run = transact(body, { senderBacklog: requests.length })
+        const run = transact(body, { senderBacklog: backlog })
         // A process without an SDK has no span of its own, and passes the trace on.
         const traced = (caller: Caller): Promise<void> =>
           run({ ...caller, spans: caller.spans ?? (parent && [parent]) })
@@ -458,7 +457,6 @@ export class BackgroundWork {
         )
       },
     }
-    return drainOutbox(ports, { actor, key }, requests)
   }
 }
 

@@ -72,3 +72,24 @@ test.for(Array.from({ length: seeds }, (_, at) => at + 1))(
       seed,
     ),
 )
+
+test('[OB4] a receiver that replies to many senders is not starved by them', { timeout: 300_000 }, () => {
+  const senders = 800
+  const Hub = actor({
+    type: 'hubs',
+    state: () => ({ isAnswered: false }),
+    on: {
+      ask: (_, _args, { key, send }): void => send(Hub, 'hub').reply(key),
+      reply: (_, to: string, { send }): void => send(Hub, to).answered(),
+      answered: hub => void Object.assign(hub, { isAnswered: true }),
+    },
+  })
+  return simulate({ actors: [Hub], faults: false }, async app => {
+    await Promise.all(Array.from({ length: senders }, (_, at) => app.get(Hub, `s${at}`).ask()))
+    const startMs = Date.now()
+    while ((await app.list(Hub, '')).filter(({ state }) => state.isAnswered).length < senders)
+      await sleep(250)
+    // In virtual time. Senders that only wait for their next turn take three times as long.
+    expect(Date.now() - startMs).toBeLessThan(1_500)
+  })
+})

@@ -5,7 +5,9 @@ import { CallMeter, type FunctionStats } from '../calls/function-stats.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { takeFromOutbox } from '../model/actors/draft.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
+import { rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
+import { isRow } from '../model/actors/row.ts'
 import { type FunctionName, functionName, labelOf } from '../model/function-names.ts'
 import { storedRequest } from '../model/jobs/arguments.ts'
 import { messageOf } from '../model/sagas/errors.ts'
@@ -20,23 +22,31 @@ export interface OutboxPorts {
   /** In Unix milliseconds. */
   wallMs(): number
   nowMs(): number
-  rowExists(row: string): Promise<boolean>
+  /** A linearizable read. Undefined if the row does not exist. */
+  read(row: string): Promise<unknown>
+  /** [OB4] By row: the drains that senders have started for a full receiver. */
+  readonly reliefs: Map<string, Promise<unknown>>
   /** [WT20] Runs in `trace`, if given. */
   transaction(
     body: (tx: Drafts) => Promise<void>,
     details: { readonly trace: OutboxRequest['trace']; readonly label: string | undefined },
+    sender: Sender,
   ): Promise<void>
 }
 
-interface Sender {
+export interface Sender {
   readonly actor: Actor
   readonly key: string
+  /** The length of its outbox. */
+  readonly backlog: number
 }
 
 /** Calls wait while a backlog fills the outbox (WT18), so requests share transactions. */
 const maxBatchSize = 25
 /** A receiver with a full outbox is normal under load. From this age on, its message is logged, and retried with backoff. */
 const maxSilentWaitMs = 10_000
+/** Enough for all senders that a scheduler fires at a time, if each causes one reply. */
+const maxReliefs = 3
 
 /** The identities of indexes are computed once for each definition. */
 const outboxes = new WeakMap<Actor, Actor>()
@@ -62,18 +72,20 @@ export async function drainOutbox(
   ports: OutboxPorts,
   sender: Sender,
   requests: readonly OutboxRequest[],
+  reliefsLeft: number = maxReliefs,
 ): Promise<TimerFailure | undefined> {
   let failure: TimerFailure | undefined
   let outage: unknown
   /** [OB2] Their later requests must wait. */
   const blocked = new Set<string>()
+  const full = new Map<string, OutboxRequest>()
   const targetOf = ({ type, key }: OutboxRequest): string => `${type} ${key}`
   const block = (request: OutboxRequest, error?: unknown): void => {
     blocked.add(targetOf(request))
     if (error !== undefined) failure ??= { timer: describeRequest(request), error, isRequest: true }
   }
   for (const [row = '', imported] of Map.groupBy(requests, ({ importRow }) => importRow))
-    if (row !== '' && (await ports.rowExists(row)))
+    if (row !== '' && (await ports.read(row)) !== undefined)
       for (const request of imported)
         block(request, new Unavailable('it waits for the import that has written it: let that finish'))
   const batches = batchesOf(sender, requests)
@@ -87,9 +99,10 @@ export async function drainOutbox(
         meterOf(ports, message)?.end(ports.nowMs() - startMs)
     } catch (error) {
       if (batch.length > 1) batches.unshift(...batch.map(request => [request]))
-      else if (error instanceof OutboxFull)
-        block(first, ports.wallMs() - first.atMs > maxSilentWaitMs ? error : undefined)
-      else if (error instanceof Unavailable || error instanceof IndefiniteError) {
+      else if (error instanceof OutboxFull) {
+        full.set(targetOf(first), first)
+        block(first, reliefsLeft === 0 && ports.wallMs() - first.atMs > maxSilentWaitMs ? error : undefined)
+      } else if (error instanceof Unavailable || error instanceof IndefiniteError) {
         block(first)
         outage ??= error
       } else {
@@ -100,7 +113,25 @@ export async function drainOutbox(
     }
   }
   if (outage !== undefined) throw outage
-  return failure
+  if (full.size === 0 || reliefsLeft === 0) return failure
+  await Promise.all(Array.from(full.values(), request => relieve(ports, request)))
+  const left = requests.filter(request => full.has(targetOf(request)))
+  const later = await drainOutbox(ports, sender, left, reliefsLeft - 1)
+  return failure ?? later
+}
+
+/**
+ * [OB4] Drains the outbox of a receiver, which would otherwise get its turn only after all senders that wait for it. That drain
+ * waits for no other, so cycles cannot deadlock. The scheduler reports its failures.
+ */
+function relieve(ports: OutboxPorts, { type, key }: OutboxRequest): Promise<unknown> {
+  const row = rowKey(type, key)
+  const drain = async (): Promise<unknown> => {
+    const [actor, stored] = [ports.registry.actors.get(type), await ports.read(row)]
+    const outbox = isRow(stored) ? stored.outbox : undefined
+    return actor && outbox && drainOutbox(ports, { actor, key, backlog: outbox.length }, outbox, 0)
+  }
+  return getOrCreate(ports.reliefs, row, () => drain().finally(() => ports.reliefs.delete(row)))
 }
 
 /** Resolves to the messages that it has delivered. Another process may have delivered the others. */
@@ -134,17 +165,21 @@ async function commitBatch(
     // The rows are read concurrently. The methods of one actor still run in the order of their calls.
     await Promise.all(messages.map(message => deliver(tx, message)))
   }
-  await transaction(body, {
-    trace: first.trace,
-    label: isMessage(first) ? labelOf(nameOf(first)) : undefined,
-  })
+  await transaction(
+    body,
+    {
+      trace: first.trace,
+      label: isMessage(first) ? labelOf(nameOf(first)) : undefined,
+    },
+    sender,
+  )
   return messages
 }
 
 /** [OB7] Resolves to the message, with tags in its arguments, or to undefined if it is not pending. */
 export async function dropMessage(
   tx: Drafts,
-  { actor, key }: Sender,
+  { actor, key }: Omit<Sender, 'backlog'>,
   id: string,
 ): Promise<Message | undefined> {
   const taken = await tx.call(outboxOf(actor), key, takeFromOutbox({ id }))
