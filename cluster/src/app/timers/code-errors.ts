@@ -1,7 +1,10 @@
 /** [AP141] Distinguishes the application's mistakes from faults of the cluster. */
 import { Refused, SynodError } from '../../client/errors.ts'
+import { OutOfBounds } from '../model/actors/counter.ts'
+import { RecordExists, RecordNotFound } from '../model/actors/records.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
+import { Impossible } from '../model/sagas/errors.ts'
 
 /** Whether a commit of a timer or an outbox would also fail like this in a healthy cluster. */
 export function isCodeError(error: unknown): boolean {
@@ -9,7 +12,13 @@ export function isCodeError(error: unknown): boolean {
   return error instanceof Invalid || ['SYNOD_USAGE', 'SYNOD_OUT_OF_RANGE'].includes(Object(error).code)
 }
 
+/** The library's errors with which a receiver refuses. `PublicError` is in a higher layer, so its code identifies it. */
+const refusals: readonly unknown[] = [
+  ...[UniqueViolation, RecordExists, RecordNotFound, OutOfBounds, Impossible].map(({ code }) => code),
+  'SYNOD_PUBLIC_ERROR',
+]
+
 /** The same for a request in an outbox. The method of a message may throw anything. */
 export function isRequestError(error: unknown): boolean {
-  return isCodeError(error) || error instanceof UniqueViolation || !(error instanceof SynodError)
+  return isCodeError(error) || !(error instanceof SynodError) || refusals.includes(error.code)
 }

@@ -1,6 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, expect, test } from 'vitest'
-import { type Application, ErasureBlocked, Invalid, simulate } from '../index.ts'
+import {
+  type Application,
+  actor,
+  type Context,
+  ErasureBlocked,
+  Invalid,
+  PublicError,
+  simulate,
+} from '../index.ts'
 import { play } from './cluster.fixture.ts'
 import { messageAgeMetric } from './message-ages.ts'
 import { Agent, broken, differences, Peer, Ticket } from './messages.fixture.ts'
@@ -72,6 +80,29 @@ test('[OB2] a simulation fails if a receiver throws', async () => {
       .then(() => sleep(1_000))
   await expect(simulate(options, program)).rejects.toThrow('(release to agents ann) of tickets a failed')
 })
+
+const Note = actor({ type: 'notes', state: () => ({ text: '' }) })
+const Gate = actor({
+  type: 'gates',
+  state: () => ({}),
+  on: {
+    refuse() {
+      throw new PublicError('it is closed')
+    },
+  },
+})
+
+test.each<[string, (context: Context<'expire'>) => void]>([
+  ['does not exist', ({ send }) => send(Note, 'n').update({ text: 'a' })],
+  ['it is closed', ({ send }) => send(Gate, 'g').refuse()],
+])("[OB2] a simulation fails if a receiver throws one of the library's errors: %s", (message, body) =>
+  expect(
+    simulate({ actors: [Ticket, Note, Gate], faults: false }, async app => {
+      await app.get(Ticket, 'a').run(body)
+      await sleep(1_000)
+    }),
+  ).rejects.toThrow(message),
+)
 
 test('[OB3] an invalid message is rejected in its sender', () =>
   simulate(options, async app => {
