@@ -421,19 +421,26 @@ export class BackgroundWork {
     if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
     const { feed, now } = groups.of(row)
     const stored = offered ?? feed.kept(row)?.row
-    const outbox = stored?.outbox
-    const failure =
-      outbox && (await drainOutbox(this.#outboxes, { actor, key, backlog: outbox.length }, outbox))
-    if (failure !== undefined && isRequestError(failure.error)) onTimerError?.(type, key, failure)
-    if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return failure
-    const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {
-      if (isCodeError(error)) onTimerError?.(type, key, { timer: dueTimers(stored, now).join(', '), error })
-      throw error
+    const fireTimers = async (): Promise<TimerFailure | undefined> => {
+      if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return undefined
+      const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {
+        if (isCodeError(error)) onTimerError?.(type, key, { timer: dueTimers(stored, now).join(', '), error })
+        throw error
+      })
+      // [WT25] A timer that waits for the outbox stays due, and needs no backoff.
+      if (thrown === undefined || thrown.error instanceof OutboxFull) return undefined
+      onTimerError?.(type, key, thrown)
+      return thrown
+    }
+    if (stored?.outbox === undefined) return await fireTimers()
+    const sender = { actor, key, backlog: stored.outbox.length }
+    const failure = await drainOutbox(this.#outboxes, sender, stored.outbox).catch(async (outage: unknown) => {
+      // [WT9] An unavailable receiver must not stop the timers of its sender.
+      await fireTimers()
+      throw outage
     })
-    // [WT25] A timer that waits for the outbox stays due, and needs no backoff.
-    if (thrown === undefined || thrown.error instanceof OutboxFull) return failure
-    onTimerError?.(type, key, thrown)
-    return thrown
+    if (failure !== undefined && isRequestError(failure.error)) onTimerError?.(type, key, failure)
+    return (await fireTimers()) ?? failure
   }
 
   #outboxPorts(): OutboxPorts {

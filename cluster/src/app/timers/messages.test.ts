@@ -8,6 +8,7 @@ import {
   Invalid,
   PublicError,
   simulate,
+  Unavailable,
 } from '../index.ts'
 import { play } from './cluster.fixture.ts'
 import { messageAgeMetric } from './message-ages.ts'
@@ -89,6 +90,9 @@ const Gate = actor({
     refuse() {
       throw new PublicError('it is closed')
     },
+    stall() {
+      throw new Unavailable('it is away')
+    },
   },
 })
 
@@ -103,6 +107,16 @@ test.each<[string, (context: Context<'expire'>) => void]>([
     }),
   ).rejects.toThrow(message),
 )
+
+test('[OB2, WT9] an unavailable receiver does not stop the timers of its sender', () =>
+  simulate({ actors: [Agent, Ticket, Gate], faults: false }, async app => {
+    await app.get(Ticket, 'a').run(({ send, timer }) => {
+      send(Gate, 'g').stall()
+      timer('expire', 100)
+    })
+    await sleep(3_000)
+    expect(await released(app, 'timer')).toEqual(['#a'])
+  }))
 
 test('[OB3] an invalid message is rejected in its sender', () =>
   simulate(options, async app => {
