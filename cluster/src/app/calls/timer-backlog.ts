@@ -4,10 +4,10 @@ import { Refused, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { awaitBacklog, type Draft, type Method } from '../model/actors/draft.ts'
 import type { Caller, Environment } from '../model/environment.ts'
-import { isOutboxBusy, OutboxFull } from '../model/schedules/agenda.ts'
+import { isOutboxBusy, OutboxFull, outboxLimits } from '../model/schedules/agenda.ts'
 import type { Backlog } from '../model/schedules/backlog.ts'
 import type { SharedPass } from '../model/schedules/timer-pass.ts'
-import type { Scheduled } from '../model/schedules/timers.ts'
+import { dueTimers, type Scheduled } from '../model/schedules/timers.ts'
 import type { ActorCalls } from './actor-calls.ts'
 import { hasWaitedEnough, type KnownBacklogs } from './backlog-wait.ts'
 import { OutboxWait } from './outbox-wait.ts'
@@ -127,7 +127,8 @@ interface HeldDraft {
 
 /** For one transaction. An attempt that must wait for a backlog is abandoned, so that it holds no claims meanwhile. */
 export class TransactionBacklogs {
-  awaitsOutbox = true
+  /** [OB4] In a delivery: the length of the sender's outbox. */
+  senderBacklog: number | undefined
   readonly #actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>
   readonly #clock: Clock
   readonly #caller: Caller
@@ -168,6 +169,11 @@ export class TransactionBacklogs {
     // A full pass leaves no capacity in the commit.
     const shared = mayOvertake && known === undefined ? create({ backlog, repeats: false }) : draft
     if (mayOvertake && overtake(shared, backlog)) return shared
+    // [OB4] The backlog waits for its outbox, which may be waiting for this sender.
+    if (mayOvertake && isOutboxBusy(row) && (this.senderBacklog ?? 0) >= outboxLimits.requests / 2) {
+      shared.timers.fireExcept(dueTimers(shared.row, shared.now))
+      return shared
+    }
     this.#held.push({ draft: shared, backlog, mayOvertake })
     if (!mayOvertake) throw backlogError(draft)
     return shared
@@ -180,7 +186,8 @@ export class TransactionBacklogs {
       // Stack traces have ten frames. A further function here would cut off the line of the transaction's body (AP17).
       return held === undefined ? draft.run(method, span) : this.#runHeld(held, method, span)
     } catch (error) {
-      if (error instanceof OutboxFull && this.awaitsOutbox && this.#outboxFull === undefined) {
+      // [OB4] A delivery that waited would hold up the other receivers of its sender.
+      if (error instanceof OutboxFull && this.senderBacklog === undefined && this.#outboxFull === undefined) {
         this.#outboxWait ??= new OutboxWait(this.#clock)
         if (this.#outboxWait.shouldWait(draft.initialOutbox ?? [], this.#startMs, this.#caller.dueAt))
           this.#outboxFull = error

@@ -151,6 +151,45 @@ test.each(layouts)(
     }),
 )
 
+const Clock = actor({
+  type: 'clocks',
+  state: () => ({ to: '', ticks: 0, ticksAtEnd: 0, received: 0 }),
+  timers: {
+    tick(clock, { send }): void {
+      clock.ticks += 1
+      for (let n = 0; n < 25; n++) send(Clock, clock.to).receive()
+    },
+    end(clock) {
+      clock.ticksAtEnd = clock.ticks
+    },
+  },
+  on: {
+    start(clock, to: string, { timer, now }) {
+      clock.to = to
+      timer('tick', { cron: '* * * * *', timeZone: 'UTC', missed: 'all' })
+      timer('end', { at: now() + 8 * 60_000 })
+    },
+    receive(clock) {
+      clock.received += 1
+    },
+  },
+})
+
+test.each([[['a']], [['a', 'b']]])(
+  '[OB4] missed runs before an overdue date can send in the cycle %o',
+  keys =>
+    play(
+      async ({ app, jump }) => {
+        for (const [at, key] of keys.entries()) await app.get(Clock, key).start(keys.at(at - 1) as string)
+        await jump(10 * 60_000, 20_000)
+        expect((await app.list(Clock, '')).map(({ state }) => state)).toMatchObject(
+          keys.map(() => ({ ticks: 10, ticksAtEnd: 8, received: 250 })),
+        )
+      },
+      { actors: [Clock] },
+    ),
+)
+
 test('[OB6] send is rejected until the upgrade is finalized', () => {
   let version = 7
   return play(

@@ -74,8 +74,7 @@ export async function transact<Result>(
   caller: Caller,
 ): Promise<Result> {
   const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller)
-  // [OB4] A delivery that waited would hold up the other receivers of its sender.
-  backlogs.awaitsOutbox = parts.senderBacklog === undefined
+  backlogs.senderBacklog = parts.senderBacklog
   for (let earlier: number | undefined; ; ) {
     const execution = new Execution(parts, body, caller, backlogs)
     try {
