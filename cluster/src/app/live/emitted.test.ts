@@ -1,13 +1,13 @@
 import { expect, expectTypeOf, test, vi } from 'vitest'
 import { z } from 'zod'
-import { query, type Saga, serve, simulate, workflow } from '../index.ts'
+import { type QueryDatabase, query, type Saga, serve, simulate, type Workflow, workflow } from '../index.ts'
 import { Store } from '../store/store.ts'
 import { observe, sleep } from './live.fixture.ts'
 
 const layouts = [{}, { clients: 1 }, { replicas: 3 }]
 const retry = { backoff: { initialMs: 1_000, maxMs: 1_000 } }
 
-function follow(Run: Saga<never> | Saga, layout: object, program: (context: Context) => Promise<void>) {
+function follow(Run: Workflow, layout: object, program: (context: Context) => Promise<void>) {
   const api = { output: query({ args: z.string(), run: (db, _, key) => db.emitted(Run, key) }) }
   return simulate({ actors: [], runs: [Run as Saga], faults: false, ...layout }, async app => {
     const client = serve(app, { api, authenticate: () => ({ user: 'u' }) }).client()
@@ -123,6 +123,7 @@ test('[LQ60] the schema types and validates the values, and a large output is re
         for (let n = 0; n < count; n++) await emit({ text: n === 0 ? ' a ' : 'b'.repeat(30_000) })
       }),
   })
+  expectTypeOf<Saga>().not.toExtend<Parameters<QueryDatabase['emitted']>[0]>()
   const errors: unknown[] = []
   const run = async (db: Parameters<Parameters<typeof query>[0]['run']>[0], key: string) => {
     const steps = await db.emitted(Typed, key).catch(error => void errors.push(error))

@@ -205,7 +205,7 @@ declare const emitted: unique symbol
 /** For the compiler only: the type of the values that a workflow emits. */
 export interface Emitting<Value> {
   readonly type: string
-  readonly [emitted]?: Value
+  readonly [emitted]: Value
 }
 
 /** A workflow type, as returned by `workflow`. It is accepted wherever a saga is. */
