@@ -434,11 +434,13 @@ export class BackgroundWork {
     }
     if (stored?.outbox === undefined) return await fireTimers()
     const sender = { actor, key, backlog: stored.outbox.length }
-    const failure = await drainOutbox(this.#outboxes, sender, stored.outbox).catch(async (outage: unknown) => {
-      // [WT9] An unavailable receiver must not stop the timers of its sender.
-      await fireTimers()
-      throw outage
-    })
+    const failure = await drainOutbox(this.#outboxes, sender, stored.outbox).catch(
+      async (outage: unknown) => {
+        // [WT9] An unavailable receiver must not stop the timers of its sender.
+        await fireTimers()
+        throw outage
+      },
+    )
     if (failure !== undefined && isRequestError(failure.error)) onTimerError?.(type, key, failure)
     return (await fireTimers()) ?? failure
   }

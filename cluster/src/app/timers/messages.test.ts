@@ -10,6 +10,7 @@ import {
   simulate,
   Unavailable,
 } from '../index.ts'
+import { Draft } from '../model/actors/draft.ts'
 import { play } from './cluster.fixture.ts'
 import { messageAgeMetric } from './message-ages.ts'
 import { Agent, broken, differences, Peer, Ticket } from './messages.fixture.ts'
@@ -189,6 +190,13 @@ test.each([[['a']], [['a', 'b']]])(
       { actors: [Clock] },
     ),
 )
+
+test('[OB7] the ID of a message does not look like an option', () => {
+  const now = () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 })
+  const draft = new Draft(Ticket, 'a', { row: undefined, version: 0 }, now, () => '-random')
+  draft.run({ name: 'close', args: ['ann'] })
+  expect(draft.row?.outbox?.[0]?.id).toMatch(/^\w/)
+})
 
 test('[OB6] send is rejected until the upgrade is finalized', () => {
   let version = 7

@@ -346,7 +346,8 @@ export class Draft {
     const methods = Object.keys(given.definition.on).map(name => {
       const send = (args?: unknown, surplus?: unknown): void => {
         if (surplus !== undefined) rejectOptions(`the message ${actor.type}.${name}`, surplus)
-        agenda.send(actor, key, { name, args: withNumbers([args])[0] }, this.#unique(), span)
+        // [OB7] The command line would take an ID that starts with a hyphen for an option.
+        agenda.send(actor, key, { name, args: withNumbers([args])[0] }, `m${this.#unique()}`, span)
       }
       return [name, send]
     })
