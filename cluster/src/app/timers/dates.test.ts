@@ -62,7 +62,7 @@ test('[WT8, WT9] requests are bounded and survive deletion, and a reused key par
   play(async ({ app, plan, ledger, jump, log }) => {
     await expect(plan.close(['x'.repeat(9_000)])).rejects.toThrow('exceed 8192 bytes')
     await expect(plan.close(Array.from({ length: 101 }, (_, n) => `${n}`))).rejects.toThrow(
-      'have not started',
+      'at most 100 messages and runs',
     )
     await plan.close(['first', 'first', 'second'])
     await jump(0)

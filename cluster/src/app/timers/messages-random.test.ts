@@ -36,8 +36,8 @@ test.each([{}, { clients: 2 }, { replicas: 3 }])(
       },
       async app => {
         broken.clear()
-        // All callers may have crashed before their first call.
-        await app.get(Peer, 'a').start({ route: keys })
+        // All callers may have crashed before their first call. If they have not, the outbox may still be full.
+        await app.get(Peer, 'a').start({ route: keys }).catch(unlessUnavailable)
         await sleep(150_000)
         const peers = await app.query(db => db.list(Peer, ''))
         expect([peers.length > 0, differences(peers)]).toEqual([true, []])
