@@ -98,3 +98,16 @@ test('[TX82] an assignment and a repair reload the feeds from their records', ()
     expect(shard.store.get(rowKey.feeds)).toEqual([['search', 'cars']])
   }
 })
+
+test('[TX83] a write that shares its transaction with the deletion of its mark keeps the mark', () => {
+  const shard = withFeed()
+  execute(shard, put('a/cars/b'))
+  const deletion: Operation = { op: 'delete', ...at(mark('a/b')), maxVersion: shard.index() }
+  for (const operations of [
+    [put('a/cars/b', 2), deletion],
+    [deletion, put('a/cars/b', 3)],
+  ]) {
+    execute(shard, ...operations)
+    expect(marksOf(shard)).toEqual({ [mark('a/b')]: shard.index() })
+  }
+})
