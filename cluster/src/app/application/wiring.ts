@@ -30,7 +30,7 @@ import { asBody } from '../calls/nested-calls.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { Delivery, type DeliveryPorts } from '../feeds/delivery.ts'
-import { declareFeed, undeliveredOf } from '../feeds/records.ts'
+import { declareFeed, deleteFailedJobs, undeliveredOf } from '../feeds/records.ts'
 import { Barriers } from '../groups/barriers.ts'
 import { type Group, type GroupPorts, Groups } from '../groups/groups.ts'
 import { ReadPoints } from '../groups/read-points.ts'
@@ -472,6 +472,7 @@ export class Wiring {
       log,
       clusterId,
       undelivered: (prefix, caller) => undeliveredOf(store, prefix, caller),
+      deleteFailedDeliveries: (prefix, caller) => deleteFailedJobs(this.listPorts, journals, prefix, caller),
       eraseDependents: async tenant => {
         for (const actor of this.registry.actors.values())
           await actor.eraseDependents?.(application as never, tenant)
@@ -600,7 +601,9 @@ export class Wiring {
   #withDelivery(run: Saga): Saga {
     const { feed } = run
     if (feed === undefined) return run
+    const cursors: DeliveryPorts['cursors'] = new Map()
     const ports = (): DeliveryPorts => ({
+      cursors,
       lists: this.listPorts,
       registry: this.registry,
       stats: this.stats,
@@ -608,7 +611,7 @@ export class Wiring {
       isLeaving: () => this.hasEnded,
     })
     return getOrCreate(this.#feedJobs, run, () => ({
-      ...feedJob(feed.name, (pass, context) => new Delivery(ports(), feed, context).run(pass)),
+      ...feedJob(feed.name, (pass, context) => new Delivery(ports(), feed, pass, context).run()),
       feed,
     }))
   }

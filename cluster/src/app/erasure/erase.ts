@@ -39,6 +39,8 @@ export interface ErasurePorts extends MarkerPorts {
     prefix: string,
     caller: Caller,
   ): Promise<{ readonly name: string; readonly mark: string } | undefined>
+  /** [CF10] Deletes the stored errors of feeds that can concern this prefix. */
+  deleteFailedDeliveries(prefix: string, caller: Caller): Promise<void>
   /** Runs one step as a call with its own timeout. */
   call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
 }
@@ -157,7 +159,7 @@ export class Erasure {
 
   /** [CF10] Waits as long as the feeds make progress. Their marks have the tenant's keys, so the purge must follow them. */
   async #awaitFeeds(hasMarker: boolean): Promise<void> {
-    const { call, undelivered } = this.#ports
+    const { call, undelivered, deleteFailedDeliveries } = this.#ports
     const awaitProgress = async (caller: Caller): Promise<boolean> => {
       const first = await undelivered(this.#prefix, caller)
       if (first === undefined) return false
@@ -170,6 +172,7 @@ export class Erasure {
       )
     }
     while (await call(awaitProgress));
+    await call(caller => deleteFailedDeliveries(this.#prefix, caller))
   }
 
   /** [ER4] Resolves to whether the tenant is empty. */

@@ -2,7 +2,6 @@
 import type { Operation } from '@synod/actors'
 import { CallMeter, type FunctionStats } from '../calls/function-stats.ts'
 import { loadDefaults } from '../calls/version-record.ts'
-import type { Group } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -22,6 +21,8 @@ export interface DeliveryPorts {
   readonly lists: ListPorts
   readonly registry: Registry
   readonly stats: FunctionStats | undefined
+  /** [CF5] By the shard of a job, the mark behind which this process continues. It outlasts an attempt. */
+  readonly cursors: Map<number, string | undefined>
   /** For one request. */
   caller(): Promise<Caller>
   isLeaving(): boolean
@@ -42,42 +43,46 @@ export class Delivery {
   readonly #ports: DeliveryPorts
   readonly #feed: FeedDefinition
   readonly #actor: Actor
+  readonly #pass: FeedPass
   readonly #context: JobContext
   /** [CF7] By key. This attempt omits these actors from now on, and ends with the first error. */
   readonly #failed = new Map<string, unknown>()
   #failuresInRow = 0
   #delivered = 0
 
-  constructor(ports: DeliveryPorts, feed: FeedDefinition, context: JobContext) {
+  constructor(ports: DeliveryPorts, feed: FeedDefinition, pass: FeedPass, context: JobContext) {
     this.#ports = ports
     this.#feed = feed
     this.#actor = ports.registry.prefer(feed.of)
+    this.#pass = pass
     this.#context = context
   }
 
-  async run(pass: FeedPass): Promise<UnfinishedPass | null> {
+  async run(): Promise<UnfinishedPass | null> {
     const { lists, caller } = this.#ports
     await loadDefaults(lists.store, this.#actor, await caller())
-    const rest = await this.#runPasses(lists.groups.of(feedJobKey(pass.shard)), pass)
+    const rest = await this.#runPasses(this.#pass)
     if (this.#failed.size > 0) throw this.#failure()
     return rest
   }
 
-  async #runPasses(group: Group, { after, sinceMs }: UnfinishedPass): Promise<UnfinishedPass | null> {
-    const { lists, caller, isLeaving } = this.#ports
+  async #runPasses({ sinceMs }: UnfinishedPass): Promise<UnfinishedPass | null> {
+    const { lists, cursors, caller, isLeaving } = this.#ports
+    const { shard } = this.#pass
+    const group = lists.groups.of(feedJobKey(shard))
     const { environment } = lists.store
     const { name } = this.#feed
     const range = { name, of: this.#actor.type, counters: countersOf(this.#actor), limit: maxFeedBatch }
     const endMs = environment.nowMs() + jobMs
     let activeMs = environment.nowMs()
-    // With a failed actor, the job cannot complete and pass on its position. So the attempt first finishes a whole pass.
-    let isWhole = after === undefined
+    // With a failed actor, the attempt ends with a backoff. So it first finishes a whole pass.
+    let isWhole = cursors.get(shard) === undefined
     while (!isLeaving() && (environment.nowMs() < endMs || this.#failed.size > 0)) {
       this.#context.signal.throwIfAborted()
       const { records, items, more, point } = await readFeed(
         lists,
         group,
-        { ...range, after },
+        { ...range, after: cursors.get(shard) },
         await caller(),
       )
       const type = records[0]?.record.type
@@ -89,19 +94,19 @@ export class Delivery {
         await this.#deliver(this.#context.attempt > 1 ? this.#shuffled(batch) : batch, point)
         activeMs = environment.nowMs()
       }
-      after = more ? items.at(-1)?.mark : undefined
+      cursors.set(shard, more ? items.at(-1)?.mark : undefined)
       if (more) continue
       if (isWhole && environment.nowMs() >= Math.min(endMs, activeMs + lingerMs)) return null
       isWhole = true
       sinceMs = undefined
       await environment.sleep(pauseMs)
     }
-    return { after, sinceMs }
+    return { sinceMs }
   }
 
   /** [CF7] From the second attempt on, a batch that fails is halved, until the actors that cause the error are alone. */
   async #deliver(batch: readonly MarkedActor[], version: number): Promise<void> {
-    const { lists, caller } = this.#ports
+    const { lists, cursors, caller } = this.#ports
     try {
       await this.#call(batch, version)
     } catch (error) {
@@ -114,9 +119,10 @@ export class Delivery {
         return await this.#deliver(batch.slice(batch.length >> 1), version)
       }
       this.#failed.set((batch[0] as MarkedActor).key, this.#failed.size === 0 ? error : undefined)
-      if (++this.#failuresInRow >= maxFailuresInRow || this.#failed.size >= maxFailedActors)
-        throw this.#failure()
-      return
+      if (++this.#failuresInRow < maxFailuresInRow && this.#failed.size < maxFailedActors) return
+      // Otherwise no attempt would return to the actors before this batch.
+      cursors.delete(this.#pass.shard)
+      throw this.#failure()
     }
     this.#failuresInRow = 0
     this.#delivered += batch.length

@@ -67,8 +67,8 @@ export class FeedDispatcher {
     const { store, journals, call, transact, log } = this.#ports
     const { replica, now } = this.#group
     const { shard, row, version, journal } = jobIn(replica, name)
-    const { after, sinceMs } = (journal?.steps[0]?.result ?? {}) as UnfinishedPass
-    const pass: FeedPass = { shard, after, sinceMs: sinceMs ?? Math.floor(now().wallMs) }
+    const { sinceMs } = (journal?.steps[0]?.result ?? {}) as UnfinishedPass
+    const pass: FeedPass = { shard, sinceMs: sinceMs ?? Math.floor(now().wallMs) }
     const [job, key] = [feedJob(name), feedJobKey(shard)]
     this.#starting.add(name)
     try {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { storageGrowth } from '../../node/capacity/growth.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import { Impossible } from '../model/sagas/errors.ts'
+import { Impossible, RetryAfter } from '../model/sagas/errors.ts'
 import { hang } from '../sagas/sagas.fixture.ts'
 import { type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
 import { feedMetrics } from './metrics.ts'
@@ -68,10 +68,29 @@ test('[CF5] actors that keep changing do not starve the others, although each jo
       }
       cluster.deploy()
       await writeTickets(cluster.app, keys)
-      cluster.deploy(destination.feed)
+      cluster.startWorker({ runs: [destination.feed] })
       await cluster.until(() => destination.calls.length === 3)
       expect(new Set(destination.calls.flat()).size).toBe(keys.length)
       expect(metric(cluster, 'synod_app_feed_lag_seconds')).toBeGreaterThan(20)
+    },
+    { actors },
+  ))
+
+test('[CF5] actors that keep changing do not starve the others, although a rate limit ends each attempt', () =>
+  withCluster(
+    async cluster => {
+      const destination = new Destination()
+      const keys = keysUpTo(600)
+      destination.intercept = async changes => {
+        if (destination.calls.length % 2 === 0) throw new RetryAfter(100)
+        const changed = changes.map(({ key }) => key)
+        await writeTickets(cluster.app, changed, `${cluster.nowMs()}`)
+      }
+      cluster.deploy()
+      await writeTickets(cluster.app, keys)
+      cluster.startWorker({ runs: [destination.feed] })
+      await cluster.until(() => destination.calls.length >= 4)
+      expect(destination.rows.size).toBe(keys.length)
     },
     { actors },
   ))

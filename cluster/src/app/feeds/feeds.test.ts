@@ -1,4 +1,4 @@
-import { isFeedKey } from '@synod/actors'
+import { feedShardOf, isFeedKey } from '@synod/actors'
 import { expect, expectTypeOf, test } from 'vitest'
 import { DefiniteError } from '../../client/errors.ts'
 import { actor } from '../model/actors/definition.ts'
@@ -170,4 +170,45 @@ test('[CF10] an erasure is incomplete until the feed has delivered its deletions
       expect(rowsOf(cluster).filter(row => isFeedKey(row) && row.includes('acme'))).toEqual([])
     },
     { actors, deadlineMs: 3_000 },
+  ))
+
+const storedText = ({ app }: Cluster): string => JSON.stringify(app.wiring.groups.all[0].feed.snapshot())
+
+test('[CF10, ER7] the position of a feed that is behind does not store the key of an erased tenant', () =>
+  withCluster(
+    async cluster => {
+      const destination = new Destination()
+      cluster.deploy(destination.feed)
+      await writeTickets(cluster.app, ['a'])
+      await cluster.until(() => isCurrent(cluster.app))
+      cluster.deploy()
+      const [first, second] = ['acme', 'other'].sort((a, b) => feedShardOf(a) - feedShardOf(b))
+      const keysOf = (tenant?: string): string[] => range(500).map(at => `${tenant}/${at}`)
+      await writeTickets(cluster.app, [...keysOf(first), ...keysOf(second)])
+      await expect(cluster.app.erase(`${first}/`)).rejects.toThrow(ErasureIncomplete)
+      destination.intercept = () => cluster.sleep(11_000)
+      cluster.deploy(destination.feed)
+      await cluster.until(() => destination.calls.length === 3)
+      await cluster.app.erase(`${first}/`)
+      expect(storedText(cluster).includes(`${first}/`)).toBe(false)
+    },
+    { actors, deadlineMs: 3_000 },
+  ))
+
+test('[CF10, ER7] an erasure deletes an error of the feed that names an actor of the tenant', () =>
+  withCluster(
+    async cluster => {
+      const destination = new Destination()
+      destination.intercept = changes => {
+        if (changes.some(({ state }) => state?.subject === 'secret')) throw new Error('secret is invalid')
+      }
+      cluster.deploy(destination.feed)
+      await writeTickets(cluster.app, ['acme/a'], 'secret')
+      await cluster.until(async () => (await cluster.app.feeds.list())[0]?.error?.includes('acme/a'))
+      await cluster.app.erase('acme/')
+      expect(storedText(cluster).match(/acme|secret/g)).toBeNull()
+      await writeTickets(cluster.app, ['later'])
+      await cluster.until(() => destination.rows.has('later'))
+    },
+    { actors },
   ))

@@ -13,14 +13,12 @@ export type FeedRecord = Pick<MarkedFeed, 'type'> & {
 export type FeedPass = {
   /** A shard of the group. */
   readonly shard: number
-  /** The mark behind which the pass continues. */
-  readonly after?: string | undefined
   /** When the pass began, in Unix milliseconds. */
   readonly sinceMs: number
 }
 
 /** The result of a delivery job that has ended within a pass. The next job continues it. */
-export type UnfinishedPass = { readonly [Name in 'after' | 'sinceMs']?: FeedPass[Name] | undefined }
+export type UnfinishedPass = { readonly sinceMs?: number | undefined }
 
 export const feedJobPrefix = 'feed.'
 
