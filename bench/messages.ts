@@ -90,7 +90,7 @@ export async function benchMessages({ seconds, progress }: BenchOptions): Promis
       bench: 'messages',
       title: `delivered messages, one process with ${callers} callers`,
       figures,
-      values: [{ what, ours: await updateCpuMs(app), unit: 'ms', goal: 1.5 }],
+      values: [{ what, ours: 1_000 * (await updateCpuMs(app)), unit: 'µs', goal: 1_500 }],
       notes: [
         peer
           ? 'the relay of the outbox table applies up to 100 messages in one transaction'

@@ -54,7 +54,13 @@ const Reminder = actor({
 })
 
 /** Some metrics have a sample for each actor type of the member. */
-const Guest = actor({ type: 'guests', state: () => ({}), on: {} })
+const Guest = actor({
+  type: 'guests',
+  state: () => ({}),
+  on: { greet: (_guest, _args, { send }): void => send(Absent, 'a').greet() },
+})
+/** No process registers it, so its messages wait. */
+const Absent = actor({ type: 'absentees', state: () => ({}), on: { greet: () => undefined } })
 
 const Mail = saga({
   type: 'mails',
@@ -64,6 +70,7 @@ const Mail = saga({
 async function applicationMetrics() {
   const orders = await startOrders(1, { actors: [Guest] })
   try {
+    await orders.app.get(Guest, 'a').greet()
     await orders.park('7')
     // With a refund that succeeds, the next order fails instead of parking.
     orders.service.error = ''
