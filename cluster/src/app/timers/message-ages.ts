@@ -13,7 +13,7 @@ const surveyLimits = { rows: 500, bytes: 4 << 20 } as const
 export function messageAgeMetric(groups: readonly Group[]): Metric {
   return gauge(
     'synod_app_message_age_seconds',
-    'Age of the oldest undelivered message, by the type of its sender',
+    'Age of the oldest pending message, by sender type',
     groups.flatMap(group => (group.replica.leads && tryRead(() => agesIn(group))) || []),
   )
 }
