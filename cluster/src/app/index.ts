@@ -90,6 +90,7 @@ export { DefinitionConflict } from './model/actors/registry.ts'
 export { NewerState } from './model/actors/row.ts'
 export { Invalid, type Schema } from './model/actors/schema.ts'
 export type { MigrationStep } from './model/actors/steps.ts'
+export type { Aggregate, AggregateGroup, AggregateOptions, Period, Totals } from './model/aggregates.ts'
 export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
 export {

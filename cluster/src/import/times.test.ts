@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { isTimeZone, type TimeOptions, TimeParser } from './times.ts'
+import { isTimeZone } from '../app/model/values/time-zone.ts'
+import { type TimeOptions, TimeParser } from './times.ts'
 
 const berlin = { timeZone: 'Europe/Berlin' }
 const parse = (value: unknown, options?: TimeOptions): string =>

@@ -1,5 +1,7 @@
 /** [IM18] Reads dates as SQL databases print them. */
+
 import { parseDate } from '../app/model/values/tags.ts'
+import { dayMs, offsetMsIn, TimeZone } from '../app/model/values/time-zone.ts'
 import { InvalidRow } from './record.ts'
 
 export const dstChoices = ['fail', 'earlier', 'later'] as const
@@ -12,28 +14,10 @@ export interface TimeOptions {
   readonly numericDates?: (typeof dateUnits)[number] | undefined
 }
 
-const dayMs = 86_400_000
 const julianDayOf1970 = 2_440_587.5
-const maxCachedDays = 50_000
 /** PostgreSQL prints the offset of a local mean time with seconds. */
 const timeForm =
   /^(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(?: ?(Z|UTC|GMT|[+-](?:[01]\d|2[0-3])(?::?[0-5]\d){0,2}))?$/
-
-/** Rejects abbreviations, which `Intl` would guess: it takes BST for the time of Bangladesh. */
-export function isTimeZone(name: string): boolean {
-  if (!/^(UTC|GMT|[+-]\d.*|.+\/.+)$/i.test(name)) return false
-  try {
-    offsetFormat(name)
-    return true
-  } catch {
-    // The caller explains which names are valid.
-    return false
-  }
-}
-
-function offsetFormat(timeZone: string): Intl.DateTimeFormat {
-  return new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' })
-}
 
 export function looksLikeTime(text: string): boolean {
   return timeForm.test(text)
@@ -44,21 +28,13 @@ export function isZeroDate(value: unknown): boolean {
   return typeof value === 'string' && /^0000-00-00([T ]00:00:00(\.0+)?Z?)?$/.test(value)
 }
 
-/** Of an offset such as `+01`, `-0330` or `GMT+00:53:28`. Zero for text without one. */
-function offsetMsIn(text: string): number {
-  const [, sign, hours = 0, minutes = 0, seconds = 0] = /([+-])(\d\d):?(\d\d)?:?(\d\d)?$/.exec(text) ?? []
-  return (sign === '-' ? -1_000 : 1_000) * (3_600 * Number(hours) + 60 * Number(minutes) + Number(seconds))
-}
-
 export class TimeParser {
   readonly #options: TimeOptions
-  readonly #format: Intl.DateTimeFormat | undefined
-  /** The offset at the start of each UTC day, because `Intl` is too slow to ask for every row. */
-  readonly #offsets = new Map<number, number>()
+  readonly #zone: TimeZone | undefined
 
   constructor(options: TimeOptions) {
     this.#options = options
-    this.#format = options.timeZone === undefined ? undefined : offsetFormat(options.timeZone)
+    this.#zone = options.timeZone === undefined ? undefined : new TimeZone(options.timeZone)
   }
 
   /** Throws `InvalidRow`, with a message that continues a sentence about the value. */
@@ -92,28 +68,18 @@ export class TimeParser {
   /** `localMs` is the reading of the local clock, as if it were UTC. */
   #offsetOfLocal(localMs: number): number {
     const { timeZone, onDst = 'fail' } = this.#options
-    if (timeZone === undefined)
+    const zone = this.#zone
+    if (zone === undefined)
       throw new InvalidRow('which has no offset: name its zone, as in --time-zone UTC or Europe/Berlin')
     const day = Math.floor(localMs / dayMs)
-    const [before, after] = [this.#offsetOnDay(day - 1), this.#offsetOnDay(day + 2)]
+    const [before, after] = [zone.offsetOnDay(day - 1), zone.offsetOnDay(day + 2)]
     if (before === after) return before
-    const [offset, other] = [before, after].filter(one => this.#offsetAt(localMs - one) === one)
+    const [offset, other] = [before, after].filter(one => zone.offsetAt(localMs - one) === one)
     if (offset !== undefined && other === undefined) return offset
     if (onDst !== 'fail') return onDst === 'earlier' ? Math.max(before, after) : Math.min(before, after)
     const problem = offset === undefined ? 'skip' : 'show twice'
     throw new InvalidRow(
       `which the clocks in ${timeZone} ${problem}: check --time-zone, or add --on-dst earlier or later`,
     )
-  }
-
-  #offsetOnDay(day: number): number {
-    if (this.#offsets.size >= maxCachedDays) this.#offsets.clear()
-    const offset = this.#offsets.get(day) ?? this.#offsetAt(day * dayMs)
-    this.#offsets.set(day, offset)
-    return offset
-  }
-
-  #offsetAt(ms: number): number {
-    return offsetMsIn((this.#format as Intl.DateTimeFormat).format(ms))
   }
 }

@@ -17,6 +17,7 @@ import {
   storedPosition,
 } from './indexes.ts'
 import { localTable } from './local.ts'
+import { PinnedScan } from './pinned-scan.ts'
 import { scanNames } from './scan.ts'
 import { cachedNames, type NameRange, type Skipped, skipNames } from './segment-reads.ts'
 import { type Segments, segmentsOf } from './segments.ts'
@@ -106,6 +107,18 @@ export class IndexReader {
     const prefix = this.#readable('e')
     const skipped = skipNames(this.#store, this.#segments(prefix), nameRange(prefix, scan), max)
     return skipped && { count: skipped.count, last: skipped.last?.slice(prefix.length) }
+  }
+
+  /** [IX12] The scan may be continued after later events, as long as the store has an index with this `identity`. */
+  pin({ from = '', to }: IndexScan, stepEntries: number): PinnedScan {
+    this.#readable('e')
+    this.#index.scans ??= new Set()
+    return new PinnedScan(
+      start => this.cachedScan({ from: start, to }, stepEntries),
+      from,
+      to,
+      this.#index.scans,
+    )
   }
 
   #segments(prefix: string): Segments {

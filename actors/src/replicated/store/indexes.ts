@@ -7,10 +7,12 @@
  *   <id>:n<counter>     a counter that is not 0
  *   <id>:r<name>        the position of a row, unless the index is pure; an array if it defines `entries`
  */
+
 import type { StateMachine } from '../state-machine.ts'
 import { observe, reportChanges, type StoreData } from './data.ts'
 import { addEntry, removeEntry } from './dirty-entries.ts'
 import { localTable } from './local.ts'
+import type { PinnedScan } from './pinned-scan.ts'
 import { dropSegments, onEntryAdded, onEntryRemoved } from './segments.ts'
 import { StoreReader } from './store.ts'
 
@@ -77,6 +79,8 @@ export interface Index {
   revalidation: Pass | undefined
   /** Not stored. See `IndexReader.counterNames`. */
   counterNames?: readonly string[] | undefined
+  /** Not stored. */
+  scans?: Set<PinnedScan>
 }
 
 export type IndexedMachine = Pick<StateMachine, 'indexes'>
@@ -277,6 +281,7 @@ function moveEntries(
 }
 
 function moveEntry(store: StoreData, index: Index, from: string | undefined, to: string | undefined): void {
+  if (index.scans?.size) for (const scan of index.scans) scan.onMove(from, to)
   const segments = store.cache.segments.get(index.id)
   if (from !== undefined) {
     const name = entryName(index, from)

@@ -164,3 +164,29 @@ test.each([false, true])('[IX10] a page of a large index caches only its entries
   expect(entriesRead(range, 25)).toBe(27)
   expect(entriesRead(range, 25)).toBe(0)
 })
+
+test.each([1, 2, 3])('[IX12] a pinned scan returns the entries of its start (seed %i)', seed => {
+  Object.assign(segmentLimits, { span: 4 })
+  const random = seededRandom(seed)
+  const { data, writer, index } = indexedStore(0, seed !== 2)
+  const write = (): void => {
+    for (let left = random.integer(0, 8); left > 0; left--) {
+      const name = `v/${random.integer(0, 40)}`
+      if (random.chance(0.2)) writer.delete(name)
+      else writer.put(name, random.pick([...'abcdef']))
+    }
+    if (random.chance(0.1)) writer.undo()
+    else writer.commit()
+    if (random.chance(0.1)) checkpoint(data)
+  }
+  for (let round = 0; round < 150; round++) {
+    write()
+    const range = { from: random.pick(['', 'b']), to: random.chance(0.5) ? undefined : 'e' }
+    const scan = index.pin(range, 3)
+    const expected = [...index.scan(range)]
+    const found: string[] = []
+    for (; !scan.isDone; write()) found.push(...scan.next(3))
+    scan.close()
+    expect(found.sort()).toEqual(expected)
+  }
+})

@@ -27,6 +27,7 @@ import type {
 } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
+import type { Aggregate } from '../model/aggregates.ts'
 import type { Caller } from '../model/environment.ts'
 import { type CallOptions, givenName, methodName, readName } from '../model/function-names.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
@@ -52,11 +53,12 @@ import type {
 import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { Emitting, ReadableResult, WorkflowTypes } from '../model/workflows/definition.ts'
+import { Aggregation } from '../queries/aggregate.ts'
 import { count } from '../queries/count.ts'
 import { fetchEntries } from '../queries/entries.ts'
 import { filteredOptions, find, list, resultOf } from '../queries/list.ts'
 import type { OffsetPorts } from '../queries/offset.ts'
-import { countQuery } from '../queries/query.ts'
+import { countQuery, findQuery } from '../queries/query.ts'
 import { exists, readState } from '../queries/read.ts'
 import { select } from '../queries/sources.ts'
 import { type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
@@ -389,6 +391,28 @@ export class Application {
         { function: readName(actor, 'count', match.length > 0 ? scope : undefined) },
       )
     return withCallSite(() => pacer.pace(() => count(countQuery(registry, actor, scope, match), read)))
+  }
+
+  /**
+   * Counts and adds up the entries of a field index that match a value or a range, in groups. Like `count`, it is of one snapshot of each
+   * replication group, and reads no state. Throws a `RangeError` above 250,000 entries or 10,000 groups.
+   *
+   * @example
+   * await app.aggregate(Ticket, 'report', range({ prefix: [tenant] }), { by: ['status'], of: ['minutes'] })
+   */
+  readonly aggregate: Aggregate = (actor, index, match, options) => {
+    const { calls, registry, listPorts } = this.#wiring
+    const run = async (caller: Caller): Promise<object[]> => {
+      const query = findQuery(registry.require(actor), index, match, {})
+      const aggregation = new Aggregation(query, options)
+      const read: OffsetPorts['read'] = async (rest, limit, skip) =>
+        (await select(listPorts, { query: rest, limit, skip, bound: undefined, caller })).selections
+      await count(query, read, caller.usage, aggregation)
+      return aggregation.result
+    }
+    return withCallSite(() =>
+      calls.run(`${actor.type} aggregate`, index, run, { function: readName(actor, 'aggregate', index) }),
+    ) as Promise<never>
   }
 
   /**

@@ -68,6 +68,7 @@ export function deferredApp(open: () => Promise<App>): App {
     list: deferredMethod(open, 'list'),
     find: deferredMethod(open, 'find'),
     count: deferredMethod(open, 'count'),
+    aggregate: deferredMethod(open, 'aggregate'),
     exists: deferredMethod(open, 'exists'),
     query: deferredMethod(open, 'query'),
     erase: deferredMethod(open, 'erase'),

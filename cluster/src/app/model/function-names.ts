@@ -31,7 +31,7 @@ export const functionNameLimits = {
 /** Replaces the names beyond a limit. */
 export const otherFunctions = '(other)'
 
-type ReadOperation = 'read' | 'exists' | 'entries' | 'list' | 'find' | 'count' | 'watch'
+type ReadOperation = 'read' | 'exists' | 'entries' | 'list' | 'find' | 'count' | 'aggregate' | 'watch'
 type Origin = 'given' | 'defined'
 
 const used: Record<Origin, number> = { given: 0, defined: 0 }

@@ -1,4 +1,5 @@
 /** The public types of reads: their options, their results, and the interface that `app`, `db` and `tx` share. */
+
 import type { ReadOptions } from '../../client/read-options.ts'
 import type { Counter } from './actors/counter.ts'
 import type {
@@ -12,6 +13,7 @@ import type {
   ValueOf,
   WithoutCounters,
 } from './actors/definition.ts'
+import type { Aggregate } from './aggregates.ts'
 import type { Collection } from './collections/collection.ts'
 import type { IndexRange } from './indexes/range.ts'
 import type { RunResult } from './jobs/definition.ts'
@@ -171,6 +173,11 @@ export interface QueryDatabase {
     index: Name,
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
   ): Promise<number>
+  /**
+   * Counts and adds up the entries of a field index that match a value or a range, in groups. It reads no state. The groups are in the
+   * order of `by`, and none is empty. Throws a `RangeError` above 250,000 entries or 10,000 groups.
+   */
+  readonly aggregate: Aggregate
   /** Whether the actor is stored. */
   exists(actor: Actor, key: string): Promise<boolean>
   /** Reads the phase, the progress and the outcome of a run. Resolves to undefined if the key is unknown or has expired. */

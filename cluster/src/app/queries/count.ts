@@ -6,6 +6,7 @@
 import { DefiniteError } from '../../client/errors.ts'
 import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import { beyond, type Skip } from '../replica/seek.ts'
+import type { Aggregation } from './aggregate.ts'
 import type { OffsetPorts } from './offset.ts'
 import type { Query } from './query.ts'
 import { causedBy } from './readable.ts'
@@ -26,11 +27,18 @@ interface Counted {
   readonly next?: Step
 }
 
-export async function count(query: Query, read: OffsetPorts['read'], usage?: CallUsage): Promise<number> {
+/** With `aggregation`, each entry that counts is also added to that. */
+export async function count(
+  query: Query,
+  read: OffsetPorts['read'],
+  usage?: CallUsage,
+  aggregation?: Aggregation,
+): Promise<number> {
   let total = 0
-  for (let next: Step | undefined = { query, skip: skipAll }; next !== undefined; ) {
-    const counted = await countStep(read, next, usage)
+  for (let next: Step | undefined = { query, skip: aggregation?.skip ?? skipAll }; next !== undefined; ) {
+    const counted = await countStep(read, next, usage, aggregation)
     total += counted.count
+    aggregation?.requireSize(total)
     next = counted.next
   }
   return total
@@ -39,7 +47,8 @@ export async function count(query: Query, read: OffsetPorts['read'], usage?: Cal
 async function countStep(
   read: OffsetPorts['read'],
   { query, skip }: Step,
-  usage?: CallUsage,
+  usage: CallUsage | undefined,
+  aggregation: Aggregation | undefined,
 ): Promise<Counted> {
   const limit = countLimits.pageRows
   const selections = await read(query, limit, skip)
@@ -49,12 +58,20 @@ async function countStep(
   addRowsRead(usage, items.length)
   // The replica keeps what it has counted, so the next step continues there.
   if (selections.some(({ skipped }) => skipped === 'pending')) return { count: 0, next: { query, skip } }
-  if (selections.every(({ isComplete }) => isComplete))
-    return { count: selections.reduce((sum, { skipped = 0 }) => sum + Number(skipped), items.length) }
+  const skippedEntries = selections.reduce((sum, { skipped = 0 }) => sum + Number(skipped), 0)
+  aggregation?.requireSize(skippedEntries)
+  if (selections.every(({ isComplete }) => isComplete)) {
+    if (aggregation !== undefined) {
+      addRowsRead(usage, skippedEntries)
+      await aggregation.add(selections, items)
+    }
+    return { count: skippedEntries + items.length }
+  }
   // The pages cover all groups, including those that have reported a number.
   if (selections.some(({ skipped }) => skipped !== undefined))
     return { count: 0, next: { query, skip: undefined } }
   const { count, end } = leadingItems(items, limit)
+  await aggregation?.add([], items.slice(0, count))
   if (end === 'range') return { count }
   const interval = beyond(query.interval, (items[count - 1] as Item).position)
   return { count, next: { query: { ...query, interval }, skip: undefined } }

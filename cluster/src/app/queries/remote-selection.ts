@@ -3,10 +3,11 @@
 import { GroupReader, type ReadTarget } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexId } from '../groups/remote/protocol.ts'
-import type { Change } from '../model/actors/row.ts'
+import { type Change, holdsActor } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
+import { type FoldSpec, foldInSteps, foldLimits } from '../model/indexes/fold.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
-import { batchBytes, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
+import { batchBytes, contains, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
 import { isMultiEntry, positionOf, positionsOf, type Query } from './query.ts'
 import { Selection } from './selection.ts'
 
@@ -28,7 +29,7 @@ export async function selectRemotely(
   target: ReadTarget,
   page: PageRequest,
 ): Promise<Selection> {
-  const { query, limit, caller, onBatch } = page
+  const { query, limit, skip, caller, onBatch } = page
   const { actor, prefix, index } = query
   const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, caller)
   const outcome = await seekAll(reader, page, batchBytes)
@@ -39,6 +40,8 @@ export async function selectRemotely(
     limit: scanRows,
     scan: members.scans.report(actor, index, outcome),
   }
+  if (skip?.fold !== undefined)
+    return foldScan(reader.scan(request), page, skip.fold, target.group.indexes.pause)
   let selection = new Selection(query, limit)
   for (let attempt = 0; ; attempt++) {
     for await (const { rows, isFirst } of reader.scan(request)) {
@@ -48,6 +51,41 @@ export async function selectRemotely(
     }
     if (selection.isSufficient) return selection
   }
+}
+
+/** [AG4] Keeps only the entries of the rows, and folds them once the scan has applied all changes. */
+async function foldScan(
+  batches: ReturnType<GroupReader['scan']>,
+  { query, onBatch }: PageRequest,
+  spec: FoldSpec,
+  pause: () => Promise<void>,
+): Promise<Selection> {
+  const entries = new Map<string, readonly string[]>()
+  let size = 0
+  // It collects the versions and the rows with unknown values, but no row is within its interval.
+  const withoutMatches = (): Selection =>
+    new Selection({ ...query, interval: { from: '', to: '', reverse: false } }, 1)
+  let selection = withoutMatches()
+  for await (const { rows, isFirst } of batches) {
+    if (isFirst) [selection, size] = [withoutMatches(), 0]
+    if (isFirst) entries.clear()
+    selection.apply(rows)
+    onBatch?.(selection)
+    for (const change of rows) {
+      const all = (holdsActor(change.kept) && positionsOf(query, change)) || []
+      const positions = all.filter(position => contains(query.interval, position))
+      size += positions.length - (entries.get(change.row)?.length ?? 0)
+      if (positions.length > 0) entries.set(change.row, positions)
+      else entries.delete(change.row)
+    }
+    if (size > foldLimits.entries) return Object.assign(selection, { skipped: size })
+  }
+  const left = [...entries.values()].flat()
+  const next = (): { positions: string[]; isLast: boolean } => ({
+    positions: left.splice(-foldLimits.stepEntries),
+    isLast: left.length === 0,
+  })
+  return Object.assign(selection, { skipped: size, folded: await foldInSteps(spec, next, pause) })
 }
 
 async function seekAll(
@@ -60,8 +98,9 @@ async function seekAll(
   const selection = new Selection(query, limit, 0, skip)
   for (let isFirst = true; isFirst || !selection.isSufficient; isFirst = false) {
     const response = await reader.seek({ ...selection.nextSeek(maxBytes), index })
-    const { items, more, mismatch, skipped, shape } = response
+    const { items, more, mismatch, skipped, folded, shape } = response
     if (mismatch !== undefined) return mismatch
+    if (skip?.fold && folded === undefined && Number(skipped) < skip.entries) return 'index_differs'
     // Without `exact`, a row whose value is unknown has no position, so only evaluated positions match.
     const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, items)
     if (!isVerified && !hasPositions(query, items)) {
@@ -79,6 +118,7 @@ async function seekAll(
       more,
       isVerified,
       skipped,
+      folded,
       shape,
     })
     onBatch?.(selection)

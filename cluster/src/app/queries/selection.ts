@@ -20,6 +20,7 @@ import {
   type Interval,
   maxPageBytes,
   maxUnknown,
+  type PendingFold,
   type Seek,
   type SeekPage,
   type Skip,
@@ -83,6 +84,8 @@ const reserve = { rows: 100, growth: 10, maxRows: longestList, bytes: maxPageByt
 export class Selection {
   /** Undefined unless the replica has served `skip`. The selection then has only the rows behind the skipped entries. */
   skipped: SkipResult | undefined
+  /** Of the skipped entries, if `skip` has asked for it. */
+  folded: PendingFold | undefined
   /** [FI7] For a field index, the versions of all rows of the type, also of those outside the interval. */
   readonly versions = new Set<number>()
   /** [FI6] Whether entries of a field index, also outside the interval, come from defaults. */
@@ -168,11 +171,12 @@ export class Selection {
   }
 
   /** The response to `nextSeek`. */
-  addPage({ entries, unknown, more, sizes, isVerified = false, skipped, shape }: SeekPage): void {
+  addPage({ entries, unknown, more, sizes, isVerified = false, skipped, folded, shape }: SeekPage): void {
     for (const version of shape?.versions ?? []) this.versions.add(version)
     this.usesDefaults ||= shape?.usesDefaults === true
     if (this.#skip !== undefined && skipped !== undefined) {
       this.skipped = skipped
+      this.folded = folded
       this.#limit = this.#skip.limit
     }
     this.#skip = undefined

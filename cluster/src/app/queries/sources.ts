@@ -87,7 +87,9 @@ export function selectLocally(
       do {
         const seek = selection.nextSeek()
         selection.addPage(
-          index === undefined ? indexes.seekKeys(actor.type, seek) : indexes.seek(actor, index, seek),
+          index === undefined
+            ? indexes.seekKeys(actor.type, seek)
+            : indexes.seek(actor, index, seek, mayPause),
         )
       } while (!selection.isSufficient)
       return selection

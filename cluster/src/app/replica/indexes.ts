@@ -1,4 +1,5 @@
 /** Reads the stored indexes of this process's replica of a group, and waits until they are usable. */
+
 import { type IndexReader, type IndexScan, sizeOf, valueReader } from '@synod/actors'
 import { assert, StorageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
@@ -9,6 +10,7 @@ import type { Environment } from '../model/environment.ts'
 import { noteDifference } from '../model/indexes/differences.ts'
 import { encode, endOfValue, type IndexedValue, keyAt } from '../model/indexes/encoding.ts'
 import { countsVersions, fieldIndexOf } from '../model/indexes/field-index.ts'
+import { type Folded, type FoldSpec, foldInSteps, foldLimits } from '../model/indexes/fold.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import {
   cachedKeysUnder,
@@ -386,7 +388,7 @@ export class Indexes {
   }
 
   /** A page of an index. */
-  seek(actor: Actor, name: string, request: Seek): SeekPage {
+  seek(actor: Actor, name: string, request: Seek, mayPause = true): SeekPage {
     const index = this.#index(actor, name)
     const seek = intersect(request, '', unknownPrefix)
     const { exact } = seek
@@ -400,13 +402,43 @@ export class Indexes {
         : index.cachedScan(rest, rest.limit)
       return this.#rowsAt(actor.type, positions, keyAt, rest, false)
     })
+    const spec = seek.skip?.fold
+    const isCounted =
+      typeof start?.skipped === 'number' && start.rest === undefined && start.skipped <= foldLimits.entries
     return {
       ...page,
       shape: this.shape(actor, name),
       unknown: hasUnknown && exact === undefined ? this.unknown(actor, name) : [],
       isVerified: !mergesUnknown && index.isPure,
+      folded: spec && isCounted ? this.#fold(index, seek, spec, mayPause) : undefined,
     }
   }
+
+  /** [AG2] */
+  async #fold(
+    index: IndexReader,
+    range: Interval,
+    spec: FoldSpec,
+    mayPause: boolean,
+  ): Promise<Folded | undefined> {
+    const scan = index.pin(range, foldLimits.stepEntries)
+    const next = (): { positions: string[]; isLast: boolean } => {
+      if (this.#feed.index(index.name)?.identity !== index.identity)
+        throw new Unavailable('the index was replaced')
+      return { positions: scan.next(foldLimits.stepEntries), isLast: scan.isDone }
+    }
+    try {
+      return await foldInSteps(spec, next, mayPause ? this.pause : undefined)
+    } catch (error) {
+      if (error instanceof Unavailable || error instanceof StorageError) return undefined
+      throw error
+    } finally {
+      scan.close()
+    }
+  }
+
+  /** Lets other work run. It may be called at any time. */
+  readonly pause = (): Promise<void> => this.#pacer.pause()
 
   /** The actors of a type, in row order. */
   ofType(type: string, after?: string): Iterable<Change> {

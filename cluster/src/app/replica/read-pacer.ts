@@ -17,14 +17,18 @@ export class ReadPacer {
     this.#slicer = new TimeSlicer(environment, { share: 1 / 4 })
   }
 
+  /** Resolves in a later iteration. */
+  pause(): Promise<void> {
+    return new Promise(resume => this.#slicer.enqueue({ busyMs: 0, resume }))
+  }
+
   /** Calls `read` synchronously, unless the reads of this iteration have used up their time. */
   run<Result>(read: () => Result): Result | Promise<Result> {
     const slicer = this.#slicer
     const turn = slicer.turn()
     if (turn !== this.#turn) this.#busyMs = 0
     this.#turn = turn
-    if (this.#busyMs >= maxUnpausedMs)
-      return new Promise<void>(resume => slicer.enqueue({ busyMs: 0, resume })).then(read)
+    if (this.#busyMs >= maxUnpausedMs) return this.pause().then(read)
     const startMs = slicer.nowMs()
     try {
       return read()

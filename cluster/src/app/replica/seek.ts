@@ -1,8 +1,10 @@
 /** The paged interface to an ordered index. A request holds all of its state, so no iterator outlives an event. */
+
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
+import type { Folded, FoldSpec } from '../model/indexes/fold.ts'
 import type { StoredShape } from './field-indexes.ts'
 
 /** An interval of positions (../model/indexes/encoding.ts), with a direction. In a list, a position is the actor's key. */
@@ -31,6 +33,8 @@ export interface Skip {
   readonly entries: number
   /** Of the page that follows them. It replaces the limit of the seek. */
   readonly limit: number
+  /** [AG1] If the range has fewer entries, the replica also folds them. A member of 0.7.0 only counts them. */
+  readonly fold?: FoldSpec
 }
 
 /** The number of entries that a replica has skipped. With `pending`, it is still counting them, and the page is empty. */
@@ -53,7 +57,11 @@ export interface SeekPage {
   /** Only for a field index, or a type with steps. */
   readonly shape?: StoredShape | undefined
   readonly skipped?: SkipResult | undefined
+  readonly folded?: PendingFold | undefined
 }
+
+/** [AG2] It is of the same state as its page, but may be finished later. It resolves to undefined if the replica is replaced first. */
+export type PendingFold = Folded | Promise<Folded | undefined>
 
 /** For a page, and for the selection or response that is made from it. */
 export function isSkipPending(result: object | undefined): boolean {

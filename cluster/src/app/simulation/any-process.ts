@@ -10,6 +10,7 @@ import { scheduleMethods } from '../jobs/schedules.ts'
 import type { LiveHost } from '../live/serve.ts'
 import type { Actor, IndexOf, Methods, Ref, StateOf, ValueOf } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
+import type { Aggregate } from '../model/aggregates.ts'
 import type { CallOptions } from '../model/function-names.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
 import type {
@@ -133,6 +134,9 @@ export class AnyProcess implements App, LiveHost {
   ): Promise<Listing<FoundState<Type, Counters>>> {
     return this.#program.calling(this.#one().application.find(actor, index, value, options))
   }
+
+  readonly aggregate: Aggregate = (...query) =>
+    this.#program.calling(this.#one().application.aggregate(...query))
 
   count(actor: Actor, ...query: unknown[]): Promise<number> {
     return this.#program.calling(this.#one().application.count(actor, ...(query as [])))

@@ -9,9 +9,11 @@ import type { Actor } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { rowsOf, stateWithCounters, storedActorOf } from '../model/actors/stored-actor.ts'
+import type { AggregateOptions } from '../model/aggregates.ts'
 import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import type { EntriesOptions, FilterOptions, Listed, LiveListOptions, QueryDatabase } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
+import { Aggregation } from '../queries/aggregate.ts'
 import { readEmitted } from '../queries/emitted.ts'
 import { readEntries } from '../queries/entries.ts'
 import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
@@ -32,7 +34,7 @@ export interface Reader {
     usage?: CallUsage,
     mayBeShort?: boolean,
   ): Promise<PositionedPage>
-  count(query: Query, usage?: CallUsage): Promise<number>
+  count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number>
   /** The number of further rows that it can return, if it has such a limit. */
   readonly remainingRows?: number
   /** [QF5] Shared by the passes of a query. */
@@ -137,6 +139,18 @@ export function databaseOf(
     return withDefaults(query.actor, () => reader.count(query, usage))
   }
 
+  async function aggregate(
+    actor: Actor,
+    index: string,
+    match: unknown,
+    options?: AggregateOptions,
+  ): Promise<object[]> {
+    const query = findQuery(registry.require(actor), index, match, {})
+    const aggregation = new Aggregation(query, options)
+    await withDefaults(query.actor, () => reader.count(query, usage, aggregation))
+    return aggregation.result
+  }
+
   async function entries(actor: Actor, key: string, field: string, options: EntriesOptions): Promise<object> {
     const page = await readEntries(store, { actor, key, field }, options, caller)
     addRowsRead(usage, page.entries.length)
@@ -171,6 +185,7 @@ export function databaseOf(
       handled(paced(withDefaults(registry.prefer(actor), own => entries(own, key, field, options)))),
     count: (actor: Actor, scope: string = '', ...match: unknown[]) =>
       handled(paced(count(actor, scope, match))),
+    aggregate: (actor, index, match, options) => handled(paced(aggregate(actor, index, match, options))),
     exists(actor, key) {
       addRowsRead(usage, 1)
       return handled(paced(exists(store, registry.prefer(actor), key, caller)))

@@ -2,6 +2,7 @@
  * The reads of one call of a query function (SPEC.md, SN1 to SN4). Replicas keep no old versions, so each read sees the rows of its
  * own moment. The pass records the changes since its start, which tell afterwards whether the reads form a snapshot.
  */
+
 import { sizeOf } from '@synod/actors'
 import { getOrCreate, type Json, StorageError } from '@synod/runtime/protocol'
 import { AccessDenied, Unavailable } from '../../client/errors.ts'
@@ -11,6 +12,7 @@ import type { Group } from '../groups/groups.ts'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller, CallUsage } from '../model/environment.ts'
+import type { Aggregation } from '../queries/aggregate.ts'
 import { count, countLimits } from '../queries/count.ts'
 import type { PositionedPage } from '../queries/filter.ts'
 import { pageOf } from '../queries/list.ts'
@@ -242,7 +244,7 @@ export class Pass implements Reader {
   }
 
   /** [SN4] */
-  async count(query: Query, usage?: CallUsage): Promise<number> {
+  async count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number> {
     const { actor, index, interval } = query
     const { smallCounts } = this.#cache
     const needed = this.#groupsOf(query)
@@ -267,7 +269,12 @@ export class Pass implements Reader {
       query,
       (...step) => Promise.all(needed.map(group => select(group, ...step))),
       usage,
-    )
+      aggregation,
+    ).catch((error: unknown) => {
+      // The cache of this pass has the failed scan.
+      if (error instanceof Unavailable) this.failure ??= error
+      throw error
+    })
     if (total < countLimits.pageRows) smallCounts.add(key)
     return total
   }

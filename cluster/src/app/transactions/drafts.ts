@@ -168,6 +168,10 @@ export class Drafts implements Transaction {
     return this.#database.count
   }
 
+  get aggregate(): Database['aggregate'] {
+    return this.#database.aggregate
+  }
+
   get entries(): Database['entries'] {
     return this.#database.entries
   }

@@ -14,6 +14,7 @@ import type { Caller } from '../model/environment.ts'
 import { keyIndex, labelBounds, labelId, otherDefaults } from '../model/indexes/labels.ts'
 import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Listing } from '../model/reads.ts'
+import type { Aggregation } from '../queries/aggregate.ts'
 import { count } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
 import { type OffsetPorts, selectAtOffset } from '../queries/offset.ts'
@@ -150,8 +151,9 @@ export class RangeReader {
     return isHere && feed.hasState && !feed.isRebuilding && store.isResponsive(nowhereIn(group, groups).key)
   }
 
-  async count(query: Query, own: readonly OwnChange[]): Promise<number> {
+  async count(query: Query, own: readonly OwnChange[], aggregation?: Aggregation): Promise<number> {
     const read = await this.#begin(query)
+    aggregation?.useOwnWrites(own)
     const stored = await count(
       query,
       (rest, limit, skip) =>
@@ -159,9 +161,17 @@ export class RangeReader {
           this.#groupsOf(query).map(group => this.#select(read, group, { query: rest, limit, skip })),
         ),
       this.caller.usage,
+      aggregation,
     )
-    read.isRepeatable = async reader => (await reader.count(query, [])) === stored
-    return own.reduce((sum, { added, removed }) => sum + added - removed, stored)
+    const total = own.reduce((sum, { added, removed }) => sum + added - removed, stored)
+    read.isRepeatable = async reader => {
+      const again = aggregation?.copy()
+      return (
+        (await reader.count(query, own, again)) === total &&
+        (again?.equals(aggregation as Aggregation) ?? true)
+      )
+    }
+    return total
   }
 
   /** [TQ7] Repeats each read. If its result is the same, the commit needs only the labels after the new positions. */

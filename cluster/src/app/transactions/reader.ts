@@ -1,4 +1,5 @@
 /** [TQ1] The reads of `tx`. Ranges tell which actors match, and the states come from rows whose versions the commit checks. */
+
 import { type Operation, sizeOf, transactionLimits } from '@synod/actors'
 import { rangeError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
@@ -6,6 +7,8 @@ import type { Found, OnKey } from '../../client/optimistic-retry.ts'
 import { maxSnapshotBytes } from '../groups/range.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
+import type { CallUsage } from '../model/environment.ts'
+import type { Aggregation } from '../queries/aggregate.ts'
 import type { PositionedPage } from '../queries/filter.ts'
 import type { Query } from '../queries/query.ts'
 import { listed } from '../queries/readable.ts'
@@ -80,10 +83,10 @@ export class TransactionReader implements Reader {
     }) as never
   }
 
-  count(query: Query): Promise<number> {
+  count(query: Query, _usage?: CallUsage, aggregation?: Aggregation): Promise<number> {
     const { ranges, own, requireOpen } = this.#ports
     requireOpen()
-    return this.#recordFailure(ranges.count(query, own.within(query)))
+    return this.#recordFailure(ranges.count(query, own.within(query), aggregation))
   }
 
   #load(row: string): Promise<Found> {

@@ -103,12 +103,15 @@ async function readAtPoint(
     // A reload may replace the definition meanwhile.
     const wanted = indexFor(query, ports)
     const isList = query.type === 'page' && query.seek && !query.seek.index
-    return await group.indexes.whenReady(
+    const response = await group.indexes.whenReady(
       isList ? needsOfList(query.seek) : wanted,
       dueAt,
       () => (indexFor(query, ports)?.actor === wanted?.actor ? respond() : undefined),
       isSkipPending,
     )
+    if (response === undefined || !('folded' in response)) return response
+    const folded = await response.folded
+    return folded && { ...response, folded }
   } catch (error) {
     if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
     return { notReady: error.message }
@@ -313,13 +316,14 @@ function orderedPage(
   const own = index && usableIndex(group, index, ports)
   if (index && own === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
   const found = own ? group.indexes.seek(own.actor, own.index, seek) : group.indexes.seekKeys(of, seek)
-  const { entries, unknown, more, skipped, shape } = found
+  const { entries, unknown, more, skipped, folded, shape } = found
   const served = index && own && servedBy(own, index, ports)
   return {
     items: [...entries, ...unknown],
     more,
     isOrdered: true,
     skipped,
+    ...(folded && { folded }),
     ...(shape && { shape }),
     ...served,
   }

@@ -11,6 +11,7 @@
  *   number   `n`, then the 16 hex digits of the double: all bits inverted if it is negative, otherwise the sign bit
  *   string   `s`, the escaped characters, U+0001
  */
+import { assert } from '@synod/runtime/protocol'
 import type { IndexElement, IndexValue } from '../actors/definition.ts'
 import { isDate } from '../values/value.ts'
 
@@ -34,10 +35,11 @@ const maxCharacters = 900
 /** Sorts after the type tag of every element. */
 export const afterElements = '~'
 
-const double = Buffer.alloc(8)
-const bits = new DataView(double.buffer, double.byteOffset)
+const bits = new DataView(new ArrayBuffer(8))
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are the terminators.
 const escapedUnits = /[\x00-\x02\ud7ff-\uffff]/g
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it starts an escape.
+const escapes = /\x02.|\ud7ff.{4}/g
 
 export function encodeElements(value: IndexedValue): string {
   if (value === null) return 'a'
@@ -69,10 +71,11 @@ function encodeDouble(value: number): string {
 function encodeBigint(value: bigint): string {
   const digits = (value < 0n ? -value : value).toString(16)
   if (value >= 0n) return encodeDouble(digits.length) + digits
-  return (
-    encodeDouble(-digits.length) +
-    digits.replace(/./g, digit => (15 - Number.parseInt(digit, 16)).toString(16))
-  )
+  return encodeDouble(-digits.length) + inverted(digits)
+}
+
+function inverted(digits: string): string {
+  return digits.replace(/./g, digit => (15 - Number.parseInt(digit, 16)).toString(16))
 }
 
 export function isCompound(value: IndexedValue): value is readonly (IndexElement | null)[] {
@@ -101,24 +104,73 @@ export function hasNull(encoded: string): boolean {
 }
 
 /** The start of the next element, or -1 at the end of the value. */
-function nextElement(encoded: string, at: number): number {
+export function nextElement(encoded: string, at: number): number {
   const afterDouble = at + 17
   switch (encoded[at]) {
+    case 'a':
+      return at + 1
     case 'b':
       return at + 2
     case 'd':
     case 'n':
       return afterDouble
-    case 'i': {
-      double.write(encoded.slice(at + 1, afterDouble), 'hex')
-      if ((double[0] as number) < 0x80) double.writeBigInt64BE(~double.readBigInt64BE())
-      return afterDouble + Math.abs(double.readDoubleBE())
-    }
+    case 'i':
+      return afterDouble + Math.abs(decodeDouble(encoded, at + 1))
     case 's':
       return encoded.indexOf('\x01', at) + 1 || -1
     default:
       return -1
   }
+}
+
+/** The inverse of `encodeElements`. */
+export function decodeElements(encoded: string): (IndexElement | null)[] {
+  const elements: (IndexElement | null)[] = []
+  for (let at = 0; at < encoded.length; ) {
+    const end = nextElement(encoded, at)
+    assert(end > at, 'a result consists of whole elements')
+    elements.push(decodeElement(encoded.slice(at, end)))
+    at = end
+  }
+  return elements
+}
+
+function decodeElement(element: string): IndexElement | null {
+  switch (element[0]) {
+    case 'b':
+      return element[1] === '1'
+    case 'd':
+      return new Date(decodeDouble(element, 1))
+    case 'n':
+      return decodeDouble(element, 1)
+    case 'i': {
+      const digits = element.slice(17)
+      return decodeDouble(element, 1) > 0 ? BigInt(`0x${digits}`) : -BigInt(`0x${inverted(digits)}`)
+    }
+    case 's':
+      return element
+        .slice(1, -1)
+        .replace(escapes, one => String.fromCharCode(Number.parseInt(one.slice(1), 16)))
+    default:
+      return null
+  }
+}
+
+/** Reads the 16 digits at an offset. An aggregate calls it for each entry, so it creates no strings. */
+export function decodeDouble(encoded: string, at: number): number {
+  let [high, low] = [0, 0]
+  for (let n = at; n < at + 8; n++) {
+    high = (high << 4) | digitAt(encoded, n)
+    low = (low << 4) | digitAt(encoded, n + 8)
+  }
+  bits.setInt32(0, high < 0 ? high ^ (1 << 31) : ~high)
+  bits.setInt32(4, high < 0 ? low : ~low)
+  return bits.getFloat64(0)
+}
+
+function digitAt(hex: string, at: number): number {
+  const code = hex.charCodeAt(at)
+  return code > 96 ? code - 87 : code - 48
 }
 
 export function keyAt(position: string): string {

@@ -1,6 +1,6 @@
 /** The types by which the compiler checks the names in a field index, and infers its values. */
 
-import type { IndexElement } from '../actors/definition.ts'
+import type { Actor, IndexElement, IndexOf, methods } from '../actors/definition.ts'
 import type { Collection } from '../collections/collection.ts'
 import type { IsNull, QueryValue } from './is-null.ts'
 
@@ -66,10 +66,21 @@ export type AnyIndexFunction = (state: never, key: string) => QueryValue | undef
 export type AsFunctions<State, Index> = {
   [Name in keyof Index]: Index[Name] extends AnyIndexFunction
     ? Index[Name]
-    : (
-        state: State,
-      ) => Extract<
-        ValueOfFields<State, Index[Name] extends FieldIndex<infer Fields> ? Fields : Index[Name]>,
-        QueryValue
-      >
+    : FieldFunction<State, Index[Name] extends FieldIndex<infer Fields> ? Fields : Index[Name]>
 }
+
+type FieldFunction<State, Fields> = ((state: State) => Extract<ValueOfFields<State, Fields>, QueryValue>) & {
+  /** For the compiler only. */
+  readonly '~fields'?: Fields
+}
+
+/** The fields of an index. An index function has none. */
+export type FieldsOf<Type extends Actor, Name extends IndexOf<Type>> = NonNullable<
+  Type[typeof methods]
+>['index'][Name] extends { readonly '~fields'?: infer Fields }
+  ? Extract<Fields extends readonly unknown[] ? Fields[number] : Fields, string>
+  : never
+
+/** What an index has for a field. */
+export type StoredValue<State, Path> = NullFor<ElementOf<ValueAt<State, Path>>>
+type NullFor<Element> = Element extends IsNull ? null : Element

@@ -1,0 +1,190 @@
+/** [AG1] Groups the entries of a field index, and adds them up. Pure. Values stay encoded, which makes them comparable as text. */
+import { errorMessage, getOrCreate, rangeError } from '@synod/runtime/protocol'
+import { dayMs, TimeZone } from '../values/time-zone.ts'
+import { decodeDouble, decodeElements, encodeElements, keyAt, nextElement } from './encoding.ts'
+
+export const foldLimits = {
+  entries: 250_000,
+  groups: 10_000,
+  /** Of the keys, minimums and maximums of all groups, which travel in one message. */
+  characters: 1_000_000,
+  /** They take a few milliseconds. */
+  stepEntries: 2_000,
+} as const
+
+/** A wire format, as is `Folded`. Each `at` is the position of a field in the index. */
+export interface FoldSpec {
+  readonly by: readonly { readonly at: number; readonly unit?: 'day' | 'month'; readonly timeZone?: string }[]
+  readonly of: readonly number[]
+  /** [AG3] The keys of actors whose entries are left out. */
+  readonly omit?: readonly string[]
+}
+
+/** Of the values that are not null. The sum of bigints is a decimal text. */
+export type FieldTotals = { count: number; sum: number | string; min: string; max: string }
+
+export interface FoldedGroup {
+  /** The encoded values of `by`. */
+  readonly key: string
+  count: number
+  /** One for each of `of`. */
+  readonly fields: FieldTotals[]
+}
+
+/** `problem`: a limit or an invalid value, which another replica would report too. */
+export type Folded = { readonly groups: readonly FoldedGroup[] } | { readonly problem: string }
+
+/** Returns the encoded group of the element between two offsets of a position. */
+type Grouping = (position: string, start: number, end: number) => string
+
+const maxTimeZones = 20
+const timeZones = new Map<string, TimeZone>()
+
+export class Fold {
+  readonly #spec: FoldSpec
+  readonly #groupings: readonly Grouping[]
+  readonly #omitted: ReadonlySet<string> | undefined
+  readonly #groups = new Map<string, FoldedGroup>()
+  /** Where each element of the current position starts. */
+  readonly #starts: number[]
+  #characters = 0
+
+  constructor(spec: FoldSpec) {
+    this.#spec = spec
+    this.#groupings = spec.by.map(({ unit, timeZone = 'UTC' }) =>
+      unit === undefined ? (position, start, end) => position.slice(start, end) : periods(unit, timeZone),
+    )
+    this.#omitted = spec.omit?.length ? new Set(spec.omit) : undefined
+    const elements = Math.min(16, Math.max(-1, ...spec.of, ...spec.by.map(({ at }) => at)) + 1)
+    this.#starts = Array.from({ length: elements + 1 }, () => 0)
+  }
+
+  /** In the order of their keys. */
+  get groups(): FoldedGroup[] {
+    return [...this.#groups.values()].sort((a, b) => (a.key < b.key ? -1 : 1))
+  }
+
+  /** Throws a `RangeError`, as do the other methods. */
+  addStored(position: string): void {
+    if (!this.#omitted?.has(keyAt(position))) this.add(position)
+  }
+
+  add(position: string): void {
+    const { by, of } = this.#spec
+    const starts = this.#starts
+    for (let at = 1; at < starts.length; at++) starts[at] = nextElement(position, starts[at - 1] as number)
+    let key = ''
+    for (let n = 0; n < by.length; n++) {
+      const { at } = by[n] as FoldSpec['by'][number]
+      key += (this.#groupings[n] as Grouping)(position, starts[at] as number, starts[at + 1] as number)
+    }
+    const group = this.#groups.get(key) ?? this.#newGroup(key)
+    group.count += 1
+    for (let n = 0; n < of.length; n++) {
+      const at = of[n] as number
+      const value = position.slice(starts[at], starts[at + 1])
+      if (value !== 'a') this.#addTotals(group.fields[n] as FieldTotals, 1, summandOf(value), value, value)
+    }
+  }
+
+  merge(folded: Folded): void {
+    if ('problem' in folded) throw rangeError(folded.problem)
+    for (const { key, count, fields } of folded.groups) {
+      const group = this.#groups.get(key) ?? this.#newGroup(key)
+      group.count += count
+      for (const [n, one] of fields.entries())
+        if (one.count > 0)
+          this.#addTotals(group.fields[n] as FieldTotals, one.count, one.sum, one.min, one.max)
+    }
+  }
+
+  #newGroup(key: string): FoldedGroup {
+    const group = { key, count: 0, fields: this.#spec.of.map(() => ({ count: 0, sum: 0, min: '', max: '' })) }
+    this.#groups.set(key, group)
+    this.#grow(key.length)
+    return group
+  }
+
+  #addTotals(totals: FieldTotals, count: number, sum: number | string, min: string, max: string): void {
+    if (totals.count === 0) {
+      this.#grow(min.length + max.length)
+      Object.assign(totals, { count, sum, min, max })
+      return
+    }
+    if (min[0] !== totals.min[0])
+      throw rangeError('a field in `of` has values of several types: migrate the actors')
+    this.#grow(
+      Math.max(
+        0,
+        min < totals.min ? min.length - totals.min.length : 0,
+        max > totals.max ? max.length - totals.max.length : 0,
+      ),
+    )
+    totals.count += count
+    totals.sum = plus(totals.sum, sum)
+    if (min < totals.min) totals.min = min
+    if (max > totals.max) totals.max = max
+  }
+
+  #grow(characters: number): void {
+    this.#characters += characters
+    if (this.#groups.size > foldLimits.groups || this.#characters > foldLimits.characters)
+      throw rangeError(
+        `the result has more than ${foldLimits.groups} groups or ${foldLimits.characters} characters: use a smaller range, or fewer fields in \`by\``,
+      )
+  }
+}
+
+/** [AG2] Folds the batches that `next` returns. Errors of the two functions pass through. */
+export async function foldInSteps(
+  spec: FoldSpec,
+  next: () => { readonly positions: Iterable<string>; readonly isLast: boolean },
+  pause: (() => Promise<void>) | undefined,
+): Promise<Folded> {
+  let fold: Fold | undefined
+  for (;;) {
+    const { positions, isLast } = next()
+    try {
+      fold ??= new Fold(spec)
+      for (const position of positions) fold.addStored(position)
+    } catch (error) {
+      return { problem: errorMessage(error) }
+    }
+    if (isLast) return { groups: fold.groups }
+    if (pause !== undefined) await pause()
+  }
+}
+
+function summandOf(value: string): number | string {
+  if (value[0] === 'n') return decodeDouble(value, 1)
+  return value[0] === 'i' ? String(decodeElements(value)[0]) : 0
+}
+
+function plus(one: number | string, other: number | string): number | string {
+  if (typeof one === 'string' || typeof other === 'string') return String(BigInt(one) + BigInt(other))
+  const sum = one + other
+  const isExactSoFar = Number.isSafeInteger(one) && Number.isSafeInteger(other)
+  if (Math.abs(sum) <= Number.MAX_SAFE_INTEGER || (!isExactSoFar && Number.isFinite(sum))) return sum
+  throw rangeError('a sum exceeds the safe range of a number: store the field as a bigint')
+}
+
+/** Groups dates, or Unix milliseconds, by their local day or month. */
+function periods(unit: 'day' | 'month', name: string): Grouping {
+  if (timeZones.size >= maxTimeZones && !timeZones.has(name)) timeZones.clear()
+  const zone = getOrCreate(timeZones, name, () => new TimeZone(name))
+  const keys = new Map<number, string>()
+  return (position, start) => {
+    const tag = position[start]
+    if (tag === 'a') return tag
+    if (tag !== 'd' && tag !== 'n')
+      throw rangeError(`a field that is grouped by ${unit} has a value that is not a date`)
+    const ms = decodeDouble(position, start + 1)
+    const day = Math.floor((ms + zone.offsetAt(ms)) / dayMs)
+    let key = keys.get(day)
+    if (key === undefined) {
+      key = encodeElements(new Date(day * dayMs).toISOString().slice(0, unit === 'day' ? -14 : -17))
+      keys.set(day, key)
+    }
+    return key
+  }
+}

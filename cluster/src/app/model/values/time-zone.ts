@@ -1,0 +1,49 @@
+/** The offsets of a time zone, for code that converts many dates. */
+
+export const dayMs = 86_400_000
+const maxCachedDays = 50_000
+
+/** Rejects abbreviations, which `Intl` would guess: it takes BST for the time of Bangladesh. */
+export function isTimeZone(name: string): boolean {
+  if (!/^(UTC|GMT|[+-]\d.*|.+\/.+)$/i.test(name)) return false
+  try {
+    new TimeZone(name)
+    return true
+  } catch {
+    // The caller explains which names are valid.
+    return false
+  }
+}
+
+/** Of an offset such as `+01`, `-0330` or `GMT+00:53:28`. Zero for text without one. */
+export function offsetMsIn(text: string): number {
+  const [, sign, hours = 0, minutes = 0, seconds = 0] = /([+-])(\d\d):?(\d\d)?:?(\d\d)?$/.exec(text) ?? []
+  return (sign === '-' ? -1_000 : 1_000) * (3_600 * Number(hours) + 60 * Number(minutes) + Number(seconds))
+}
+
+export class TimeZone {
+  readonly #format: Intl.DateTimeFormat
+  /** `Intl` is too slow to ask for every date. */
+  readonly #offsets = new Map<number, number>()
+
+  constructor(timeZone: string) {
+    this.#format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' })
+  }
+
+  /** At the start of a UTC day, counted from 1970. */
+  offsetOnDay(day: number): number {
+    const known = this.#offsets.get(day)
+    if (known !== undefined) return known
+    if (this.#offsets.size >= maxCachedDays) this.#offsets.clear()
+    const offset = offsetMsIn(this.#format.format(day * dayMs))
+    this.#offsets.set(day, offset)
+    return offset
+  }
+
+  /** No zone changes its offset twice in one day. */
+  offsetAt(ms: number): number {
+    const day = Math.floor(ms / dayMs)
+    const offset = this.offsetOnDay(day)
+    return offset === this.offsetOnDay(day + 1) ? offset : offsetMsIn(this.#format.format(ms))
+  }
+}
