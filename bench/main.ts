@@ -4,6 +4,7 @@ import { quorums } from '@synod/actors'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { printJson } from '../cluster/src/cli/output.ts'
 import { benchAgainst } from './against.ts'
+import { benchAggregate } from './aggregate/aggregate.ts'
 import { benchApp } from './app.ts'
 import { benchChange } from './change.ts'
 import { benchCheckout } from './checkout.ts'
@@ -79,6 +80,7 @@ const benches: Readonly<Record<string, Bench>> = {
   live: { run: benchLive, seconds: liveDefaults.seconds, parts: liveParts },
   feeds: { run: benchFeeds, parts: feedParts },
   messages: { run: benchMessages },
+  aggregate: { run: benchAggregate, seconds: 4 },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },

@@ -29,7 +29,8 @@ export const slowUnitFiles: readonly string[] = [
   'actors/src/replicated/store/sequence-ring.test.ts',
   'actors/src/transactions/transactions.random.test.ts',
   'actors/src/wrong-clocks.test.ts',
-  // Needs PostgreSQL.
+  // These two need PostgreSQL.
+  'bench/aggregate/postgres.test.ts',
   'bench/feeds/warehouse.test.ts',
   'cluster/examples/agent/agent.test.ts',
   'cluster/examples/auction/auction.test.ts',
@@ -96,6 +97,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/queues/undo.test.ts',
   'cluster/src/app/replica/record-index.test.ts',
   'cluster/src/app/sagas/isolation.test.ts',
+  'cluster/src/app/queries/aggregate-random.test.ts',
   'cluster/src/app/sagas/orders-simulated.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',
