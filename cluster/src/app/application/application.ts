@@ -27,9 +27,10 @@ import type {
 } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
-import type { Aggregate } from '../model/aggregates.ts'
+import type { AggregateGroup, AggregateOptions, GroupingIn } from '../model/aggregates.ts'
 import type { Caller } from '../model/environment.ts'
 import { type CallOptions, givenName, methodName, readName } from '../model/function-names.ts'
+import type { FieldsOf } from '../model/indexes/field-types.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
 import {
   type RunResult,
@@ -400,10 +401,20 @@ export class Application {
    * @example
    * await app.aggregate(Ticket, 'report', range({ prefix: [tenant] }), { by: ['status'], of: ['minutes'] })
    */
-  readonly aggregate: Aggregate = (actor, index, match, options) => {
+  aggregate<
+    Type extends Actor,
+    Name extends IndexOf<Type>,
+    const By extends GroupingIn<Type, Name> = never,
+    const Of extends FieldsOf<Type, Name> = never,
+  >(
+    actor: Type,
+    index: Name,
+    value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
+    options?: AggregateOptions<By, Of>,
+  ): Promise<AggregateGroup<StateOf<Type>, By, Of>[]> {
     const { calls, registry, listPorts } = this.#wiring
     const run = async (caller: Caller): Promise<object[]> => {
-      const query = findQuery(registry.require(actor), index, match, {})
+      const query = findQuery(registry.require(actor), index, value, {})
       const aggregation = new Aggregation(query, options)
       const read: OffsetPorts['read'] = async (rest, limit, skip) =>
         (await select(listPorts, { query: rest, limit, skip, bound: undefined, caller })).selections

@@ -30,18 +30,27 @@ export type Totals<Value> = {
   /** In the order of the index. */
   readonly max: Value
 } & ([Value] extends [number]
-  ? { readonly sum: number }
+  ? {
+      /** Of all values. */
+      readonly sum: number
+    }
   : [Value] extends [bigint]
-    ? { readonly sum: bigint }
+    ? {
+        /** Of all values. */
+        readonly sum: bigint
+      }
     : unknown)
 
-type GroupingIn<Type extends Actor, Name extends IndexOf<Type>> =
+export type GroupingIn<Type extends Actor, Name extends IndexOf<Type>> =
   | FieldsOf<Type, Name>
   | Period<FieldsOf<Type, Name>>
 type OrNull<Value, Result> = null extends Value ? Result | null : Result
 
 /** A group in the result of `aggregate`. The totals of a field are null if all its values in the group are. */
-export type AggregateGroup<State, By, Of extends string> = { readonly count: number } & {
+export type AggregateGroup<State, By, Of extends string> = {
+  /** The number of its entries. */
+  readonly count: number
+} & {
   readonly [One in By as One extends Period<infer Field> ? Field : One & string]: One extends Period<
     infer Field
   >

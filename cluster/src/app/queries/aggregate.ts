@@ -128,9 +128,10 @@ export class Aggregation {
   }
 }
 
-function decodedTotals({ count, sum, min: encodedMin, max: encodedMax }: FieldTotals): object | null {
+function decodedTotals(totals: FieldTotals): object | null {
+  const { count, sum } = totals
   if (count === 0) return null
-  const [min, max] = decodeElements(encodedMin + encodedMax)
-  if (typeof min === 'bigint') return { count, sum: BigInt(sum), min, max }
-  return typeof min === 'number' ? { count, sum, min, max } : { count, min, max }
+  if (typeof totals.min === 'number') return { ...totals }
+  const [min, max] = decodeElements(`${totals.min}${totals.max}`)
+  return typeof min === 'bigint' ? { count, sum: BigInt(sum), min, max } : { count, min, max }
 }

@@ -18,6 +18,7 @@ import {
 import type { Environment, SessionNode } from '../../model/environment.ts'
 import type { IndexedValue } from '../../model/indexes/encoding.ts'
 import { fieldIndexOf } from '../../model/indexes/field-index.ts'
+import type { Folded } from '../../model/indexes/fold.ts'
 import { identityOf, isSameIndex } from '../../model/indexes/identity.ts'
 import { positionsIn } from '../../model/indexes/index-values.ts'
 import { declaredIndex } from '../../model/indexes/markers.ts'
@@ -110,7 +111,7 @@ async function readAtPoint(
       isSkipPending,
     )
     if (response === undefined || !('folded' in response)) return response
-    const folded = await response.folded
+    const folded: Folded | undefined = await response.folded
     return folded && { ...response, folded }
   } catch (error) {
     if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
@@ -323,7 +324,8 @@ function orderedPage(
     more,
     isOrdered: true,
     skipped,
-    ...(folded && { folded }),
+    // `readAtPoint` awaits it.
+    ...(folded && { folded: folded as Folded }),
     ...(shape && { shape }),
     ...served,
   }

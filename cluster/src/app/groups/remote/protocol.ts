@@ -9,6 +9,7 @@ import type { EntryRange } from '../../model/collections/format.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import type { IndexedValue } from '../../model/indexes/encoding.ts'
 import { fieldIndexOf } from '../../model/indexes/field-index.ts'
+import type { Folded } from '../../model/indexes/fold.ts'
 import { type IndexIdentity, identityOf } from '../../model/indexes/identity.ts'
 import { declaredIndex, uniqueIndexesOf } from '../../model/indexes/markers.ts'
 import { tag } from '../../model/values/tags.ts'
@@ -19,7 +20,7 @@ import type { StoredShape } from '../../replica/field-indexes.ts'
 import { indexDefinitionOf } from '../../replica/index-definitions.ts'
 import type { TypeCount } from '../../replica/indexes.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
-import type { PendingFold, Seek, SkipResult } from '../../replica/seek.ts'
+import type { Seek, SkipResult } from '../../replica/seek.ts'
 import { sourceHash } from '../../upgrade/index-identities.ts'
 import type { RangeName } from '../range.ts'
 import type { RunQuery, RunResponses } from './run-queries.ts'
@@ -243,8 +244,8 @@ export interface QueryResponses extends RunResponses {
     readonly mismatch?: Mismatch
     /** [OQ23] Present if the member has served the `skip` of the seek. */
     readonly skipped?: SkipResult | undefined
-    /** [AG1] Present if it has also folded the skipped entries. The member awaits it before it responds. */
-    readonly folded?: PendingFold | undefined
+    /** [AG1] Present if it has also folded the skipped entries. */
+    readonly folded?: Folded
     /** Present if the member has served a field index. */
     readonly shape?: StoredShape | undefined
     readonly readPoint?: PassedBarrier

@@ -1,4 +1,4 @@
-/** [AG1] Groups the entries of a field index, and adds them up. Pure. Values stay encoded, which makes them comparable as text. */
+/** [AG1] Groups the entries of a field index, and adds them up. Pure. */
 import { errorMessage, getOrCreate, rangeError } from '@synod/runtime/protocol'
 import { dayMs, TimeZone } from '../values/time-zone.ts'
 import { decodeDouble, decodeElements, encodeElements, keyAt, nextElement } from './encoding.ts'
@@ -20,8 +20,11 @@ export interface FoldSpec {
   readonly omit?: readonly string[]
 }
 
+/** A number, or any other element in its encoded form. */
+type Comparable = number | string
+
 /** Of the values that are not null. The sum of bigints is a decimal text. */
-export type FieldTotals = { count: number; sum: number | string; min: string; max: string }
+export type FieldTotals = { count: number; sum: number | string; min: Comparable; max: Comparable }
 
 export interface FoldedGroup {
   /** The encoded values of `by`. */
@@ -82,8 +85,11 @@ export class Fold {
     group.count += 1
     for (let n = 0; n < of.length; n++) {
       const at = of[n] as number
-      const value = position.slice(starts[at], starts[at + 1])
-      if (value !== 'a') this.#addTotals(group.fields[n] as FieldTotals, 1, summandOf(value), value, value)
+      const start = starts[at] as number
+      if (position[start] === 'a') continue
+      const value =
+        position[start] === 'n' ? decodeDouble(position, start + 1) : position.slice(start, starts[at + 1])
+      this.#addTotals(group.fields[n] as FieldTotals, 1, summandOf(value), value, value)
     }
   }
 
@@ -105,25 +111,25 @@ export class Fold {
     return group
   }
 
-  #addTotals(totals: FieldTotals, count: number, sum: number | string, min: string, max: string): void {
-    if (totals.count === 0) {
-      this.#grow(min.length + max.length)
-      Object.assign(totals, { count, sum, min, max })
-      return
-    }
-    if (min[0] !== totals.min[0])
+  #addTotals(
+    totals: FieldTotals,
+    count: number,
+    sum: number | string,
+    min: Comparable,
+    max: Comparable,
+  ): void {
+    const isFirst = totals.count === 0
+    if (!isFirst && tagOf(min) !== tagOf(totals.min))
       throw rangeError('a field in `of` has values of several types: migrate the actors')
-    this.#grow(
-      Math.max(
-        0,
-        min < totals.min ? min.length - totals.min.length : 0,
-        max > totals.max ? max.length - totals.max.length : 0,
-      ),
-    )
     totals.count += count
-    totals.sum = plus(totals.sum, sum)
-    if (min < totals.min) totals.min = min
-    if (max > totals.max) totals.max = max
+    totals.sum = isFirst ? sum : plus(totals.sum, sum)
+    if (isFirst || min < totals.min) totals.min = this.#replace(totals.min, min)
+    if (isFirst || max > totals.max) totals.max = this.#replace(totals.max, max)
+  }
+
+  #replace(old: Comparable, value: Comparable): Comparable {
+    if (typeof value === 'string') this.#grow(value.length - String(old).length)
+    return value
   }
 
   #grow(characters: number): void {
@@ -155,8 +161,12 @@ export async function foldInSteps(
   }
 }
 
-function summandOf(value: string): number | string {
-  if (value[0] === 'n') return decodeDouble(value, 1)
+function tagOf(value: Comparable): string | undefined {
+  return typeof value === 'number' ? 'n' : value[0]
+}
+
+function summandOf(value: Comparable): number | string {
+  if (typeof value === 'number') return value
   return value[0] === 'i' ? String(decodeElements(value)[0]) : 0
 }
 

@@ -25,6 +25,8 @@ export class TimeZone {
   readonly #format: Intl.DateTimeFormat
   /** `Intl` is too slow to ask for every date. */
   readonly #offsets = new Map<number, number>()
+  /** A day without a change. Dates often come in order. */
+  #last = { day: Number.NaN, offset: 0 }
 
   constructor(timeZone: string) {
     this.#format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' })
@@ -43,7 +45,10 @@ export class TimeZone {
   /** No zone changes its offset twice in one day. */
   offsetAt(ms: number): number {
     const day = Math.floor(ms / dayMs)
+    if (day === this.#last.day) return this.#last.offset
     const offset = this.offsetOnDay(day)
-    return offset === this.offsetOnDay(day + 1) ? offset : offsetMsIn(this.#format.format(ms))
+    if (offset !== this.offsetOnDay(day + 1)) return offsetMsIn(this.#format.format(ms))
+    this.#last = { day, offset }
+    return offset
   }
 }
