@@ -47,6 +47,7 @@ const library: Readonly<Record<string, string>> = {
   queries: '`read`, `list`, `find` and `entries`',
   watch: 'subscriptions',
   snapshots: 'functions whose reads form one snapshot',
+  search: 'the search indexes in the memory of a process',
   transactions: 'transactions over actors',
   idempotency: 'retention of idempotency keys and results',
   timers: 'the timer scheduler and the outbox',

@@ -200,6 +200,7 @@ export const ciUnitFiles: readonly string[] = [
   'cluster/src/app/queries/ordered.test.ts',
   'cluster/src/app/queries/row-cost.test.ts',
   'cluster/src/app/queues/queues.test.ts',
+  'cluster/src/app/search/random.test.ts',
   'cluster/src/app/sagas/deferred-writes.test.ts',
   'cluster/src/app/sagas/engine.test.ts',
   'cluster/src/app/simulation/simulate.test.ts',

@@ -74,6 +74,7 @@ export {
   type IndexValue,
   type Receiver,
   type Ref,
+  type SearchOf,
   type StateOf,
   type Taken,
   type TimerContext,
@@ -168,6 +169,13 @@ export type { SagaStatus } from './model/sagas/status.ts'
 export type { SignalOutcome } from './model/sagas/waits.ts'
 export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
+export type {
+  Searchable,
+  SearchFields,
+  SearchHit,
+  SearchOptions,
+  SearchResult,
+} from './model/search/definition.ts'
 export type { TakeOptions, Transaction } from './model/transaction.ts'
 export type { MustReturnStorableData, MustTakeStorableData } from './model/values/storable.ts'
 export {

@@ -6,6 +6,7 @@ import { rejectOptions, requireKnownOptions } from '../../config/unknown-options
 import { withCallSite } from '../calls/call-site.ts'
 import { refuseInBody } from '../calls/nested-calls.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
 import { type FeedControl, feedControl } from '../feeds/control.ts'
 import { type RunHandle, runHandle } from '../jobs/handle.ts'
@@ -22,6 +23,7 @@ import type {
   IndexOf,
   Methods,
   Ref,
+  SearchOf,
   StateOf,
   ValueOf,
 } from '../model/actors/definition.ts'
@@ -52,6 +54,7 @@ import type {
   ReadResult,
 } from '../model/reads.ts'
 import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
+import type { Searchable, SearchOptions, SearchResult } from '../model/search/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { Emitting, ReadableResult, WorkflowTypes } from '../model/workflows/definition.ts'
 import { Aggregation } from '../queries/aggregate.ts'
@@ -63,6 +66,7 @@ import { countQuery, findQuery } from '../queries/query.ts'
 import { exists, readState } from '../queries/read.ts'
 import { select } from '../queries/sources.ts'
 import { type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
+import { type SearchScope, searchScope } from '../snapshots/search.ts'
 import { type ConstraintControl, constraintControl } from '../transactions/constraint-control.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
@@ -446,12 +450,51 @@ export class Application {
    * const page = await app.query(async db => ({ total: await db.count(Lot), lots: await db.list(Lot, '', { limit: 20 }) }))
    */
   query<Result>(
-    body: (db: Database) => Result | PromiseLike<Result>,
+    body: (db: Database & Searchable) => Result | PromiseLike<Result>,
     options?: CallOptions,
   ): Promise<Result> {
     const { calls, queries } = this.#wiring
     return withCallSite(() =>
       calls.run('query', '', caller => queries.run(body, caller), { function: givenName('query', options) }),
+    )
+  }
+
+  /**
+   * Finds the actors of a prefix that contain every word of `text`, the last as the start of a word, with the best first. The
+   * prefix ends with a slash (`acme/`), or is `''` for the whole type. `text` has no syntax, so it can come from a user. The
+   * result includes every change that was acknowledged before the call.
+   *
+   * The first search of a prefix in a process builds its index, and throws `Unavailable` if that lasts until its deadline.
+   * Throws a `RangeError` if the prefix has more than 200,000 actors, or if its index does not fit into memory.
+   */
+  search<Type extends Actor>(
+    actor: Type,
+    index: SearchOf<Type>,
+    prefix: string,
+    text: string,
+    options?: SearchOptions,
+  ): Promise<SearchResult<StateOf<Type>>> {
+    const { calls, queries } = this.#wiring
+    const read = (caller: Caller) => queries.run(db => db.search(actor, index, prefix, text, options), caller)
+    return withCallSite(() =>
+      calls.run(`${actor.type} search`, prefix, read, { function: readName(actor, 'search', index) }),
+    )
+  }
+
+  /**
+   * Builds a search index for a prefix in this process, so that its first search does not wait. It has no deadline, but throws
+   * `Unavailable` if the cluster does not respond. Another call then continues the build.
+   */
+  prepareSearch<Type extends Actor>(actor: Type, index: SearchOf<Type>, prefix: string): Promise<void> {
+    const { calls, registry, store, searches } = this.#wiring
+    const begin = async (caller: Caller): Promise<SearchScope> => {
+      const scope = searchScope(registry.require(actor), index, prefix)
+      await loadDefaults(store, scope.actor, caller)
+      return scope
+    }
+    // The build is not a part of the call, so that `leave` does not wait for it.
+    return withCallSite(async () =>
+      searches.prepare(await calls.run(`${actor.type} prepareSearch`, prefix, begin)),
     )
   }
 

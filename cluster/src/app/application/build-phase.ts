@@ -71,6 +71,8 @@ export function deferredApp(open: () => Promise<App>): App {
     aggregate: deferredMethod(open, 'aggregate'),
     exists: deferredMethod(open, 'exists'),
     query: deferredMethod(open, 'query'),
+    search: deferredMethod(open, 'search'),
+    prepareSearch: deferredMethod(open, 'prepareSearch'),
     erase: deferredMethod(open, 'erase'),
     check: deferredMethod(open, 'check'),
     migrate: deferredMethod(open, 'migrate'),

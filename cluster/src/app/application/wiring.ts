@@ -74,6 +74,8 @@ import { SagaRequests } from '../sagas/requests.ts'
 import { RunPause } from '../sagas/run-pause.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
+import { SearchCache } from '../search/cache.ts'
+import { type Rank, rejectSearch } from '../snapshots/search.ts'
 import { SingleQueries, type ValidatedReads } from '../snapshots/single-queries.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
@@ -168,6 +170,8 @@ const checkTimeoutMs = 2_000
 const maxFeedRetryMs = 5_000
 /** About six seconds. A new cluster, too, has the previous version until its members have met. */
 const feedAttemptsUntilWarning = 5
+/** [WD9] For programs that no compiler checks. */
+const withoutSearch = { search: rejectSearch }
 
 export class Wiring {
   readonly registry: Registry
@@ -204,6 +208,7 @@ export class Wiring {
   readonly #transactions: TransactionPorts
   readonly freshness: Freshness
   readonly subscriptions: Subscriptions
+  readonly searches: SearchCache
   readonly queries: SingleQueries
   readonly log: Log
   readonly callLog: ApplicationPorts['log']
@@ -344,6 +349,7 @@ export class Wiring {
       calls: this.calls,
     })
 
+    this.searches = new SearchCache(this, this.listPorts, this.pacer.functions)
     this.queries = new SingleQueries({
       reads: this,
       lists: this.listPorts,
@@ -657,7 +663,9 @@ export class Wiring {
   }
 
   validatedReads(pace: Pace, caller: Caller): ValidatedReads {
-    return validatedReads({ lists: this.listPorts, registry: this.registry, pace, caller })
+    const rank: Rank = request => this.searches.rank(request, caller.dueAt)
+    const ports = { lists: this.listPorts, registry: this.registry, pace, caller, rank }
+    return validatedReads(ports)
   }
 
   /** [AP82] Records the definitions of this process if they fit, and reports the changes that affect unstored actors. */
@@ -789,7 +797,12 @@ export class Wiring {
     options?: Pick<TransactionPorts, 'skipsQueue' | 'senderBacklog'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
-    return caller => transact(parts, tx => asBody(this.cluster, tx.pace, () => body(tx)), caller)
+    return caller =>
+      transact(
+        parts,
+        tx => asBody(this.cluster, tx.pace, () => body(Object.assign(tx, withoutSearch))),
+        caller,
+      )
   }
 
   /** The clock of a group, for the handshake of a client. Undefined if this process does not know it. */
@@ -808,6 +821,7 @@ export class Wiring {
     const ended = this.calls.end()
     await Promise.all([this.#grants.leave(), this.engine.leave(), recorded])
     await ended
+    this.searches.end()
     this.stats?.flush()
     await this.drops.end()
   }

@@ -31,7 +31,16 @@ export const functionNameLimits = {
 /** Replaces the names beyond a limit. */
 export const otherFunctions = '(other)'
 
-type ReadOperation = 'read' | 'exists' | 'entries' | 'list' | 'find' | 'count' | 'aggregate' | 'watch'
+type ReadOperation =
+  | 'search'
+  | 'read'
+  | 'exists'
+  | 'entries'
+  | 'list'
+  | 'find'
+  | 'count'
+  | 'aggregate'
+  | 'watch'
 type Origin = 'given' | 'defined'
 
 const used: Record<Origin, number> = { given: 0, defined: 0 }
@@ -71,7 +80,7 @@ export function methodName(type: string, method: string): FunctionName {
 
 interface ReadType {
   readonly type: string
-  readonly definition: { readonly index?: object | undefined }
+  readonly definition: { readonly index?: object | undefined; readonly search?: object | undefined }
 }
 
 /** Like `issues.list` or `issues.find(recent)`. It omits an index that the type lacks, which may come from a request. */
@@ -80,7 +89,8 @@ export function readName(
   operation: ReadOperation,
   given?: string,
 ): FunctionName {
-  const index = typeof given === 'string' && Object.hasOwn(definition.index ?? {}, given) ? given : ''
+  const indexes = operation === 'search' ? definition.search : definition.index
+  const index = typeof given === 'string' && Object.hasOwn(indexes ?? {}, given) ? given : ''
   const types = getOrCreate(reads, operation, () => new Map())
   const known = types.get(type)?.get(index)
   if (known !== undefined) return known

@@ -19,6 +19,7 @@ import type { IndexRange } from './indexes/range.ts'
 import type { RunResult } from './jobs/definition.ts'
 import type { Saga, Steps } from './sagas/definition.ts'
 import type { RunSnapshot } from './sagas/run-outcome.ts'
+import type { Searchable } from './search/definition.ts'
 import type { Emitting } from './workflows/definition.ts'
 
 /** An actor in a list or an update. */
@@ -135,7 +136,7 @@ export interface LiveListOptions<Counters extends boolean>
 }
 
 /** The reads of a query. They work as on the application, but share one snapshot. */
-export interface QueryDatabase {
+export interface QueryDatabase extends Searchable {
   /** The start of this run, in Unix milliseconds. Use it instead of `Date.now()`, so that a repeated call reads the same ranges. */
   readonly now: number
   /** Reads the state of one actor, with its counters. */
@@ -189,5 +190,6 @@ export interface QueryDatabase {
   emitted<Value>(type: Emitting<Value>, key: string): Promise<StepOutput<Value>[]>
 }
 
-/** The argument of `app.query`. A function that takes this type also accepts the `db` of a live query, a transaction and the application. */
-export interface Database extends Omit<QueryDatabase, 'now' | 'expiresAt' | 'runStatus' | 'emitted'> {}
+/** The reads of `app.query`, except `search`. A function that takes this type also accepts the `db` of a live query, a transaction and the application. */
+export interface Database
+  extends Omit<QueryDatabase, 'now' | 'expiresAt' | 'runStatus' | 'emitted' | 'search'> {}

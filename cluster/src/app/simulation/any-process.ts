@@ -47,6 +47,9 @@ export class AnyProcess implements App, LiveHost {
   readonly exists: App['exists'] = (...args) => this.#program.calling(this.#one().application.exists(...args))
   readonly query: App['query'] = (body, options) =>
     this.#program.calling(this.#one().application.query(body, options))
+  readonly search: App['search'] = (...args) => this.#program.calling(this.#one().application.search(...args))
+  readonly prepareSearch: App['prepareSearch'] = (...args) =>
+    this.#program.calling(this.#one().application.prepareSearch(...args))
   readonly check: App['check'] = options => this.#program.calling(this.#one().application.check(options))
   readonly migrate: App['migrate'] = options =>
     this.#program.calling(this.#one().application.migrate(options))

@@ -23,6 +23,7 @@ import { addCounters, exists } from '../queries/read.ts'
 import { readRunStatus } from '../queries/run-status.ts'
 import { longestList } from '../queries/selection.ts'
 import type { ListPorts } from '../queries/sources.ts'
+import { type Rank, rejectSearch, search, searchScope } from './search.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>
@@ -35,6 +36,8 @@ export interface Reader {
     mayBeShort?: boolean,
   ): Promise<PositionedPage>
   count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number>
+  /** [WD7] Only a pass has it, and records what the search depends on. */
+  rank?: Rank
   /** The number of further rows that it can return, if it has such a limit. */
   readonly remainingRows?: number
   /** [QF5] Shared by the passes of a query. */
@@ -52,13 +55,15 @@ const caller = { dueAt: Number.POSITIVE_INFINITY }
 export interface DatabasePorts {
   readonly registry: Registry
   readonly lists: Pick<ListPorts, 'store' | 'omissions' | 'clusterVersion'>
+  /** [SN7] For a query whose reader cannot rank. A transaction has neither. */
+  readonly rank?: Rank
 }
 
 const loadTimeoutMs = 5_000
 
 export function databaseOf(
   reader: Reader,
-  { registry, lists }: DatabasePorts,
+  { registry, lists, rank: otherRank = rejectSearch }: DatabasePorts,
   pacing: Pacing,
   usage?: CallUsage,
 ): QueryDatabase {
@@ -157,6 +162,20 @@ export function databaseOf(
     return page
   }
 
+  async function searchIn(
+    ...[given, index, prefix, text, options]: Parameters<QueryDatabase['search']>
+  ): Promise<unknown> {
+    const scope = searchScope(registry.require(given), index, prefix)
+    const ports = {
+      rank: reader.rank?.bind(reader) ?? otherRank,
+      rows,
+      omissions: lists.omissions,
+      pacing,
+      usage,
+    }
+    return withDefaults(scope.actor, () => search(ports, scope, text, options))
+  }
+
   async function paced(result: Promise<unknown>): Promise<unknown> {
     try {
       return await result
@@ -192,6 +211,7 @@ export function databaseOf(
     },
     runStatus: (type, key) => handled(paced(readRunStatus(rows, type, key))),
     emitted: (type, key) => handled(paced(readEmitted(lists.store, rows, type, key))),
+    search: (...args) => handled(paced(searchIn(...args))),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))
         throw usageError('expiresAt needs a date, or a time in Unix milliseconds')

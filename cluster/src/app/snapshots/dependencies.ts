@@ -3,6 +3,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { missingIn } from '../model/indexes/entry-changes.ts'
 import { trustedPositions } from '../model/indexes/index-values.ts'
+import { changedTexts } from '../model/search/texts.ts'
 import type { Query } from '../queries/query.ts'
 import type { RowChange } from '../replica/change-feed.ts'
 import { type IntervalNode, IntervalTree } from './interval-tree.ts'
@@ -12,6 +13,8 @@ export interface ReadRange extends Pick<Query, 'actor' | 'interval'> {
   readonly index: string | undefined
   /** [SN8] Its entries were counted or skipped unread. It depends on the entries that a write adds or removes. */
   readonly isCounted?: boolean
+  /** [WD8] A range of keys depends only on the fields of this search index. */
+  readonly search?: string | undefined
 }
 
 /** `rows` includes those that were read in the index ranges, which detects the ones that leave. */
@@ -53,7 +56,8 @@ export class Dependencies<Owner> {
   visit(change: RowChange, visit: (owner: Owner) => void): void {
     for (const owner of this.#byRow.get(change.row) ?? []) visit(owner)
     const { type = '', key = '' } = actorIn(change.row) ?? {}
-    for (const { actor, index, isCounted, tree, nodes } of this.#byType.get(type) ?? []) {
+    for (const { actor, index, isCounted, search, tree, nodes } of this.#byType.get(type) ?? []) {
+      if (search !== undefined && changedTexts(actor, search, change) === false) continue
       const positionsIn = isCounted ? changedPositions : trustedPositions
       const positions = index === undefined ? [key] : positionsIn(actor, index, change)
       // A row whose index value cannot be computed is reported by every query of that index.
@@ -62,11 +66,17 @@ export class Dependencies<Owner> {
     }
   }
 
-  #indexOf({ actor, index, isCounted = false }: ReadRange): RangeIndex<Owner> {
+  #indexOf({ actor, index, isCounted = false, search }: ReadRange): RangeIndex<Owner> {
     const indexes = this.#byType.get(actor.type) ?? new Set()
     for (const known of indexes)
-      if (known.actor === actor && known.index === index && known.isCounted === isCounted) return known
-    const added = { actor, index, isCounted, tree: new IntervalTree<Owner>(), nodes: new Map() }
+      if (
+        known.actor === actor &&
+        known.index === index &&
+        known.isCounted === isCounted &&
+        known.search === search
+      )
+        return known
+    const added = { actor, index, isCounted, search, tree: new IntervalTree<Owner>(), nodes: new Map() }
     this.#byType.set(actor.type, indexes.add(added))
     return added
   }

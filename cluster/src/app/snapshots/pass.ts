@@ -22,15 +22,16 @@ import { selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
 import { selectLocally } from '../queries/sources.ts'
 import type { Commit, RowChange } from '../replica/change-feed.ts'
-import { type Skip, through } from '../replica/seek.ts'
+import { keysWithPrefix, type Skip, through } from '../replica/seek.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import type { Tail } from '../watch/tail.ts'
 import type { Reader } from './database.ts'
 import { isAffected, type ReadRange, type ReadSet } from './dependencies.ts'
+import type { Ranker, Ranking, RankRequest, SearchScope } from './search.ts'
 import type { Source, SourcePorts } from './source.ts'
 
 export interface PassPorts {
-  readonly reads: SourcePorts
+  readonly reads: SourcePorts & { readonly searches: Ranker }
   readonly sources: ReadonlyMap<Group, Source>
   /** For the rows that a pass holds, and separately for the changes that it records. */
   readonly maxReadBytes: number
@@ -80,6 +81,9 @@ export class Pass implements Reader {
   readonly #ranges: ReadRange[] = []
   /** The range of each count of unread entries in one group. */
   readonly #counted: ReadRange[] = []
+  /** [WD8] A change in these makes the result outdated, but leaves it valid. */
+  readonly #searched: ReadRange[] = []
+  #lastSearch: SearchScope | undefined
   /** By range, limit and offset, so that a repeated read takes no further memory. */
   readonly #listings = new Map<string, Promise<PositionedPage>>()
   /** Every change since the start, in order. A row that has entered a range and left it again shows only in the earlier one. */
@@ -136,7 +140,12 @@ export class Pass implements Reader {
   }
 
   get reads(): ReadSet {
-    return { rows: [...this.#rows], ranges: [...this.#ranges, ...this.#counted] }
+    return { rows: [...this.#rows], ranges: [...this.#ranges, ...this.#counted, ...this.#searched] }
+  }
+
+  /** Describes the build that its latest search is waiting for. */
+  get searchProgress(): string | undefined {
+    return this.#lastSearch && this.#ports.reads.searches.progressOf(this.#lastSearch)
   }
 
   record({ changes, size }: Commit): void {
@@ -279,7 +288,32 @@ export class Pass implements Reader {
     return total
   }
 
-  #groupsOf({ actor, prefix }: Query): readonly Group[] {
+  /** [WD8] It follows the type first, so that it records every write that the ranking can lack. */
+  async rank(request: RankRequest): Promise<Ranking> {
+    const { reads, sources } = this.#ports
+    const { actor, index, prefix } = request.scope
+    this.#addBytes(pageOverheadBytes)
+    this.#searched.push({ actor, index: undefined, search: index, interval: keysWithPrefix(prefix, false) })
+    this.#lastSearch = request.scope
+    const follow = (group: Group): Promise<void> =>
+      this.#load(
+        sources.get(group) as Source,
+        'rows',
+        [actor.type],
+        () => undefined,
+        () => false,
+        true,
+      )
+    await Promise.all(this.#groupsOf(request.scope).map(follow))
+    try {
+      const ranking = await reads.searches.rank(request, reads.store.environment.nowMs() + readTimeoutMs)
+      return this.#isOver ? await never() : ranking
+    } catch (error) {
+      return this.#fail(error)
+    }
+  }
+
+  #groupsOf({ actor, prefix }: Pick<Query, 'actor' | 'prefix'>): readonly Group[] {
     const { groups } = this.#ports.reads
     return prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
   }
@@ -368,11 +402,15 @@ export class Pass implements Reader {
       this.#onSupplied(source)
       return result
     } catch (error) {
-      if (this.#isOver) return never()
-      if (error instanceof Unavailable || error instanceof AccessDenied || error instanceof StorageError)
-        this.failure ??= error
-      throw error
+      return this.#fail(error)
     }
+  }
+
+  #fail(error: unknown): Promise<never> {
+    if (this.#isOver) return never()
+    if (error instanceof Unavailable || error instanceof AccessDenied || error instanceof StorageError)
+      this.failure ??= error
+    throw error
   }
 
   #onSupplied(source: Source): void {
@@ -414,10 +452,18 @@ export class Pass implements Reader {
    */
   snapshotAt(): 'now' | Ticket | undefined {
     if (this.#changes.length === 0 || !isAffected(this.reads, this.#changes)) return 'now'
+    // [WD8] A ranking includes every write that was acknowledged before the start.
+    if (this.#searched.length > 0 && !isAffected(this.#snapshotReads, this.#changes))
+      return Math.min(this.#startedAt, ...Array.from(this.sources, ({ currentAt }) => currentAt))
     const isPerGroup = [...this.#moved].every(source => this.#singlePages.has(source)) || this.#isAsOfCount()
     if (!isPerGroup) return undefined
     if (this.sources.size > 1 && !this.#isConsistentAcrossGroups()) return undefined
     return Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
+  }
+
+  get #snapshotReads(): ReadSet {
+    const { rows, ranges } = this.reads
+    return { rows, ranges: ranges.filter(({ search }) => search === undefined) }
   }
 
   /** [SN4] If nothing else has changed, all reads are a snapshot of the moment of their only count. */
@@ -430,7 +476,7 @@ export class Pass implements Reader {
 
   /** [SN3] */
   #isConsistentAcrossGroups(): boolean {
-    const { reads } = this
+    const reads = this.#snapshotReads
     const [changed, ...alsoChanged] = [...this.#changesBySource()].flatMap(([source, changes]) =>
       isAffected(reads, changes) ? [source] : [],
     )

@@ -6,13 +6,14 @@ import { asBody } from '../calls/nested-calls.ts'
 import { maxSnapshotBytes } from '../groups/range.ts'
 import type { Caller, CallUsage } from '../model/environment.ts'
 import type { Database } from '../model/reads.ts'
+import type { Searchable } from '../model/search/definition.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { type DatabasePorts, databaseOf } from './database.ts'
 import { Pass, type PassPorts } from './pass.ts'
-import { Source, type SourcePorts } from './source.ts'
+import { Source } from './source.ts'
 
 export interface SingleQueryPorts extends DatabasePorts {
-  readonly reads: SourcePorts
+  readonly reads: PassPorts['reads']
   readonly slicer: TimeSlicer
   readonly cluster: object
   /** [SN7] The reads of a transaction, for a query whose passes are invalidated by changes. */
@@ -25,7 +26,7 @@ export interface ValidatedReads {
   areValid(): Promise<boolean>
 }
 
-type Body<Result> = (db: Database) => Result | PromiseLike<Result>
+type Body<Result> = (db: Database & Searchable) => Result | PromiseLike<Result>
 type Outcome<Result> = { readonly value: Result } | { readonly error: unknown }
 
 interface Run {
@@ -137,7 +138,9 @@ export class SingleQueries {
       pace.close(0)
       if (pass.failure !== undefined) return pass.failure
       if (outcome === undefined)
-        return new Unavailable('its function has not returned, or its reads have had no response')
+        return new Unavailable(
+          pass.searchProgress ?? 'its function has not returned, or its reads have had no response',
+        )
       const verified = pass.verify(since).then(
         () => pass.failure ?? true,
         (error: Error) => error,
@@ -161,7 +164,12 @@ export class SingleQueries {
     const { cluster, slicer, validatedReads } = this.#ports
     const pace = new Pace(slicer)
     const reads = validatedReads(pace, caller)
-    const called = asBody(cluster, pace, async () => body(reads.database), true).then(
+    const called = asBody(
+      cluster,
+      pace,
+      async () => body(reads.database as Database & Searchable),
+      true,
+    ).then(
       value => ({ value }),
       (error: unknown) => ({ error }),
     )

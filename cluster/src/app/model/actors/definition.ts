@@ -10,6 +10,7 @@ import type { AnyIndexFunction, AsFunctions, FieldDeclaration } from '../indexes
 import { fieldFunction, isFieldList } from '../indexes/markers.ts'
 import type { NotAnActor, RunInput, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
+import { type SearchFields, validateSearch } from '../search/definition.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
 import type { EarlierDefaults } from './earlier-defaults.ts'
@@ -156,6 +157,11 @@ export interface Definition<
   /** By index; default 1. Raise it when the results of a function change, so that processes with the old and the new code can tell. */
   readonly indexVersions?: Readonly<Record<string, number>>
   /**
+   * The indexes for `search`, each with its fields and their weights, as in `{ text: { subject: 3, body: 1 } }`. They are
+   * kept in the memory of each process that searches.
+   */
+  readonly search?: Readonly<Record<string, NoInfer<SearchFields<WithoutCounters<State>>>>>
+  /**
    * The schema version of the state. Calls to an actor that was stored with a higher version throw `NewerState`.
    * Default: that of the last step in `migrations`, or 1.
    */
@@ -196,6 +202,7 @@ export interface Actor<
   On extends Methods = Methods,
   State extends object = object,
   Index extends DefinedIndexes = DefinedIndexes,
+  Search extends string = string,
 > {
   /** The name of the actor type. */
   readonly type: string
@@ -219,7 +226,12 @@ export interface Actor<
   /** Only in the copy that has recorded indexes in place of its own (UQ9). `confirm` throws if the record has changed. @internal */
   readonly recorded?: { readonly base: Actor; confirm(caller: Caller): Promise<void> }
   /** For the compiler only. */
-  readonly [methods]?: { readonly on: On; readonly state: State; readonly index: Index }
+  readonly [methods]?: {
+    readonly on: On
+    readonly state: State
+    readonly index: Index
+    readonly search: Search
+  }
 }
 
 type Input<M> = M extends (...input: infer All) => unknown ? All : never
@@ -287,6 +299,8 @@ export type DefinedState<Type extends Actor> = Phantom<Type>['state']
 type Phantom<Type extends Actor> = NonNullable<Type[typeof methods]>
 /** The index names of an actor type: `IndexOf<typeof Courier>`. */
 export type IndexOf<Type extends Actor> = keyof Phantom<Type>['index'] & string
+/** The names of the search indexes of an actor type: `SearchOf<typeof Ticket>`. */
+export type SearchOf<Type extends Actor> = Phantom<Type>['search']
 /** The value type of an index: `ValueOf<typeof Courier, 'free'>`. */
 export type ValueOf<Type extends Actor, Name extends IndexOf<Type>> = Exclude<
   ReturnType<Phantom<Type>['index'][Name]>,
@@ -314,6 +328,7 @@ const checkDefinition = optionCheck<AnyDefinition>(
     index: true,
     indexIds: true,
     indexVersions: true,
+    search: true,
     version: true,
     schema: true,
     migrations: true,
@@ -354,14 +369,21 @@ export function actor<
   Index extends IndexDeclarations<State> = Readonly<Record<never, never>>,
   Schemas = unknown,
   Given extends keyof AnyDefinition = 'on',
+  Search extends string = never,
 >(
   definition: ActorOptions<State, On, Timers, Index> & {
     readonly state: NoInfer<MustReturnStorableData<State>>
     readonly on?: Synchronous<On> &
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
+    readonly search?: Readonly<Record<Search, unknown>>
   } & { readonly [Name in Given]?: unknown },
-): Actor<DefinedMethods<Given, On, State, Schemas>, State, AsFunctions<WithoutCounters<State>, Index>> {
+): Actor<
+  DefinedMethods<Given, On, State, Schemas>,
+  State,
+  AsFunctions<WithoutCounters<State>, Index>,
+  NoInfer<Search>
+> {
   checkType(definition.type)
   const completed = withMethods(withDeclarations(definition as unknown as AnyDefinition))
   validateDefinition(completed)
@@ -386,6 +408,7 @@ function validateDefinition(definition: AnyDefinition): void {
   if (!Array.isArray(removed) || !removed.every(name => typeof name === 'string' && !name.includes('.')))
     throw usageError(`actor type ${type}: removed must be a list of top-level fields, like ['phone']`)
   validateSteps({ definition })
+  validateSearch(type, definition.search)
   checkIndexVersions(type, Object.keys(index), definition.indexVersions)
   checkIndexIds(type, Object.keys(index), definition.indexIds)
 }

@@ -44,7 +44,7 @@ export function unique(given: unknown, surplus?: unknown): object {
 
 /**
  * Gives an actor one index entry for each distinct value in the array that the function returns, as in
- * `each(article => wordsOf(article.title))`. A value may be compound. `find` returns an actor once for each entry that
+ * `each(article => article.tags.map(tag => tag.toLowerCase()))`. A value may be compound. `find` returns an actor once for each entry that
  * matches, and `count` counts entries. An actor can have 1,000 entries and 256 KiB in one index.
  */
 export function each<State, Value extends IndexResult>(

@@ -1,0 +1,51 @@
+/** [WD2] Splits a text into the words that a search compares. Stored texts and queries follow the same rules. */
+
+const nonAscii = /[\u0080-\uffff]/
+const asciiWord = /[A-Z0-9]{1,64}/g
+const anyWord = /[\p{L}\p{N}\p{M}]{1,64}|\p{Extended_Pictographic}/gu
+const pictograph = /\p{Extended_Pictographic}|\u200b/gu
+const ignored = /[\u0300-\u036f]|\p{Default_Ignorable_Code_Point}/gu
+const cjk = String.raw`[\p{scx=Han}\p{scx=Hiragana}\p{scx=Katakana}\p{scx=Hangul}]`
+const cjkWithNext = new RegExp(`${cjk}(?=(${cjk})?)`, 'gu')
+
+/** Unicode does not decompose these letters. */
+const plainLetters: Readonly<Record<string, string>> = { Æ: 'AE', Đ: 'D', Ħ: 'H', Ł: 'L', Ø: 'O', Œ: 'OE' }
+const specialLetter = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'g')
+
+/** Further characters of a query are ignored. */
+export const maxQueryLength = 10_000
+
+export function wordsOf(text: string): string[] {
+  return (nonAscii.test(text) ? fold(text).match(anyWord) : text.toUpperCase().match(asciiWord)) ?? []
+}
+
+function fold(text: string): string {
+  return (
+    text
+      // Otherwise `™` would become a part of the word before it, and a zero-width space would join two words.
+      .replace(pictograph, ' $& ')
+      .normalize('NFKD')
+      .replace(ignored, '')
+      // Only upper case unites ß with ss, ı with i, and both forms of sigma. The first step is for ẞ.
+      .toLowerCase()
+      .toUpperCase()
+      .normalize('NFC')
+      .replace(specialLetter, letter => plainLetters[letter] as string)
+      // These scripts have no spaces, so each character and each pair of neighbours is a word.
+      .replace(cjkWithNext, (one, next?: string) => (next ? ` ${one} ${one}${next} ` : ` ${one} `))
+  )
+}
+
+/** The distinct words of a query. The last one is a prefix. */
+export function queryWordsOf(text: string): readonly string[] {
+  const words = wordsOf(text.slice(0, maxQueryLength))
+  return [...new Set(words.slice(0, -1)), ...words.slice(-1)]
+}
+
+export function containsAll(texts: readonly string[], query: readonly string[]): boolean {
+  const words = wordsOf(texts.join(' '))
+  const distinct = new Set(query.length > 1 ? words : [])
+  return query.every((wanted, at) =>
+    at < query.length - 1 ? distinct.has(wanted) : words.some(word => word.startsWith(wanted)),
+  )
+}
