@@ -31,6 +31,7 @@ const pages = [
   'how-to/workflows',
   'how-to/queries',
   'how-to/relations',
+  'how-to/search',
   'how-to/live-queries',
   'how-to/connect',
   'how-to/testing',
@@ -177,7 +178,7 @@ test('one process calls an actor, and finds its state again', async () => {
   await follow('tutorial/first-actor')
 })
 
-test.each(['transactions', 'timers', 'messages', 'workflows', 'queries', 'relations', 'testing'])(
+test.each(['transactions', 'timers', 'messages', 'workflows', 'queries', 'relations', 'search', 'testing'])(
   'the examples of how-to/%s run',
   name => follow(`how-to/${name}`),
 )

@@ -27,6 +27,7 @@ import {
   queue,
   Unavailable,
 } from '../index.ts'
+import { keysFor, Ticket, write } from '../search/tickets.fixture.ts'
 import { SocketLink } from './socket-link.ts'
 import { topUp, Wallet } from './wallets.fixture.ts'
 
@@ -103,6 +104,15 @@ test('[CN1] long keys, large results, claims and sagas pass the socket', async (
   expect((await next(app.watch(Wallet, 'large/'))).actors).toHaveLength(5)
   await app.erase('large/')
   expect(await app.list(Wallet, 'large/')).toEqual([])
+})
+
+test('[WD1] a client with a read-only token searches a type that the member lacks', async () => {
+  const writer = await open({ actors: [Ticket] })
+  const reader = await open({ actors: [Ticket], token: await tokens('PUT', 'finder', { read: ['app'] }) })
+  for (const keys of [['a/1'], ['a/1', 'a/2']]) {
+    await write(writer, { [keys.at(-1) as string]: 'printer jam' })
+    expect(await keysFor(reader, 'printer ja')).toEqual(keys)
+  }
 })
 
 test('[CN37] equal options share a client, which gains their definitions, and one close ends it', async () => {

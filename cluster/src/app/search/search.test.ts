@@ -126,7 +126,9 @@ test('[WD5] memory is bounded, and a prefix beyond a limit is rejected', () =>
   }))
 
 test('[WD6] an actor of newer code makes the results of its prefix incomplete', () => {
-  const Newer = ticketWith({ migrations: { 2: { from: ['votes'], to: ['votes'], run: () => ({ votes: 0 }) } } })
+  const Newer = ticketWith({
+    migrations: { 2: { from: ['votes'], to: ['votes'], run: () => ({ votes: 0 }) } },
+  })
   return play(
     [Ticket],
     async ({ apps: [app, newer] }) => {
