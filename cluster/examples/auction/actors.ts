@@ -30,6 +30,7 @@ export const Lot = actor({
   index: {
     byEnd: lot => [lot.category, lot.status === 'open', lot.endsAt],
   },
+  search: { text: { title: 3, sellerName: 1 } },
   timers: {
     close(lot, { key, run }) {
       lot.status = lot.bids === 0 ? 'unsold' : 'charging'

@@ -13,6 +13,10 @@ export const api = {
     run: (db, _caller, { category, isOpen, limit }) =>
       db.find(Lot, 'byEnd', range({ prefix: [category, isOpen] }), { limit, reverse: !isOpen }),
   }),
+  search: query({
+    args: z.object({ text: z.string().max(100) }),
+    run: (db, _caller, { text }) => db.search(Lot, 'text', '', text, { limit: 12 }),
+  }),
   bid: mutation({
     args: z.object({ id: z.uuid(), amount: z.int().min(1).max(1_000_000) }),
     run: (tx, { user, name }: Caller, { id, amount }) => tx.get(Lot, id).bid({ user, name, amount }),

@@ -96,6 +96,21 @@ test('the list is paged and filtered, shows a rejection, and is accessible in bo
   await expect(page.getByText('There are no lots')).toBeVisible()
 })
 
+test('the search box finds lots of all categories, and its results are live', async ({ browser }) => {
+  const [ann, bob] = [await signUp(browser, url, 'ann'), await signUp(browser, url, 'bob')]
+  for (const title of ['Café at night', 'Night watch']) await offer(ann, title)
+  await bob.getByRole('searchbox').fill('"CAFE ni')
+  await expect(bob.getByRole('listitem').getByRole('heading')).toHaveText(['Café at night'])
+  await ann.getByRole('button', { name: 'Music' }).click()
+  await offer(ann, 'Nine songs from a cafe')
+  await expect(bob.getByRole('listitem')).toHaveCount(2)
+  await bid(bob, 10)
+  await expect(firstLot(bob).locator('data')).toHaveText('$10')
+  expect((await new AxeBuilder({ page: bob }).analyze()).violations).toEqual([])
+  await bob.getByRole('searchbox').fill('*')
+  await expect(bob.getByText('No lot matches')).toBeVisible()
+})
+
 test('Vite does not serve the data folder', async ({ request }) => {
   expect((await request.get(`${url}/@fs${project.folder}/data/auction/node.log`)).status()).toBe(403)
 })

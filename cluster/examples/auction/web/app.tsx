@@ -3,6 +3,7 @@ import type { Category } from '../api.ts'
 import { authClient, client } from './client.ts'
 import { Form } from './form.tsx'
 import { Lots } from './lots.tsx'
+import { SearchResults } from './search.tsx'
 import { SignIn } from './sign-in.tsx'
 
 const categories: readonly Category[] = ['Art', 'Books', 'Music']
@@ -37,6 +38,7 @@ export function App(): ReactNode {
 function Market(): ReactNode {
   const [category, setCategory] = useState<Category>('Art')
   const [isOpen, setOpen] = useState(true)
+  const [text, setText] = useState('')
   const sell = (fields: FormData): Promise<string> =>
     client.sell({ category, title: String(fields.get('title')), minutes: Number(fields.get('minutes')) })
   return (
@@ -50,8 +52,20 @@ function Market(): ReactNode {
         <label>
           <input type="checkbox" checked={!isOpen} onChange={() => setOpen(!isOpen)} /> Closed lots
         </label>
+        <input
+          type="search"
+          aria-label="Search"
+          placeholder="Search all lots"
+          maxLength={100}
+          value={text}
+          onChange={event => setText(event.target.value)}
+        />
       </nav>
-      <Lots key={`${category} ${isOpen}`} category={category} isOpen={isOpen} />
+      {text.trim() === '' ? (
+        <Lots key={`${category} ${isOpen}`} category={category} isOpen={isOpen} />
+      ) : (
+        <SearchResults text={text} />
+      )}
       <section>
         <h2>Offer a lot in {category}</h2>
         <Form button="Offer" onSubmit={sell}>

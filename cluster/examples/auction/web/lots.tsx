@@ -40,7 +40,7 @@ export function Lots(filter: { category: Category; isOpen: boolean }): ReactNode
   )
 }
 
-function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): ReactNode {
+export function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): ReactNode {
   return (
     <li aria-label={lot.title}>
       <h2>{lot.title}</h2>
