@@ -25,6 +25,7 @@ import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
 import { benchRemoteTell } from './remote-tell.ts'
 import { benchScaling, scalingSeconds } from './scaling.ts'
+import { benchSearch, searchSeconds } from './search.ts'
 import { benchService, serviceSeconds, serviceWarmUpSeconds, systemNames } from './service/service.ts'
 import { workloads } from './service/workloads.ts'
 import { benchSimulation } from './simulation.ts'
@@ -81,6 +82,7 @@ const benches: Readonly<Record<string, Bench>> = {
   feeds: { run: benchFeeds, parts: feedParts },
   messages: { run: benchMessages },
   aggregate: { run: benchAggregate, seconds: 4 },
+  search: { run: benchSearch, seconds: searchSeconds },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },
