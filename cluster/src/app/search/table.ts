@@ -31,6 +31,8 @@ export class SearchTable {
   readonly #weights: readonly number[]
   /** Loads, changes and searches pause, and must not overlap. */
   readonly #tasks = new TaskQueue()
+  /** The tasks share it, because many short ones can follow each other in one turn. */
+  readonly #pace: Pace
   readonly #pending = new Map<string, Texts>()
   readonly #unreadable = new Set<string>()
   #index = new WordIndex()
@@ -45,6 +47,7 @@ export class SearchTable {
   constructor(scope: SearchScope, ports: TablePorts) {
     this.scope = scope
     this.#ports = ports
+    this.#pace = new Pace(ports.slicer)
     this.#weights = Object.values(searchFieldsOf(scope.actor, scope.index))
   }
 
@@ -170,10 +173,9 @@ export class SearchTable {
   }
 
   async #paced<Result>(steps: Steps<Result>): Promise<Result> {
-    const pace = new Pace(this.#ports.slicer)
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done) return step.value
-      const pause = pace.pause()
+      const pause = this.#pace.pause()
       if (pause !== undefined) await pause
     }
   }

@@ -18,8 +18,8 @@ const workPerStep = 4_096
 const bm25 = { k1: 1.2, b: 0.75 } as const
 /** The share with which a word counts if the query has only its start. */
 const completionWeight = 0.5
-/** Estimates of the heap that each takes, without its characters. */
-const overheadBytes = { bucket: 300, word: 70, document: 150 } as const
+/** Estimates of the memory that each takes, without its characters. */
+const overheadBytes = { bucket: 300, word: 70, document: 180 } as const
 
 /** The documents that have one word of a query. */
 interface Matches {
@@ -39,6 +39,8 @@ export class WordIndex {
   readonly #keys: string[] = []
   /** By document: its number of words plus one, or 0 once it is deleted. */
   readonly #lengths: number[] = []
+  /** Reused by `rank`, because large buffers for each search would cause full garbage collections. */
+  #scratch = new Float64Array(0)
   #liveLength = 0
   #deletedLength = 0
   #heapBytes = 0
@@ -96,9 +98,11 @@ export class WordIndex {
   /** [WD3] The best documents that have all words, the last as a prefix. `entries` counts the documents of each word. */
   *rank(words: readonly string[], limit: number): Steps<{ best: Ranked[]; entries: number }> {
     const { k1, b } = bm25
-    const scores = new Float64Array(this.#keys.length)
-    const matchedWords = new Uint32Array(this.#keys.length)
-    const frequencies = new Float64Array(this.#keys.length)
+    const count = this.#keys.length
+    if (this.#scratch.length < 3 * count) this.#scratch = new Float64Array(4 * count)
+    const scores = this.#scratch.fill(0).subarray(0, count)
+    const matchedWords = this.#scratch.subarray(count, 2 * count)
+    const frequencies = this.#scratch.subarray(2 * count)
     const meanLength = this.#liveLength / this.size
     let candidates: number[] = []
     let entries = 0
