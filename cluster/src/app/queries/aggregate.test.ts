@@ -132,6 +132,10 @@ test('[AG1] a mistake or a limit is an error, and too many entries are not scann
     await expect(aggregate({ by: [{ field: 'status', unit: 'day', timeZone: 'UTC' }] })).rejects.toThrow(
       'not a date',
     )
+    await app.get(Ticket, 'a').update({ minutes: 1.8e18 })
+    await expect(aggregate({ by: [{ field: 'minutes', unit: 'day', timeZone: 'UTC' }] })).rejects.toThrow(
+      'store a Date, or Unix milliseconds',
+    )
     await app.get(Ticket, 'a').update({ minutes: '5' as never })
     await expect(aggregate({ of: ['minutes'] })).rejects.toThrow('several types')
     Object.assign(foldLimits, { groups: 2 })

@@ -40,6 +40,8 @@ export type Folded = { readonly groups: readonly FoldedGroup[] } | { readonly pr
 /** Returns the encoded group of the element between two offsets of a position. */
 type Grouping = (position: string, start: number, end: number) => string
 
+/** A few days before the last `Date`, so that its local day is one too. */
+const maxDateMs = 99_999_990 * dayMs
 const maxTimeZones = 20
 const timeZones = new Map<string, TimeZone>()
 
@@ -175,7 +177,9 @@ function plus(one: number | string, other: number | string): number | string {
   const sum = one + other
   const isExactSoFar = Number.isSafeInteger(one) && Number.isSafeInteger(other)
   if (Math.abs(sum) <= Number.MAX_SAFE_INTEGER || (!isExactSoFar && Number.isFinite(sum))) return sum
-  throw rangeError('a sum exceeds the safe range of a number: store the field as a bigint')
+  throw rangeError(
+    'a sum exceeds the safe range of a number: store the field as a bigint, or a time as a Date',
+  )
 }
 
 /** Groups dates, or Unix milliseconds, by their local day or month. */
@@ -186,9 +190,11 @@ function periods(unit: 'day' | 'month', name: string): Grouping {
   return (position, start) => {
     const tag = position[start]
     if (tag === 'a') return tag
-    if (tag !== 'd' && tag !== 'n')
-      throw rangeError(`a field that is grouped by ${unit} has a value that is not a date`)
     const ms = decodeDouble(position, start + 1)
+    if ((tag !== 'd' && tag !== 'n') || Math.abs(ms) > maxDateMs)
+      throw rangeError(
+        `a field that is grouped by ${unit} has a value that is not a date, or is out of range: store a Date, or Unix milliseconds`,
+      )
     const day = Math.floor((ms + zone.offsetAt(ms)) / dayMs)
     let key = keys.get(day)
     if (key === undefined) {
