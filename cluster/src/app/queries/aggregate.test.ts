@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { afterEach, expect, expectTypeOf, test, vi } from 'vitest'
 import { actor, each, query, range, serve, simulate } from '../index.ts'
 import { observe, sleep } from '../live/live.fixture.ts'
-import { decodeElements, encodeElements } from '../model/indexes/encoding.ts'
-import { Fold, foldLimits } from '../model/indexes/fold.ts'
+import { decodeElements, encode, encodeElements } from '../model/indexes/encoding.ts'
+import { Fold, foldInSteps, foldLimits } from '../model/indexes/fold.ts'
 import { daily, Ticket } from './aggregate.fixture.ts'
 import { deploy } from './deployments.fixture.ts'
 
@@ -145,6 +145,13 @@ test('[AG1] a mistake or a limit is an error, and too many entries are not scann
     await expect(aggregate({})).rejects.toThrow('more than 2 entries')
     expect(add).not.toHaveBeenCalled()
   }))
+
+test('[AG1] a request with more fields than an index can have is not folded', async () => {
+  const next = () => ({ positions: [encode(1)], isLast: true })
+  expect(await foldInSteps({ by: [], of: Array(17).fill(0) }, next, undefined)).toEqual({
+    problem: 'an aggregate can have at most 16 fields',
+  })
+})
 
 test('[AG4] a client folds the entries of an index that the members lack', () => {
   const Post = actor({

@@ -1,7 +1,7 @@
 /** [AG1] Groups the entries of a field index, and adds them up. Pure. */
 import { errorMessage, getOrCreate, rangeError } from '@synod/runtime/protocol'
 import { dayMs, TimeZone } from '../values/time-zone.ts'
-import { decodeDouble, decodeElements, encodeElements, keyAt, nextElement } from './encoding.ts'
+import { decodeDouble, decodeElements, encodeElements, keyAt, maxElements, nextElement } from './encoding.ts'
 
 export const foldLimits = {
   entries: 250_000,
@@ -55,6 +55,9 @@ export class Fold {
   #characters = 0
 
   constructor(spec: FoldSpec) {
+    // The request may come from a client.
+    if (spec.by.length + spec.of.length > maxElements)
+      throw rangeError(`an aggregate can have at most ${maxElements} fields`)
     this.#spec = spec
     this.#groupings = spec.by.map(({ unit, timeZone = 'UTC' }) =>
       unit === undefined ? (position, start, end) => position.slice(start, end) : periods(unit, timeZone),
