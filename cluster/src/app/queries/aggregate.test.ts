@@ -1,5 +1,6 @@
 import fc from 'fast-check'
-import { afterEach, expect, expectTypeOf, test, vi } from 'vitest'
+import { afterEach, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { actor, each, query, range, serve, simulate } from '../index.ts'
 import { observe, sleep } from '../live/live.fixture.ts'
 import { decodeElements, encode, encodeElements } from '../model/indexes/encoding.ts'
@@ -116,6 +117,19 @@ test.each([{}, { clients: 1 }])('[AG1] a live total follows its range, and no ot
     expect([total.states.flatMap(({ data }) => data ?? []), run.mock.calls.length]).toEqual([[0, 2, 7, 0], 0])
   }),
 )
+
+test('[AG1] the groups count towards the memory limit of a query', () => {
+  const { heapShare } = snapshotLimits
+  onTestFinished(() => void Object.assign(snapshotLimits, { heapShare }))
+  Object.assign(snapshotLimits, { heapShare: (heapShare * 3_000) / maxSnapshotBytes() })
+  return simulate(options, async app => {
+    for (let n = 0; n < 30; n++) await app.get(Ticket, `t${n}`).create({ tenant: 'acme', status: `s${n}` })
+    const groupBy = (field: 'tenant' | 'status') =>
+      app.query(db => db.aggregate(Ticket, 'report', acme, { by: [field], of: ['minutes'] }))
+    expect(await groupBy('tenant')).toHaveLength(1)
+    await expect(groupBy('status')).rejects.toThrow('the query reads more than')
+  })
+})
 
 test('[AG1] a mistake or a limit is an error, and too many entries are not scanned', () =>
   simulate(options, async app => {

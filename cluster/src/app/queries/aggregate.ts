@@ -116,6 +116,10 @@ export class Aggregation {
     return JSON.stringify(this.#fold.groups) === JSON.stringify(other.#fold.groups)
   }
 
+  get bytes(): number {
+    return this.#fold.bytes
+  }
+
   get result(): object[] {
     const { by, of } = this.#spec
     return this.#fold.groups.map(({ key, count, fields }) =>

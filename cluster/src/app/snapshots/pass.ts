@@ -284,6 +284,8 @@ export class Pass implements Reader {
       if (error instanceof Unavailable) this.failure ??= error
       throw error
     })
+    // The cache keeps the groups until the run ends.
+    if (aggregation !== undefined) this.#addBytes(aggregation.bytes)
     if (total < countLimits.pageRows) smallCounts.add(key)
     return total
   }

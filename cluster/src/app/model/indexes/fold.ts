@@ -72,6 +72,11 @@ export class Fold {
     return [...this.#groups.values()].sort((a, b) => (a.key < b.key ? -1 : 1))
   }
 
+  /** An estimate of the memory of its groups. */
+  get bytes(): number {
+    return this.#characters + 64 * this.#groups.size * (1 + this.#spec.of.length)
+  }
+
   /** Throws a `RangeError`, as do the other methods. */
   addStored(position: string): void {
     if (!this.#omitted?.has(keyAt(position))) this.add(position)
