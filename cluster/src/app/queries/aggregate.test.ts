@@ -83,6 +83,18 @@ test.each([{}, { clients: 1 }, { replicas: 3 }])(
     }),
 )
 
+test('[AG2] a long scan lets the reads that have started with it go first', () =>
+  simulate(options, async app => {
+    for (const key of 'abc') await app.get(Ticket, key).create({ tenant: 'acme' })
+    await app.aggregate(Ticket, 'report', acme)
+    Object.assign(foldLimits, { stepEntries: 2 })
+    const add = vi.spyOn(Fold.prototype, 'add')
+    const results = await app.query(db =>
+      Promise.all([db.aggregate(Ticket, 'report', acme), db.count(Ticket).then(() => add.mock.calls.length)]),
+    )
+    expect(results).toEqual([[{ count: 3 }], 0])
+  }))
+
 test('[AG3] concurrent transactions keep a sum within its budget', () =>
   deploy({ actors: [Ticket] }, async ({ members }) => {
     const book = (n: number) =>

@@ -403,14 +403,17 @@ export class Indexes {
       return this.#rowsAt(actor.type, positions, keyAt, rest, false)
     })
     const spec = seek.skip?.fold
-    const isCounted =
-      typeof start?.skipped === 'number' && start.rest === undefined && start.skipped <= foldLimits.entries
+    const size = start?.rest === undefined ? start?.skipped : undefined
+    const isCounted = typeof size === 'number' && size <= foldLimits.entries
     return {
       ...page,
       shape: this.shape(actor, name),
       unknown: hasUnknown && exact === undefined ? this.unknown(actor, name) : [],
       isVerified: !mergesUnknown && index.isPure,
-      folded: spec && isCounted ? this.#fold(index, seek, spec, mayPause) : undefined,
+      folded:
+        spec && isCounted
+          ? this.#fold(index, seek, spec, mayPause && size > foldLimits.stepEntries)
+          : undefined,
     }
   }
 

@@ -159,6 +159,8 @@ export async function foldInSteps(
 ): Promise<Folded> {
   let fold: Fold | undefined
   for (;;) {
+    // Also before the first step, which would delay the reads that have started together with this one.
+    if (pause !== undefined) await pause()
     const { positions, isLast } = next()
     try {
       fold ??= new Fold(spec)
@@ -167,7 +169,6 @@ export async function foldInSteps(
       return { problem: errorMessage(error) }
     }
     if (isLast) return { groups: fold.groups }
-    if (pause !== undefined) await pause()
   }
 }
 
