@@ -5,6 +5,7 @@ import { actor, each, query, range, serve, simulate } from '../index.ts'
 import { observe, sleep } from '../live/live.fixture.ts'
 import { decodeElements, encode, encodeElements } from '../model/indexes/encoding.ts'
 import { Fold, foldInSteps, foldLimits } from '../model/indexes/fold.ts'
+import { ReadPacer } from '../replica/read-pacer.ts'
 import { daily, Ticket } from './aggregate.fixture.ts'
 import { deploy } from './deployments.fixture.ts'
 
@@ -42,15 +43,13 @@ test.each([{}, { clients: 1 }, { replicas: 3 }])(
         '2027-03-28T22:00:00Z',
       ]
       for (const [n, time] of times.entries())
-        await app
-          .get(Ticket, `t${n}`)
-          .create({
-            tenant: 'acme',
-            at: new Date(time),
-            status: 'open',
-            minutes: n || null,
-            cents: -(2n ** 70n),
-          })
+        await app.get(Ticket, `t${n}`).create({
+          tenant: 'acme',
+          at: new Date(time),
+          status: 'open',
+          minutes: n || null,
+          cents: -(2n ** 70n),
+        })
       await app.get(Ticket, 'other').create({ tenant: 'other' })
       const days = await app.aggregate(Ticket, 'report', acme, daily)
       type Totals = { count: number; sum: number; min: number; max: number }
@@ -193,3 +192,29 @@ test('[AG4] a client folds the entries of an index that the members lack', () =>
     expect(groups.map(({ tags, likes }) => `${tags.toUpperCase()} ${likes.sum}`)).toEqual(['X 7', 'Y 2'])
   })
 })
+
+test.each([
+  { actors: [Ticket], calls: 1, stepMs: 750 },
+  { actors: [Ticket], calls: 15, stepMs: 100 },
+  { actors: [], calls: 15, stepMs: 100 },
+])('[AG5] slow scans finish, and few are open at once (case %#)', ({ actors, calls, stepMs }) =>
+  deploy({ actors }, async ({ connect, environment }) => {
+    const app = connect({ actors: [Ticket] })
+    for (const key of 'abcde') await app.get(Ticket, key).create({ tenant: 'acme' })
+    await app.aggregate(Ticket, 'report', acme)
+    Object.assign(foldLimits, { stepEntries: 1 })
+    // Virtual time charges nothing for work, so the steps take turns on one simulated CPU.
+    let cpu = Promise.resolve()
+    let [open, maxOpen] = [0, 0]
+    vi.spyOn(ReadPacer.prototype, 'pause').mockImplementation(() => {
+      maxOpen = Math.max(maxOpen, ++open)
+      cpu = cpu.then(() => environment.sleep(stepMs)).then(() => void open--)
+      return cpu
+    })
+    const results = await Promise.all(
+      Array.from({ length: calls }, () => app.aggregate(Ticket, 'report', acme)),
+    )
+    expect(results).toEqual(Array(calls).fill([{ count: 5 }]))
+    expect(maxOpen).toBeLessThanOrEqual(6)
+  }),
+)

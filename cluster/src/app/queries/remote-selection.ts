@@ -40,8 +40,9 @@ export async function selectRemotely(
     limit: scanRows,
     scan: members.scans.report(actor, index, outcome),
   }
-  if (skip?.fold !== undefined)
-    return foldScan(reader.scan(request), page, skip.fold, target.group.indexes.pause)
+  const { folds, pause } = target.group.indexes
+  const spec = skip?.fold
+  if (spec !== undefined) return folds.run(caller, () => foldScan(reader.scan(request), page, spec, pause))
   let selection = new Selection(query, limit)
   for (let attempt = 0; ; attempt++) {
     for await (const { rows, isFirst } of reader.scan(request)) {

@@ -22,6 +22,7 @@ import {
 } from '../model/indexes/key-ranges.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
+import { CallQueue } from '../store/call-queue.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
 import { haveSameEntries, type StoredShape, shapeOf, versionIndexName } from './field-indexes.ts'
@@ -107,6 +108,8 @@ const validations = new WeakMap<object, { readonly validation: IndexValidation; 
 export class Indexes {
   /** [OQ10] Receives what the check of an index finds. */
   onFinding: ((index: NamedIndex, finding: IndexFinding) => void) | undefined
+  /** [AG5] For the folds of requests, and of scans of another replica. */
+  readonly folds: CallQueue
   readonly #feed: ChangeFeed
   readonly #environment: Environment
   readonly #pacer: ReadPacer
@@ -119,6 +122,7 @@ export class Indexes {
     this.#feed = feed
     this.#environment = environment
     this.#pacer = pacer
+    this.folds = new CallQueue(() => environment.nowMs(), foldLimits.concurrency)
     this.#writes = new WriteComparisons(feed, environment, index => this.onFinding?.(index, 'write'))
   }
 

@@ -9,7 +9,14 @@ import type { Group } from '../groups.ts'
 import type { WorkResponse } from './client-protocol.ts'
 import { handleQuery } from './handlers.ts'
 import { IndexComparisons } from './index-comparisons.ts'
-import { type Barrier, maxQueryWaitMs, type NotReady, type QueryResponses } from './protocol.ts'
+import {
+  type Barrier,
+  isFold,
+  maxFoldMs,
+  maxQueryWaitMs,
+  type NotReady,
+  type QueryResponses,
+} from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
 import { type AnyQuery, maxChunkMs, type ResponseChunk, type ServerRequest, serverAddress } from './server.ts'
 
@@ -171,7 +178,7 @@ export class RemoteClient {
     query: AnyQuery,
     dueAt: number,
   ): Promise<object | undefined> {
-    const fullTimeoutMs = travelMs + (query.type === 'time' ? 0 : maxQueryWaitMs)
+    const fullTimeoutMs = travelMs + (query.type === 'time' ? 0 : isFold(query) ? maxFoldMs : maxQueryWaitMs)
     // A barrier waits throughout an outage, which must not delay the error beyond the deadline.
     const leftMs =
       'barrier' in query ? Math.max(lastRoundMs, dueAt - this.#ports.environment.nowMs()) : fullTimeoutMs

@@ -38,7 +38,10 @@ import {
   type GroupQuery,
   type IndexedRow,
   type IndexId,
+  isFold,
+  maxFoldMs,
   maxQueryWaitMs,
+  type NotReady,
   type QueryOf,
   type QueryResponses,
   summaryOf,
@@ -72,19 +75,34 @@ export async function handleQuery(
   if (query.type === 'changes') return changes(group, query, ports.environment)
   if (query.type === 'time') return time(group, ports)
   if (query.type === 'definitions') return { items: Array.from(ports.actors.values(), summaryOf) }
-  if (!('barrier' in query && query.barrier)) return readAtPoint(group, query, ports)
+  if (!('barrier' in query && query.barrier)) return readQueued(group, query, ports)
   const ageMs = await ports.barriers.pass(group, query.barrier, dueAt)
   if (ageMs === undefined) return undefined
   feed.notice()
   const { point } = feed
   if (query.type === 'snapshot') return { items: [], place: positionOf(feed), point, ageMs }
-  const response = await readAtPoint(group, { ...query, point: Math.max(point, query.point) }, ports)
+  const response = await readQueued(group, { ...query, point: Math.max(point, query.point) }, ports)
   return response && { ...response, readPoint: { point, ageMs } }
+}
+
+type PointQuery = Exclude<GroupQuery, QueryOf<'changes' | 'time' | 'definitions'>>
+
+/** [AG5] */
+function readQueued(group: Group, query: PointQuery, ports: HandlerPorts): Promise<AnyResponse | undefined> {
+  if (!isFold(query)) return readAtPoint(group, query, ports)
+  return group.indexes.folds
+    .run({ dueAt: ports.environment.nowMs() + maxFoldMs }, () => readAtPoint(group, query, ports))
+    .catch(notReady)
+}
+
+function notReady(error: unknown): NotReady {
+  if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
+  return { notReady: error.message }
 }
 
 async function readAtPoint(
   group: Group,
-  query: Exclude<GroupQuery, QueryOf<'changes' | 'time' | 'definitions'>>,
+  query: PointQuery,
   ports: HandlerPorts,
 ): Promise<AnyResponse | undefined> {
   const { feed } = group
@@ -114,8 +132,7 @@ async function readAtPoint(
     const folded: Folded | undefined = await response.folded
     return folded && { ...response, folded }
   } catch (error) {
-    if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
-    return { notReady: error.message }
+    return notReady(error)
   }
 }
 

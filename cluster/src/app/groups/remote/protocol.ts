@@ -23,6 +23,7 @@ import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek, SkipResult } from '../../replica/seek.ts'
 import { sourceHash } from '../../upgrade/index-identities.ts'
 import type { RangeName } from '../range.ts'
+import type { WorkQuery } from './client-protocol.ts'
 import type { RunQuery, RunResponses } from './run-queries.ts'
 
 export interface IndexId {
@@ -275,3 +276,9 @@ export type AnyResponse = QueryResponses[GroupQuery['type']] | NotReady
 
 /** How long a member waits for a log position, or for a change. */
 export const maxQueryWaitMs = 1_000
+/** [AG5] How long a member has for a fold, including its time in the queue. */
+export const maxFoldMs = 4_000
+
+export function isFold(query: GroupQuery | WorkQuery): boolean {
+  return query.type === 'page' && query.seek?.skip?.fold !== undefined
+}

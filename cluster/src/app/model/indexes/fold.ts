@@ -10,6 +10,8 @@ export const foldLimits = {
   characters: 1_000_000,
   /** They take a few milliseconds. */
   stepEntries: 2_000,
+  /** [AG5] For each group. */
+  concurrency: 2,
 } as const
 
 /** A wire format, as is `Folded`. Each `at` is the position of a field in the index. */
