@@ -78,6 +78,18 @@ test('[WD9] the compiler checks names and fields, and a transaction cannot searc
   })
 })
 
+test('[WD1] a search has the write that another process has just acknowledged', () =>
+  play([Ticket], async ({ apps }) => {
+    let count = 0
+    for (const reader of apps) {
+      await reader.prepareSearch(Ticket, 'text', 'a/')
+      for (const writer of [...apps, ...apps, ...apps]) {
+        await write(writer, { 'a/1': `n${++count}` })
+        expect(await keysFor(reader, `n${count}`)).toEqual(['a/1'])
+      }
+    }
+  }))
+
 test('[WD1] a client follows a reload and lost changes, although the members lack the type', () =>
   deploy({ actors: [] }, async ({ connect }) => {
     const [app, writer] = [connect({ actors: [Ticket] }), connect({ actors: [Ticket] })]
