@@ -29,6 +29,7 @@ export const Lot = actor({
   }),
   index: {
     byEnd: lot => [lot.category, lot.status === 'open', lot.endsAt],
+    prices: ['category', 'status', 'price'],
   },
   search: { text: { title: 3, sellerName: 1 } },
   timers: {

@@ -13,6 +13,15 @@ export const api = {
     run: (db, _caller, { category, isOpen, limit }) =>
       db.find(Lot, 'byEnd', range({ prefix: [category, isOpen] }), { limit, reverse: !isOpen }),
   }),
+  total: query({
+    args: z.object({ category: Category }),
+    async run(db, _caller, { category }) {
+      const [open] = await db.aggregate(Lot, 'prices', range({ prefix: [category, 'open'] }), {
+        of: ['price'],
+      })
+      return { lots: open?.count ?? 0, dollars: open?.price.sum ?? 0 }
+    },
+  }),
   search: query({
     args: z.object({ text: z.string().max(100) }),
     run: (db, _caller, { text }) => db.search(Lot, 'text', '', text, { limit: 12 }),

@@ -52,6 +52,8 @@ test('the tutorial adds a live query, and Vite updates the open page', async ({ 
   await bid(bob, 10)
   for (const page of [ann, bob]) await expect(firstLot(page).locator('data')).toHaveText('$10')
 
+  await expect(ann.getByText('Open lots in Art: 1. Their highest bids add up to $10.')).toBeVisible()
+
   let blocks = follow('Follow a bid') + follow('Add a live query')
   await stop(server, 'SIGINT')
   for (const page of [ann, bob]) await expectStale(page)
@@ -106,6 +108,7 @@ test('the search box finds lots of all categories, and its results are live', as
   await expect(bob.getByRole('listitem')).toHaveCount(2)
   await bid(bob, 10)
   await expect(firstLot(bob).locator('data')).toHaveText('$10')
+  await expect(bob.getByText('Open lots in Art: 2.')).toBeVisible()
   expect((await new AxeBuilder({ page: bob }).analyze()).violations).toEqual([])
   await bob.getByRole('searchbox').fill('*')
   await expect(bob.getByText('No lot matches')).toBeVisible()

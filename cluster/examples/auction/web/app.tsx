@@ -5,6 +5,7 @@ import { Form } from './form.tsx'
 import { Lots } from './lots.tsx'
 import { SearchResults } from './search.tsx'
 import { SignIn } from './sign-in.tsx'
+import { Total } from './total.tsx'
 
 const categories: readonly Category[] = ['Art', 'Books', 'Music']
 
@@ -66,6 +67,7 @@ function Market(): ReactNode {
       ) : (
         <SearchResults text={text} />
       )}
+      <Total category={category} />
       <section>
         <h2>Offer a lot in {category}</h2>
         <Form button="Offer" onSubmit={sell}>
