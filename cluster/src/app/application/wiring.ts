@@ -75,7 +75,7 @@ import { RunPause } from '../sagas/run-pause.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { SearchCache } from '../search/cache.ts'
-import { type Rank, rejectSearch } from '../snapshots/search.ts'
+import type { Rank } from '../snapshots/search.ts'
 import { SingleQueries, type ValidatedReads } from '../snapshots/single-queries.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
@@ -170,8 +170,6 @@ const checkTimeoutMs = 2_000
 const maxFeedRetryMs = 5_000
 /** About six seconds. A new cluster, too, has the previous version until its members have met. */
 const feedAttemptsUntilWarning = 5
-/** [WD9] For programs that no compiler checks. */
-const withoutSearch = { search: rejectSearch }
 
 export class Wiring {
   readonly registry: Registry
@@ -797,12 +795,7 @@ export class Wiring {
     options?: Pick<TransactionPorts, 'skipsQueue' | 'senderBacklog'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
-    return caller =>
-      transact(
-        parts,
-        tx => asBody(this.cluster, tx.pace, () => body(Object.assign(tx, withoutSearch))),
-        caller,
-      )
+    return caller => transact(parts, tx => asBody(this.cluster, tx.pace, () => body(tx)), caller)
   }
 
   /** The clock of a group, for the handshake of a client. Undefined if this process does not know it. */

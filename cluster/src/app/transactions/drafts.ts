@@ -36,6 +36,7 @@ import type {
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { TakeOptions, Transaction } from '../model/transaction.ts'
 import { findQuery, type Query } from '../queries/query.ts'
+import { rejectSearch } from '../snapshots/search.ts'
 import { type QueryPorts, TransactionQueries } from './queries.ts'
 import type { Taking } from './take.ts'
 
@@ -178,6 +179,11 @@ export class Drafts implements Transaction {
 
   get exists(): Database['exists'] {
     return this.#database.exists
+  }
+
+  /** [WD9] For programs that no compiler checks. */
+  search(): never {
+    return rejectSearch()
   }
 
   get #database(): Database {
