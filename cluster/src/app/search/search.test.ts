@@ -47,8 +47,9 @@ test.each([{}, { clients: 1 }, { replicas: 3 }])(
       await write(app, many('b/', 10))
       await sleep(30 * 86_400_000)
       expect(await app.query(db => db.search(Ticket, 'text', 'a/', 'printer ja'))).toEqual(hits)
-      for (const text of ['', '"*-:', '\0', '\udc00', 'x'.repeat(1e6)])
+      for (const text of ['', '"*-:', '\0', '\udc00', 'x'.repeat(10_000)])
         expect(await keysFor(app, text)).toEqual([])
+      await expect(keysFor(app, `${'printer '.repeat(1_250)}toner`)).rejects.toThrow('shorten it to 10000')
       await app.erase('a/')
       expect(await keysFor(app, 'printer')).toEqual([])
     }),

@@ -62,6 +62,7 @@ interface SearchPorts {
 }
 
 const hitLimits = { default: 20, max: 1_000 } as const
+const maxTextLength = 10_000
 const checkOptions = optionCheck<SearchOptions>('search', { limit: true, allowIncomplete: true })
 
 /** Throws a `TypeError` for an unknown index or an invalid prefix. */
@@ -93,6 +94,8 @@ export async function search(
   if (!Number.isInteger(limit) || limit < 1 || limit > hitLimits.max)
     throw rangeError(`the limit of a search is ${inspect(limit)}: use 1 to ${hitLimits.max}`)
   if (typeof text !== 'string') throw usageError('the text of a search must be a string')
+  if (text.length > maxTextLength)
+    throw rangeError(`the text of a search has ${text.length} characters: shorten it to ${maxTextLength}`)
   const words = queryWordsOf(text)
   if (words.length === 0) return listing([], [], undefined)
   // Concurrent writes may have removed candidates, which further ones then replace.

@@ -12,9 +12,6 @@ const cjkWithNext = new RegExp(`${cjk}(?=(${cjk})?)`, 'gu')
 const plainLetters: Readonly<Record<string, string>> = { Æ: 'AE', Đ: 'D', Ħ: 'H', Ł: 'L', Ø: 'O', Œ: 'OE' }
 const specialLetter = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'g')
 
-/** Further characters of a query are ignored. */
-export const maxQueryLength = 10_000
-
 export function wordsOf(text: string): string[] {
   return (nonAscii.test(text) ? fold(text).match(anyWord) : text.toUpperCase().match(asciiWord)) ?? []
 }
@@ -38,7 +35,7 @@ function fold(text: string): string {
 
 /** The distinct words of a query. The last one is a prefix. */
 export function queryWordsOf(text: string): readonly string[] {
-  const words = wordsOf(text.slice(0, maxQueryLength))
+  const words = wordsOf(text)
   return [...new Set(words.slice(0, -1)), ...words.slice(-1)]
 }
 
