@@ -18,6 +18,9 @@ const many = (prefix: string, count: number, subject = 'jam') =>
 test.each([
   ['Crème BRÛLÉE', ['creme brul', 'cre\u0300me'], ['cre brulee']],
   ['Straße İstanbul ılık Łódź', ['STRASSE istanbul ILIK lodz', 'STRAẞE'], ['strase']],
+  ['مُحَمَّد أحمد كتـــاب', ['محمد احمد كتاب'], ['حمد']],
+  ['שָׁלוֹם בֵּית־סֵפֶר', ['שלום', 'ספר'], ['ביתספר']],
+  ['O’Leary п\u02bcять', ["o'leary", "п'ять"], ['oleary']],
   ['ΟΔΟΣΤΡΩΜΑ', ['οδος'], ['δοσ']],
   [
     '東京都の天気。ガラス 한국어',

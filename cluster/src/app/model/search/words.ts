@@ -4,7 +4,8 @@ const nonAscii = /[\u0080-\uffff]/
 const asciiWord = /[A-Z0-9]{1,64}/g
 const anyWord = /[\p{L}\p{N}\p{M}]{1,64}|\p{Extended_Pictographic}/gu
 const pictograph = /\p{Extended_Pictographic}|\u200b/gu
-const ignored = /[\u0300-\u036f]|\p{Default_Ignorable_Code_Point}/gu
+/** Accents, the optional marks of Hebrew and Arabic, the stroke that stretches Arabic words, and invisible characters. */
+const ignored = /[\u0300-\u036f]|(?=\p{Mn})[\u0591-\u06ff]|\u0640|\p{Default_Ignorable_Code_Point}/gu
 const cjk = String.raw`[\p{scx=Han}\p{scx=Hiragana}\p{scx=Katakana}\p{scx=Hangul}]`
 const cjkWithNext = new RegExp(`${cjk}(?=(${cjk})?)`, 'gu')
 
@@ -23,6 +24,8 @@ function fold(text: string): string {
       .replace(pictograph, ' $& ')
       .normalize('NFKD')
       .replace(ignored, '')
+      // Unicode classifies this apostrophe, which Ukrainian keyboards produce, as a letter.
+      .replaceAll('\u02bc', ' ')
       // Only upper case unites ß with ss, ı with i, and both forms of sigma. The first step is for ẞ.
       .toLowerCase()
       .toUpperCase()
