@@ -3,12 +3,14 @@ import { play } from '../app.fixture.ts'
 import { Pace, TimeSlicer } from '../budget/time-slices.ts'
 import { actor, IncompleteResult, query, type Searchable, simulate, type Transaction } from '../index.ts'
 import { Lot, observe, playLive, sleep } from '../live/live.fixture.ts'
-import { containsAll, queryWordsOf } from '../model/search/words.ts'
+import { queryWordsOf } from '../model/search/words.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { mostKept } from '../replica/change-feed.ts'
+import { containsAll } from '../snapshots/search.ts'
 import { overrideLimits } from '../workflows/workflows.fixture.ts'
 import { searchLimits } from './cache.ts'
 import { keysFor, Ticket, write } from './tickets.fixture.ts'
+import { WordIndex } from './word-index.ts'
 
 const ticketWith = (changes: object) =>
   actor({ ...Ticket.definition, ...changes } as never) as unknown as typeof Ticket
@@ -29,8 +31,11 @@ test.each([
   ],
   ['Foo™ soft\u00adware ❤️🔥', ['foo software', '🔥', '❤ foo'], ['🙂']],
   ['near or not', ['"near" OR -not*', 'NEAR(or:not', 'near\0\ud800or'], ['near AND not']],
-])('[WD2] the words of %s', (text, matching, others) => {
-  expect([...matching, ...others].filter(one => containsAll([text], queryWordsOf(one)))).toEqual(matching)
+])('[WD2] the words of %s', async (text, matching, others) => {
+  for (const one of [...matching, ...others])
+    expect(await containsAll([text], queryWordsOf(one), { pause: () => undefined }), one).toBe(
+      matching.includes(one),
+    )
 })
 
 test.each([{}, { clients: 1 }, { replicas: 3 }])(
@@ -140,6 +145,14 @@ test('[WD5] memory is bounded, and a prefix beyond a limit is rejected', () =>
     await app.get(Ticket, 'c/30').remove()
     expect(await keysFor(app, 'n29', 'c/')).toEqual(['c/29'])
   }))
+
+test('[WD4] a long text is indexed and checked in steps, which keep its words whole', async () => {
+  const words = Array.from({ length: 20_000 }, (_, at) => `WORD${at}`)
+  const [index, text, pause] = [new WordIndex(), words.join(' '), vi.fn(() => undefined)]
+  expect([...index.add('a', [text], [1])].length).toBeGreaterThan(40)
+  expect(await containsAll([text], words, { pause })).toBe(true)
+  expect(pause.mock.calls.length).toBeGreaterThan(40)
+})
 
 test('[WD6] an actor of newer code makes the results of its prefix incomplete', () => {
   const Newer = ticketWith({

@@ -131,12 +131,11 @@ export class SearchTable {
   *#addPage(actors: Listing<object>): Steps<void> {
     const { actor, index } = this.scope
     const { limits, onResize } = this.#ports
-    for (const { key } of actors.unreadable) this.#set(key, null)
+    for (const { key } of actors.unreadable) yield* this.#set(key, null)
     for (const { key, state } of actors) {
-      this.#set(key, textsIn(actor, index, state))
+      yield* this.#set(key, textsIn(actor, index, state))
       if (this.#index.bytes > limits.bytes)
         this.#reject(`needs more than ${limits.bytes >> 20} MiB of memory`)
-      yield
     }
     onResize()
   }
@@ -145,10 +144,7 @@ export class SearchTable {
   *#update(): Steps<void> {
     this.#isUpdateQueued = false
     if (this.#pending.size === 0) return
-    for (const key of [...this.#pending.keys()]) {
-      this.#set(key, this.#takePending(key))
-      yield
-    }
+    for (const key of [...this.#pending.keys()]) yield* this.#set(key, this.#takePending(key))
     if (this.#index.isMostlyDeleted) {
       const compacted = yield* this.#index.compacted()
       if (this.error === undefined) this.#index = compacted
@@ -162,11 +158,12 @@ export class SearchTable {
     return texts
   }
 
-  #set(key: string, texts: Texts): void {
+  *#set(key: string, texts: Texts): Steps<void> {
+    yield
     if (this.error !== undefined) return
     this.#index.delete(key)
     if (this.#unreadable.delete(key)) this.#otherBytes -= bytesOf(key)
-    if (texts) this.#index.add(key, texts, this.#weights)
+    if (texts) yield* this.#index.add(key, texts, this.#weights)
     if (texts !== null) return
     this.#unreadable.add(key)
     this.#otherBytes += bytesOf(key)

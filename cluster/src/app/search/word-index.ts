@@ -2,7 +2,7 @@
  * An inverted index in memory, ranked by BM25 (Robertson and Zaragoza, _The Probabilistic Relevance Framework_, 2009). Long
  * operations are generators, which yield where the caller may pause. The index must not change during such a pause.
  */
-import { wordsOf } from '../model/search/words.ts'
+import { piecesOf, wordsOf } from '../model/search/words.ts'
 import type { Ranked } from '../snapshots/search.ts'
 
 export type Steps<Result> = Generator<void, Result, void>
@@ -58,14 +58,16 @@ export class WordIndex {
   }
 
   /** The index must not have the key. */
-  add(key: string, texts: readonly string[], weights: readonly number[]): void {
-    const fields = texts.map(wordsOf)
-    const document = this.#addDocument(
-      key,
-      fields.reduce((sum, words) => sum + words.length, 1),
-    )
-    for (const [at, words] of fields.entries())
-      for (const word of words) this.#post(word, document, weights[at] as number)
+  *add(key: string, texts: readonly string[], weights: readonly number[]): Steps<void> {
+    const document = this.#addDocument(key, 1)
+    for (const [at, text] of texts.entries())
+      for (const piece of piecesOf(text)) {
+        const words = wordsOf(piece)
+        for (const word of words) this.#post(word, document, weights[at] as number)
+        this.#lengths[document] = (this.#lengths[document] as number) + words.length
+        this.#liveLength += words.length
+        yield
+      }
   }
 
   /** Its postings stay until `compacted`, but affect no result. */

@@ -12,7 +12,7 @@ import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import type { Unreadable } from '../model/reads.ts'
 import type { SearchHit, SearchOptions } from '../model/search/definition.ts'
 import { searchFieldsOf, textsIn } from '../model/search/texts.ts'
-import { containsAll, queryWordsOf } from '../model/search/words.ts'
+import { piecesOf, queryWordsOf, wordsOf } from '../model/search/words.ts'
 import { listing } from '../queries/list.ts'
 import type { Omissions } from '../queries/omissions.ts'
 import { listQuery } from '../queries/query.ts'
@@ -126,11 +126,28 @@ async function readHits(
     const kept = stored.value as unknown as Row
     try {
       const state = stateOf(actor, row, kept)
-      if (containsAll(textsIn(actor, index, state), words)) hits.push({ key, state, score })
+      if (await containsAll(textsIn(actor, index, state), words, pacing)) hits.push({ key, state, score })
     } catch (error) {
       omitted.push(unreadable({ row, kept }, error))
     }
     await pacing.pause()
   }
   return { hits, omitted }
+}
+
+export async function containsAll(
+  texts: readonly string[],
+  query: readonly string[],
+  pacing: Pacing,
+): Promise<boolean> {
+  const [missing, last] = [new Set(query.slice(0, -1)), query.at(-1) ?? '']
+  let hasLast = false
+  for (const piece of texts.flatMap(piecesOf)) {
+    const words = wordsOf(piece)
+    hasLast ||= words.some(word => word.startsWith(last))
+    if (missing.size > 0) for (const word of words) missing.delete(word)
+    if (hasLast && missing.size === 0) return true
+    await pacing.pause()
+  }
+  return false
 }

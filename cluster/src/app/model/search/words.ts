@@ -13,6 +13,14 @@ const cjkWithNext = new RegExp(`${cjk}(?=(${cjk})?)`, 'gu')
 const plainLetters: Readonly<Record<string, string>> = { Æ: 'AE', Đ: 'D', Ħ: 'H', Ł: 'L', Ø: 'O', Œ: 'OE' }
 const specialLetter = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'g')
 
+const pieceLength = 2_000
+const pieceToWordEnd = new RegExp(String.raw`.{1,${pieceLength}}[\p{L}\p{N}\p{M}\p{Cf}]{0,1000}`, 'gsu')
+
+/** [WD4] Callers pause between the pieces. They also bound normalization, whose time is quadratic in a run of marks. */
+export function piecesOf(text: string): readonly string[] {
+  return text.length <= pieceLength ? [text] : (text.match(pieceToWordEnd) ?? [])
+}
+
 export function wordsOf(text: string): string[] {
   return (nonAscii.test(text) ? fold(text).match(anyWord) : text.toUpperCase().match(asciiWord)) ?? []
 }
@@ -40,12 +48,4 @@ function fold(text: string): string {
 export function queryWordsOf(text: string): readonly string[] {
   const words = wordsOf(text)
   return [...new Set(words.slice(0, -1)), ...words.slice(-1)]
-}
-
-export function containsAll(texts: readonly string[], query: readonly string[]): boolean {
-  const words = wordsOf(texts.join(' '))
-  const distinct = new Set(query.length > 1 ? words : [])
-  return query.every((wanted, at) =>
-    at < query.length - 1 ? distinct.has(wanted) : words.some(word => word.startsWith(wanted)),
-  )
 }
