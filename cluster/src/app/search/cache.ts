@@ -51,6 +51,8 @@ export class SearchCache implements Ranker {
   readonly #pageQueues = new Map<Source | undefined, TaskQueue>()
   /** Set while there are tables. */
   #stopMonitor: (() => void) | undefined
+  /** [WD5] It is not evicted while it is being built. */
+  #firstBuild: SearchTable | undefined
   #hasEnded = false
 
   constructor(reads: SourcePorts, lists: ListPorts, slicer: TimeSlicer) {
@@ -179,11 +181,13 @@ export class SearchCache implements Ranker {
     if (table.error !== undefined)
       entry.expiresAtMs ??= this.#lists.store.environment.nowMs() + searchLimits.rejectionMs
     // The next build tells whether the stored actors exceed a limit.
-    if (table.size > searchLimits.actors || (table.isBuilt && table.bytes > searchLimits.bytes))
+    if (table.size > searchLimits.actors || table.bytes > searchLimits.bytes)
       this.#drop(id, 'it has grown too large')
-    for (const oldest of this.#entries.keys()) {
+    if (!this.#firstBuild?.isBuilding) this.#firstBuild = table.isBuilding ? table : undefined
+    for (const [oldest, other] of this.#entries) {
       if (this.bytes <= searchLimits.bytes) break
-      this.#drop(oldest, 'the search indexes of this process need too much memory')
+      if (other.table !== this.#firstBuild)
+        this.#drop(oldest, 'the search indexes of this process need too much memory')
     }
   }
 

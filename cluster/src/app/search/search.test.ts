@@ -146,6 +146,17 @@ test('[WD5] memory is bounded, and a prefix beyond a limit is rejected', () =>
     expect(await keysFor(app, 'n29', 'c/')).toEqual(['c/29'])
   }))
 
+test('[WD5] the first of two builds that do not fit together is not dropped', () =>
+  deploy({ actors: [Ticket] }, async ({ members: [member], connect }) => {
+    const app = connect({ actors: [Ticket] })
+    await write(member, many('a/b/', 600))
+    await member.prepareSearch(Ticket, 'text', 'a/')
+    overrideLimits(searchLimits, { bytes: 1.05 * member.wiring.searches.bytes, pageRows: 10 })
+    const second = sleep(50).then(() => keysFor(app, 'n599', 'a/b/'))
+    await app.prepareSearch(Ticket, 'text', 'a/')
+    expect(await second).toEqual(['a/b/599'])
+  }))
+
 test('[WD4] a long text is indexed and checked in steps, which keep its words whole', async () => {
   const words = Array.from({ length: 20_000 }, (_, at) => `WORD${at}`)
   const [index, text, pause] = [new WordIndex(), words.join(' '), vi.fn(() => undefined)]

@@ -59,6 +59,10 @@ export class SearchTable {
     return overheadBytes.table + 4 * this.scope.prefix.length + this.#index.bytes + this.#otherBytes
   }
 
+  get isBuilding(): boolean {
+    return this.#building !== undefined && !this.isBuilt
+  }
+
   get name(): string {
     const { actor, index, prefix } = this.scope
     return `the search index ${index} of ${actor.type}${prefix && ` with the prefix ${prefix}`}`
