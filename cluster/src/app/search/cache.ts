@@ -1,7 +1,7 @@
 /** [WD1, WD5] The search tables of one application. They share one stream of changes from each group, and one memory limit. */
-import { getHeapStatistics } from 'node:v8'
 import { getOrCreate } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
+import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
 import type { TimeSlicer } from '../budget/time-slices.ts'
 import type { Group } from '../groups/groups.ts'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
@@ -22,7 +22,7 @@ export const searchLimits = {
   /** Of one prefix. */
   actors: 200_000,
   /** Of all tables. */
-  bytes: Math.min(256 << 20, getHeapStatistics().heap_size_limit / 4),
+  bytes: Math.min(256 << 20, oldLimitBytes() / 3),
   /** For this long, a prefix that exceeds a limit is rejected without another attempt. */
   rejectionMs: 300_000,
   pageRows: 500,
