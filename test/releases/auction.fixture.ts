@@ -94,7 +94,12 @@ async function expectConstraintsHold(app: Offices): Promise<void> {
 }
 
 export async function expectRunState(app: Offices, run: RunName, state: SagaState): Promise<void> {
-  await expect.poll(() => statusOf(app, run), { message: run.key, interval }).toMatchObject({ state })
+  // As text, so that a failure shows the whole status.
+  const stateOrStatus = async () => {
+    const status = await statusOf(app, run)
+    return status?.state === state ? state : JSON.stringify(status)
+  }
+  await expect.poll(stateOrStatus, { message: run.key, interval }).toBe(state)
 }
 
 async function expectJobsRunOnce({ app, provider }: Auction): Promise<void> {
