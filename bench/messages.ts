@@ -125,7 +125,7 @@ function synodSide(app: Application): Side {
     ms: 0,
     send: (ticket, agent) => app.get(Ticket, `${ticket}`).close(agent),
     async drain() {
-      while (groups.all[0].feed.index('dates')?.count('rows') !== 0) await sleep(2)
+      while (groups.all[0].changeStream.index('dates')?.count('rows') !== 0) await sleep(2)
     },
   }
 }

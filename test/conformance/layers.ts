@@ -41,7 +41,7 @@ const library: Readonly<Record<string, string>> = {
   upgrade: 'readers of what earlier releases have stored',
   budget: 'memory and disk budgets',
   store: 'reads and commits through a session',
-  replica: 'the local replica of a group: change feed, clock and indexes',
+  replica: 'the local replica of a group: change stream, clock and indexes',
   groups: 'access to a group, local or remote',
   calls: 'method calls, and the admission and tracing of all calls',
   queries: '`read`, `list`, `find` and `entries`',

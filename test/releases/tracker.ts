@@ -67,8 +67,8 @@ async function run(command: TrackerCommand): Promise<unknown> {
     return (await app.find(Issue, command.index, searchOf(command) as never)).map(({ key }) => key)
   if (command.type === 'storedIds') {
     // A replica gives an index a new ID whenever it builds it.
-    const feed = (app as unknown as Application).wiring.groups.all[0]?.feed
-    return command.names.map(name => Object(feed?.storedIndex(name)?.identity).id)
+    const changeStream = (app as unknown as Application).wiring.groups.all[0]?.changeStream
+    return command.names.map(name => Object(changeStream?.storedIndex(name)?.identity).id)
   }
   return app.get(Issue, command.key)[command.type](command.fields)
 }

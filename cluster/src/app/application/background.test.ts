@@ -5,10 +5,10 @@ test('the followers of a replica learn of a snapshot once, without a further com
   withCluster(async cluster => {
     cluster.deploy()
     await cluster.sleep(2_000)
-    const { feed } = cluster.follower.wiring.groups.all[0]
+    const { changeStream } = cluster.follower.wiring.groups.all[0]
     const skipped = vi.fn()
-    feed.follow({ changed() {}, skipped, ended() {} })
-    vi.spyOn(feed, 'contents', 'get').mockReturnValue({})
+    changeStream.follow({ changed() {}, skipped, ended() {} })
+    vi.spyOn(changeStream, 'contents', 'get').mockReturnValue({})
     await cluster.sleep(3_000)
     expect(skipped).toHaveBeenCalledOnce()
   }))

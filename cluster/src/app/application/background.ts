@@ -125,7 +125,7 @@ export class BackgroundWork {
   /** On a member. */
   schedule(group: Group, mayLead: boolean): void {
     const { store, groups, calls, retention, erasure, log, begin, budget } = this.#ports
-    const { feed, replica } = group
+    const { changeStream, replica } = group
     // A check would not reach the log (TX50), and so would not record the time.
     const noChange = { op: 'delete', ...nowhereIn(group, groups), version: 0 } as const
     const garbage = new GarbageCollector(
@@ -162,7 +162,7 @@ export class BackgroundWork {
       call: body => detached(() => calls.background('start feed', '', 'feeds', body)),
     })
     const scheduler = new TimerScheduler({
-      feed,
+      changeStream,
       environment: store.environment,
       now: group.now,
       leads,
@@ -181,7 +181,7 @@ export class BackgroundWork {
         if (!this.#isFenced) dispatch()
         feeds.look()
         // Otherwise only the next command would report a snapshot, and an idle group may never get one.
-        feed.notice()
+        changeStream.notice()
         if (leads()) void retention.trim(group)
         this.unserved
           ?.surveyIfDue(group, leads())
@@ -209,7 +209,7 @@ export class BackgroundWork {
   #dispatch(group: Group, leads: () => boolean): () => void {
     const { store, groups, queues, budget, runPause, log } = this.#ports
     const { environment } = store
-    const { feed, ready, offers } = group
+    const { changeStream, ready, offers } = group
     const summon = (type: string): void => {
       this.#memberWorkers.invite(group, type)
       this.onWorkerWanted(group, type)
@@ -222,7 +222,7 @@ export class BackgroundWork {
       queueMicrotask(() => {
         summon(type)
         // While the index is being built, as after an upgrade, polls find only what is offered.
-        const isIndexed = feed.runs !== undefined
+        const isIndexed = changeStream.runs !== undefined
         if (!isIndexed) offers.announce([type])
         if (!(isAttended && isIndexed) && !budget.storage.isFull) offers.offer(type, row)
       })
@@ -247,10 +247,10 @@ export class BackgroundWork {
       if (leads()) void this.#recordClockJumps(group)
       // A member polls only while there is ready work, but its limits apply only while it publishes them.
       this.#publishQueues()
-      const lanes = (leads() && feed.runs?.lanes()) || []
+      const lanes = (leads() && changeStream.runs?.lanes()) || []
       for (const { name } of lanes) summon(name.slice(0, name.indexOf(' ')))
       for (const row of ready.sweep(lanes)) {
-        const stored = feed.kept(row)?.row
+        const stored = changeStream.kept(row)?.row
         if (!group.journals.isJournal(row, stored) || stored.timers?.[timerNames.wake] !== undefined) continue
         this.#fireOrOffer(group, row, ready.asDue(row, stored)).catch((error: unknown) =>
           log('warn', `a run without a worker will be examined again: ${messageOf(error)}`, actorIn(row)),
@@ -353,7 +353,7 @@ export class BackgroundWork {
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
   async #fireOrOffer(group: Group, row: string, unattended?: Row): Promise<TimerFailure | undefined> {
     const type = codeTypeOf(row)
-    const stored = unattended ?? group.feed.kept(row)?.row
+    const stored = unattended ?? group.changeStream.kept(row)?.row
     // [HD32] The row stays due, and no worker receives it.
     const belongsToRun = (): boolean =>
       [scheduleType, chunkType].includes(actorIn(row)?.type ?? '') || group.journals.isJournal(row, stored)
@@ -419,8 +419,8 @@ export class BackgroundWork {
       actorCalls.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
     // These run no application code, and need no span.
     if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
-    const { feed, now } = groups.of(row)
-    const stored = offered ?? feed.kept(row)?.row
+    const { changeStream, now } = groups.of(row)
+    const stored = offered ?? changeStream.kept(row)?.row
     const fireTimers = async (): Promise<TimerFailure | undefined> => {
       if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return undefined
       const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {

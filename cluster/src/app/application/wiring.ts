@@ -702,9 +702,9 @@ export class Wiring {
   #defineRecordedIndexes(): void {
     for (const actor of this.registry.actors.values()) {
       const recorded = this.constraints.known.obligationsOf(actor)?.actor
-      for (const { feed } of this.groups.all) {
-        if (recorded === undefined) feed.definitions.dropRecorded(actor.type)
-        else feed.definitions.define(recorded)
+      for (const { changeStream } of this.groups.all) {
+        if (recorded === undefined) changeStream.definitions.dropRecorded(actor.type)
+        else changeStream.definitions.define(recorded)
       }
     }
   }
@@ -810,7 +810,7 @@ export class Wiring {
     const drained = this.engine.drain()
     if (drained !== undefined) await drained
     const recorded = this.#background.leave()
-    for (const { feed } of this.groups.all) feed.end()
+    for (const { changeStream } of this.groups.all) changeStream.end()
     const ended = this.calls.end()
     await Promise.all([this.#grants.leave(), this.engine.leave(), recorded])
     await ended

@@ -104,7 +104,7 @@ export class ActorCalls {
     this.#waiting.delete(entry)
     entry.isBusy = false
     if (entry.group.isHere) return
-    // No change feed invalidates a remote row, and a conflict costs more than a read.
+    // No change stream invalidates a remote row, and a conflict costs more than a read.
     entry.known = undefined
     entry.isContended = false
   }

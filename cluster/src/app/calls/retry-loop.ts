@@ -106,9 +106,9 @@ export class RetryLoop {
     caller: Caller,
     read: () => Promise<Result>,
   ): Promise<Result> {
-    const { isHere, feed } = this.#groups.of(row)
+    const { isHere, changeStream } = this.#groups.of(row)
     const queues = this.#readQueues[kind]
-    const queue = isHere ? queues.forSize(feed.heapSizeOf(row)) : undefined
+    const queue = isHere ? queues.forSize(changeStream.heapSizeOf(row)) : undefined
     return queue === undefined ? read() : queues.run(queue, caller, read)
   }
 
@@ -174,7 +174,7 @@ export class RetryLoop {
     const { entry } = batch
     const row = rowKey(batch.actor.type, batch.key)
     const known = batch.first?.stored ?? this.#cache.latest(entry, row)
-    const stored = known ?? (entry.group.isHere ? entry.group.feed.kept(row) : undefined)
+    const stored = known ?? (entry.group.isHere ? entry.group.changeStream.kept(row) : undefined)
     // The result of a saga step has passed no admission control (CQ1).
     const argumentBytes = batch.actor.isInternal
       ? heapSizeOf(batch.calls.map(({ method }) => method?.args))

@@ -49,8 +49,8 @@ export class RowCache {
 
   constructor(groups: Groups) {
     this.#groups = groups
-    for (const { feed } of groups.all) {
-      feed.follow({
+    for (const { changeStream } of groups.all) {
+      changeStream.follow({
         changed: ({ changes, point }) => {
           for (const { row } of changes) this.#onReplicated(row, point)
         },
@@ -63,9 +63,10 @@ export class RowCache {
   /** A transaction has changed the actor. Its next call here would otherwise find that the replica is behind. */
   changed(draft: Draft, version: number): void {
     const { actor, rowKey } = draft
-    const { isHere, feed } = this.#groups.of(rowKey)
+    const { isHere, changeStream } = this.#groups.of(rowKey)
     // A load would otherwise replace all entries with rows that the replica has already.
-    const needsEntry = feed.point < version || countersOf(actor).length > 0 || this.#entries.has(rowKey)
+    const needsEntry =
+      changeStream.point < version || countersOf(actor).length > 0 || this.#entries.has(rowKey)
     if (isHere && needsEntry) this.store(this.entryOf(actor, rowKey), draft, version)
     else this.pinned.update(rowKey, () => draft.storedAs(version))
   }
@@ -75,14 +76,14 @@ export class RowCache {
     const group = this.#groups.of(row)
     if (!group.isHere) return foundOf(this.pinned.get(row))
     const entry = this.#entries.get(row)
-    return foundOf(entry === undefined ? group.feed.kept(row) : this.latest(entry, row))
+    return foundOf(entry === undefined ? group.changeStream.kept(row) : this.latest(entry, row))
   }
 
   /** The newer of the cached row and that of the local replica. */
   latest({ group, known, knownAt, actor }: CacheEntry, row: string): StoredActor | undefined {
     if (countersOf(actor).length > 0) return known
     if (!group.isHere) return known ?? this.pinned.get(row)
-    const replicated = group.feed.kept(row)
+    const replicated = group.changeStream.kept(row)
     return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
   }
 
@@ -91,7 +92,7 @@ export class RowCache {
     entry.known = stored
     entry.knownAt = Math.max(version, stored.version)
     this.pinned.update(draft.rowKey, () => stored)
-    this.#onReplicated(draft.rowKey, entry.group.feed.kept(draft.rowKey)?.version ?? 0)
+    this.#onReplicated(draft.rowKey, entry.group.changeStream.kept(draft.rowKey)?.version ?? 0)
     if (countersOf(entry.actor).length > 0) this.#limitLargeStates(entry)
   }
 

@@ -34,7 +34,7 @@ const create = (target: Pick<typeof app, 'get'>) => () => {
 }
 await app.transaction(tx => times(200, create(tx)))
 // After a checkpoint and a restart, the rows are in the file, and not in the cache.
-const store = (app as unknown as Application).wiring.groups.all[0].feed.contents as {
+const store = (app as unknown as Application).wiring.groups.all[0].changeStream.contents as {
   dirty: number
   frozen: unknown
 }

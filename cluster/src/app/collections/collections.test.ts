@@ -12,7 +12,7 @@ import type { Process } from '../simulation/process.ts'
 import type { Store } from '../store/store.ts'
 import { Chat, fill, numbers, readAll } from './chat.fixture.ts'
 
-const rowsIn = (app: Application) => app.wiring.groups.all[0].feed.snapshot().map(({ row }) => row)
+const rowsIn = (app: Application) => app.wiring.groups.all[0].changeStream.snapshot().map(({ row }) => row)
 
 test('[CO1] an append writes two small rows, at 10 entries and at 20,000', () => {
   let kept: StoredActor = { row: undefined, version: 0 }

@@ -18,7 +18,7 @@ test('[ER1] any process erases one tenant, without its definitions or a replica'
     at => (at === 0 ? [Account] : []),
     async ({ apps, processes }) => {
       const stored = () =>
-        JSON.stringify(processes.map(one => one.replicas.map(({ feed }) => feed.snapshot())))
+        JSON.stringify(processes.map(one => one.replicas.map(({ changeStream }) => changeStream.snapshot())))
       for (const [at, app] of apps.entries()) {
         await populate(apps[0], `acme${at}2`)
         const rows = await populate(apps[0], `acme${at}`)

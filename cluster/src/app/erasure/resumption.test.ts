@@ -35,7 +35,7 @@ function clusterOf(sim: Simulation, environment: Outside, options: Partial<Proce
   const phase = (prefix = 'acme/'): ErasurePhase | undefined =>
     members
       .flatMap(({ replicas }) => replicas.filter(({ leads }) => leads))
-      .map(({ feed }) => feed.kept(erasureKey(prefix))?.row as ErasureRow | undefined)
+      .map(({ changeStream }) => changeStream.kept(erasureKey(prefix))?.row as ErasureRow | undefined)
       .find(row => row !== undefined)?.state.phase
   return {
     sim,

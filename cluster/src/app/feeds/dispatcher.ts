@@ -43,13 +43,14 @@ export class FeedDispatcher {
 
   /** Call it at least once a second. */
   look(): void {
-    const { replica, feed, now } = this.#group
+    const { replica, changeStream, now } = this.#group
     const names = this.#ports.isActive() && Number.isFinite(now().wallMs) ? feedsIn(replica) : []
     // Without a feed, no commit pays for a follower.
     if (names.length === 0) {
       this.#unfollow?.()
       this.#unfollow = undefined
-    } else this.#unfollow ??= feed.follow({ changed: () => this.#queueLook(), ended: () => undefined })
+    } else
+      this.#unfollow ??= changeStream.follow({ changed: () => this.#queueLook(), ended: () => undefined })
     for (const name of names) if (!this.#starting.has(name) && lacksJob(replica, name)) void this.#start(name)
   }
 
@@ -88,7 +89,7 @@ export class FeedDispatcher {
   }
 }
 
-export function feedsIn({ feed: { store } }: Replica): string[] {
+export function feedsIn({ changeStream: { store } }: Replica): string[] {
   return (store && tryRead(() => activeFeeds(store).map(([name]) => name))) ?? []
 }
 
@@ -112,6 +113,6 @@ function jobIn(
 ): { shard: number; row: string; version: number; journal: StoredJournal | undefined } {
   const [shard = 0] = shardsIn(replica)
   const row = rowKey(feedJobType(name), feedJobKey(shard))
-  const { row: stored, version = 0 } = replica.feed.kept(row) ?? {}
+  const { row: stored, version = 0 } = replica.changeStream.kept(row) ?? {}
   return { shard, row, version, journal: currentJournalIn(stored) }
 }

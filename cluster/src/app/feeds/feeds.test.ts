@@ -11,7 +11,8 @@ import { Destination, isCurrent, Ticket, writeTickets } from './tickets.fixture.
 const actors = [Ticket]
 const Note = actor({ type: 'notes', state: () => ({ text: '' }) })
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
-const rowsOf = ({ app }: Cluster): string[] => app.wiring.groups.all[0].feed.snapshot().map(({ row }) => row)
+const rowsOf = ({ app }: Cluster): string[] =>
+  app.wiring.groups.all[0].changeStream.snapshot().map(({ row }) => row)
 
 test('the changes have the type of the state, and a definition is checked', () => {
   feed({
@@ -53,7 +54,7 @@ test('[CF1, CF5] a write to another type starts no job, and commits nothing more
       cluster.deploy(new Destination().feed)
       await cluster.until(() => isCurrent(cluster.app))
       await cluster.sleep(12_000)
-      const { feed: replica } = cluster.app.wiring.groups.all[0]
+      const { changeStream: replica } = cluster.app.wiring.groups.all[0]
       const { place } = replica
       await cluster.app.get(Note, 'a').create({ text: 'a' })
       await cluster.sleep(2_000)
@@ -172,7 +173,8 @@ test('[CF10] an erasure is incomplete until the feed has delivered its deletions
     { actors, deadlineMs: 3_000 },
   ))
 
-const storedText = ({ app }: Cluster): string => JSON.stringify(app.wiring.groups.all[0].feed.snapshot())
+const storedText = ({ app }: Cluster): string =>
+  JSON.stringify(app.wiring.groups.all[0].changeStream.snapshot())
 
 test('[CF10, ER7] the position of a feed that is behind does not store the key of an erased tenant', () =>
   withCluster(

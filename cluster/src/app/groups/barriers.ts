@@ -54,12 +54,12 @@ export class Barriers {
   }
 
   async #request(group: Group, request: ReadPointRequest, { dueAt }: Batch): Promise<number | undefined> {
-    const { feed, replica } = group
-    const { contents } = feed
+    const { changeStream, replica } = group
+    const { contents } = changeStream
     const timeoutMs = Math.max(1, Math.min(maxQueryWaitMs, dueAt - this.#environment.nowMs()))
     const reply = await this.#node.ask(replicaAddress(replica.node, group.name), request, timeoutMs)
     // A restart or a snapshot may have replaced the state meanwhile.
-    if (reply.outcome !== 'answered' || !group.isHere || feed.contents !== contents) return undefined
+    if (reply.outcome !== 'answered' || !group.isHere || changeStream.contents !== contents) return undefined
     return (reply.result as ReadPointResponse)?.ageMs
   }
 }

@@ -6,7 +6,7 @@ import { actor } from '../model/actors/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { Courier } from '../queries/courier.fixture.ts'
-import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { ChangeStream } from '../replica/change-stream.ts'
 import { Store } from '../store/store.ts'
 
 const Note = actor({
@@ -35,7 +35,9 @@ test('[AP70] every process calls every actor, and keeps those of three groups', 
       for (const group of groups) expect(await app.get(Note, keyIn(group)).add()).toBe(at + 1)
     }
     await environment.sleep(500)
-    const rows = processes.map(({ replicas }) => replicas.map(({ feed }) => feed.size).join(''))
+    const rows = processes.map(({ replicas }) =>
+      replicas.map(({ changeStream }) => changeStream.size).join(''),
+    )
     expect(rows).toEqual(['10011', '11001', '11100', '01110', '00111'])
   }))
 
@@ -184,7 +186,8 @@ test('[AP72] [AP31] a subscription whose changes no member remembers gets all st
     const { cursor } = await next(app.watch(Note, ''))
     await app.get(Note, keyIn(1)).add()
     await environment.sleep(500)
-    for (const { replicas } of processes) replicas[1]?.feed.skipped(replicas[1].feed.point + 1)
+    for (const { replicas } of processes)
+      replicas[1]?.changeStream.skipped(replicas[1].changeStream.point + 1)
     const { isSnapshot, actors } = await next(app.watch(Note, '', { after: cursor }))
     expect([isSnapshot, keysOf(actors)]).toEqual([true, [keyIn(0), keyIn(1)]])
   }))
@@ -293,10 +296,10 @@ test('[AP77] a process whose replica is gone does not fire its timers any more',
   play(async ({ apps: [app], processes, environment }) => {
     await app.get(Shelf, keyIn(0)).closeIn({ ms: 2_000 })
     await environment.sleep(500)
-    const feed = processes[1]?.replicas[0]?.feed as ChangeFeed
-    vi.spyOn(feed, 'changed').mockReturnValue()
-    vi.spyOn(feed, 'contents', 'get').mockReturnValue({})
-    vi.spyOn(feed, 'storedIndex').mockReturnValue(undefined)
+    const changeStream = processes[1]?.replicas[0]?.changeStream as ChangeStream
+    vi.spyOn(changeStream, 'changed').mockReturnValue()
+    vi.spyOn(changeStream, 'contents', 'get').mockReturnValue({})
+    vi.spyOn(changeStream, 'storedIndex').mockReturnValue(undefined)
     const calls = vi.spyOn(ActorCalls.prototype, 'call')
     await environment.sleep(15_000)
     expect(calls).toHaveBeenCalledTimes(1)

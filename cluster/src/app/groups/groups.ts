@@ -3,7 +3,7 @@ import { placement } from '@synod/actors'
 import { keyspace } from '../model/actors/keys.ts'
 import { firstDue, type Row } from '../model/actors/row.ts'
 import type { Caller, ClusterTime, Environment } from '../model/environment.ts'
-import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { ChangeStream } from '../replica/change-stream.ts'
 import { Choices, type Share } from '../replica/choices.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
 import { Indexes } from '../replica/indexes.ts'
@@ -40,7 +40,7 @@ const maxHandshakeAgeMs = 2_000
 export class Group {
   readonly name: string
   readonly replica: Replica
-  readonly feed: ChangeFeed
+  readonly changeStream: ChangeStream
   readonly indexes: Indexes
   readonly scans = new ScanCounters()
   readonly choices: Choices
@@ -57,13 +57,13 @@ export class Group {
   constructor(replica: Replica, ports: GroupPorts, pacer: ReadPacer) {
     this.name = replica.group
     this.replica = replica
-    this.feed = replica.feed
-    this.indexes = new Indexes(this.feed, ports.environment, pacer)
-    this.choices = new Choices(this.feed, () => shareOf(replica), ports.environment)
-    this.journals = new JournalIndex(this.feed, ports.isActorType)
-    this.records = new RecordIndex(this.feed, this.journals, () => ports.environment.nowMs())
-    this.ready = new ReadyWork(this.feed, ports.environment, this.now)
-    this.offers = new WorkOffers(this.feed, ports.environment, this.ready)
+    this.changeStream = replica.changeStream
+    this.indexes = new Indexes(this.changeStream, ports.environment, pacer)
+    this.choices = new Choices(this.changeStream, () => shareOf(replica), ports.environment)
+    this.journals = new JournalIndex(this.changeStream, ports.isActorType)
+    this.records = new RecordIndex(this.changeStream, this.journals, () => ports.environment.nowMs())
+    this.ready = new ReadyWork(this.changeStream, ports.environment, this.now)
+    this.offers = new WorkOffers(this.changeStream, ports.environment, this.ready)
     this.clock = new ClusterClock(
       ports.environment,
       () => (this.isHere ? replica.time : undefined),
@@ -76,14 +76,15 @@ export class Group {
   get isHere(): boolean {
     const { replica } = this
     return (
-      this.#ports.remoteClient === undefined || (this.feed.hasState && replica.members.includes(replica.node))
+      this.#ports.remoteClient === undefined ||
+      (this.changeStream.hasState && replica.members.includes(replica.node))
     )
   }
 
   /** Whether the local replica has reached this log position, and knows the time. */
   has(point: number): boolean {
     if (this.#ports.remoteClient === undefined) return true
-    return this.isHere && this.feed.point >= point && this.replica.time !== undefined
+    return this.isHere && this.changeStream.point >= point && this.replica.time !== undefined
   }
 
   readonly unique = (): string => this.#ports.environment.unique()

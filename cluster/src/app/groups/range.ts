@@ -5,7 +5,7 @@ import { heapSizeOf, sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
-import type { ChangeFeed, Commit } from '../replica/change-feed.ts'
+import type { ChangeStream, Commit } from '../replica/change-stream.ts'
 import type { Group } from './groups.ts'
 
 export interface RangeName {
@@ -47,19 +47,29 @@ export function rangeOf({ type, keys, otherTypes }: RangeName): Range {
   }
   const own = rowKey(type, keys)
   if (keys.endsWith('/')) {
-    return { isOne: false, has: ({ row }) => row.startsWith(own), now: ({ feed }) => feed.rows(own) }
+    return {
+      isOne: false,
+      has: ({ row }) => row.startsWith(own),
+      now: ({ changeStream }) => changeStream.rows(own),
+    }
   }
   return {
     isOne: true,
     has: ({ row }) => row === own,
-    now: ({ feed }) => [feed.read(own)],
+    now: ({ changeStream }) => [changeStream.read(own)],
   }
 }
 
-/** A commit of the local feed, as the follower of this range receives it. */
-export function commitFor({ countedTypes = [] }: RangeName, feed: ChangeFeed, commit: Commit): Commit {
+/** A commit of the local change stream, as the follower of this range receives it. */
+export function commitFor(
+  { countedTypes = [] }: RangeName,
+  changeStream: ChangeStream,
+  commit: Commit,
+): Commit {
   const isCounted = ({ row }: Change): boolean => countedTypes.includes(actorIn(row)?.type ?? '')
-  return countedTypes.length > 0 && commit.changes.some(isCounted) ? feed.withPreviousRows(commit) : commit
+  return countedTypes.length > 0 && commit.changes.some(isCounted)
+    ? changeStream.withPreviousRows(commit)
+    : commit
 }
 
 /** [OQ12] An update is in memory twice, as rows and as states, and objects are larger than their JSON. */

@@ -106,9 +106,9 @@ export class ReadPoints {
 
   async #awaitLocally({ group, point }: PointTarget, { dueAt }: Caller): Promise<void> {
     const { groups, store } = this.#ports
-    if (groups.remoteClient !== undefined || group.feed.point >= point) return
+    if (groups.remoteClient !== undefined || group.changeStream.point >= point) return
     await awaitPosition(group, point, dueAt - store.environment.nowMs(), store.environment)
-    if (group.feed.point < point)
+    if (group.changeStream.point < point)
       throw new Unavailable('the replica in this process is lagging: retry later, or on another process')
   }
 }

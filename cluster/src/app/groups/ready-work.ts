@@ -6,7 +6,7 @@ import type { Change, Row } from '../model/actors/row.ts'
 import type { ClusterTime, Environment } from '../model/environment.ts'
 import { afterTurn, type Contender, nextInTurn, retryPriorities, type Turns } from '../model/queues/turns.ts'
 import { currentJournalIn, readinessOf, withWakeTimer } from '../model/sagas/lanes.ts'
-import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { ChangeStream } from '../replica/change-stream.ts'
 import type { ReadyLane, RunIndex } from '../replica/run-index.ts'
 import type { LaneCapacity, WorkResponse } from './remote/client-protocol.ts'
 
@@ -42,7 +42,7 @@ export class ReadyWork {
   isPaused: () => boolean = () => false
   /** Runs within a turn of the node, so it must only schedule work. */
   onReady: ((type: string, row: string, isAttended: boolean) => void) | undefined
-  readonly #feed: ChangeFeed
+  readonly #changeStream: ChangeStream
   readonly #environment: Environment
   readonly #now: () => ClusterTime
   /** The rows that were sent to a worker, and have not changed since. */
@@ -54,11 +54,11 @@ export class ReadyWork {
   /** By lane name: the lanes with sagas but no worker, since when by the group's clock, and the positions of their next pages. */
   #unattended = new Map<string, { readonly sinceMs: number; readonly from: Map<string, string> }>()
 
-  constructor(feed: ChangeFeed, environment: Environment, now: () => ClusterTime) {
-    this.#feed = feed
+  constructor(changeStream: ChangeStream, environment: Environment, now: () => ClusterTime) {
+    this.#changeStream = changeStream
     this.#environment = environment
     this.#now = now
-    feed.follow({
+    changeStream.follow({
       changed: ({ changes }) => {
         for (const { row, kept } of changes) this.#onChange(row, kept)
       },
@@ -93,7 +93,7 @@ export class ReadyWork {
     if (this.#lent.size > limits.lent) this.#lent.clear()
     for (const { name, version } of capacities)
       if (!this.#isAttended(name, version + 1)) this.#polled.set(name, { version, atMs: nowMs })
-    const index = this.#feed.runs
+    const index = this.#changeStream.runs
     const items: Change[] = []
     const backlog: string[] = []
     const wanted = new Map(capacities.map(one => [one.name, { ...one }]))
@@ -109,7 +109,7 @@ export class ReadyWork {
           backlog.push(lane.name)
           break
         }
-        const stored = this.#feed.read(row).kept as Row
+        const stored = this.#changeStream.read(row).kept as Row
         this.#lent.set(row, nextLoan(this.#lent.get(row), nowMs))
         items.push({ row, kept: stored })
         capacity.free -= 1
@@ -163,7 +163,7 @@ export class ReadyWork {
       const from = cursors.get(lane.id)
       cursors.delete(lane.id)
       let [rows, bytes] = [0, 0]
-      for (const { row, position } of this.#feed.runs?.ready(lane, from) ?? []) {
+      for (const { row, position } of this.#changeStream.runs?.ready(lane, from) ?? []) {
         if (
           rows++ >= limits.unattendedRows / unattended.length ||
           bytes >= limits.unattendedBytes / unattended.length
@@ -171,7 +171,7 @@ export class ReadyWork {
           cursors.set(lane.id, position)
           break
         }
-        bytes += heapSizeOf(this.#feed.read(row).kept)
+        bytes += heapSizeOf(this.#changeStream.read(row).kept)
         found.push(row)
       }
     }

@@ -68,7 +68,8 @@ function onCluster<Result>(
     await sleep(5_000)
     const commands = () =>
       first.replicas.reduce(
-        (sum, _, at) => sum + Math.max(...processes.map(({ replicas }) => replicas[at]?.feed.point ?? 0)),
+        (sum, _, at) =>
+          sum + Math.max(...processes.map(({ replicas }) => replicas[at]?.changeStream.point ?? 0)),
         0,
       )
     const measure = async (operation: () => Promise<unknown>) => {

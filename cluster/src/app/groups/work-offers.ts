@@ -2,7 +2,7 @@
 import { heapSizeOf } from '@synod/actors'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
-import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { ChangeStream } from '../replica/change-stream.ts'
 import { type Loan, nextLoan, presenceMs, type ReadyWork } from './ready-work.ts'
 import type { WorkQuery, WorkResponse } from './remote/client-protocol.ts'
 import { maxQueryWaitMs } from './remote/protocol.ts'
@@ -42,7 +42,7 @@ export class WorkOffers {
   exchange: Exchange | undefined
   /** Whether storage rejects new data. */
   isStorageFull = (): boolean => false
-  readonly #feed: Pick<ChangeFeed, 'kept'>
+  readonly #changeStream: Pick<ChangeStream, 'kept'>
   readonly #environment: Environment
   /** By type, for the types that clients poll. */
   readonly #queues = new Map<string, Queue>()
@@ -50,9 +50,9 @@ export class WorkOffers {
   /** By worker: the open polls with lanes. */
   readonly #pulls = new Map<string, { isOver: boolean; wake: () => void }>()
 
-  constructor(feed: Pick<ChangeFeed, 'kept'>, environment: Environment, ready?: ReadyWork) {
+  constructor(changeStream: Pick<ChangeStream, 'kept'>, environment: Environment, ready?: ReadyWork) {
     this.#ready = ready
-    this.#feed = feed
+    this.#changeStream = changeStream
     this.#environment = environment
   }
 
@@ -61,7 +61,7 @@ export class WorkOffers {
     const queue = this.#queues.get(type)
     if (queue === undefined) return false
     const sent = queue.sent.get(row)
-    if (sent !== undefined && sent.version !== this.#feed.kept(row)?.version) queue.sent.delete(row)
+    if (sent !== undefined && sent.version !== this.#changeStream.kept(row)?.version) queue.sent.delete(row)
     else if (sent !== undefined && this.#environment.nowMs() < sent.resendAt) return true
     if (queue.rows.size < workLimits.offers) queue.rows.add(row)
     const polls = [...queue.polls]
@@ -157,7 +157,7 @@ export class WorkOffers {
     for (const row of rows) {
       if (!(items.length < limit) || bytes >= maxBytes) break
       rows.delete(row)
-      const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
+      const { row: kept, version = 0 } = this.#changeStream.kept(row) ?? {}
       if (kept === undefined) continue
       sent.set(row, { version, ...nextLoan(sent.get(row), this.#environment.nowMs()) })
       bytes += heapSizeOf(kept)

@@ -28,8 +28,8 @@ const Flow = workflow({
 
 /** Until the timer of a row, rounded. Undefined if the row has none. */
 function daysLeft({ app }: Cluster, row: string): number | undefined {
-  const { feed, now } = app.wiring.groups.of(row)
-  const dueMs = feed.kept(row)?.row?.timers?.[timerNames.expire]
+  const { changeStream, now } = app.wiring.groups.of(row)
+  const dueMs = changeStream.kept(row)?.row?.timers?.[timerNames.expire]
   return dueMs && Math.round((dueMs - now().earliestMs) / dayMs)
 }
 

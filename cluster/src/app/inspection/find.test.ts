@@ -3,7 +3,7 @@ import type { IndexMatches, IndexQuery } from '../../node/routes/actor-messages.
 import { keyIn, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { define } from '../queries/loose-types.fixture.ts'
-import { ChangeFeed } from '../replica/change-feed.ts'
+import { ChangeStream } from '../replica/change-stream.ts'
 import { findActors } from './find.ts'
 import { searchValues } from './search-values.ts'
 import { User } from './users.fixture.ts'
@@ -118,11 +118,11 @@ test('[DA12] a value matches leading elements, and large states shorten a page',
 test('[DA13] a search in an index that is being built reports the progress before the CLI gives up', () =>
   play([User], async ({ apps: [app], environment }) => {
     await app.get(User, 'ann').create({ code: 1 })
-    const { feed } = app.wiring.groups.all[0]
-    vi.spyOn(feed, 'storedIndex').mockImplementation(name =>
+    const { changeStream } = app.wiring.groups.all[0]
+    vi.spyOn(changeStream, 'storedIndex').mockImplementation(name =>
       /^(keys|users)/.test(name)
         ? ({ isReady: false, progress: 0.5 } as never)
-        : ChangeFeed.prototype.storedIndex.call(feed, name),
+        : ChangeStream.prototype.storedIndex.call(changeStream, name),
     )
     const outcome = Promise.race([find(app, 'code', '1'), environment.sleep(4_000)])
     await expect(outcome).rejects.toThrow('is being built (50%)')

@@ -29,7 +29,7 @@ const resultsOf = (runs: readonly RunHandle<number>[]): Promise<number[]> =>
   Promise.all(runs.map(run => run.result()))
 
 function rowsOf({ app }: Cluster, type: string): { readonly key: string; readonly text: string }[] {
-  return app.wiring.groups.all[0].feed.snapshot().flatMap(({ row, kept }) => {
+  return app.wiring.groups.all[0].changeStream.snapshot().flatMap(({ row, kept }) => {
     const name = actorIn(row)
     return name?.type === type ? { key: name.key, text: JSON.stringify(kept) } : []
   })
@@ -311,7 +311,9 @@ test('[JB75, ER1, ER3] erasing the key of a job treats it like any other run of 
     await app.queues.resume(Mail)
     await resultsOf(runs.slice(1))
     expect(await app.erase(completed)).toEqual({ rows: 1 })
-    expect(JSON.stringify(app.wiring.groups.all[0].feed.snapshot()).match(/secret-\d/g)).toEqual(['secret-2'])
+    expect(JSON.stringify(app.wiring.groups.all[0].changeStream.snapshot()).match(/secret-\d/g)).toEqual([
+      'secret-2',
+    ])
     expect((await app.sagas.list()).runs).toMatchObject([{ key: runs[2]?.key }])
   }))
 
@@ -519,7 +521,7 @@ test('[JB78] deleting a job drops its arguments, result and queue key, and the l
     )
     await Promise.all(runs.map(run => run.result()))
     const stored = () =>
-      JSON.stringify(app.wiring.groups.all[0].feed.snapshot())
+      JSON.stringify(app.wiring.groups.all[0].changeStream.snapshot())
         .match(/secret-\w+-\d/g)
         ?.sort()
     await app.sagas.delete(Job, runs[0]?.key ?? '')

@@ -21,7 +21,7 @@ const Mail = queue({ name: 'mail', concurrency: 2 })
 const slowRetry = { backoff: { initialMs: 3_600_000 } }
 
 function rowsOf({ app }: Cluster, type: string): string[] {
-  return app.wiring.groups.all[0].feed
+  return app.wiring.groups.all[0].changeStream
     .snapshot()
     .map(({ row }) => row)
     .filter(row => row.includes(type))

@@ -14,7 +14,7 @@ function recorder(options = {}) {
 }
 
 const rowsOf = (cluster: Cluster, type: string) =>
-  cluster.app.wiring.groups.all[0].feed.snapshot().filter(({ row }) => row.includes(type))
+  cluster.app.wiring.groups.all[0].changeStream.snapshot().filter(({ row }) => row.includes(type))
 
 test('[JB1, JB2] a job has one result, for a handle on any process, for run, and as a child', () =>
   withCluster(async cluster => {

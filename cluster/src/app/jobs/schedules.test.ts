@@ -8,7 +8,7 @@ import { type Cluster, range, withCluster } from '../workflows/workflows.fixture
 
 const Job = job({ type: 'jobs', run: (_: { note?: string }) => undefined })
 const yearly = '0 0 1 6 *'
-const feedOf = (cluster: Cluster) => cluster.app.wiring.groups.all[0].feed
+const changeStreamOf = (cluster: Cluster) => cluster.app.wiring.groups.all[0].changeStream
 
 test('[JB11] erase removes the schedules of a tenant with their arguments and runs, and no others', () =>
   withCluster(async cluster => {
@@ -20,7 +20,7 @@ test('[JB11] erase removes the schedules of a tenant with their arguments and ru
     expect((await app.sagas.list()).runs[0]?.key).toMatch(/^acme\/often-\d/)
     await app.erase('acme/', { cancelSagas: true })
     await cluster.sleep(1_500)
-    expect(JSON.stringify(feedOf(cluster).snapshot())).not.toContain('private')
+    expect(JSON.stringify(changeStreamOf(cluster).snapshot())).not.toContain('private')
     expect((await app.schedules.list()).schedules.map(({ name }) => name)).toEqual(['other/often', 'acme'])
     for (const name of ['/a', 'a/', 'a/b/c', 'synod.schedule/a', `${'a'.repeat(880)}/b`])
       await expect(app.schedules.set(Job, { name, cron: yearly })).rejects.toThrow('the name of a schedule')
@@ -68,7 +68,7 @@ test('[JB8] a waiting date backs off, and starts after the previous run', () =>
     await set(yearly)
     const timers = new Set<number>()
     await cluster.until(() => {
-      const dueMs = feedOf(cluster).snapshot('synod.schedule/')[0]?.kept?.timers?.retry
+      const dueMs = changeStreamOf(cluster).snapshot('synod.schedule/')[0]?.kept?.timers?.retry
       if (dueMs !== undefined) timers.add(dueMs)
       return runs === 2
     })

@@ -183,7 +183,7 @@ test('[JB16] a successor starts when its predecessor is deleted, and is purged o
     await startBoth()
     await app.erase('acme/', { cancelSagas: true })
     await cluster.sleep(6_000)
-    expect(app.wiring.groups.all[0].feed.snapshot('acme/')).toEqual([])
+    expect(app.wiring.groups.all[0].changeStream.snapshot('acme/')).toEqual([])
   }))
 
 test('[JB15, JB16] a bulk of 300 successors starts, and outlasts a crash of every process', () =>

@@ -70,7 +70,8 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
     metrics: () => tryRead(() => applicationMetrics(app.wiring)) ?? [],
     actors: actorService(app),
     rawWriteGuard,
-    commitGrowth: operations => growthOfOperations(operations, row => groups.of(row).feed.kept(row)?.row),
+    commitGrowth: operations =>
+      growthOfOperations(operations, row => groups.of(row).changeStream.kept(row)?.row),
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),
@@ -224,7 +225,7 @@ function matchingWithKinds(group: Group, query: SagaQuery): ReplicaSagas {
 
 /** [SG30] Merges the classes that match, each of which is ordered by urgency. */
 function matching(
-  { name, replica, feed, journals, now }: Group,
+  { name, replica, changeStream, journals, now }: Group,
   { type, state, limit }: SagaQuery,
 ): ReplicaSagas {
   const nowMs = now().earliestMs
@@ -252,7 +253,7 @@ function matching(
   return {
     group: name,
     isLeader: replica.leads,
-    position: feed.point,
+    position: changeStream.point,
     sagas,
     total: state === 'stuck' ? stuck : sum(classes.map(({ count }) => count)),
     parked: sum(classes.map(one => (one.state === 'parked' ? one.count : 0))),

@@ -135,8 +135,8 @@ export function workerMetrics({
 }
 
 /** The group that stores the state of a queue reports it, even if the queue is empty. */
-function suspensions({ feed, now }: Group): Sample[] {
-  return [...feed.rows(queueType)].flatMap(({ row, kept }) => {
+function suspensions({ changeStream, now }: Group): Sample[] {
+  return [...changeStream.rows(queueType)].flatMap(({ row, kept }) => {
     const [queue, state] = [queueIn(row), stateIn(kept)]
     if (queue === undefined || !state || (state.movedAt !== undefined && row === queueRow(queue))) return []
     const { isPaused, throttledUntilMs = 0 } = state
@@ -149,8 +149,8 @@ function suspensions({ feed, now }: Group): Sample[] {
 
 /** [JB41] A group has samples only for the types of which it stores a schedule. */
 function scheduleMetrics(groups: readonly Group[]): Metric[] {
-  const delays = groups.flatMap(({ name: group, feed, now }) =>
-    scheduleDelays(feed).map(({ type, cause, count, sinceMs }) => {
+  const delays = groups.flatMap(({ name: group, changeStream, now }) =>
+    scheduleDelays(changeStream).map(({ type, cause, count, sinceMs }) => {
       const delayMs = now().wallMs - sinceMs
       return { labels: { cause, group, type }, count, seconds: delayMs > 0 ? Math.round(delayMs) / 1_000 : 0 }
     }),
@@ -171,7 +171,7 @@ function scheduleMetrics(groups: readonly Group[]): Metric[] {
 
 /** [QU7] A group has samples only for the queues in which it has steps. */
 function queueMetrics(groups: readonly Group[]): Metric[] {
-  const queues = groups.flatMap(({ name: group, feed: { runs }, now }) => {
+  const queues = groups.flatMap(({ name: group, changeStream: { runs }, now }) => {
     return (
       runs?.queues().map(queue => {
         const counts = runs.counts(queue, true)

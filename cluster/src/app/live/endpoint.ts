@@ -49,7 +49,7 @@ export class Endpoint implements SessionHost, QueryListener {
     this.#telemetry = telemetryOf(wiring)
     this.#telemetry.endpoints.add(this)
     this.#cleanups.push(freshness.monitor(groups.all, () => this.#onTick()))
-    this.#cleanups.push(groups.all[0].feed.follow({ ended: () => this.close() }))
+    this.#cleanups.push(groups.all[0].changeStream.follow({ ended: () => this.close() }))
   }
 
   /** Whether a client waits for it. A simulation must not skip time then. */

@@ -281,6 +281,6 @@ test('[LQ6] erasing a tenant deletes the stored results of its users', async () 
     await client.echo(`result of ${token}.`).finally(client.$close)
   }
   await app.erase('acme/')
-  const rows = JSON.stringify((app as unknown as Application).wiring.groups.all[0].feed.snapshot())
+  const rows = JSON.stringify((app as unknown as Application).wiring.groups.all[0].changeStream.snapshot())
   expect(users.filter(user => rows.includes(`result of ${user}.`))).toEqual(['acme2'])
 })

@@ -40,7 +40,7 @@ test.each([undefined, 3])('[MG1] [MG2] [MG3] new code finds each problem, with r
       .get(Newer, 'new')
       .set({ age: 1 })
     const before = await dump(member)
-    const indexes = (): unknown => member.wiring.groups.all.map(({ feed }) => feed.indexes())
+    const indexes = (): unknown => member.wiring.groups.all.map(({ changeStream }) => changeStream.indexes())
     const defined = indexes()
     for (const app of [member, connect({ actors: [] })]) {
       const result = await app.check({ actors: [User], onProgress: () => undefined })

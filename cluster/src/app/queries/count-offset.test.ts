@@ -6,7 +6,7 @@ import { RemoteClient } from '../groups/remote/client.ts'
 import { actor } from '../model/actors/definition.ts'
 import { range } from '../model/indexes/range.ts'
 import type { Database, ListOptions } from '../model/reads.ts'
-import { ChangeFeed } from '../replica/change-feed.ts'
+import { ChangeStream } from '../replica/change-stream.ts'
 import { countLimits } from './count.ts'
 import { Account, accountWith, deploy, numbered, open } from './deployments.fixture.ts'
 import { offsetLimits } from './offset.ts'
@@ -173,9 +173,9 @@ test('[OQ23] a count in many steps is one snapshot, and outlasts its deadline', 
     const keys = numbered('a/', 600)
     await open(writer, keys)
     // Most calls then make no progress, and the others count 100 further entries.
-    const { storedIndex } = ChangeFeed.prototype
+    const { storedIndex } = ChangeStream.prototype
     let calls = 0
-    vi.spyOn(ChangeFeed.prototype, 'storedIndex').mockImplementation(function (this: ChangeFeed, name) {
+    vi.spyOn(ChangeStream.prototype, 'storedIndex').mockImplementation(function (this: ChangeStream, name) {
       const index = storedIndex.call(this, name)
       const skip = index?.skip.bind(index)
       if (index === undefined || skip === undefined) return index

@@ -231,18 +231,18 @@ test.each([20_000, 1])(
       await app.get(Seat, 'show/a').sell('ann')
       await app.get(Seat, 'show/c').sell('cy')
       expect(await app.count(Seat, 'isFree', true)).toBe(0)
-      const { feed } = app.wiring.groups.all[0]
-      const index = feed.definitions.all.find(({ name }) => name === 'seats/isFree')
+      const { changeStream } = app.wiring.groups.all[0]
+      const index = changeStream.definitions.all.find(({ name }) => name === 'seats/isFree')
       // An old folder can hold such an entry.
       const position = vi.spyOn(index as Required<NonNullable<typeof index>>, 'position')
       position.mockReturnValue(`${encode(true)}show/b`)
       await seatIn(app).mail()
-      expect([...(feed.storedIndex('seats/isFree')?.scan() ?? [])]).toHaveLength(3)
+      expect([...(changeStream.storedIndex('seats/isFree')?.scan() ?? [])]).toHaveLength(3)
       position.mockRestore()
       const Reloaded = actor({ ...Seat.definition } as never) as unknown as typeof Seat
       app.wiring.define([Reloaded])
       expect(await app.count(Reloaded, 'isFree', true)).toBe(0)
-      expect([...(feed.storedIndex('seats/isFree')?.scan() ?? [])]).toHaveLength(2)
+      expect([...(changeStream.storedIndex('seats/isFree')?.scan() ?? [])]).toHaveLength(2)
     }),
 )
 

@@ -7,7 +7,7 @@ import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
 import { range } from '../model/indexes/range.ts'
 import type { Listing, ListOptions } from '../model/reads.ts'
-import { ChangeFeed } from '../replica/change-feed.ts'
+import { ChangeStream } from '../replica/change-stream.ts'
 import { simulate } from '../simulation/simulate.ts'
 import { Store } from '../store/store.ts'
 
@@ -159,7 +159,7 @@ describe.each([
       ]
       for (const [involved, query] of queries) {
         const first = await query()
-        const [reads, scans] = [vi.spyOn(ChangeFeed.prototype, 'read'), vi.spyOn(Store.prototype, 'scan')]
+        const [reads, scans] = [vi.spyOn(ChangeStream.prototype, 'read'), vi.spyOn(Store.prototype, 'scan')]
         expect(await query(first.next)).toHaveLength(20)
         const scanned = scans.mock.settledResults.flatMap(({ value }) => value.entries)
         expect(reads.mock.calls.length + scanned.length).toBeLessThanOrEqual(20 * involved)
@@ -228,7 +228,7 @@ test('[OQ6] a caller that cannot catch up reads from another member', () =>
       app,
       Object.fromEntries(Array.from({ length: 1_010 }, (_, at) => [`a/${1_000 + at}`, at % 1_000])),
     )
-    vi.spyOn(app.wiring.groups.all[0].feed, 'point', 'get').mockReturnValue(0)
+    vi.spyOn(app.wiring.groups.all[0].changeStream, 'point', 'get').mockReturnValue(0)
     expect(keysOf(await app.find(Item, 'value', range({ gt: 0 }), { limit: 3 }))).toEqual([
       'a/1001',
       'a/2001',

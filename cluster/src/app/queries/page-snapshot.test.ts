@@ -3,7 +3,7 @@ import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
 import { range } from '../model/indexes/range.ts'
 import type { Listing } from '../model/reads.ts'
-import { ChangeFeed } from '../replica/change-feed.ts'
+import { ChangeStream } from '../replica/change-stream.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { Account, accountWith, deploy, numbered, open, transfer } from './deployments.fixture.ts'
@@ -49,7 +49,7 @@ test('[OQ19] a read restarts if the changes between its requests are lost', () =
   deploy({}, async ({ members: [writer], connect }) => {
     await open(writer, numbered('a/', 12), 'x'.repeat(500_000))
     interleave(() => transfer(writer, 'a/1000', 'a/1011'))
-    const after = vi.spyOn(ChangeFeed.prototype, 'after')
+    const after = vi.spyOn(ChangeStream.prototype, 'after')
     for (const Type of [Account, Reversed]) {
       after.mockReturnValueOnce(undefined)
       expect(total(await connect({ actors: [Type] }).find(Type, 'balance', range({})))).toBe(12)

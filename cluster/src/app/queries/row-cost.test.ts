@@ -2,7 +2,7 @@ import type { StateReader } from '@synod/runtime/protocol'
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { range } from '../model/indexes/range.ts'
-import { ChangeFeed } from '../replica/change-feed.ts'
+import { ChangeStream } from '../replica/change-stream.ts'
 import { accountWith, deploy, numbered, open } from './deployments.fixture.ts'
 
 afterEach(() => vi.restoreAllMocks())
@@ -19,11 +19,11 @@ const Counted = accountWith({
 
 /** In a real state file, each request for a page is one SQL statement. */
 async function costOf(member: Application, query: () => Promise<unknown>) {
-  const { reader } = member.wiring.groups.all[0].feed.contents as { reader?: StateReader }
+  const { reader } = member.wiring.groups.all[0].changeStream.contents as { reader?: StateReader }
   // A store has no file before its first checkpoint.
   const page = reader === undefined ? vi.fn() : vi.spyOn(reader, 'page')
-  const read = vi.spyOn(ChangeFeed.prototype, 'read')
-  const rows = vi.spyOn(ChangeFeed.prototype, 'rows')
+  const read = vi.spyOn(ChangeStream.prototype, 'read')
+  const rows = vi.spyOn(ChangeStream.prototype, 'rows')
   const callsBefore = counters.calls
   await query()
   const cost = {

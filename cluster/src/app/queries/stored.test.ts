@@ -6,7 +6,7 @@ import type { Application } from '../application/application.ts'
 import { indexId } from '../groups/remote/protocol.ts'
 import { actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
-import { ChangeFeed } from '../replica/change-feed.ts'
+import { ChangeStream } from '../replica/change-stream.ts'
 import { IndexDefinitions } from '../replica/index-definitions.ts'
 import { validationLimits } from '../replica/index-validation.ts'
 import { inRowOrder } from '../replica/row-order.ts'
@@ -37,11 +37,11 @@ const take = (app: Application, onAttempt = () => {}) =>
 
 /** Lets the query indexes of these processes appear half built. */
 function stall(apps: readonly Application[]) {
-  for (const { feed } of apps.flatMap(app => app.wiring.groups.all)) {
-    vi.spyOn(feed, 'storedIndex').mockImplementation(name =>
+  for (const { changeStream } of apps.flatMap(app => app.wiring.groups.all)) {
+    vi.spyOn(changeStream, 'storedIndex').mockImplementation(name =>
       /^(keys|items)/.test(name)
         ? ({ isReady: false, progress: 0.5 } as never)
-        : ChangeFeed.prototype.storedIndex.call(feed, name),
+        : ChangeStream.prototype.storedIndex.call(changeStream, name),
     )
   }
 }
@@ -151,7 +151,7 @@ test('[OQ11] queries wait for a local index, and report its progress at the dead
 
 test('[OQ11] a replica that is being rebuilt gives no snapshot', () =>
   play([Item], async ({ apps: [app], environment }) => {
-    vi.spyOn(ChangeFeed.prototype, 'isRebuilding', 'get').mockReturnValue(true)
+    vi.spyOn(ChangeStream.prototype, 'isRebuilding', 'get').mockReturnValue(true)
     const first = next(app.watch(Item, 'a/'))
     await fill(app, 2, 'a/')
     await environment.sleep(500)

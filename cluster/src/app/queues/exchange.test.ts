@@ -20,7 +20,7 @@ type Run = Parameters<typeof job>[0]['run']
 const Mail = queue({ name: 'mail', concurrency: 2 })
 const mails = (run: Run, options = {}) => job({ type: 'mails', queue: Mail, run, ...options })
 const digests = (run: Run) => job({ type: 'digests', queue: Mail, run })
-const stored = ({ app }: Cluster, row: string) => app.wiring.groups.of(row).feed.kept(row)?.row
+const stored = ({ app }: Cluster, row: string) => app.wiring.groups.of(row).changeStream.kept(row)?.row
 const headOf = (cluster: Cluster, key: string) =>
   chunkIn(stored(cluster, chunkRow(placeOf(key)?.chunkKey ?? '')))
 /** A job with its own key has a journal from its start. */
@@ -35,7 +35,7 @@ afterEach(() => void vi.restoreAllMocks())
 /** Collects the rows of jobs that the log of the group writes. */
 function writesIn({ app }: Cluster): string[] {
   const rows: string[] = []
-  app.wiring.groups.all[0].feed.follow({
+  app.wiring.groups.all[0].changeStream.follow({
     changed: ({ changes }) => void rows.push(...changes.map(({ row }) => row)),
     skipped() {},
     ended() {},
@@ -65,7 +65,9 @@ test.each(['members', 'a client'])(
         expect(run).toHaveBeenCalledTimes(21)
         await cluster.until(
           () =>
-            !JSON.stringify(cluster.app.wiring.groups.all[0].feed.kept(slotsRow('mail'))).includes('mails'),
+            !JSON.stringify(cluster.app.wiring.groups.all[0].changeStream.kept(slotsRow('mail'))).includes(
+              'mails',
+            ),
         )
       },
       { worker: worker === 'members' },
@@ -353,7 +355,7 @@ test('[QU3, QU19] the rate log of a stored queue survives the move to its own pa
       expect(await statusOf(cluster)).toMatchObject({ admitted: 2 })
       const listed = () =>
         cluster.members.map(
-          ({ wiring }) => wiring.groups.of(queueRow('slow')).feed.kept(queueRow('slow'))?.row,
+          ({ wiring }) => wiring.groups.of(queueRow('slow')).changeStream.kept(queueRow('slow'))?.row,
         )
       await cluster.until(() => listed().some(row => stateIn(row)?.admitted === 2))
     },

@@ -74,7 +74,7 @@ export class QueueExchange {
 
   constructor(ports: ExchangePorts) {
     this.#ports = ports
-    ports.group.feed.follow({
+    ports.group.changeStream.follow({
       changed: ({ changes }) => {
         const { leads } = ports.group.replica
         for (const { row, kept } of changes) {
@@ -98,7 +98,7 @@ export class QueueExchange {
   tick(): void {
     const { group, environment, isActive } = this.#ports
     this.#polls.expire(environment.nowMs())
-    if (isActive()) for (const queue of group.feed.runs?.queues() ?? []) this.request(queue)
+    if (isActive()) for (const queue of group.changeStream.runs?.queues() ?? []) this.request(queue)
     else
       for (const [queue, { hasChanged }] of this.#queues)
         if (hasChanged === undefined) this.#queues.delete(queue)
@@ -154,19 +154,19 @@ export class QueueExchange {
 
   /** Of the arguments of a chunk, a worker gets only those of its own jobs. */
   #itemsOf([row, , positions = []]: GrantedRow): WorkItem[] {
-    const { feed } = this.#ports.groups.of(row)
-    const found = feed.kept(row)
+    const { changeStream } = this.#ports.groups.of(row)
+    const found = changeStream.kept(row)
     if (found?.row === undefined) return []
     const item = { row, kept: found.row, grantedVersion: found.version }
     const chunkKey = chunkKeyIn(row)
     if (chunkKey === undefined) return [item]
-    const all = argsIn(feed.kept(chunkArgsRow(chunkKey))?.row)
+    const all = argsIn(changeStream.kept(chunkArgsRow(chunkKey))?.row)
     const args = positions.map(position => all[position] ?? '')
     return [{ ...item, args }]
   }
 
   #grantsOf(queue: string): readonly Grant[] {
-    return stateIn(this.#ports.group.feed.kept(slotsRow(queue))?.row)?.grants ?? []
+    return stateIn(this.#ports.group.changeStream.kept(slotsRow(queue))?.row)?.grants ?? []
   }
 
   async #compareHeld(): Promise<void> {
@@ -183,7 +183,7 @@ export class QueueExchange {
   }
 
   #count(queue: string, status: 'admitted' | 'running' | 'paused'): number {
-    return tryRead(() => this.#ports.group.feed.runs?.count(queue, status)) ?? 0
+    return tryRead(() => this.#ports.group.changeStream.runs?.count(queue, status)) ?? 0
   }
 
   async #run(queue: string, tracked: Tracked): Promise<void> {

@@ -169,7 +169,8 @@ export class QueueStore {
       return transact(tx => this.#recordLease(tx, key), caller).then(() => nothing)
     const sources = await this.#sources.open(name, state, found.version, caller)
     await home.timeFor(undefined, caller)
-    const chunkOf = (chunkKey: string): Chunk | undefined => chunkIn(home.feed.kept(chunkRow(chunkKey))?.row)
+    const chunkOf = (chunkKey: string): Chunk | undefined =>
+      chunkIn(home.changeStream.kept(chunkRow(chunkKey))?.row)
     const recorded = recordableParts(workers.outcomes(), chunkOf, home.now().wallMs, this.#ports.settings)
     const completed = recorded.filter(({ positions }) => positions.length > 0)
     const admission = await planAdmission(
@@ -230,7 +231,7 @@ export class QueueStore {
     const { store, groups, transact } = this.#ports
     const read = async (key: string): Promise<Found> =>
       groups.all.length === 1 && groups.all[0].isHere
-        ? groups.all[0].feed.found(key)
+        ? groups.all[0].changeStream.found(key)
         : ((await store.readRows([{ keyspace, key }], caller))[0] as Found)
     const listed = await this.#sources.ifAvailable(groups.of(queueRow(name)), () => read(queueRow(name)))
     const published = stateIn(listed?.value)

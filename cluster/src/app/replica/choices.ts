@@ -7,7 +7,7 @@ import { hash32, type IndexScan } from '@synod/actors'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Environment } from '../model/environment.ts'
 import { firstKeys, randomKey } from '../model/indexes/key-ranges.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 
 /** The place of this process among those that choose. */
 export interface Share {
@@ -41,7 +41,7 @@ const lentMs = 1_000
 const maxRanked = 128
 
 export class Choices {
-  readonly #feed: ChangeFeed
+  readonly #changeStream: ChangeStream
   readonly #share: () => Share
   readonly #environment: Environment
   /** Rows that transactions in progress have chosen. */
@@ -51,8 +51,8 @@ export class Choices {
   /** Rows that are left out while they have this version, but not for long. The oldest come first. */
   readonly #lent = new Map<string, { readonly version: number; readonly untilMs: number }>()
 
-  constructor(feed: ChangeFeed, share: () => Share, environment: Environment) {
-    this.#feed = feed
+  constructor(changeStream: ChangeStream, share: () => Share, environment: Environment) {
+    this.#changeStream = changeStream
     this.#share = share
     this.#environment = environment
   }
@@ -83,15 +83,15 @@ export class Choices {
   release(row: string, point: number, isLater: boolean): void {
     this.#chosen.delete(row)
     if (isLater) {
-      const version = this.#feed.kept(row)?.version ?? 0
+      const version = this.#changeStream.kept(row)?.version ?? 0
       this.#lent.delete(row)
       if (version < point) this.#lent.set(row, { version, untilMs: this.#environment.nowMs() + lentMs })
-    } else if (point > this.#feed.point) this.#taken.set(row, point)
+    } else if (point > this.#changeStream.point) this.#taken.set(row, point)
   }
 
   #isLent(row: string): boolean {
     const lent = this.#lent.get(row)
-    return lent !== undefined && lent.version === this.#feed.found(row).version
+    return lent !== undefined && lent.version === this.#changeStream.found(row).version
   }
 
   #forget(): void {
@@ -99,7 +99,7 @@ export class Choices {
       if (untilMs > this.#environment.nowMs()) break
       this.#lent.delete(row)
     }
-    const { point } = this.#feed
+    const { point } = this.#changeStream
     for (const [row, taken] of this.#taken) {
       if (taken > point) return
       this.#taken.delete(row)

@@ -41,14 +41,14 @@ export function shardsIn({ shards }: Replica): number[] {
 export function feedRecordsIn(replica: Replica, name: string): StoredFeed[] {
   return shardsIn(replica).flatMap(shard => {
     const key = feedRecordKey(shard, name)
-    const { value, version } = replica.feed.found(key)
+    const { value, version } = replica.changeStream.found(key)
     return version === 0 ? [] : { key, version, record: Object(value) as FeedRecord }
   })
 }
 
 /** The number of marks. Undefined while their index is being built. */
-export function backlogIn({ feed }: Replica, name: string): number | undefined {
-  return feed.index(counterIndex.name)?.count(markCounter(name))
+export function backlogIn({ changeStream }: Replica, name: string): number | undefined {
+  return changeStream.index(counterIndex.name)?.count(markCounter(name))
 }
 
 /**
@@ -56,7 +56,7 @@ export function backlogIn({ feed }: Replica, name: string): number | undefined {
  * was deleted since the last checkpoint.
  */
 export function markedActors(
-  { feed }: Replica,
+  { changeStream }: Replica,
   { name, of, counters, after, limit }: MarkRange,
   backlog: number,
 ): { readonly items: readonly MarkedActor[]; readonly more: boolean } {
@@ -67,11 +67,14 @@ export function markedActors(
   const range = { from: after === undefined ? prefix : `${prefix}${after}\0`, to: `${prefix}~` }
   const keyStart = feedMarkPrefix(0, name).length
   let bytes = 0
-  for (const position of (feed.index(counterIndex.name) as IndexReader).cachedScan(range, limit + 1)) {
+  for (const position of (changeStream.index(counterIndex.name) as IndexReader).cachedScan(
+    range,
+    limit + 1,
+  )) {
     if (items.length >= Math.min(limit, maxFeedBatch) || bytes > batchBytes) return { items, more: true }
     const mark = position.slice(prefix.length)
     const key = mark.slice(keyStart, -1)
-    const found = types.map(type => feed.found(rowKey(type, key)))
+    const found = types.map(type => changeStream.found(rowKey(type, key)))
     for (const { value } of found) bytes += sizeOf(value)
     if (items.push({ mark, key, found }) === backlog) break
   }

@@ -244,7 +244,7 @@ test('[UQ15] a duplicate among entries that the edited function has produced ret
   const [Old, New] = [uniqueUsers(exact), uniqueUsers(lower)]
   return deploy({ actors: [Old] }, async ({ members: [writer, app], environment }) => {
     await start(app, New)
-    app.wiring.groups.all[0].feed.definitions.define(app.wiring.registry.actors.get('users') ?? New)
+    app.wiring.groups.all[0].changeStream.definitions.define(app.wiring.registry.actors.get('users') ?? New)
     await fill(writer, Old, 5)
     await writer.get(Old, 'y').create({ name: 'zoe' })
     await environment.sleep(1_000)

@@ -13,7 +13,7 @@ import { positionsIn } from '../model/indexes/index-values.ts'
 import { keysUnder } from '../model/indexes/key-ranges.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 import { placeholderPrefix, unknownPrefix } from './index-definitions.ts'
 
 /** A type with more than `actors` is large. A step ends at the first of its three limits. */
@@ -34,7 +34,7 @@ const batchLimits = { actors: 100, bytes: 64 << 10 } as const
 export type IndexFinding = 'difference' | 'duplicate' | 'write'
 
 export interface ValidationPorts {
-  readonly feed: ChangeFeed
+  readonly changeStream: ChangeStream
   readonly environment: Pick<Environment, 'nowMs'>
   report(finding: IndexFinding): void
 }
@@ -109,10 +109,14 @@ export class IndexValidation {
 
   /** Refreshes as many actors as fit in a step. Returns whether more remain. */
   #refresh(index: IndexReader, keys: Iterable<string>): boolean {
-    const { feed, environment } = this.#ports
+    const { changeStream, environment } = this.#ports
     const { actorsPerStep, bytesPerStep, stepMs } = validationLimits
-    assert(feed.store !== undefined, 'an index is checked while its replica has a store')
-    const reader = valueReader(feed.store, { limit: actorsPerStep, isAscending: true, isSinglePass: true })
+    assert(changeStream.store !== undefined, 'an index is checked while its replica has a store')
+    const reader = valueReader(changeStream.store, {
+      limit: actorsPerStep,
+      isAscending: true,
+      isSinglePass: true,
+    })
     const endMs = environment.nowMs() + stepMs
     const batch = new Map<string, unknown>()
     let [actors, bytes, batchBytes] = [0, 0, 0]
@@ -143,7 +147,8 @@ export class IndexValidation {
 
   /** A function that fails has no value that could differ. It may only lack a variable that the program has yet to set. */
   #onChange(row: string): void {
-    if (this.#differs || positionsIn(this.#actor, this.#name, this.#ports.feed.read(row)) === null) return
+    if (this.#differs || positionsIn(this.#actor, this.#name, this.#ports.changeStream.read(row)) === null)
+      return
     this.#differs = true
     this.#ports.report('difference')
   }

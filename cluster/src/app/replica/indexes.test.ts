@@ -5,7 +5,7 @@ import { play } from '../app.fixture.ts'
 import { environment } from '../application/releasable-timers.ts'
 import { actor } from '../model/actors/definition.ts'
 import { Courier } from '../queries/courier.fixture.ts'
-import { ChangeFeed } from './change-feed.ts'
+import { ChangeStream } from './change-stream.ts'
 import { Indexes } from './indexes.ts'
 import { ReadPacer } from './read-pacer.ts'
 
@@ -65,8 +65,8 @@ describe('an index', () => {
       })
     }
     let at = 0
-    const feed = new ChangeFeed(() => replicas[at])
-    const indexes = new Indexes(feed, environment, new ReadPacer(environment))
+    const changeStream = new ChangeStream(() => replicas[at])
+    const indexes = new Indexes(changeStream, environment, new ReadPacer(environment))
     const found = () => [...indexes.ofType('couriers')]
     expect(found()).toMatchObject([{ row: 'ann/couriers' }])
     at = 1

@@ -23,7 +23,7 @@ import {
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import { CallQueue } from '../store/call-queue.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 import type { Candidates } from './choices.ts'
 import { haveSameEntries, type StoredShape, shapeOf, versionIndexName } from './field-indexes.ts'
 import {
@@ -110,7 +110,7 @@ export class Indexes {
   onFinding: ((index: NamedIndex, finding: IndexFinding) => void) | undefined
   /** [AG5] For the folds of requests, and of scans of another replica. */
   readonly folds: CallQueue
-  readonly #feed: ChangeFeed
+  readonly #changeStream: ChangeStream
   readonly #environment: Environment
   readonly #pacer: ReadPacer
   readonly #writes: WriteComparisons
@@ -118,12 +118,12 @@ export class Indexes {
   readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
   #lastPlain: PlainIndexes | undefined
 
-  constructor(feed: ChangeFeed, environment: Environment, pacer: ReadPacer) {
-    this.#feed = feed
+  constructor(changeStream: ChangeStream, environment: Environment, pacer: ReadPacer) {
+    this.#changeStream = changeStream
     this.#environment = environment
     this.#pacer = pacer
     this.folds = new CallQueue(() => environment.nowMs(), foldLimits.concurrency)
-    this.#writes = new WriteComparisons(feed, environment, index => this.onFinding?.(index, 'write'))
+    this.#writes = new WriteComparisons(changeStream, environment, index => this.onFinding?.(index, 'write'))
   }
 
   /**
@@ -138,7 +138,7 @@ export class Indexes {
     isPartial?: (result: Result) => boolean,
     mayPause = true,
   ): Result | Promise<Result> {
-    const { point } = this.#feed
+    const { point } = this.#changeStream
     const attempt = (): Outcome<Result> => {
       try {
         const delay = this.#delay(wanted, point)
@@ -186,7 +186,7 @@ export class Indexes {
   }
 
   #delay(wanted: Needs, point: number): Delay | undefined {
-    const feed = this.#feed
+    const changeStream = this.#changeStream
     if (typeof wanted === 'object') {
       const { actor } = wanted
       const [oldest = wanted] = this.#waiting.get(actor.type) ?? []
@@ -197,11 +197,11 @@ export class Indexes {
           reason: `the defaults of earlier versions of ${actor.type} are being loaded`,
           retryMs: pollMs,
         }
-      feed.definitions.define(actor)
+      changeStream.definitions.define(actor)
     }
-    const keys = feed.storedIndex(keyIndex.name)
+    const keys = changeStream.storedIndex(keyIndex.name)
     // A replica that has restarted or left its group must not respond with an older state.
-    if (keys === undefined || feed.isRebuilding || feed.point < point)
+    if (keys === undefined || changeStream.isRebuilding || changeStream.point < point)
       return { reason: 'the replica is catching up', retryMs: pollMs }
     if (wanted === 'rows') return undefined
     if (!keys.isReady) return building('the index of actor keys', keys)
@@ -241,7 +241,12 @@ export class Indexes {
       if (finding === 'difference') noteDifference(actor, name, () => environment.unique())
       this.onFinding?.({ actor, index: name }, finding)
     }
-    const validation = new IndexValidation(actor, name, { feed: this.#feed, environment, report }, isRecheck)
+    const validation = new IndexValidation(
+      actor,
+      name,
+      { changeStream: this.#changeStream, environment, report },
+      isRecheck,
+    )
     if (declaredIndex(actor, name).isUnique) this.#writes.watch({ actor, index: name })
     validations.set(index.identity, { validation, isEarly: isEarly === true })
     return validation
@@ -249,7 +254,7 @@ export class Indexes {
 
   /** Unlike the methods below, it may be called at any time. */
   isBuilding(actor: Actor, name: string): boolean {
-    return this.#feed.storedIndex(storedNameOf(actor, name))?.isReady === false
+    return this.#changeStream.storedIndex(storedNameOf(actor, name))?.isReady === false
   }
 
   /**
@@ -268,7 +273,7 @@ export class Indexes {
   }
 
   #plainIndex(actor: Actor, name: string): IndexReader | undefined {
-    const { point, contents, definitions } = this.#feed
+    const { point, contents, definitions } = this.#changeStream
     const last = this.#lastPlain
     const isSameState = last?.point === point && last.contents === contents && last.all === definitions.all
     const known = isSameState ? last.indexes : []
@@ -320,7 +325,7 @@ export class Indexes {
   unknown(actor: Actor, name: string): readonly Change[] {
     const keys = keysUnder(this.#index(actor, name), unknownPrefix, {})
     return firstRows(
-      mapped(keys, key => this.#feed.read(rowKey(actor.type, key))),
+      mapped(keys, key => this.#changeStream.read(rowKey(actor.type, key))),
       maxUnknown,
     ).entries
   }
@@ -382,7 +387,7 @@ export class Indexes {
           : cachedKeysUnder(keys, prefix, rest, rest.limit)
         return this.#rowsAt(type, listed, key => key, rest, !rest.reverse)
       }
-      const entries = mapped(this.#feed.rows(range.prefix, range.after), ({ row, kept }) => ({
+      const entries = mapped(this.#changeStream.rows(range.prefix, range.after), ({ row, kept }) => ({
         row,
         kept,
         position: keyOf(row),
@@ -430,7 +435,7 @@ export class Indexes {
   ): Promise<Folded | undefined> {
     const scan = index.pin(range, foldLimits.stepEntries)
     const next = (): { positions: string[]; isLast: boolean } => {
-      if (this.#feed.index(index.name)?.identity !== index.identity)
+      if (this.#changeStream.index(index.name)?.identity !== index.identity)
         throw new Unavailable('the index was replaced')
       return { positions: scan.next(foldLimits.stepEntries), isLast: scan.isDone }
     }
@@ -451,7 +456,7 @@ export class Indexes {
   ofType(type: string, after?: string): Iterable<Change> {
     return mapped(
       inRowOrder(type, from => this.#keys(type, { from }), after),
-      row => this.#feed.read(row),
+      row => this.#changeStream.read(row),
     )
   }
 
@@ -466,11 +471,11 @@ export class Indexes {
     { limit, maxBytes }: Seek,
     isAscending: boolean,
   ): ReturnType<typeof firstRows<Entry>> {
-    const { store } = this.#feed
+    const { store } = this.#changeStream
     assert(store !== undefined, 'rows are read within `whenReady`')
     const reader = valueReader(store, { limit, isAscending })
     const entries = mapped(positions, position => {
-      const { row, kept } = this.#feed.read(rowKey(type, keyIn(position)), reader)
+      const { row, kept } = this.#changeStream.read(rowKey(type, keyIn(position)), reader)
       return { row, kept, position }
     })
     // `firstRows` measures each row before it takes the next one.
@@ -484,7 +489,7 @@ export class Indexes {
   }
 
   #stored(name: string): IndexReader {
-    const index = this.#feed.storedIndex(name)
+    const index = this.#changeStream.storedIndex(name)
     assert(index !== undefined, 'indexes are read within `whenReady`')
     return index
   }

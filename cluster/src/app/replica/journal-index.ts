@@ -14,7 +14,7 @@ import {
 } from '../model/sagas/journal-format.ts'
 import { type RunPhase, runPhase } from '../model/sagas/phase.ts'
 import { stalledMs, waitingFor } from '../model/sagas/status.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 import type { RunCount } from './run-index.ts'
 
 export interface OpenSaga {
@@ -37,16 +37,16 @@ type ChunkListener = (head: Row | undefined) => void
 const stuckAfterMs = 60_000
 
 export class JournalIndex {
-  readonly #feed: ChangeFeed
+  readonly #changeStream: ChangeStream
   readonly #isActorType: (type: string) => boolean
   readonly #listeners = new Map<string, Set<JournalListener>>()
   /** By the row of a head. */
   readonly #chunkListeners = new Map<string, Set<ChunkListener>>()
 
-  constructor(feed: ChangeFeed, isActorType: (type: string) => boolean) {
-    this.#feed = feed
+  constructor(changeStream: ChangeStream, isActorType: (type: string) => boolean) {
+    this.#changeStream = changeStream
     this.#isActorType = isActorType
-    feed.follow({
+    changeStream.follow({
       changed: ({ changes }) => {
         for (const { row, kept } of changes) {
           if (this.#listeners.has(row)) this.publish(row, this.decode(row, kept))
@@ -56,7 +56,7 @@ export class JournalIndex {
       skipped: () => {
         for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
         for (const [row, listeners] of this.#chunkListeners)
-          for (const listener of listeners) listener(feed.kept(row)?.row)
+          for (const listener of listeners) listener(changeStream.kept(row)?.row)
       },
       ended: () => undefined,
     })
@@ -77,12 +77,12 @@ export class JournalIndex {
 
   /** The replica's copy, which may be out of date. A job in a chunk lacks its arguments. */
   current(row: string): StoredJournal | undefined {
-    return this.#find(row, one => this.#feed.kept(one)?.row)
+    return this.#find(row, one => this.#changeStream.kept(one)?.row)
   }
 
   /** Like `current`, but it throws a `StorageError` if a row cannot be read. */
   read(row: string): StoredJournal | undefined {
-    return this.#find(row, one => this.#feed.read(one).kept)
+    return this.#find(row, one => this.#changeStream.read(one).kept)
   }
 
   #find(row: string, read: (row: string) => Row | undefined): StoredJournal | undefined {
@@ -110,12 +110,12 @@ export class JournalIndex {
 
   /** Until then, it has no classes. */
   get isReady(): boolean {
-    return this.#feed.runs !== undefined
+    return this.#changeStream.runs !== undefined
   }
 
   /** [SG30] The unfinished sagas of each type in each state. */
   classes(): RunCount[] {
-    return this.#feed.runs?.openCounts(this.isSagaType) ?? []
+    return this.#changeStream.runs?.openCounts(this.isSagaType) ?? []
   }
 
   /** All unfinished sagas. `nowMs`: by the clock of the group. */
@@ -125,8 +125,8 @@ export class JournalIndex {
 
   /** The stuck ones first. Reads only the journals that the caller consumes. */
   *sagasOf(sagaClass: RunCount, nowMs: number): Generator<OpenSaga> {
-    for (const row of this.#feed.runs?.openRows(sagaClass) ?? []) {
-      const kept = this.#feed.kept(row)?.row
+    for (const row of this.#changeStream.runs?.openRows(sagaClass) ?? []) {
+      const kept = this.#changeStream.kept(row)?.row
       const journal = kept === undefined ? this.current(row) : this.decode(row, kept)
       const name = actorIn(row)
       if (journal === undefined || name === undefined) continue
@@ -143,7 +143,7 @@ export class JournalIndex {
   }
 
   stuckCount(sagaClass: RunCount, nowMs: number): number {
-    return this.#feed.runs?.stuckCount(sagaClass, nowMs - stuckAfterMs) ?? 0
+    return this.#changeStream.runs?.stuckCount(sagaClass, nowMs - stuckAfterMs) ?? 0
   }
 }
 

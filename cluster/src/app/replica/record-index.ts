@@ -2,7 +2,7 @@
 import { actorIn } from '../model/actors/keys.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { chunkKeyIn } from '../model/jobs/chunks.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 import type { JournalIndex } from './journal-index.ts'
 import { byteCounters, entriesOf, type Pool, runIndex } from './run-entries.ts'
 import { sortable, sortableLength } from './timer-index.ts'
@@ -13,7 +13,7 @@ const maxSkippedRows = 1_000
 const samplePeriodMs = 500
 
 export class RecordIndex {
-  readonly #feed: ChangeFeed
+  readonly #changeStream: ChangeStream
   readonly #journals: JournalIndex
   readonly #nowMs: () => number
   /** The positions of the replica during the last minute, by the clock of this process. */
@@ -21,28 +21,28 @@ export class RecordIndex {
   /** Rows up to this version are at least a minute old. */
   #agedVersion = 0
 
-  constructor(feed: ChangeFeed, journals: JournalIndex, nowMs: () => number) {
-    this.#feed = feed
+  constructor(changeStream: ChangeStream, journals: JournalIndex, nowMs: () => number) {
+    this.#changeStream = changeStream
     this.#journals = journals
     this.#nowMs = nowMs
   }
 
   /** Until then, all counts are 0. */
   get isReady(): boolean {
-    return this.#feed.index(runIndex.name) !== undefined
+    return this.#changeStream.index(runIndex.name) !== undefined
   }
 
   get keyCount(): number {
-    return tryRead(() => this.#feed.index(runIndex.name)?.count('keys')) ?? 0
+    return tryRead(() => this.#changeStream.index(runIndex.name)?.count('keys')) ?? 0
   }
 
   bytesIn(pool: Pool): number {
-    return tryRead(() => this.#feed.index(runIndex.name)?.count(byteCounters[pool])) ?? 0
+    return tryRead(() => this.#changeStream.index(runIndex.name)?.count(byteCounters[pool])) ?? 0
   }
 
   /** The types with an unhandled failure since this time, in Unix milliseconds. */
   typesFailedSince(sinceMs: number): string[] {
-    const index = this.#feed.index(runIndex.name)
+    const index = this.#changeStream.index(runIndex.name)
     return Array.from(index?.counters('f/') ?? []).flatMap(([failures]) => {
       const [recent] = index?.scan({ from: `${failures}/${sortable(sinceMs)}`, to: `${failures}/~` }) ?? []
       const type = failures.slice('f/'.length)
@@ -55,7 +55,7 @@ export class RecordIndex {
     const [samples, atMs] = [this.#samples, this.#nowMs()]
     const last = samples.at(-1)
     if (last === undefined || atMs - last.atMs >= samplePeriodMs)
-      samples.push({ point: this.#feed.point, atMs })
+      samples.push({ point: this.#changeStream.point, atMs })
     while (samples[0] !== undefined && atMs - samples[0].atMs >= minResultAgeMs) {
       this.#agedVersion = samples[0].point
       samples.shift()
@@ -68,10 +68,11 @@ export class RecordIndex {
     let total = this.bytesIn(pool)
     let skipped = 0
     if (total <= maxBytes) return rows
-    for (const position of this.#feed.index(runIndex.name)?.scan({ from: `${pool}/`, to: `${pool}/~` }) ??
-      []) {
+    for (const position of this.#changeStream
+      .index(runIndex.name)
+      ?.scan({ from: `${pool}/`, to: `${pool}/~` }) ?? []) {
       const row = position.slice(pool.length + 1 + sortableLength)
-      const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
+      const { row: kept, version = 0 } = this.#changeStream.kept(row) ?? {}
       // Retentions differ, so older results can follow a new one.
       if (version > this.#agedVersion) {
         if (++skipped >= maxSkippedRows) break

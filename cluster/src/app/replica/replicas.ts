@@ -12,7 +12,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { ClusterTime } from '../model/environment.ts'
-import { ChangeFeed } from './change-feed.ts'
+import { ChangeStream } from './change-stream.ts'
 import { clusterTime } from './cluster-clock.ts'
 import { PositionWaiters } from './position-waiters.ts'
 import { RetainedChanges } from './retained-changes.ts'
@@ -34,12 +34,12 @@ export class Replica {
   readonly node: NodeId
   /** They stay in their group. */
   readonly shards: readonly Shard[]
-  readonly feed: ChangeFeed
+  readonly changeStream: ChangeStream
   readonly waiters = new PositionWaiters()
   readonly #ports: ReplicaPorts
 
   constructor(group: string, shards: readonly Shard[], ports: ReplicaPorts, history?: RetainedChanges) {
-    this.feed = new ChangeFeed(() => this.#data(), history)
+    this.changeStream = new ChangeStream(() => this.#data(), history)
     this.group = group
     this.node = ports.node
     this.shards = shards
@@ -83,12 +83,13 @@ export function defineIndexes(
   actors: readonly Actor[],
   mayHaveHistory = false,
 ): void {
-  for (const { feed } of replicas)
-    for (const actor of actors) feed.definitions.define(withEarlierDefaults(actor, replicas, mayHaveHistory))
+  for (const { changeStream } of replicas)
+    for (const actor of actors)
+      changeStream.definitions.define(withEarlierDefaults(actor, replicas, mayHaveHistory))
 }
 
 export function listenerFor(replicas: readonly Replica[], group: string): ChangeListener | undefined {
-  return replicas.find(replica => replica.group === group)?.feed
+  return replicas.find(replica => replica.group === group)?.changeStream
 }
 
 /** For `withPositionListener`. Returns whether a wait has ended. */

@@ -14,7 +14,7 @@ async function writesOf(cluster: Cluster, definition: Parameters<Cluster['deploy
   await cluster.run('warm-up')
   const writes: string[] = []
   const kinds = (names: readonly string[]): string => names.map(name => name.split('/')[0]).join(' ')
-  cluster.members[0]?.wiring.groups.all[0].feed.follow({
+  cluster.members[0]?.wiring.groups.all[0].changeStream.follow({
     changed({ changes }) {
       for (const { row, kept } of changes.filter(({ row }) => row === 'a/runs')) {
         const { positions = [], tally = [] } = entriesOf(row, kept) ?? {}

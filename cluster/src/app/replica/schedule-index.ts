@@ -4,7 +4,7 @@ import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
 import { blockageOf, parseScheduleKey, type ScheduleState, scheduleType } from '../model/jobs/rows.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 import { earliestOf, leadingNumber, sortable } from './timer-index.ts'
 
 /** `not_started`: no run is in the way. The date is in the future, or no process has been able to start its run. */
@@ -48,8 +48,8 @@ function delayOf(row: Row): Pick<ScheduleDelay, 'cause' | 'sinceMs'> {
 }
 
 /** One entry for each cause and each type with a schedule in this replica. The cost does not depend on the number of schedules. */
-export function scheduleDelays(feed: ChangeFeed): ScheduleDelay[] {
-  const index = feed.index(scheduleIndex.name)
+export function scheduleDelays(changeStream: ChangeStream): ScheduleDelay[] {
+  const index = changeStream.index(scheduleIndex.name)
   if (index === undefined) return []
   const types = new Set(Array.from(index.counters(), ([counter]) => counter.split('/')[0] as string))
   return [...types].flatMap(type =>

@@ -4,7 +4,7 @@ import { isRow, type Row } from '../model/actors/row.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
 import { datesIn } from '../model/schedules/date-queue.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 
 export const timerKinds = ['delays', 'dates', 'steady'] as const
 export type TimerKind = (typeof timerKinds)[number]
@@ -64,14 +64,14 @@ export const timerIndexes: readonly IndexDefinition[] = timerKinds.map(kind =>
 )
 
 /** Also true while the index is being built. */
-export function hasDelays(feed: ChangeFeed): boolean {
-  return feed.index('delays')?.count('rows') !== 0
+export function hasDelays(changeStream: ChangeStream): boolean {
+  return changeStream.index('delays')?.count('rows') !== 0
 }
 
 /** When the next timer is due, by the clock of the group: infinity without timers, and now while an index is being built. */
-export function nextDueMs(feed: ChangeFeed, now: ClusterTime): number {
+export function nextDueMs(changeStream: ChangeStream, now: ClusterTime): number {
   const remainingMs = timerKinds.map(kind => {
-    const index = feed.index(kind)
+    const index = changeStream.index(kind)
     if (index === undefined) return 0
     const [first] = index.scan({})
     if (first === undefined) return Number.POSITIVE_INFINITY

@@ -11,7 +11,7 @@ import { hasNull } from '../model/indexes/encoding.ts'
 import { rowWrite } from '../model/indexes/entry-changes.ts'
 import { firstKeys, keysUnder } from '../model/indexes/key-ranges.ts'
 import { checkLabels, lacksEntries } from '../model/indexes/labels.ts'
-import type { ChangeFeed } from './change-feed.ts'
+import type { ChangeStream } from './change-stream.ts'
 import { storedNameOf } from './index-definitions.ts'
 import type { NamedIndex } from './indexes.ts'
 import { tryRead } from './try-read.ts'
@@ -20,7 +20,7 @@ import { tryRead } from './try-read.ts'
 const checkDelayMs = 20
 
 export class WriteComparisons {
-  readonly #feed: ChangeFeed
+  readonly #changeStream: ChangeStream
   readonly #environment: Pick<Environment, 'schedule'>
   readonly #report: (index: NamedIndex) => void
   /** By type and name. */
@@ -29,14 +29,14 @@ export class WriteComparisons {
   readonly #unchecked = new Map<NamedIndex, { readonly values: string[]; differs: boolean }>()
 
   constructor(
-    feed: ChangeFeed,
+    changeStream: ChangeStream,
     environment: Pick<Environment, 'schedule'>,
     report: (index: NamedIndex) => void,
   ) {
-    this.#feed = feed
+    this.#changeStream = changeStream
     this.#environment = environment
     this.#report = report
-    feed.onWrite = write => this.#onWrite(write)
+    changeStream.onWrite = write => this.#onWrite(write)
   }
 
   /** Replaces an earlier definition of the index. */
@@ -63,7 +63,7 @@ export class WriteComparisons {
 
   #check(): void {
     for (const [named, { values, differs }] of this.#unchecked) {
-      const index = this.#feed.index(storedNameOf(named.actor, named.index))
+      const index = this.#changeStream.index(storedNameOf(named.actor, named.index))
       const isDuplicate = (value: string): boolean =>
         index !== undefined && !hasNull(value) && firstKeys(keysUnder(index, value, {}), 2).length > 1
       if (differs || tryRead(() => values.some(isDuplicate))) this.#report(named)

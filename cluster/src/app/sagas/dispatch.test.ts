@@ -60,7 +60,7 @@ test('[SG41, SG42] all workers share a backlog, which has no timers and delays n
     await Promise.all(range(20).map(n => cluster.start(`k${n}`, {}, producer)))
     await cluster.until(() => call.mock.calls.length === 4)
     expect(workers.map(({ wiring }) => wiring.engine.activeCount)).toEqual([1, 1, 1, 1])
-    const journals = cluster.app.wiring.groups.all[0].feed
+    const journals = cluster.app.wiring.groups.all[0].changeStream
       .snapshot()
       .filter(({ row }) => row.includes('jobs'))
     expect(journals.filter(({ kept }) => kept?.timers === undefined)).toHaveLength(16)

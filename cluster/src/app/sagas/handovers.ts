@@ -15,7 +15,7 @@ export interface HandoverPorts {
 }
 
 /** The replica sees every change of a run, whichever process has made it. */
-export function followActiveRuns({ feed }: Group, { leads, check }: HandoverPorts): void {
+export function followActiveRuns({ changeStream }: Group, { leads, check }: HandoverPorts): void {
   /** The IDs that are being checked, and whether each needs another check. */
   const checking = new Map<string, boolean>()
   const request = async (key: string): Promise<void> => {
@@ -32,10 +32,10 @@ export function followActiveRuns({ feed }: Group, { leads, check }: HandoverPort
     const name = actorIn(row)
     const key = name && dedupeKeyOfRun(name)
     if (key === undefined) return
-    const state = feed.kept(rowKey(dedupeType, key))?.row?.state as DedupeState | undefined
+    const state = changeStream.kept(rowKey(dedupeType, key))?.row?.state as DedupeState | undefined
     if (state?.waiting !== undefined && state.waiting.after === name?.key) void request(key)
   }
-  feed.follow({
+  changeStream.follow({
     changed({ changes }) {
       const rows = leads() ? changes.filter(mayAllowHandover).map(({ row }) => row) : []
       // This runs within a turn of the node, which must only schedule work.

@@ -11,7 +11,7 @@ import { append, type Service, withService } from './sagas.fixture.ts'
 afterEach(() => void vi.restoreAllMocks())
 
 const row = rowKey('orders', 'a')
-const feedOf = (service: Service) => service.app().wiring.groups.all[0].feed
+const changeStreamOf = (service: Service) => service.app().wiring.groups.all[0].changeStream
 
 test.each([
   { size: 'small', args: { note: 'a', at: new Date(5), total: 7n }, version: 8, field: '$sagaText' },
@@ -25,9 +25,9 @@ test.each([
         service.deploy({ debit: append('debited'), charge: { call: () => new Date(9) } })
         expect(await service.run('a', { args })).toMatchObject({ charge: new Date(9) })
         await service.sleep(100)
-        expect(feedOf(service).kept(row)?.row?.state).toHaveProperty([field])
+        expect(changeStreamOf(service).kept(row)?.row?.state).toHaveProperty([field])
         expect((await service.status('a', 1))?.args).toEqual(args)
-        const stored = { value: feedOf(service).kept(row)?.row, version: 1 }
+        const stored = { value: changeStreamOf(service).kept(row)?.row, version: 1 }
         const { state } = summarize(
           { type: 'orders', key: 'a' },
           stored,
@@ -48,7 +48,7 @@ test('[SG61] each stored head gives the entries that its text would give', () =>
       charge: { call, maxAttempts: 2, undo: { call: () => undefined } },
     })
     const rows: Row[] = []
-    feedOf(service).follow({
+    changeStreamOf(service).follow({
       changed: ({ changes }) =>
         rows.push(...changes.filter(one => one.row === row).map(one => one.kept as Row)),
       ended: () => undefined,

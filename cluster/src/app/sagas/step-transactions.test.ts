@@ -21,7 +21,7 @@ const failFirst = <Value>(attempt: number, value: Value): Value => {
   if (attempt === 1) throw new Error('the mail service is down')
   return value
 }
-const rows = (cluster: Cluster) => cluster.app.wiring.groups.all[0].feed.snapshot()
+const rows = (cluster: Cluster) => cluster.app.wiring.groups.all[0].changeStream.snapshot()
 const journal = (cluster: Cluster, type: string, key = 'a') => cluster.app.wiring.journals.read({ type, key })
 
 test.each([

@@ -236,8 +236,8 @@ test('run resolves with the last commit of its own worker, without waiting for t
     service.deploy({ hold, sell: append('sold') })
     await service.run('first')
     const at = (service.leader + 1) % 3
-    const [{ feed }] = service.app(at).wiring.groups.all
-    vi.spyOn(feed, 'changed').mockReturnValue()
+    const [{ changeStream }] = service.app(at).wiring.groups.all
+    vi.spyOn(changeStream, 'changed').mockReturnValue()
     const stalled = service.sleep(2_000).then(() => 'stalled')
     expect(await Promise.race([service.run('a', { at }), stalled])).toEqual({})
     expect(await service.ledger('a', at)).toEqual(['held', 'sold'])

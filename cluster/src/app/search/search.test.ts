@@ -5,7 +5,7 @@ import { actor, IncompleteResult, query, type Searchable, simulate, type Transac
 import { Lot, observe, playLive, sleep } from '../live/live.fixture.ts'
 import { queryWordsOf } from '../model/search/words.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { mostKept } from '../replica/change-feed.ts'
+import { mostKept } from '../replica/change-stream.ts'
 import { containsAll } from '../snapshots/search.ts'
 import { overrideLimits } from '../workflows/workflows.fixture.ts'
 import { searchLimits } from './cache.ts'

@@ -55,8 +55,8 @@ export class BackgroundErrors {
   }
 
   /** Follows commits instead of the log, because a program can end before a worker logs that its run has parked. */
-  follow({ feed, journals }: Group): void {
-    feed.follow({
+  follow({ changeStream, journals }: Group): void {
+    changeStream.follow({
       changed: ({ changes }) => {
         for (const { row, kept } of changes) {
           const journal = journals.isJournal(row, kept) ? journals.decode(row, kept) : undefined

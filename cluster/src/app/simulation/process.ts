@@ -239,8 +239,8 @@ export class Process {
 
   #place(map: ShardMap, environment: Outside): void {
     const machine = (group: GroupConfig) => {
-      const feed = listenerFor(this.replicas, group.group)
-      return feed && machinesWithListener(map, stirring(feed, environment))(group)
+      const changeStream = listenerFor(this.replicas, group.group)
+      return changeStream && machinesWithListener(map, stirring(changeStream, environment))(group)
     }
     const server = remoteServer((...query) => {
       this.application.wiring.serve(...query)
@@ -256,28 +256,28 @@ export class Process {
 }
 
 /** Whether the group has timers that follow its own clock. */
-export function hasDelays({ node, members, feed }: Replica): boolean {
-  return members.includes(node) && timerIndex.hasDelays(feed)
+export function hasDelays({ node, members, changeStream }: Replica): boolean {
+  return members.includes(node) && timerIndex.hasDelays(changeStream)
 }
 
 function idleMs(replica: Replica): number {
-  const { node, members, feed, time } = replica
+  const { node, members, changeStream, time } = replica
   if (!members.includes(node)) return Number.POSITIVE_INFINITY
-  if (time === undefined || feed.runs?.lanes().length !== 0) return 0
+  if (time === undefined || changeStream.runs?.lanes().length !== 0) return 0
   if (feedsIn(replica).some(name => lacksJob(replica, name))) return 0
-  return timerIndex.nextDueMs(feed, time) - time.earliestMs
+  return timerIndex.nextDueMs(changeStream, time) - time.earliestMs
 }
 
-function stirring(feed: ChangeListener, environment: Outside): ChangeListener {
+function stirring(changeStream: ChangeListener, environment: Outside): ChangeListener {
   return {
-    indexes: () => feed.indexes?.() ?? [],
-    clockJumpsMs: store => feed.clockJumpsMs?.(store) ?? 0,
+    indexes: () => changeStream.indexes?.() ?? [],
+    clockJumpsMs: store => changeStream.clockJumpsMs?.(store) ?? 0,
     changed(changes, history) {
-      feed.changed(changes, history)
+      changeStream.changed(changes, history)
       environment.stir()
     },
     skipped(index, history) {
-      feed.skipped(index, history)
+      changeStream.skipped(index, history)
       environment.stir()
     },
   }

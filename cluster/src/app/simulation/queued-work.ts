@@ -4,37 +4,39 @@ import { limitsOf, queueRow, slotsRow, stateIn } from '../model/queues/queue-act
 import { hasOutcome } from '../model/sagas/journal.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
 import { sum } from '../queues/admission.ts'
-import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { ChangeStream } from '../replica/change-stream.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { priorityLength, type RunIndex } from '../replica/run-index.ts'
 
-function latestFeeds(replicas: readonly Replica[]): ChangeFeed[] {
+function latestStreams(replicas: readonly Replica[]): ChangeStream[] {
   const stored = replicas.filter(({ node, members }) => members.includes(node))
   return Array.from(Map.groupBy(stored, ({ group }) => group).values(), copies =>
-    copies.map(({ feed }) => feed).reduce((latest, feed) => (feed.point > latest.point ? feed : latest)),
+    copies
+      .map(({ changeStream }) => changeStream)
+      .reduce((latest, changeStream) => (changeStream.point > latest.point ? changeStream : latest)),
   )
 }
 
 /** Whether the callers of a run wait only for the delivery of its outcome. */
 export function hasStoredOutcome(replicas: readonly Replica[], type: string, key: string): boolean {
-  return latestFeeds(replicas).some(feed => {
-    const [own, head] = rowsOfRun(type, key).map(row => feed.kept(row)?.row)
+  return latestStreams(replicas).some(changeStream => {
+    const [own, head] = rowsOfRun(type, key).map(row => changeStream.kept(row)?.row)
     const journal = currentJournalIn(own) ?? chunkedJournal(type, key, head)
     return journal !== undefined && hasOutcome(journal)
   })
 }
 
 export function awaitsAdmission(replicas: readonly Replica[]): boolean {
-  const feeds = latestFeeds(replicas)
-  const queues = new Set(feeds.flatMap(({ runs }) => runs?.queues() ?? []))
-  return [...queues].some(queue => canAdmit(queue, feeds))
+  const streams = latestStreams(replicas)
+  const queues = new Set(streams.flatMap(({ runs }) => runs?.queues() ?? []))
+  return [...queues].some(queue => canAdmit(queue, streams))
 }
 
-function canAdmit(queue: string, feeds: readonly ChangeFeed[]): boolean {
-  const indexes = feeds.flatMap(({ runs }) => runs ?? [])
+function canAdmit(queue: string, streams: readonly ChangeStream[]): boolean {
+  const indexes = streams.flatMap(({ runs }) => runs ?? [])
   const counts = indexes.map(index => index.counts(queue, false))
   const [row] = [slotsRow(queue), queueRow(queue)].flatMap(key =>
-    feeds.flatMap(feed => feed.kept(key)?.row ?? []),
+    streams.flatMap(changeStream => changeStream.kept(key)?.row ?? []),
   )
   const state = stateIn(row)
   if (state === undefined || sum(counts, 'waiting') === 0) return false

@@ -95,7 +95,7 @@ export class Storms {
     let [point, settledMs, activeAtMs] = [0, 0, 0]
     for (let busyMs = 0; busyMs < mostBusyMs; busyMs += alone.lookMs) {
       await this.#environment.sleep(alone.lookMs)
-      const latest = (process.replicas[0] as Replica).feed.point
+      const latest = (process.replicas[0] as Replica).changeStream.point
       settledMs = latest === point ? settledMs + alone.lookMs : 0
       point = latest
       const nextWorkMs = Math.min(this.#idleMs([process]), process.nextTimeoutInMs(maxQueryWaitMs))
@@ -129,7 +129,8 @@ export class Storms {
         ({ group }) => group,
       ).values(),
     ]
-    const point = (replicas: readonly Replica[]) => Math.max(...replicas.map(({ feed }) => feed.point))
+    const point = (replicas: readonly Replica[]) =>
+      Math.max(...replicas.map(({ changeStream }) => changeStream.point))
     const before = groups.map(point)
     this.#pause(sleepMs)
     await this.#environment.sleep(sleepMs + calmMs)

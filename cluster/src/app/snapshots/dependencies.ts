@@ -5,7 +5,7 @@ import { missingIn } from '../model/indexes/entry-changes.ts'
 import { trustedPositions } from '../model/indexes/index-values.ts'
 import { changedTexts } from '../model/search/texts.ts'
 import type { Query } from '../queries/query.ts'
-import type { RowChange } from '../replica/change-feed.ts'
+import type { RowChange } from '../replica/change-stream.ts'
 import { type IntervalNode, IntervalTree } from './interval-tree.ts'
 
 /** Positions in an index, or keys if `index` is undefined. */

@@ -21,7 +21,7 @@ import type { Query } from '../queries/query.ts'
 import { selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
 import { selectLocally } from '../queries/sources.ts'
-import type { Commit, RowChange } from '../replica/change-feed.ts'
+import type { Commit, RowChange } from '../replica/change-stream.ts'
 import { keysWithPrefix, type Skip, through } from '../replica/seek.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import type { Tail } from '../watch/tail.ts'
@@ -174,7 +174,9 @@ export class Pass implements Reader {
         'rows',
         missing.map(({ key }) => typeOf(key)),
         (tail, caller) =>
-          tail.isLocal() ? missing.map(({ key }) => group.feed.found(key)) : store.read(missing, caller),
+          tail.isLocal()
+            ? missing.map(({ key }) => group.changeStream.found(key))
+            : store.read(missing, caller),
         () => missing.some(({ key }) => this.#changedRows.has(key)),
       )
       const keyBytes = missing.reduce((sum, { key }) => sum + Math.max(key.length, rowOverheadBytes), 0)

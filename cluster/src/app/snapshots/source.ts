@@ -92,7 +92,7 @@ export class Source {
   #newTail(confirmedPoint: number): Tail {
     const { group } = this
     const { remote: members, freshness, store } = this.#ports
-    const point = Math.max(confirmedPoint, this.#lastPoint, group.isHere ? group.feed.point : 0)
+    const point = Math.max(confirmedPoint, this.#lastPoint, group.isHere ? group.changeStream.point : 0)
     const tailPorts = { members, freshness, environment: store.environment }
     this.#tail = new Tail(tailPorts, group, { point, history: undefined }, point, {
       changed: this.#listener.changed,

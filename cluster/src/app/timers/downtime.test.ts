@@ -157,8 +157,8 @@ test('[WT27] the deadline of a run includes downtime, and its lease and its rete
       await outage(world, 400 * day)
       await app.run(Task, 'ended', { name: 'ended' })
       expect(await app.transaction(tx => tx.signal(Wait, 'a', 'paid'))).toBe('late')
-      const { feed } = app.wiring.groups.all[0]
-      const { timers, steady } = feed.kept(rowKey(Task.type, 'running'))?.row ?? {}
+      const { changeStream } = app.wiring.groups.all[0]
+      const { timers, steady } = changeStream.kept(rowKey(Task.type, 'running'))?.row ?? {}
       expect([calls, Object.keys(timers ?? {}), steady]).toEqual([
         ['ended', 'running'],
         ['silence'],

@@ -18,13 +18,13 @@ export function messageAgeMetric(groups: readonly Group[]): Metric {
   )
 }
 
-function agesIn({ name: group, feed, now }: Group): Sample[] {
+function agesIn({ name: group, changeStream, now }: Group): Sample[] {
   const agesMs = new Map<string, number>()
   const left: { rows: number; bytes: number } = { ...surveyLimits }
   // A row with an outbox is due at time 0.
-  for (const position of feed.index('dates')?.scan({ to: sortable(1) }) ?? []) {
+  for (const position of changeStream.index('dates')?.scan({ to: sortable(1) }) ?? []) {
     const row = position.slice(sortableLength)
-    const stored = feed.kept(row)?.row
+    const stored = changeStream.kept(row)?.row
     const oldest = stored?.outbox?.find(isMessage)
     const type = actorIn(row)?.type ?? ''
     if (oldest !== undefined) agesMs.set(type, Math.max(agesMs.get(type) ?? 0, now().wallMs - oldest.atMs))

@@ -3,7 +3,7 @@ import { StorageError } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { applicationBudget } from '../budget/application-budget.ts'
 import type { Change } from '../model/actors/row.ts'
-import type { ChangeFeed, Follower } from '../replica/change-feed.ts'
+import type { ChangeStream, Follower } from '../replica/change-stream.ts'
 import { timerIndexes } from '../replica/timer-index.ts'
 import { maxFiring, TimerScheduler } from './timer-scheduler.ts'
 import { windowLimits } from './timer-window.ts'
@@ -70,7 +70,7 @@ async function drive(
     if (step(world)) world.follower?.ended()
   }
   await new TimerScheduler({
-    feed: world as unknown as ChangeFeed,
+    changeStream: world as unknown as ChangeStream,
     environment: {
       nowMs: () => world.nowMs,
       sleep,

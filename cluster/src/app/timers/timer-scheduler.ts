@@ -18,7 +18,7 @@ import type { ClusterTime, Environment } from '../model/environment.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { DateQueue } from '../model/schedules/date-queue.ts'
 import { delaysIn } from '../model/schedules/timers.ts'
-import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { ChangeStream } from '../replica/change-stream.ts'
 import { hasDelays } from '../replica/timer-index.ts'
 import { TimerWindow } from './timer-window.ts'
 
@@ -52,7 +52,7 @@ const maxReadBytes = 4 << 20
 const maxLogLinesPerMinute = 100
 
 export interface TimerSchedulerPorts {
-  readonly feed: ChangeFeed
+  readonly changeStream: ChangeStream
   readonly environment: Environment
   now(): ClusterTime
   leads(): boolean
@@ -97,7 +97,7 @@ export class TimerScheduler {
     this.#ports = ports
     this.#large = new LargeTimerQueue(ports.budget.timers)
     this.#window = this.#newWindow()
-    ports.feed.follow({
+    ports.changeStream.follow({
       changed: ({ changes }) => {
         for (const change of changes) {
           if (this.#window.admits(change)) this.#note(change)
@@ -132,7 +132,7 @@ export class TimerScheduler {
   #step(): boolean {
     this.#ports.look?.()
     const now = this.#ports.now()
-    const { contents } = this.#ports.feed
+    const { contents } = this.#ports.changeStream
     const previous = this.#previous
     if (previous === undefined || previous.contents !== contents || hasMoved(previous.now, now))
       this.#reset(now)
@@ -268,7 +268,7 @@ export class TimerScheduler {
 
   #writeTime(nowMs: number): void {
     if (nowMs < this.#writtenMs + writtenMs || !this.#ports.leads()) return
-    if (this.#waiting.size === 0 && !hasDelays(this.#ports.feed)) return
+    if (this.#waiting.size === 0 && !hasDelays(this.#ports.changeStream)) return
     this.#writtenMs = nowMs
     // The next one comes soon.
     this.#ports.writeTime().catch(() => undefined)
@@ -283,7 +283,7 @@ export class TimerScheduler {
 
   #newWindow(): TimerWindow {
     return new TimerWindow({
-      feed: this.#ports.feed,
+      changeStream: this.#ports.changeStream,
       load: (row, passStartMs) => this.#load(row, passStartMs),
       evict: row => this.#forget(row),
       mustYield: () => this.#readBytes >= maxReadBytes,
@@ -305,7 +305,7 @@ export class TimerScheduler {
 
   /** If the replica cannot be read, the next step reloads the window. */
   #read(row: string): Change {
-    const found = this.#ports.feed.kept(row)
+    const found = this.#ports.changeStream.kept(row)
     if (found === undefined) this.#previous = undefined
     return { row, kept: found?.row }
   }

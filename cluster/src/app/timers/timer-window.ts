@@ -10,7 +10,7 @@
 import type { IndexReader } from '@synod/actors'
 import type { Change } from '../model/actors/row.ts'
 import type { ClusterTime } from '../model/environment.ts'
-import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { ChangeStream } from '../replica/change-stream.ts'
 import {
   earliestOf,
   leadingNumber,
@@ -37,7 +37,7 @@ const nearMs = 60_000
 const passPauseMs = { pass: 1_000, page: 250 } as const
 
 export interface TimerWindowPorts {
-  readonly feed: Pick<ChangeFeed, 'index'>
+  readonly changeStream: Pick<ChangeStream, 'index'>
   /** `passStartMs`: for a row of a catch-up pass, when the pass began by the clock of the group. */
   load(row: string, passStartMs?: number): void
   evict(row: string): void
@@ -112,7 +112,7 @@ export class TimerWindow {
     for (const lane of this.#lanes) {
       const nowMs = timeOn(lane.kind, now)
       if (!Number.isFinite(nowMs)) continue
-      const index = this.#ports.feed.index(lane.kind)
+      const index = this.#ports.changeStream.index(lane.kind)
       if (index === undefined) {
         lane.frontier = undefined
         lane.horizonMs = nowMs + nearMs

@@ -41,7 +41,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
   const ended = (): void => {
     hasEnded = true
   }
-  const unfollow = group.feed.follow({ ended })
+  const unfollow = group.changeStream.follow({ ended })
   const fire = async (change: Change): Promise<void> => {
     const failure = await ports.fire(change).catch((error: unknown) => ({ error }))
     if (failure === undefined || hasEnded) return

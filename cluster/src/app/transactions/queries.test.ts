@@ -271,7 +271,7 @@ describe.each<[string, number | undefined, boolean]>([
 
 test('[TB15] transactions with queries and unique values share the commits of a hot actor', () =>
   deploy({ actors }, async ({ members: [app, other] }) => {
-    const commands = () => app.wiring.groups.all[0].feed.point
+    const commands = () => app.wiring.groups.all[0].changeStream.point
     const visit = (one: Application, key: string) =>
       one.transaction(async tx => {
         const [found] = await tx.find(Booking, 'room', inRoom('hall'))

@@ -136,7 +136,7 @@ export class RangeReader {
       for (const { indexes } of all) if (!indexes.lacksValue(actor, index, value)) return false
     this.#requireCapacity(entries.length)
     const positions = new Map<Group, number>()
-    for (const group of all) positions.set(group, group.feed.point)
+    for (const group of all) positions.set(group, group.changeStream.point)
     for (const { actor, index, value } of entries) {
       const query = valueQuery(actor, index, value)
       this.#reads.push({ query, interval: query.interval, positions, isRepeatable: isStillEmpty })
@@ -147,8 +147,13 @@ export class RangeReader {
   /** [TB2, TB3] Whether the local replica of a group can be read as it is. */
   #isReadable(group: Group): boolean {
     const { store, groups } = this.#ports.lists
-    const { isHere, feed } = group
-    return isHere && feed.hasState && !feed.isRebuilding && store.isResponsive(nowhereIn(group, groups).key)
+    const { isHere, changeStream } = group
+    return (
+      isHere &&
+      changeStream.hasState &&
+      !changeStream.isRebuilding &&
+      store.isResponsive(nowhereIn(group, groups).key)
+    )
   }
 
   async count(query: Query, own: readonly OwnChange[], aggregation?: Aggregation): Promise<number> {
@@ -257,7 +262,7 @@ export class RangeReader {
     const isBuilding =
       lists.groups.remoteClient !== undefined && index !== undefined && group.indexes.isBuilding(actor, index)
     if (mayBeStale && !isBuilding && this.#isReadable(group)) {
-      onRead(group.feed.point)
+      onRead(group.changeStream.point)
       return selectLocally(group, request)
     }
     const scope = { prefix: prefix === '' ? '' : rowKey(actor.type, prefix) }

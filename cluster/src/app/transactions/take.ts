@@ -152,14 +152,18 @@ export class Taking {
   }
 
   /** Undefined if none is left, and null if further candidates remain. */
-  #trySome({ feed, indexes, choices }: Group, search: Search, isBold: boolean): string | null | undefined {
+  #trySome(
+    { changeStream, indexes, choices }: Group,
+    search: Search,
+    isBold: boolean,
+  ): string | null | undefined {
     // The attempt has ended while the index was not ready, so nothing would release a choice.
     if (search.ends !== this.#ends) return undefined
     const { actor, index, value, ahead, tried } = search
     const isKnown = (row: string): boolean => tried.has(row) || isOver(search, row)
     const isMatch = (row: string): boolean =>
       actorIn(row)?.type === actor.type &&
-      positionsIn(actor, index, feed.read(row))?.includes(encode(value) + keyOf(row)) === true
+      positionsIn(actor, index, changeStream.read(row))?.includes(encode(value) + keyOf(row)) === true
     const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1)).filter(isMatch)
     const rows = indexes.candidates(actor, index, value)
     for (let tries = 0; tries < maxTriesPerTurn; tries++) {
@@ -167,7 +171,7 @@ export class Taking {
         choices.choose({ isKnown, rows: claimed, isBold: true }) ?? choices.choose({ isKnown, rows, isBold })
       if (row === undefined) return undefined
       this.#chosen.add(row)
-      const found = rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => feed.found(key))
+      const found = rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => changeStream.found(key))
       if (opens(search, row, found)) return row
       indexes.refresh(actor, index, row)
     }

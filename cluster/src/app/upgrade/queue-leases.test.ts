@@ -74,7 +74,7 @@ async function lease(cluster: Cluster, leased: string[][], waiting: string[] = [
 }
 
 function queueState({ app }: Cluster): QueueState | undefined {
-  return stateIn(app.wiring.groups.of(slotsRow('mail')).feed.kept(slotsRow('mail'))?.row)
+  return stateIn(app.wiring.groups.of(slotsRow('mail')).changeStream.kept(slotsRow('mail'))?.row)
 }
 
 test('[QU25] status, delete, drain, cancel and erase treat a job that 0.7.0 has leased as running', () =>
@@ -137,7 +137,7 @@ test.each(['member', 'client'])(
         const app: Application = role === 'client' ? cluster.connect({ worker: true }) : cluster.follower
         let hasGrants = false
         let hasChunks = false
-        cluster.app.wiring.groups.all[0].feed.follow({
+        cluster.app.wiring.groups.all[0].changeStream.follow({
           changed({ changes }) {
             for (const { row, kept } of changes) {
               hasGrants ||= row === slotsRow('mail') && stateIn(kept)?.grants !== undefined

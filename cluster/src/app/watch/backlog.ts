@@ -1,5 +1,5 @@
 /** The commits that a subscriber has yet to read. */
-import { type Commit, mostKept } from '../replica/change-feed.ts'
+import { type Commit, mostKept } from '../replica/change-stream.ts'
 import type { ChangeHolder, RetainedChanges } from '../replica/retained-changes.ts'
 
 /** A position in all groups of a subscription. */

@@ -13,11 +13,15 @@ test('[WS1] all subscriptions share one read point per second, and write nothing
       collect(app.watch(Lot, `${key}`, { signal: page.signal })),
     )
     await sleep(500)
-    const [round, { point }] = [vi.spyOn(remote, 'round'), groups.all[0].feed]
+    const [round, { point }] = [vi.spyOn(remote, 'round'), groups.all[0].changeStream]
     await sleep(6_000)
     page.abort()
     await sleep(3_000)
-    expect([round.mock.calls.length, groups.all[0].feed.point, all.flat().length]).toEqual([6, point, 50])
+    expect([round.mock.calls.length, groups.all[0].changeStream.point, all.flat().length]).toEqual([
+      6,
+      point,
+      50,
+    ])
   }))
 
 test('[WS2] a subscription continues from another member, and returns to its own replica', () =>

@@ -123,9 +123,9 @@ export class Probe {
   /** The member to read from. Undefined if the usual order applies, which starts with the local replica. */
   get member(): NodeId | undefined {
     const { latest } = this
-    const { isHere, feed } = this.#group
+    const { isHere, changeStream } = this.#group
     if (latest === undefined || this.isStale) return undefined
-    return isHere && feed.point >= latest.point ? undefined : latest.member
+    return isHere && changeStream.point >= latest.point ? undefined : latest.member
   }
 
   retain(): void {

@@ -21,9 +21,9 @@ test('[WS8] an idle subscription reaches the read point of a member that has jus
     await sleep(300)
     // The last command has changed no actor.
     for (const member of apps.slice(0, 3)) {
-      const { feed } = member.wiring.groups.all[0]
-      const { point } = feed
-      vi.spyOn(feed, 'point', 'get').mockReturnValue(point + 1)
+      const { changeStream } = member.wiring.groups.all[0]
+      const { point } = changeStream
+      vi.spyOn(changeStream, 'point', 'get').mockReturnValue(point + 1)
     }
     forgetChanges(apps[1])
     const updates = collect(client.watch(Lot, '', { after }))
@@ -49,12 +49,12 @@ test('[WS9] a reader whose backlog was discarded gets a snapshot, and no stale m
   playLive({}, async ({ apps: [app] }) => {
     const updates = app.watch(Lot, 'a')
     await next(updates)
-    const { feed } = app.wiring.groups.all[0]
+    const { changeStream } = app.wiring.groups.all[0]
     // The commit counts as larger than a backlog may be.
-    const { changed } = feed
-    vi.spyOn(feed, 'changed').mockImplementationOnce((values, history) =>
+    const { changed } = changeStream
+    vi.spyOn(changeStream, 'changed').mockImplementationOnce((values, history) =>
       changed.call(
-        feed,
+        changeStream,
         values.map(one => ({ ...one, value: 'x'.repeat(33 << 20) })),
         history,
       ),
@@ -93,7 +93,7 @@ test.each([false, true])(
         await sleep(500)
         const [group] = third.wiring.groups.all
         vi.spyOn(group, 'isHere', 'get').mockReturnValue(false)
-        vi.spyOn(group.feed, 'changed').mockReturnValue()
+        vi.spyOn(group.changeStream, 'changed').mockReturnValue()
         await raise(app, key).then(() => sleep(3_000))
         expect(updates).toMatchObject([priced(1), priced(2)])
       },
@@ -121,11 +121,11 @@ test('[WS10] the snapshot for an expired cursor is not older than the cursor', (
     collect(third.watch(Lot, 'other'))
     await sleep(500)
     // The replica stalls, while its process still reaches the other members.
-    const { feed } = third.wiring.groups.all[0]
-    const { point } = feed
-    const row = feed.read(rowKey(Lot.type, 'a'))
-    vi.spyOn(feed, 'point', 'get').mockReturnValue(point)
-    vi.spyOn(feed, 'read').mockReturnValue(row)
+    const { changeStream } = third.wiring.groups.all[0]
+    const { point } = changeStream
+    const row = changeStream.read(rowKey(Lot.type, 'a'))
+    vi.spyOn(changeStream, 'point', 'get').mockReturnValue(point)
+    vi.spyOn(changeStream, 'read').mockReturnValue(row)
     await raise(app)
     const { cursor: after } = await next(app.watch(Lot, 'a'))
     await raise(app).then(() => sleep(200))

@@ -3,7 +3,7 @@ import { keyIn, next } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { Account, type Deployment, deploy, numbered, open, transfer } from '../queries/deployments.fixture.ts'
-import { mostKept } from '../replica/change-feed.ts'
+import { mostKept } from '../replica/change-stream.ts'
 import type { Update } from './update.ts'
 
 type View = Map<string, number>

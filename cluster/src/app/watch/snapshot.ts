@@ -6,7 +6,7 @@
 import { maxSnapshotBytes, type RangeName, rangeOf, snapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { type Change, holdsActor } from '../model/actors/row.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
-import { mostKept } from '../replica/change-feed.ts'
+import { mostKept } from '../replica/change-stream.ts'
 import {
   batchBytes,
   type Entry,

@@ -88,7 +88,7 @@ export class Subscription {
     signal?.addEventListener('abort', end)
     this.#cleanups.push(() => signal?.removeEventListener('abort', end))
     if (signal?.aborted === true) end()
-    if (!this.#isInternal) this.#cleanups.push(groups.all[0].feed.follow({ ended: end }))
+    if (!this.#isInternal) this.#cleanups.push(groups.all[0].changeStream.follow({ ended: end }))
     if (this.#hasEnded) return
     const onTick = (): void => {
       this.#merge.refresh()

@@ -11,7 +11,7 @@ import type { Received, RemoteClient } from '../groups/remote/client.ts'
 import { maxQueryWaitMs, type QueryOf, type QueryResponses } from '../groups/remote/protocol.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
-import type { Commit } from '../replica/change-feed.ts'
+import type { Commit } from '../replica/change-stream.ts'
 import type { LogPosition } from '../replica/cursor.ts'
 import type { Freshness, Probe, ReadPoint, Ticket } from './freshness.ts'
 
@@ -36,7 +36,7 @@ type Changes = Received<QueryOf<'changes'>>
 interface Run {
   readonly range: RangeName
   readonly has: (change: Change) => boolean
-  /** Whether the local feed will report the next commit. */
+  /** Whether the local change stream will report the next commit. */
   isAttached: boolean
   isPolling: boolean
   isCatchingUp: boolean
@@ -75,8 +75,8 @@ export class Tail {
   /** Continues after `point`, in place of any earlier range. */
   start(range: RangeName): void {
     this.stop()
-    this.group.feed.keepsPreviousRows ||= range.countedTypes !== undefined
-    const unfollow = this.group.feed.follow({
+    this.group.changeStream.keepsPreviousRows ||= range.countedTypes !== undefined
+    const unfollow = this.group.changeStream.follow({
       changed: commit => run.isAttached && this.#receiveLocal(run, commit),
       skipped: point => {
         if (point <= this.point) return
@@ -99,9 +99,9 @@ export class Tail {
 
   /** Whether the local replica has exactly the changes that the listener has received. */
   isLocal(): boolean {
-    const { feed } = this.group
+    const { changeStream } = this.group
     if (this.#run !== undefined) this.#attach(this.#run)
-    return this.#run?.isAttached === true && feed.point === this.point && !feed.isRebuilding
+    return this.#run?.isAttached === true && changeStream.point === this.point && !changeStream.isRebuilding
   }
 
   /** Chooses the source, and updates `currentAt`. */
@@ -166,23 +166,24 @@ export class Tail {
   }
 
   #attach(run: Run): void {
-    const { feed, isHere } = this.group
+    const { changeStream, isHere } = this.group
     if (!isHere) {
       run.isAttached = false
       return
     }
-    feed.notice()
+    changeStream.notice()
     if (!run.isAttached) {
-      const missed = feed.point <= this.point ? [] : feed.after({ point: this.point, history: undefined })
+      const missed =
+        changeStream.point <= this.point ? [] : changeStream.after({ point: this.point, history: undefined })
       if (missed === undefined) return
       run.isAttached = true
       for (const commit of missed) this.#receiveLocal(run, commit)
     }
-    this.point = Math.max(this.point, feed.point)
+    this.point = Math.max(this.point, changeStream.point)
   }
 
   #receiveLocal({ range, has }: Run, commit: Commit): void {
-    this.#receive(commitFor(range, this.group.feed, commit), commit.changes.some(has))
+    this.#receive(commitFor(range, this.group.changeStream, commit), commit.changes.some(has))
   }
 
   #receive(commit: Commit, isInRange: boolean): void {

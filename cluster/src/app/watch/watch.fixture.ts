@@ -12,5 +12,5 @@ export function collect<State>(updates: AsyncIterable<Update<State>>): Update<St
 
 /** Discards the changes that a member retains, as a restart does. */
 export function forgetChanges(member: Application): void {
-  for (const { feed } of member.wiring.groups.all) feed.skipped(feed.point + 1)
+  for (const { changeStream } of member.wiring.groups.all) changeStream.skipped(changeStream.point + 1)
 }

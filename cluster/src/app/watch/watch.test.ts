@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { type Cluster, next, play, Shelf } from '../app.fixture.ts'
 import { actor } from '../model/actors/definition.ts'
 import { NewerState } from '../model/actors/row.ts'
-import type { Follower } from '../replica/change-feed.ts'
+import type { Follower } from '../replica/change-stream.ts'
 import type { Update } from './update.ts'
 
 describe('a subscription', () => {
@@ -116,14 +116,14 @@ describe('a subscription', () => {
 })
 
 describe('a subscription that is dropped leaves nothing behind', () => {
-  /** A test with an application whose feed counts its additional followers. */
+  /** A test with an application whose change stream counts its additional followers. */
   const counting = (run: (app: Cluster['apps'][0], followers: Set<Follower>) => Promise<void>) => () =>
     play([Shelf], async ({ apps: [app] }) => {
       await app.get(Shelf, 'a').take({ by: 'x' })
-      const { feed } = app.wiring.groups.all[0]
-      const follow = feed.follow.bind(feed)
+      const { changeStream } = app.wiring.groups.all[0]
+      const follow = changeStream.follow.bind(changeStream)
       const followers = new Set<Follower>()
-      feed.follow = follower => {
+      changeStream.follow = follower => {
         const stop = follow(follower)
         followers.add(follower)
         return () => followers.delete(follower) && stop()

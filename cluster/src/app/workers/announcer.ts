@@ -41,7 +41,7 @@ export class WorkerAnnouncer {
       cancel = environment.schedule(alignedDelayMs(announceIntervalMs, groups.all[0].now().wallMs), tick)
     }
     tick()
-    groups.all[0].feed.follow({ ended: () => cancel() })
+    groups.all[0].changeStream.follow({ ended: () => cancel() })
   }
 
   /** For a process whose event loop is blocked, and which therefore runs no timers. */

@@ -91,10 +91,10 @@ export class UnservedWork {
 }
 
 function dueWork(group: Group, lacksWorker: (type: string) => boolean): DueWork[] {
-  const { feed, journals } = group
-  if (feed.runs === undefined) return []
+  const { changeStream, journals } = group
+  if (changeStream.runs === undefined) return []
   const waiting = [
-    ...feed.runs.demand().map(({ lane, ...rest }) => ({ type: codeOf(lane).type, ...rest })),
+    ...changeStream.runs.demand().map(({ lane, ...rest }) => ({ type: codeOf(lane).type, ...rest })),
     // After a minute without a worker, a ready run is parked (SG5). No parked run can continue without one.
     ...journals.classes().flatMap(({ type, state, count }) => (state === 'parked' ? { type, count } : [])),
   ]
@@ -111,7 +111,7 @@ function* dueRows(group: Group, lacksWorker: (type: string) => boolean): Generat
     const nowMs = timeOn(kind, group.now())
     let left: number = surveyLimits.timers
     if (!Number.isFinite(nowMs)) continue
-    for (const position of group.feed.index(kind)?.scan({ to: sortable(nowMs) }) ?? []) {
+    for (const position of group.changeStream.index(kind)?.scan({ to: sortable(nowMs) }) ?? []) {
       rows.add(position.slice(sortableLength))
       if (--left === 0) break
     }
@@ -128,8 +128,8 @@ function* dueRows(group: Group, lacksWorker: (type: string) => boolean): Generat
   }
 }
 
-function needsCode({ feed, journals, now }: Group, row: string): boolean {
-  const stored = feed.kept(row)?.row
+function needsCode({ changeStream, journals, now }: Group, row: string): boolean {
+  const stored = changeStream.kept(row)?.row
   if (stored === undefined) return false
   if (!journals.isJournal(row, stored)) return true
   const journal = journals.decode(row, stored)

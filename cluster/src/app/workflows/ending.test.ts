@@ -258,7 +258,7 @@ test.each(['erase', 'expiry', 'expiry without the code'])(
           Child,
         )
         const rows = (): string[] =>
-          cluster.app.wiring.groups.all[0].feed
+          cluster.app.wiring.groups.all[0].changeStream
             .snapshot()
             .map(row => JSON.stringify(row))
             .filter(row => row.includes('acme'))

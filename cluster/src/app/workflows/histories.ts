@@ -219,7 +219,7 @@ export class Histories {
     const stops = [
       journals.subscribe(name, wake),
       journals.follow(name, onError),
-      journals.locate(name).group.feed.follow({ skipped: wake, ended }),
+      journals.locate(name).group.changeStream.follow({ skipped: wake, ended }),
     ]
     signal?.addEventListener('abort', wake)
     try {

@@ -343,6 +343,6 @@ test.each([
       const { steps } = await cluster.app.sagas.history(flows, 'a', { after })
       expect(steps.map(({ result }) => result)).toEqual(range(count).slice(after + 1))
     }
-    expect(cluster.app.wiring.groups.all[0].feed.snapshot('a/flows#').length > 0).toBe(hasRows)
+    expect(cluster.app.wiring.groups.all[0].changeStream.snapshot('a/flows#').length > 0).toBe(hasRows)
   }),
 )

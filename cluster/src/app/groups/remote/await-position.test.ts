@@ -15,7 +15,7 @@ interface Cluster {
   readonly environment: Outside
   /** On a follower. */
   readonly group: Group
-  /** Commits a command that changes no row, which the change feed therefore does not report. */
+  /** Commits a command that changes no row, which the change stream therefore does not report. */
   commit(): Promise<void>
   /** Resolves to the virtual time at which the wait has ended, and the number of timers that it has set. */
   wait(point: number, waitMs: number): Promise<{ atMs: number; timers: number }>
@@ -50,7 +50,7 @@ function onCluster(program: (cluster: Cluster) => Promise<void>): Promise<void> 
 function watchPosition({ sim, group }: Cluster, point: number): () => number | undefined {
   let atMs: number | undefined
   sim.check(() => {
-    if (group.feed.point >= point) atMs ??= sim.now
+    if (group.changeStream.point >= point) atMs ??= sim.now
   })
   return () => atMs
 }
@@ -58,7 +58,7 @@ function watchPosition({ sim, group }: Cluster, point: number): () => number | u
 test('[OQ41] a wait ends in the turn that applies its position, and not for earlier ones', () =>
   onCluster(async cluster => {
     const { group, commit, wait, environment } = cluster
-    const point = group.feed.point + 3
+    const point = group.changeStream.point + 3
     const reachedAtMs = watchPosition(cluster, point)
     const waited = wait(point, 1_000)
     for (let count = 0; count < 3; count++) {
@@ -72,7 +72,7 @@ test('[OQ41] a wait ends in the turn that applies its position, and not for earl
 test('[OQ41] a wait ends at its deadline if the position is not reached', () =>
   onCluster(async ({ sim, group, wait }) => {
     const dueMs = sim.now + 333
-    expect(await wait(group.feed.point + 1, 333)).toEqual({ atMs: expect.closeTo(dueMs), timers: 1 })
+    expect(await wait(group.changeStream.point + 1, 333)).toEqual({ atMs: expect.closeTo(dueMs), timers: 1 })
   }))
 
 test('[OQ41] a real member ends a wait without a timer', { timeout: 60_000 }, async () => {
@@ -83,7 +83,7 @@ test('[OQ41] a real member ends a wait without a timer', { timeout: 60_000 }, as
   const { groups, store } = (app as unknown as Application).wiring
   const [group] = groups.all
   const cancel = vi.fn()
-  const waited = awaitPosition(group, group.feed.point + 1, 60_000, {
+  const waited = awaitPosition(group, group.changeStream.point + 1, 60_000, {
     ...store.environment,
     schedule: () => cancel,
   })

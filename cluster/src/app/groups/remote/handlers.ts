@@ -23,7 +23,7 @@ import { identityOf, isSameIndex } from '../../model/indexes/identity.ts'
 import { positionsIn } from '../../model/indexes/index-values.ts'
 import { declaredIndex } from '../../model/indexes/markers.ts'
 import { untag } from '../../model/values/tags.ts'
-import type { ChangeFeed } from '../../replica/change-feed.ts'
+import type { ChangeStream } from '../../replica/change-stream.ts'
 import { otherIn } from '../../replica/choices.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
 import { backlogIn, feedRecordsIn, markedActors } from '../../replica/feed-marks.ts'
@@ -71,16 +71,16 @@ export async function handleQuery(
   ports: HandlerPorts,
   dueAt?: number,
 ): Promise<AnyResponse | undefined> {
-  const { feed } = group
+  const { changeStream } = group
   if (query.type === 'changes') return changes(group, query, ports.environment)
   if (query.type === 'time') return time(group, ports)
   if (query.type === 'definitions') return { items: Array.from(ports.actors.values(), summaryOf) }
   if (!('barrier' in query && query.barrier)) return readQueued(group, query, ports)
   const ageMs = await ports.barriers.pass(group, query.barrier, dueAt)
   if (ageMs === undefined) return undefined
-  feed.notice()
-  const { point } = feed
-  if (query.type === 'snapshot') return { items: [], place: positionOf(feed), point, ageMs }
+  changeStream.notice()
+  const { point } = changeStream
+  if (query.type === 'snapshot') return { items: [], place: positionOf(changeStream), point, ageMs }
   const response = await readQueued(group, { ...query, point: Math.max(point, query.point) }, ports)
   return response && { ...response, readPoint: { point, ageMs } }
 }
@@ -105,14 +105,14 @@ async function readAtPoint(
   query: PointQuery,
   ports: HandlerPorts,
 ): Promise<AnyResponse | undefined> {
-  const { feed } = group
+  const { changeStream } = group
   await awaitPosition(group, query.point, maxQueryWaitMs, ports.environment)
-  if (!group.isHere || feed.isRebuilding || feed.point < query.point) return undefined
+  if (!group.isHere || changeStream.isRebuilding || changeStream.point < query.point) return undefined
   const respond = (): AnyResponse | undefined => read(group, query, ports)
   const dueAt = ports.environment.nowMs() + indexWaitMs
   try {
     if (isRunQuery(query)) {
-      const index = feed.runs
+      const index = changeStream.runs
       if (index === undefined) throw new Unavailable('the index of runs is being built: retry later')
       return readRuns(group, index, query)
     }
@@ -143,7 +143,7 @@ function indexFor(query: GroupQuery, ports: HandlerPorts): NamedIndex | undefine
 }
 
 function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse | undefined {
-  group.feed.notice()
+  group.changeStream.notice()
   switch (query.type) {
     case 'snapshot':
       return snapshot(group, query)
@@ -160,11 +160,14 @@ function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse
   }
 }
 
-function types({ indexes, feed, journals }: Group): QueryResponses['types'] {
+function types({ indexes, changeStream, journals }: Group): QueryResponses['types'] {
   const { items, more } = indexes.counts()
   const byType = new Map(items.map(item => [item.type, item]))
   // The jobs in chunks have no rows of their own.
-  for (const [type, lists] of Map.groupBy(feed.runs?.runCounts(journals.isSagaType) ?? [], one => one.type)) {
+  for (const [type, lists] of Map.groupBy(
+    changeStream.runs?.runCounts(journals.isSagaType) ?? [],
+    one => one.type,
+  )) {
     const runs = lists.reduce((total, { count }) => total + count, 0)
     const rows = byType.get(type)
     byType.set(type, { ...rows, type, count: Math.max(runs, rows?.count ?? 0), hasRuns: true })
@@ -175,13 +178,13 @@ function types({ indexes, feed, journals }: Group): QueryResponses['types'] {
 function snapshot(group: Group, { range, maxBytes }: QueryOf<'snapshot'>): QueryResponses['snapshot'] {
   const limit = Math.min(maxBytes, maxSnapshotBytes())
   const items = snapshotRows(group, range, limit)
-  const position = { place: positionOf(group.feed), point: group.feed.point }
+  const position = { place: positionOf(group.changeStream), point: group.changeStream.point }
   return items === undefined ? { ...position, items: [], exceededBytes: limit } : { ...position, items }
 }
 
-function entries({ feed }: Group, query: QueryOf<'entries'>): QueryResponses['entries'] {
+function entries({ changeStream }: Group, query: QueryOf<'entries'>): QueryResponses['entries'] {
   const { of, key, field, step, after } = query
-  const own = { key: rowKey(of, key), ...feed.found(rowKey(of, key)) }
+  const own = { key: rowKey(of, key), ...changeStream.found(rowKey(of, key)) }
   const items = [own]
   const head = headIn((own.value as unknown as Row | null)?.collections, field)
   if (head === undefined) return { items }
@@ -189,7 +192,7 @@ function entries({ feed }: Group, query: QueryOf<'entries'>): QueryResponses['en
   let bytes = 0
   for (const start of new Set(indexes.map(index => rowStart(head, index)))) {
     const row = entryKey(entryPrefix(of, key, field), head, start)
-    const found = feed.found(row)
+    const found = changeStream.found(row)
     bytes += sizeOf(found.value)
     if (bytes > transactionLimits.resultBytes && items.length > 1) break
     items.push({ key: row, ...found })
@@ -197,14 +200,14 @@ function entries({ feed }: Group, query: QueryOf<'entries'>): QueryResponses['en
   return { items }
 }
 
-function feedPage({ replica, feed }: Group, { range }: QueryOf<'feed'>): QueryResponses['feed'] {
+function feedPage({ replica, changeStream }: Group, { range }: QueryOf<'feed'>): QueryResponses['feed'] {
   const backlog = backlogIn(replica, range.name)
   if (backlog === undefined) throw new Unavailable('the index of counters is being built: retry later')
   return {
     ...markedActors(replica, range, backlog),
     records: feedRecordsIn(replica, range.name),
     backlog,
-    point: feed.point,
+    point: changeStream.point,
   }
 }
 
@@ -221,7 +224,7 @@ export async function awaitPosition(
   environment: Environment,
 ): Promise<void> {
   const dueAt = environment.nowMs() + waitMs
-  while (group.isHere && group.feed.point < point && environment.nowMs() < dueAt)
+  while (group.isHere && group.changeStream.point < point && environment.nowMs() < dueAt)
     await group.replica.waiters.wait(
       point,
       Math.min(dueAt - environment.nowMs(), maxQueryWaitMs),
@@ -229,7 +232,7 @@ export async function awaitPosition(
     )
 }
 
-function positionOf({ place: { point, history } }: ChangeFeed): LogPosition {
+function positionOf({ place: { point, history } }: ChangeStream): LogPosition {
   return { point, history }
 }
 
@@ -238,37 +241,40 @@ async function changes(
   { range: name, after, waitMs }: QueryOf<'changes'>,
   environment: Environment,
 ): Promise<QueryResponses['changes'] | undefined> {
-  const { feed } = group
+  const { changeStream } = group
   const range = rangeOf(name)
-  feed.keepsPreviousRows ||= name.countedTypes !== undefined
+  changeStream.keepsPreviousRows ||= name.countedTypes !== undefined
   const dueAt = environment.nowMs() + Math.min(waitMs, maxQueryWaitMs)
   await awaitPosition(group, after.point, dueAt - environment.nowMs(), environment)
   const since = (place: LogPosition): QueryResponses['changes'] | undefined => {
     if (!group.isHere) return undefined
-    if (feed.point < place.point) return { status: 'behind' }
-    feed.notice()
-    const commits = feed.after(place)?.filter(commit => commit.changes.some(range.has))
+    if (changeStream.point < place.point) return { status: 'behind' }
+    changeStream.notice()
+    const commits = changeStream.after(place)?.filter(commit => commit.changes.some(range.has))
     if (commits === undefined) return { status: 'forgotten' }
     const items = commits
-      .map(commit => commitFor(name, feed, commit))
+      .map(commit => commitFor(name, changeStream, commit))
       .map(commit => ({ ...commit, changes: commit.changes.filter(range.has) }))
-    return { status: 'ok', items, place: positionOf(feed), point: feed.point }
+    return { status: 'ok', items, place: positionOf(changeStream), point: changeStream.point }
   }
   const now = since(after)
   const leftMs = dueAt - environment.nowMs()
   if (now?.status !== 'ok' || now.items.length > 0 || leftMs <= 0) return now
-  return since({ point: await awaitChange(feed, range, environment.sleep(leftMs)), history: undefined })
+  return since({
+    point: await awaitChange(changeStream, range, environment.sleep(leftMs)),
+    history: undefined,
+  })
 }
 
 /** Resolves to the position before the next change in the range, so that unrelated changes cannot expire the cursor. */
-function awaitChange(feed: ChangeFeed, range: Range, timeout: Promise<void>): Promise<number> {
+function awaitChange(changeStream: ChangeStream, range: Range, timeout: Promise<void>): Promise<number> {
   return new Promise(resolve => {
-    let { point } = feed
+    let { point } = changeStream
     const end = () => {
       unfollow()
       resolve(point)
     }
-    const unfollow = feed.follow({
+    const unfollow = changeStream.follow({
       changed(commit) {
         if (commit.changes.some(range.has)) end()
         else point = Math.max(point, commit.point)
@@ -405,7 +411,7 @@ function choice(
   { index, known, how }: QueryOf<'choice'>,
   ports: HandlerPorts,
 ): QueryResponses['choice'] {
-  const { feed, indexes, choices } = group
+  const { changeStream, indexes, choices } = group
   const own = usableIndex(group, index, ports)
   // The response has the rows of this member's counters.
   if (own === undefined || (index.defaults && index.counters !== countersOf(own.actor).join()))
@@ -424,6 +430,6 @@ function choice(
   return {
     status: 'chosen',
     row,
-    found: rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => feed.found(key)),
+    found: rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => changeStream.found(key)),
   }
 }

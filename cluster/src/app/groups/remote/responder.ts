@@ -37,7 +37,7 @@ async function responseTo(
   query: AnyQuery,
   ports: ResponderPorts,
 ): Promise<QueryCompletion['answer']> {
-  const { feed, replica, offers } = group
+  const { changeStream, replica, offers } = group
   if (query.type === 'work') ports.onWorkQuery?.(query)
   if (query.type === 'work' && query.wanted !== undefined) ports.onWorkerWanted?.(group, query.wanted)
   if (query.type === 'work' && query.renewals !== undefined) {
@@ -45,7 +45,7 @@ async function responseTo(
     return { items: [] }
   }
   // Without `replicas`, `isHere` is true even before the replica has its rows.
-  if (!feed.hasState || !replica.members.includes(replica.node)) return undefined
+  if (!changeStream.hasState || !replica.members.includes(replica.node)) return undefined
   if (query.type !== 'work') return await handleQuery(group, query, ports)
   if (replica.leads && 'dropped' in query) {
     ports.drops?.receive(query.dropped)

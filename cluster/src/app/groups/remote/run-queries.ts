@@ -121,8 +121,10 @@ export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunRes
     case 'queueCounts':
       return {
         items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)),
-        unrecorded: unrecordedAmong(query.leased ?? [], row => currentJournalIn(group.feed.read(row).kept)),
-        readAt: group.feed.point,
+        unrecorded: unrecordedAmong(query.leased ?? [], row =>
+          currentJournalIn(group.changeStream.read(row).kept),
+        ),
+        readAt: group.changeStream.point,
       }
     case 'queueTickets':
       return { items: index.tickets(query.queue, query.before, Math.min(query.limit, maxRunItems)) }

@@ -56,7 +56,7 @@ test.each([0, 1])('[OT5] a delayed saga keeps the trace flags %i and the trace s
     )
     expect(results).toEqual({ send: [parent.traceId, traceFlags, 'shop=1'] })
     await service.sleep(500)
-    const rows = JSON.stringify(service.app().wiring.groups.all[0].feed.snapshot())
+    const rows = JSON.stringify(service.app().wiring.groups.all[0].changeStream.snapshot())
     expect([rows.includes('$saga'), rows.includes('traceparent')]).toEqual([true, false])
   }, traced)
   expect(sdk.spans).toHaveLength(2 * traceFlags)

@@ -47,7 +47,7 @@ export interface Follower {
 /** How much is remembered for subscriptions that begin at an earlier point, and how much waits for a slow reader. */
 export const mostKept = { changes: 10_000, bytes: 32 << 20 } as const
 
-export class ChangeFeed implements ChangeListener, ChangeHolder {
+export class ChangeStream implements ChangeListener, ChangeHolder {
   readonly definitions = new IndexDefinitions()
   /** [SN8] Set by the first follower that counts. Until then, no write pays for it. */
   keepsPreviousRows = false
@@ -93,7 +93,7 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     this.#add(commit)
   }
 
-  /** [SN8] A commit of this feed, with the rows that it has replaced if they are still known. */
+  /** [SN8] A commit of this stream, with the rows that it has replaced if they are still known. */
   withPreviousRows(commit: Commit): Commit {
     const { rows, bytes = 0 } = this.#history.previousRows.of(commit) ?? {}
     if (rows === undefined) return commit
