@@ -61,7 +61,8 @@ test('[FC3, FC4, FC8, WK1] the Functions page shows a scan, and the failing job 
     await expect(first.getByRole('cell', { name: 'warning 200' })).toBeVisible()
     await expect(row('issues.find(popular)').getByRole('cell').nth(9)).toHaveText('1')
     await page.getByRole('link', { name: 'slow traces of topIssues' }).click()
-    await expect(page).toHaveURL(/\/traces\?function=topIssues&sort=slowest$/)
+    await expect(page).toHaveURL(/\/traces\?function=topIssues&last=600000&sort=slowest$/)
+    await expect(page.getByLabel('Time range')).toContainText('10 minutes')
 
     await page.goBack()
     await page.getByRole('region', { name: 'Functions' }).getByLabel('Name').pressSequentially('DIG')

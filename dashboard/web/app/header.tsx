@@ -1,7 +1,7 @@
 import { Link, useRouterState } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { useView } from '../feed/index.ts'
-import { isCurrent, noParams, pagesFor } from './pages.ts'
+import { isCurrent, livePaths, noParams, pagesFor } from './pages.ts'
 import { State } from './state.tsx'
 
 export function Header(): ReactNode {
@@ -28,10 +28,7 @@ export function Header(): ReactNode {
               key={own}
               to={to}
               params={noParams}
-              // The moment that a reader has chosen stays; what a page has chosen does not. Live is now.
-              search={({ at, from, to: until, win }) =>
-                isOfStory || own === '/' ? { win } : { at, from, to: until, win }
-              }
+              search={({ at, from, to }) => (isOfStory || livePaths.includes(own) ? {} : { at, from, to })}
               aria-current={isHere ? 'page' : undefined}
               className={`flex items-center border-b-2 ${isHere ? 'border-ink font-semibold text-ink' : 'border-transparent text-ink2 hover:text-ink'}`}
             >

@@ -15,6 +15,9 @@ export const pages = [
   { path: '/lab', to: '/lab', title: 'Lab', key: 'b' },
 ] as const
 
+/** A link to these pages does not carry the selected time, because they show the present. */
+export const livePaths: readonly Page['path'][] = ['/', '/data', '/functions', '/workflows']
+
 /** A link to a page would otherwise inherit the parameters of the current path. */
 export const noParams = { node: undefined, trace: undefined }
 
@@ -22,7 +25,7 @@ export const noParams = { node: undefined, trace: undefined }
 export const runtimeActors = {
   to: '/nodes/{-$node}',
   params: noParams,
-  search: (): object => ({ tab: 'actors' }),
+  search: { tab: 'actors' },
 } as const
 
 type Page = (typeof pages)[number]

@@ -1,18 +1,35 @@
 /** The addresses of the pages. Each page is loaded when it is opened for the first time. */
-import { createRootRoute, createRoute, createRouter, lazyRouteComponent } from '@tanstack/react-router'
+import {
+  createRootRoute,
+  createRoute,
+  createRouter,
+  lazyRouteComponent,
+  stringifySearchWith,
+} from '@tanstack/react-router'
 import { root as place } from '../feed/root.ts'
 import { parseSelection } from '../time-selection/selection.ts'
+import { type PagePath, pageParameters, parse, type SearchOf } from './parameters.ts'
 import { Shell } from './shell.tsx'
 import { loadTools } from './tools.tsx'
 
-/** The moment is part of every address; the rest belongs to the page. */
-const root = createRootRoute({
-  component: Shell,
-  validateSearch: (search: Record<string, unknown>) => ({ ...search, ...parseSelection(search) }),
-})
+const root = createRootRoute({ component: Shell, validateSearch: parseSelection })
 
-const route = <Path extends string>(path: Path, component: ReturnType<typeof lazyRouteComponent>) =>
-  createRoute({ getParentRoute: () => root, path, component })
+function route<Path extends PagePath>(path: Path, component: ReturnType<typeof lazyRouteComponent>) {
+  const validateSearch = (search: Record<string, unknown>): SearchOf<Path> =>
+    parse(pageParameters[path], search)
+  const declared = (search: Record<string, unknown>) => ({
+    ...parseSelection(search),
+    ...validateSearch(search),
+  })
+  return createRoute({
+    getParentRoute: () => root,
+    path,
+    component,
+    validateSearch,
+    // Every link keeps the width of the timeline, and loses the parameters that its target does not declare.
+    search: { middlewares: [({ search, next }) => declared({ win: search.win, ...next(search) }) as never] },
+  })
+}
 
 const tree = root.addChildren([
   route(
@@ -66,6 +83,9 @@ export const router = createRouter({
   basepath: place.pathname,
   defaultPreload: 'intent',
   scrollRestoration: true,
+  // The default format is JSON, which would turn the key `1e3` into 1000.
+  parseSearch: text => Object.fromEntries(new URLSearchParams(text)),
+  stringifySearch: stringifySearchWith(String),
 })
 
 /** From then on, each page opens at once, also if the cluster has been stopped meanwhile. */

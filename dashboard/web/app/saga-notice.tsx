@@ -43,7 +43,7 @@ function Counts(): ReactNode {
         </span>
       )}
       {stuck === parked ? (
-        <Link to="/workflows" search={({ win }) => ({ win, state: 'parked' })} className={linkStyle}>
+        <Link to="/workflows" search={{ state: 'parked' }} className={linkStyle}>
           Show {noun}s
         </Link>
       ) : (
@@ -68,7 +68,7 @@ function StuckRuns(): ReactNode {
           <ul aria-label="Runs without progress">
             {sagas.map(run => (
               <li key={runId(run)}>
-                <Link to="/workflows" search={({ win }) => ({ win, run: runId(run) })} className={linkStyle}>
+                <Link to="/workflows" search={{ run: runId(run) }} className={linkStyle}>
                   {run.type} {printable(run.key)}
                 </Link>{' '}
                 has made no progress for {durationText(run.stalledMs)}, and is {displayedState(run)} at{' '}

@@ -90,12 +90,7 @@ function usePlaces(): readonly Found[] {
   const faults = Object.entries(kinds).map(([fault, words]) => ({
     words,
     note: 'fault',
-    open: () =>
-      void navigate({
-        to: '/faults/{-$story}',
-        params: {},
-        search: (before: object): object => ({ ...before, fault }),
-      }),
+    open: () => void navigate({ to: '/faults/{-$story}', params: {}, search: { fault } }),
   }))
   const titles = pagesFor(value).map(({ title, to }) => ({
     words: title,
@@ -153,7 +148,7 @@ function useRecorded(text: string): Recorded {
     ...Object.values(actors).map(name => ({
       words: printable(name),
       note: 'actor',
-      open: () => void navigate({ to: '/data', search: (): object => parseRunId(name) }),
+      open: () => void navigate({ to: '/data', search: parseRunId(name) }),
     })),
     ...Object.entries(events).map(([, { text, atMs }]) => ({
       words: text,

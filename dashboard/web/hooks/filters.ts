@@ -1,18 +1,18 @@
-/** What a page has chosen to show stands in its address, so that a link shows the same. */
+/** A page keeps its selection in the URL, so that a link shows the same. */
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { useCallback } from 'react'
+import type { PagePath, SearchOf } from '../app/parameters.ts'
 
-/** A filter that is undefined is left out of the address. A new set replaces only the filters that it names. */
-export function useFilters<Name extends string>(): readonly [
-  Readonly<Partial<Record<Name, string>>>,
-  (filters: Readonly<Partial<Record<Name, string | undefined>>>) => void,
-] {
-  const search: object = useSearch({ strict: false })
+/** The setter replaces only the parameters that it names, and removes those that are undefined or empty. */
+export function useFilters<Path extends PagePath>(
+  page: Path,
+): readonly [SearchOf<Path>, (filters: SearchOf<Path>) => void] {
+  const search: object = useSearch({ from: page as PagePath })
   const navigate = useNavigate()
   const choose = useCallback(
-    (filters: Readonly<Partial<Record<Name, string | undefined>>>) =>
+    (filters: object) =>
       void navigate({ to: '.', search: (before: object) => ({ ...before, ...filters }), replace: true }),
     [navigate],
   )
-  return [search as Readonly<Partial<Record<Name, string>>>, choose]
+  return [search as SearchOf<Path>, choose]
 }

@@ -1,32 +1,23 @@
 /** The time selection in the URL: a timestamp (`at`) or a range (`from`, `to`). Without either, the page is live. */
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { useCallback, useMemo } from 'react'
+import { type Parsed, parse, timeParameters } from '../app/parameters.ts'
 
-/** Unix milliseconds. `win` is the width of the timeline, in milliseconds. */
-export interface SelectionQuery {
-  readonly at?: number | undefined
-  readonly from?: number | undefined
-  readonly to?: number | undefined
-  readonly win?: number | undefined
-}
+export type SelectionQuery = Parsed<typeof timeParameters>
 
 const defaultWindowMs = 300_000
 export const minWindowMs = 10_000
 export const maxWindowMs = 24 * 3_600_000
 
-/** Ignores invalid parameters, because the user may have typed the URL. */
 export function parseSelection(search: Readonly<Record<string, unknown>>): SelectionQuery {
-  const [at, from, to, win] = ['at', 'from', 'to', 'win'].map(name => numberIn(search[name]))
+  const { at, from, to, win } = parse(timeParameters, search)
+  const isRange = from !== undefined && to !== undefined && from < to
   return {
-    ...(at !== undefined && { at }),
-    ...(from !== undefined && to !== undefined && from < to && { from, to }),
-    ...(win !== undefined && { win: Math.min(Math.max(win, minWindowMs), maxWindowMs) }),
+    at,
+    from: isRange ? from : undefined,
+    to: isRange ? to : undefined,
+    win: win === undefined ? undefined : Math.min(Math.max(win, minWindowMs), maxWindowMs),
   }
-}
-
-function numberIn(value: unknown): number | undefined {
-  const number = typeof value === 'string' || typeof value === 'number' ? Number(value) : Number.NaN
-  return Number.isFinite(number) && number >= 0 ? number : undefined
 }
 
 export interface TimeSelection extends SelectionQuery {
@@ -42,12 +33,12 @@ export interface TimeSelection extends SelectionQuery {
 }
 
 export function useTimeSelection(): TimeSelection {
-  const search = useSearch({ strict: false }) as SelectionQuery
   const navigate = useNavigate()
-  const { at, from, to, win } = search
+  const { at, from, to, win } = useSearch({ strict: false })
   const show = useCallback(
     (query: SelectionQuery, addsHistoryEntry = true) => {
-      const cleared = { at: undefined, from: undefined, to: undefined }
+      // The list of requests starts at its first page, because its cursors belong to the previous time.
+      const cleared = { at: undefined, from: undefined, to: undefined, page: undefined, cursors: undefined }
       const search = (before: object) => ({ ...before, ...cleared, ...query })
       void navigate({ to: '.', search, replace: !addsHistoryEntry })
     },
@@ -63,7 +54,7 @@ export function useTimeSelection(): TimeSelection {
   return useMemo(() => {
     const shown = at ?? from
     return {
-      ...parseSelection({ at, from, to, win }),
+      ...{ at, from, to, win },
       isLive: shown === undefined,
       windowMs: win ?? defaultWindowMs,
       query: shown === undefined ? {} : { at: shown },

@@ -3,22 +3,11 @@ import { printable } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { Excerpt } from '../../../server/data/data.view.ts'
+import type { SearchOf } from '../../app/parameters.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { link, StoredText } from '../workflows/run-parts.tsx'
 
-const parameters = [
-  'type',
-  'keyspace',
-  'prefix',
-  'index',
-  'value',
-  'after',
-  'key',
-  'collection',
-  'before',
-] as const
-
-export type Selection = Readonly<Partial<Record<(typeof parameters)[number], string | undefined>>>
+export type Selection = SearchOf<'/data'>
 
 export interface Source {
   readonly of: 'type' | 'keyspace'
@@ -26,11 +15,7 @@ export interface Source {
 }
 
 export function useSelection(): Selection {
-  const [filters] = useFilters<keyof Selection>()
-  const given = parameters.filter(name => filters[name] !== undefined && filters[name] !== '')
-  // The router parses `key=7` in a typed URL as JSON.
-  const text = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
-  return Object.fromEntries(given.map(name => [name, text(filters[name])]))
+  return useFilters('/data')[0]
 }
 
 interface DataLinkProps {
@@ -42,7 +27,7 @@ interface DataLinkProps {
 
 export function DataLink({ select, className = link, children }: DataLinkProps): ReactNode {
   return (
-    <Link to="/data" search={({ win }) => ({ win, ...select })} resetScroll={false} className={className}>
+    <Link to="/data" search={select} resetScroll={false} className={className}>
       {children}
     </Link>
   )

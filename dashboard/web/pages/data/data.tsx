@@ -120,7 +120,7 @@ function Keyspaces({ source, selectsFirst }: SourcesProps & { readonly selectsFi
 
 /** Writes the default to the URL, so that the selection does not follow changes of the list. */
 function useDefault(parameter: Source['of'], name: string | undefined): void {
-  const [, setFilters] = useFilters<Source['of']>()
+  const [, setFilters] = useFilters('/data')
   useEffect(() => {
     if (name !== undefined) setFilters({ [parameter]: name })
   }, [parameter, name, setFilters])

@@ -179,7 +179,7 @@ function Entries({
   collection,
 }: ActorProps & { readonly collection: string }): ReactNode {
   const selection = { ...useSelection(), collection }
-  const before = /^\d+$/.test(selection.before ?? '') ? Number(selection.before) : undefined
+  const { before } = selection
   const news = useView('entries', { type, key, collection, before })
   return (
     <ViewBoundary news={news} reading="Loading entries">
@@ -204,7 +204,7 @@ function Entries({
               <DataLink select={{ ...selection, before: undefined }}>Newest entries</DataLink>
             )}
             {next !== undefined && (
-              <DataLink select={{ ...selection, before: String(next) }} className={`ml-auto ${link}`}>
+              <DataLink select={{ ...selection, before: next }} className={`ml-auto ${link}`}>
                 Older entries
               </DataLink>
             )}

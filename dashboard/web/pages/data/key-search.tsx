@@ -4,7 +4,6 @@ import { type ReactNode, useEffect, useId, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { type Selection, useSelection } from './data-parts.tsx'
 
 const control = 'h-[26px] min-w-0 flex-1 rounded-control border border-edge'
 
@@ -25,8 +24,7 @@ interface Props {
 }
 
 export function KeySearch({ indexes, children }: Props): ReactNode {
-  const [, setFilters] = useFilters<keyof Selection>()
-  const { index: searchedIndex = '', value = '', prefix = '' } = useSelection()
+  const [{ index: searchedIndex = '', value = '', prefix = '' }, setFilters] = useFilters('/data')
   const searchedText = searchedIndex === '' ? prefix : value
   const [index, setIndex] = useState(searchedIndex)
   const [text, setText] = useState(searchedText)
@@ -44,12 +42,7 @@ export function KeySearch({ indexes, children }: Props): ReactNode {
       className="max-w-md space-y-2 py-2"
       onSubmit={event => {
         event.preventDefault()
-        setFilters({
-          prefix: (isByKey && text) || undefined,
-          index: index || undefined,
-          value: (!isByKey && text) || undefined,
-          after: undefined,
-        })
+        setFilters({ index, prefix: isByKey ? text : '', value: isByKey ? '' : text, after: undefined })
       }}
     >
       {names.length > 0 && (

@@ -26,7 +26,7 @@ interface Props {
 }
 
 export function BreakSomething({ overview, why }: Props): ReactNode {
-  const [{ fault }, choose] = useFilters<'fault'>()
+  const [{ fault }, choose] = useFilters('/faults/{-$story}')
   const isAlone = Object.keys(overview.nodes).length === 1
   const kind = isKind(fault) ? fault : isAlone ? 'kill' : 'delay'
   return (

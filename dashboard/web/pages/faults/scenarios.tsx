@@ -2,6 +2,7 @@
 import { hasShop, type Overview } from '@synod/cluster/overview'
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import { lookUp } from '../../app/parameters.ts'
 import { inDisplayOrder } from '../../components/display-order.ts'
 import { Empty } from '../../components/panel.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
@@ -22,7 +23,7 @@ export function Scenarios({ overview, why }: Props): ReactNode {
     <ViewBoundary news={news} reading="Loading fault scenarios" lines={9}>
       {view => {
         const chosen = story ?? view.running ?? inDisplayOrder(view.stories)[0] ?? ''
-        const shown = view.stories[chosen]
+        const shown = lookUp(view.stories, chosen)
         return (
           <div className="grid grid-cols-1 gap-9 min-[900px]:grid-cols-[244px_minmax(0,1fr)]">
             <ScenarioList scenarios={view.stories} chosen={chosen} atMs={overview.atMs} />

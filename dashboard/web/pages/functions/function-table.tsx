@@ -77,7 +77,7 @@ const columns: readonly Column<FunctionRow>[] = [
       </span>
     ),
   ),
-  { head: 'open', cell: linksCell, className: 'whitespace-nowrap pl-4' },
+  { head: 'open', cell: row => <Links {...row} />, className: 'whitespace-nowrap pl-4' },
 ]
 
 function nameCell({ name, lastError }: FunctionRow): ReactNode {
@@ -94,26 +94,27 @@ function nameCell({ name, lastError }: FunctionRow): ReactNode {
   )
 }
 
-function linksCell(row: FunctionRow): ReactNode {
+function usePeriodMs(): (typeof windows)[number]['value'] {
+  const [{ last }] = useFilters('/functions')
+  return (windows.find(({ value }) => value === last) ?? windows[1]).value
+}
+
+function Links(row: FunctionRow): ReactNode {
   const { kind, name } = row
+  const last = usePeriodMs()
   if (kind === 'other') return null
   return (
     <span className="flex gap-3">
       <Link
         to="/traces/{-$trace}"
-        search={({ win }) => ({ win, function: name, sort: 'slowest' })}
+        search={{ function: name, last, sort: 'slowest' }}
         className={link}
         aria-label={`slow traces of ${name}`}
       >
         slow traces
       </Link>
       {isRun(row) && (
-        <Link
-          to="/workflows"
-          search={({ win }) => ({ win, type: name })}
-          className={link}
-          aria-label={`runs of ${name}`}
-        >
+        <Link to="/workflows" search={{ type: name }} className={link} aria-label={`runs of ${name}`}>
           runs
         </Link>
       )}
@@ -122,27 +123,15 @@ function linksCell(row: FunctionRow): ReactNode {
 }
 
 export function FunctionTable(): ReactNode {
-  const [filters, setFilters] = useFilters<'last' | 'name'>()
-  const { value: windowMs } = windows.find(({ value }) => value === Number(filters.last)) ?? windows[1]
-  const name = String(filters.name ?? '')
+  const [{ name = '' }, setFilters] = useFilters('/functions')
+  const windowMs = usePeriodMs()
   const news = useView('functions', { windowMs })
   return (
     <section aria-label="Functions">
       <Sentence>
         Functions with{' '}
-        <Field
-          label="Name"
-          hint="any name"
-          value={name}
-          change={text => setFilters({ name: text || undefined })}
-        />{' '}
-        in{' '}
-        <Choice
-          label="Period"
-          value={windowMs}
-          options={windows}
-          choose={ms => setFilters({ last: String(ms) })}
-        />
+        <Field label="Name" hint="any name" value={name} change={text => setFilters({ name: text })} /> in{' '}
+        <Choice label="Period" value={windowMs} options={windows} choose={ms => setFilters({ last: ms })} />
       </Sentence>
       <ViewBoundary news={news} reading="Loading functions">
         {value => <Statistics {...value} name={name} />}

@@ -3,6 +3,7 @@ import type { GroupView, Overview } from '@synod/cluster/overview'
 import { termLabel } from '@synod/cluster/recording'
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import { lookUp } from '../../app/parameters.ts'
 import { Explained } from '../../components/explained.tsx'
 import { lookOf } from '../../components/groups.tsx'
 import { counted } from '../../components/numbers.ts'
@@ -42,8 +43,8 @@ function Chosen({ overview, group, slot }: Props): ReactNode {
     (one, other) => (overview.groups[one]?.place ?? 0) - (overview.groups[other]?.place ?? 0),
   )
   const name = group ?? names[0] ?? ''
-  const view = overview.groups[name]
-  const set = overview.replicaSets?.[name]
+  const view = lookUp(overview.groups, name)
+  const set = lookUp(overview.replicaSets, name)
   return (
     <div className="grid grid-cols-1 gap-x-11 gap-y-6 min-[1100px]:grid-cols-[232px_minmax(0,1fr)]">
       <aside>

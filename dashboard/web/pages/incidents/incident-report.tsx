@@ -26,7 +26,7 @@ export function IncidentReport({ incident }: { readonly incident: Incident & Inc
         <Link to="/score" search={range} className={link}>
           Open timeline
         </Link>
-        <Link to="/traces/{-$trace}" search={() => ({ ...range, only: 'failed' })} className={link}>
+        <Link to="/traces/{-$trace}" search={{ ...range, only: 'failed' }} className={link}>
           Open failed requests
         </Link>
         <Link to="/" search={range} className={link}>
@@ -63,7 +63,7 @@ export function IncidentReport({ incident }: { readonly incident: Incident & Inc
                 key={`${id} ${atMs}`}
                 to="/traces/{-$trace}"
                 params={{ trace: id }}
-                search={() => ({ ...range, only: 'failed', near: atMs })}
+                search={{ ...range, near: atMs }}
                 className={`block min-h-6 ${link}`}
               >
                 {text}

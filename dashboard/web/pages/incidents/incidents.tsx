@@ -11,9 +11,8 @@ import { useFilters } from '../../hooks/filters.ts'
 import { IncidentReport } from './incident-report.tsx'
 
 export function Incidents(): ReactNode {
-  const [{ incident }] = useFilters<'incident'>()
-  const at = Number(incident)
-  const news = useView('incidents', at >= 0 ? { at } : {})
+  const [{ incident: at }] = useFilters('/incidents')
+  const news = useView('incidents', { at })
   return (
     <div className="px-6 pt-3 pb-4 [overflow-wrap:anywhere]">
       <h1 className="sr-only">Incidents</h1>
@@ -30,7 +29,7 @@ export function Incidents(): ReactNode {
               {view.selected !== undefined ? (
                 <IncidentReport incident={view.selected} />
               ) : (
-                at >= 0 && <Empty title="This incident is not in the history." />
+                at !== undefined && <Empty title="This incident is not in the history." />
               )}
             </div>
           </>

@@ -31,8 +31,8 @@ export function placeIn(hash: string): Place {
   if (lesson === undefined) return unread(name)
   if (protocol === undefined) return { page: 'questions', lesson }
   if (protocol === 'time' && lesson.overTime !== undefined) return { page: 'time', lesson }
-  if (!(protocol in lesson.protocols)) return unread(protocol)
-  if (trouble === undefined || !(trouble in lesson.troubles)) return unread(trouble ?? '')
+  if (!Object.hasOwn(lesson.protocols, protocol)) return unread(protocol)
+  if (trouble === undefined || !Object.hasOwn(lesson.troubles, trouble)) return unread(trouble ?? '')
   const isOld = version !== String(lesson.version)
   const taken = isOld || choices === '' ? [] : choices.split('.').map(Number)
   if (!taken.every(Number.isSafeInteger)) return unread(choices)

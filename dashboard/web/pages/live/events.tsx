@@ -123,7 +123,7 @@ function Outages({ outages = {} }: { readonly outages: PastView['outages'] }): R
         <Link
           key={fromMs}
           to="/incidents"
-          search={({ win }) => ({ win, incident: fromMs })}
+          search={{ incident: fromMs }}
           title={cause}
           className="flex items-center gap-3 border-rule border-b py-1 hover:bg-wash"
         >

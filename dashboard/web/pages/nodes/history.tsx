@@ -20,7 +20,7 @@ const ranges = [
 
 export function History({ node }: { readonly node: string }): ReactNode {
   const { query, to } = useTimeSelection()
-  const [{ range }, choose] = useFilters<'range'>()
+  const [{ range }, choose] = useFilters('/nodes/{-$node}')
   const selected = ranges.find(({ name }) => name === range) ?? ranges[0]
   const news = useView('nodeHistory', { node, lastMs: selected.lastMs, at: to ?? query.at })
   const buttons = ranges.map(({ name }) => (

@@ -14,7 +14,7 @@ import { Inspector } from './inspector.tsx'
 /** The URL holds the selected actor as `n1/acceptor/orders.0`. */
 export function RuntimeActors({ node }: { readonly node: string | undefined }): ReactNode {
   const { query } = useTimeSelection()
-  const [{ actor }, setFilters] = useFilters<'actor'>()
+  const [{ actor }, setFilters] = useFilters('/nodes/{-$node}')
   const news = useView('actors', query)
   const { value: overview } = useView('overview', query)
   // A single long wait is usual on a busy machine. The health status says which nodes are slow.
@@ -34,7 +34,7 @@ export function RuntimeActors({ node }: { readonly node: string | undefined }): 
   if (all.length > 0 && !all.some(({ id }) => id === first))
     setFirst(all.reduce((one, other) => (other.longestWaitMs > one.longestWaitMs ? other : one)).id)
   const [isClosed, setClosed] = useState(false)
-  const open = String(actor ?? '') || (isClosed ? undefined : first)
+  const open = actor ?? (isClosed ? undefined : first)
   const close = () => {
     setClosed(true)
     setFilters({ actor: undefined })
@@ -64,8 +64,8 @@ function List({
   readonly chosen: string | undefined
 }): ReactNode {
   const { isLive } = useTimeSelection()
-  const [{ find = '' }, setFilters] = useFilters<'find' | 'actor'>()
-  const words = String(find).toLowerCase().split(' ')
+  const [{ find = '' }, setFilters] = useFilters('/nodes/{-$node}')
+  const words = find.toLowerCase().split(' ')
   const rows = all.filter(row => words.every(word => textOf(row).includes(word)))
   if (all.length === 0)
     return isLive ? (

@@ -17,7 +17,7 @@ export function Tabs({
   readonly node?: string
   readonly children: ReactNode
 }): ReactNode {
-  const selected = useFilters<'tab'>()[0].tab === 'actors' ? 'actors' : undefined
+  const [{ tab: selected }] = useFilters('/nodes/{-$node}')
   return (
     <>
       <nav aria-label="Sections" className="mt-1 mb-3 flex gap-5 leading-6">
@@ -25,7 +25,8 @@ export function Tabs({
           <Link
             key={title}
             to="."
-            search={({ at, from, to, win }) => ({ at, from, to, win, tab })}
+            search={({ at, from, to }) => ({ at, from, to, tab })}
+            aria-current={tab === selected ? 'page' : undefined}
             activeOptions={{ explicitUndefined: true }}
             className={tab === selected ? 'font-semibold' : 'underline underline-offset-2'}
           >

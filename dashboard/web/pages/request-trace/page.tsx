@@ -78,8 +78,8 @@ function useLast(id: string, value: TraceView | undefined): TraceView | undefine
 /** The time in the URL when the trace was opened. Selecting another time does not reload the trace. */
 function useInitialTime(id: string): number | undefined {
   const selection = useTimeSelection()
-  const [{ near }] = useFilters<'near'>()
-  const at = Number(near) || selection.at
+  const [{ near }] = useFilters('/traces/{-$trace}')
+  const at = near ?? selection.at
   const [first, keep] = useState({ id, at })
   if (first.id !== id) keep({ id, at })
   return first.id === id ? first.at : at

@@ -27,7 +27,7 @@ export function TimelinePage(): ReactNode {
   const { selection } = useTimeline()
   const past = usePast()
   const range = useRange()
-  const [filters, choose] = useFilters<'groups' | 'kinds'>()
+  const [filters, choose] = useFilters('/score')
   const { fromMs, toMs } = range
   const takeOvers = useMemo(() => (past === undefined ? [] : takeOversIn(past)), [past])
   const shown = takeOverIn(takeOvers, fromMs, toMs)
@@ -39,8 +39,7 @@ export function TimelinePage(): ReactNode {
   const query = sliceQueryFor(range)
   const isLong = toMs - fromMs > longRangeMs
   const defaultGroups = shown !== undefined && isLong && query !== undefined ? shown.groups : all
-  const chosen = filters.groups?.split(',')
-  const names = (chosen ?? defaultGroups).join()
+  const names = (filters.groups ?? defaultGroups).join()
   const groups = useMemo(() => all.filter(group => names.split(',').includes(group)), [all, names])
   const kinds = kindsIn(filters.kinds)
   return (
@@ -60,9 +59,7 @@ export function TimelinePage(): ReactNode {
           places={past?.groups ?? {}}
           groups={groups}
           kinds={kinds}
-          choose={({ groups: next = groups, kinds: nextKinds = kinds }) =>
-            choose({ groups: next.join(), kinds: nextKinds.join() })
-          }
+          choose={chosen => choose({ groups, kinds, ...chosen })}
         />
       </div>
       {range.isQuiet && (
@@ -103,9 +100,8 @@ function usePast(): PastView | undefined {
   }, [past])
 }
 
-/** `text` comes from the URL, and may be invalid. */
-function kindsIn(text: string | undefined): readonly MessageKind[] {
-  const chosen = messageKinds.filter(kind => text?.split(',').includes(kind))
+function kindsIn(names: readonly string[] = []): readonly MessageKind[] {
+  const chosen = messageKinds.filter(kind => names.includes(kind))
   return chosen.length === 0 ? defaultKinds : chosen
 }
 

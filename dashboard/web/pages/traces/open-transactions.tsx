@@ -12,7 +12,7 @@ import { useTimeSelection } from '../../time-selection/selection.ts'
 
 export function OpenTransactions(): ReactNode {
   const { isLive, query } = useTimeSelection()
-  const [{ group }] = useFilters<'group'>()
+  const [{ group }] = useFilters('/traces/{-$trace}')
   const isFiltered = isLive && group !== undefined
   const news = useView('transactions', { ...query, only: 'open', ...(isFiltered && { group }) })
   return (

@@ -109,7 +109,7 @@ export function RequestList({ view: { requests, found, missing, older }, isNewes
           void navigate({
             to: '/traces/{-$trace}',
             params: { trace },
-            search: ({ at, from, to, win }) => ({ at, from, to, win, near: atMs }),
+            search: ({ at, from, to }) => ({ at, from, to, near: atMs }),
           })
         }
       />

@@ -1,6 +1,6 @@
 /** The list of requests beside the open transactions, or the trace that the URL names. */
 import { useParams } from '@tanstack/react-router'
-import { type ReactNode, useState } from 'react'
+import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
 import { counted, durationText, timeOfDay } from '../../components/numbers.ts'
 import { OrderButton } from '../../components/order-button.tsx'
@@ -23,34 +23,28 @@ const orders = [
   { value: 'slowest', words: 'slowest first' },
   { value: 'newest', words: 'newest first' },
 ] as const
-const times = [60_000, 300_000, 900_000, 3_600_000, 86_400_000]
+const times = [60_000, 300_000, 600_000, 900_000, 3_600_000, 86_400_000]
 const durations = [0, 10, 50, 100, 500, 1_000]
 const usual = { last: 300_000, over: 0 }
 
 const lasting = (ms: number) =>
   ms >= 86_400_000 ? 'day' : ms >= 3_600_000 ? 'hour' : ms === 60_000 ? 'minute' : `${ms / 60_000} minutes`
 
-function numberOf(text: string | undefined, known: readonly number[], fallback: number): number {
-  return known.find(one => one === Number(text)) ?? fallback
-}
-
 export function Traces(): ReactNode {
   const { trace } = useParams({ strict: false })
-  const [{ scope }] = useFilters<'scope'>()
+  const [{ scope }] = useFilters('/traces/{-$trace}')
   if (trace === undefined) return <Requests />
   return scope === 'run' ? <RunWaterfall id={trace} /> : <RequestTracePage id={trace} />
 }
 
 function Requests(): ReactNode {
   const { isLive, query, from, to } = useTimeSelection()
-  const [{ only, last, over, about, type, sort, function: named }, choose] = useFilters<
-    'only' | 'last' | 'over' | 'about' | 'type' | 'sort' | 'function'
-  >()
-  const key = String(about ?? '')
-  const functionName = String(named ?? '')
+  const [filters, setFilters] = useFilters('/traces/{-$trace}')
+  const { only, last, over, about: key, type, sort, function: functionName, cursors } = filters
+  const choose: typeof setFilters = changed => setFilters({ ...changed, page: undefined, cursors: undefined })
   const isFailed = only === 'failed'
-  const lastMs = numberOf(last, times, usual.last)
-  const slowerThanMs = isFailed ? 0 : numberOf(over, durations, usual.over)
+  const lastMs = times.find(ms => ms === last) ?? usual.last
+  const slowerThanMs = isFailed ? 0 : (durations.find(ms => ms === over) ?? usual.over)
   const isRange = from !== undefined && to !== undefined
   const time = isRange
     ? { at: to, lastMs: Math.min(Math.max(to - from, 1_000), maxWindowMs) }
@@ -61,11 +55,10 @@ function Requests(): ReactNode {
     slowerThanMs,
     ...(isFailed && { only: 'failed' as const }),
     ...(isNewest && { order: 'newest' as const }),
-    ...(functionName !== '' && { function: functionName }),
-    ...(key !== '' && { about: key, type: String(type ?? '') || undefined }),
+    function: functionName,
+    ...(key !== undefined && { about: key, type }),
   }
-  const [cursors, setCursors] = useCursors(JSON.stringify(filter))
-  const news = useView('requests', { ...filter, before: cursors.at(-1) })
+  const news = useView('requests', { ...filter, before: isNewest ? cursors?.at(-1) : undefined })
   return (
     <div className="px-6 pt-3 pb-4">
       <div className="flex flex-wrap items-baseline gap-x-3 pb-2">
@@ -86,7 +79,7 @@ function Requests(): ReactNode {
                 label="Time range"
                 value={lastMs}
                 options={times.map(value => ({ value, words: lasting(value) }))}
-                choose={value => choose({ last: value === usual.last ? undefined : String(value) })}
+                choose={value => choose({ last: value === usual.last ? undefined : value })}
               />
               {isLive ? '' : ` before ${timeOfDay(query.at ?? 0)}`}
             </>
@@ -102,7 +95,7 @@ function Requests(): ReactNode {
                   value,
                   words: value === 0 ? 'any duration' : `a duration above ${durationText(value)}`,
                 }))}
-                choose={value => choose({ over: value === usual.over ? undefined : String(value) })}
+                choose={value => choose({ over: value === usual.over ? undefined : value })}
               />
             </>
           )}
@@ -114,15 +107,15 @@ function Requests(): ReactNode {
             choose={sort => choose({ sort })}
           />
         </Sentence>
-        {functionName !== '' && (
+        {functionName !== undefined && (
           <span className="wrap-anywhere">
             of the function <span className="font-code">{functionName}</span>{' '}
             <Button onClick={() => choose({ function: undefined })}>Show all functions</Button>
           </span>
         )}
-        {key !== '' && (
+        {key !== undefined && (
           <span className="wrap-anywhere">
-            for {String(type ?? 'key')} <span className="font-code">{key}</span>{' '}
+            for {type ?? 'key'} <span className="font-code">{key}</span>{' '}
             <Button onClick={() => choose({ about: undefined, type: undefined })}>Show all keys</Button>
           </span>
         )}
@@ -137,7 +130,7 @@ function Requests(): ReactNode {
           <ViewBoundary news={news} reading="Loading requests" lines={14}>
             {view => <RequestList key={sort} view={view} isNewest={isNewest} />}
           </ViewBoundary>
-          {isNewest && <Pager cursors={cursors} older={news.value?.older} setCursors={setCursors} />}
+          {isNewest && <Pager older={news.value?.older} />}
         </div>
         <OpenTransactions />
       </div>
@@ -146,22 +139,18 @@ function Requests(): ReactNode {
   )
 }
 
-type Cursors = readonly string[]
+/** Limits the length of the URL. After this many pages, Newer returns to the first one. */
+const maxCursors = 50
 
-/** The cursors of the pages after the first, up to the current one. A different `query` starts at the first page. */
-function useCursors(query: string): readonly [Cursors, (cursors: Cursors) => void] {
-  const [state, setState] = useState({ query, cursors: [] as Cursors })
-  if (state.query !== query) setState({ query, cursors: [] })
-  return [state.cursors, cursors => setState({ query, cursors })]
-}
-
-interface PagerProps {
-  readonly cursors: Cursors
-  readonly older: string | undefined
-  readonly setCursors: (cursors: Cursors) => void
-}
-
-function Pager({ cursors, older, setCursors }: PagerProps): ReactNode {
+/** The URL holds the cursors of the pages up to the current one, so that Back returns to the same page. */
+function Pager({ older }: { readonly older: string | undefined }): ReactNode {
+  const [{ cursors = [], page: given = 2 }, setFilters] = useFilters('/traces/{-$trace}')
+  const page = cursors.length === 0 ? 1 : given
+  const setCursors = (next: readonly string[]): void =>
+    setFilters({
+      cursors: next.slice(-maxCursors),
+      page: next.length === 0 ? undefined : page + next.length - cursors.length,
+    })
   return (
     <nav aria-label="Pagination" className="flex items-center gap-2 pt-3">
       <Button disabled={cursors.length === 0} onClick={() => setCursors([])}>
@@ -176,7 +165,7 @@ function Pager({ cursors, older, setCursors }: PagerProps): ReactNode {
       >
         Older
       </Button>
-      <span className="text-ink2">Page {cursors.length + 1}</span>
+      <span className="text-ink2">Page {page}</span>
     </nav>
   )
 }

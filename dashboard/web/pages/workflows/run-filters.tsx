@@ -32,12 +32,12 @@ export interface RunFilter {
 }
 
 export function useRunFilter(): RunFilter {
-  const [filters] = useFilters<'type' | 'prefix' | 'state' | 'last'>()
+  const [filters] = useFilters('/workflows')
   return {
-    type: String(filters.type ?? '') || undefined,
-    prefix: String(filters.prefix ?? '') || undefined,
+    type: filters.type,
+    prefix: filters.prefix,
     state: [...states, ...storedStates].find(one => one === filters.state),
-    lastMs: periods.find(({ value }) => value === Number(filters.last))?.value || undefined,
+    lastMs: periods.find(({ value }) => value === filters.last)?.value || undefined,
   }
 }
 
@@ -58,7 +58,7 @@ export function filterText({ type, prefix, state, lastMs }: RunFilter): string {
 }
 
 export function RunFilters({ type, prefix, state, lastMs }: RunFilter): ReactNode {
-  const [, setFilters] = useFilters<'type' | 'prefix' | 'state' | 'last' | 'after' | 'run' | 'history'>()
+  const [, setFilters] = useFilters('/workflows')
   const listId = useId()
   const { value, problem } = useView('runCounts')
   const counts = problem === undefined ? value?.counts : undefined
@@ -114,7 +114,7 @@ export function RunFilters({ type, prefix, state, lastMs }: RunFilter): ReactNod
           label="Time range"
           value={lastMs ?? 0}
           options={periods}
-          choose={ms => setFilters({ last: ms === 0 ? undefined : String(ms), after: undefined })}
+          choose={ms => setFilters({ last: ms || undefined, after: undefined })}
         />
       </form>
       <fieldset aria-label="State" className="flex flex-wrap items-center gap-1">

@@ -61,9 +61,8 @@ const detailColumns: readonly Column<Run>[] = [
 ]
 
 export function RunList(): ReactNode {
-  const [{ run: opened, after: cursor }] = useFilters<'run' | 'after'>()
+  const [{ run: opened, after }] = useFilters('/workflows')
   const filter = useRunFilter()
-  const after = String(cursor ?? '') || undefined
   const news = useView('runs', { ...filter, after })
   const { runs = [], next, nowMs = 0 } = news.value ?? {}
   const isReadOnly = useWhyNot() !== undefined

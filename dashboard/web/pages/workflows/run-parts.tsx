@@ -1,6 +1,6 @@
 /** How runs, steps and stored values are shown, here and on the Data page. */
 import { printableLines } from '@synod/cluster/printable'
-import { Link } from '@tanstack/react-router'
+import { Link, useSearch } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { SagaStep, SagaView } from '../../../server/actors/saga.ts'
 import { counted } from '../../components/numbers.ts'
@@ -27,10 +27,12 @@ interface RunLinkProps {
 }
 
 export function RunLink({ run, className = link, children }: RunLinkProps): ReactNode {
+  // Other pages have parameters with the same names, such as `after`.
+  const list = useSearch({ from: '/workflows', shouldThrow: false })
   return (
     <Link
       to="/workflows"
-      search={before => ({ ...before, run: runId(run), history: undefined })}
+      search={{ ...list, run: runId(run), history: undefined }}
       resetScroll={false}
       className={className}
     >

@@ -15,9 +15,8 @@ import { TimeChart } from './time-chart.tsx'
 
 export function RunReport({ id }: { readonly id: string }): ReactNode {
   const name = parseRunId(id)
-  const [{ history }] = useFilters<'history'>()
-  const from = Number(history)
-  const news = useView('run', { ...name, ...(Number.isSafeInteger(from) && from >= 0 && { from }) })
+  const [{ history: from }] = useFilters('/workflows')
+  const news = useView('run', { ...name, ...(from !== undefined && { from }) })
   return (
     <section aria-label="Run report" className="wrap-anywhere min-w-0">
       <div className="flex flex-wrap items-baseline gap-x-5 gap-y-1">
@@ -51,19 +50,12 @@ export function RunReport({ id }: { readonly id: string }): ReactNode {
   )
 }
 
-function TraceLink({ run: { type, key, traceId, startedAt } }: { readonly run: RunView }): ReactNode {
+function TraceLink({ run: { type, key, traceId } }: { readonly run: RunView }): ReactNode {
   return (
     <Link
       to="/traces/{-$trace}"
       params={{ trace: traceId }}
-      search={({ win }) => ({
-        win,
-        type,
-        about: key,
-        last: maxWindowMs,
-        near: startedAt,
-        scope: traceId && 'run',
-      })}
+      search={traceId === undefined ? { type, about: key, last: maxWindowMs } : { scope: 'run' }}
       className={link}
     >
       {traceId === undefined ? 'Find traces' : 'Open trace'}

@@ -24,7 +24,7 @@ export function Workflows(): ReactNode {
 
 /** Memoized, because the overview changes four times a second. */
 const Application = memo((): ReactNode => {
-  const [{ run }] = useFilters<'run'>()
+  const [{ run }] = useFilters('/workflows')
   return (
     <>
       <Queues />
@@ -32,7 +32,7 @@ const Application = memo((): ReactNode => {
         className={`mt-6 grid grid-cols-1 gap-x-9 gap-y-6 ${run === undefined ? '' : 'min-[1100px]:grid-cols-[520px_minmax(0,1fr)]'}`}
       >
         <RunList />
-        {run !== undefined && <RunReport key={run} id={String(run)} />}
+        {run !== undefined && <RunReport key={run} id={run} />}
       </div>
     </>
   )

@@ -1,0 +1,90 @@
+/** The search parameters of each page. One declaration parses the page's URL, and types and filters the links to it. */
+
+/** Returns undefined for an invalid text, because the user may have typed the URL. */
+type Parser = (text: string) => unknown
+
+const text = (value: string): string => value
+const list = (value: string): readonly string[] => value.split(',')
+/** The limit is the latest time that a `Date` can hold. */
+const number = (value: string): number | undefined => (+value >= 0 && +value <= 8.64e15 ? +value : undefined)
+const integer = (value: string): number | undefined => (/^\d+$/.test(value) ? number(value) : undefined)
+const oneOf =
+  <const Value extends string>(...values: readonly Value[]) =>
+  (value: string): Value | undefined =>
+    values.find(one => one === value)
+
+/** Every page has these. They are Unix milliseconds, except `win`, which is the width of the timeline. */
+export const timeParameters = { at: number, from: number, to: number, win: number }
+
+export const pageParameters = {
+  '/': {},
+  '/nodes/{-$node}': { tab: oneOf('actors'), range: text, find: text, actor: text },
+  '/score': { groups: list, kinds: list },
+  '/incidents': { incident: number },
+  '/data': {
+    type: text,
+    keyspace: text,
+    prefix: text,
+    index: text,
+    value: text,
+    after: text,
+    key: text,
+    collection: text,
+    before: integer,
+  },
+  '/functions': { name: text, last: integer },
+  '/workflows': {
+    type: text,
+    prefix: text,
+    state: text,
+    last: integer,
+    after: text,
+    run: text,
+    history: integer,
+  },
+  '/groups/{-$group}/{-$slot}': {},
+  '/faults/{-$story}': { fault: text },
+  '/traces/{-$trace}': {
+    function: text,
+    type: text,
+    about: text,
+    only: oneOf('failed'),
+    last: integer,
+    over: integer,
+    sort: oneOf('slowest', 'newest'),
+    page: integer,
+    cursors: list,
+    group: text,
+    scope: oneOf('run'),
+    near: number,
+  },
+  '/lab': {},
+}
+
+export type Parsed<Declaration> = {
+  readonly [Name in keyof Declaration]?: Declaration[Name] extends (text: string) => infer Value
+    ? Value | undefined
+    : never
+}
+export type PagePath = keyof typeof pageParameters
+export type SearchOf<Path extends PagePath> = Parsed<(typeof pageParameters)[Path]>
+
+/** Looks up a name from the URL, which may be that of an inherited property, such as `constructor`. */
+export function lookUp<Value>(
+  record: Readonly<Record<string, Value>> | undefined,
+  name: string,
+): Value | undefined {
+  return record !== undefined && Object.hasOwn(record, name) ? record[name] : undefined
+}
+
+/** The result has every declared name, so that it hides an invalid text when the router merges it with the URL. */
+export function parse<Declaration extends Readonly<Record<string, Parser>>>(
+  declaration: Declaration,
+  search: Readonly<Record<string, unknown>>,
+): Parsed<Declaration> {
+  const entries = Object.entries(declaration).map(([name, parser]) => {
+    const given = String(search[name] ?? '')
+    return [name, given === '' ? undefined : parser(given)]
+  })
+  return Object.fromEntries(entries)
+}
