@@ -7,6 +7,7 @@ import { StrictMode } from 'react'
 import { createRoot } from 'react-dom/client'
 import { loadAllPages, router } from './app/routes.tsx'
 import { FeedClient, FeedProvider } from './feed/index.ts'
+import { ignoreRepeatedActions } from './feed/repeats.ts'
 import { addressOf } from './feed/root.ts'
 import { listenToKeys } from './keys/keys.ts'
 
@@ -16,6 +17,7 @@ const otherPagesMs = 10_000
 const place = document.getElementById('app')
 if (place === null) throw new Error('the dashboard root element is missing')
 listenToKeys(document)
+ignoreRepeatedActions(document)
 const feed = new FeedClient(addressOf('/api/feed'))
 createRoot(place).render(
   <StrictMode>

@@ -4,8 +4,8 @@ import type { OrderOutcome } from '@synod/cluster/workloads'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
 import { useWhyNot } from '../feed/access.ts'
-import { act, useView } from '../feed/index.ts'
-import { useLastOrder } from '../hooks/last-order.ts'
+import { useView } from '../feed/index.ts'
+import { placeOrder, useLastOrder } from '../hooks/last-order.ts'
 import { visited } from '../hooks/visited.ts'
 import { Button } from './button.tsx'
 import { useReport } from './report.tsx'
@@ -22,13 +22,12 @@ export function OrderButton({ kind = 'plain', link = 'beside', ordered }: Props)
   const report = useReport()
   const why = useWhyNot()
   const [isBuying, setBuying] = useState(false)
-  const { last, keep } = useLastOrder()
+  const last = useLastOrder()
   const { value: overview } = useView('overview')
   const order = async () => {
     setBuying(true)
     try {
-      const made = await act<OrderOutcome>('POST', '/api/order')
-      keep(made)
+      const made = await placeOrder()
       ordered?.(made)
       visited('order')
     } finally {

@@ -2,6 +2,7 @@
 import { createContext, useCallback, useContext, useSyncExternalStore } from 'react'
 import type { QueryOf, ValueOf, ViewName } from '../../server/views/index.ts'
 import { FeedClient, type Seen } from './feed.ts'
+import { noteAction } from './repeats.ts'
 import { addressOf } from './root.ts'
 import { leaveIfSignedOut } from './sign-in.ts'
 
@@ -58,6 +59,7 @@ export class RefusedRequest extends Error {}
 
 /** Sends an action: `act('POST', '/api/faults', { kind: 'kill', node: 'n1' })`. Throws `RefusedRequest`. */
 export async function act<Answer>(method: 'POST' | 'DELETE', path: string, body?: object): Promise<Answer> {
+  noteAction()
   const answer = await fetch(addressOf(path), {
     method,
     ...(body !== undefined && {

@@ -34,7 +34,8 @@ export function describeFault(order: FaultOrder): string {
 
 function span(order: MessageFault | SlowDisk): string {
   if (!('delayMs' in order)) return ''
-  return ` ${order.delayMs} ms${'jitterMs' in order && order.jitterMs > 0 ? ` ± ${order.jitterMs} ms` : ''}`
+  const maxMs = order.delayMs + ('jitterMs' in order ? order.jitterMs : 0)
+  return maxMs > order.delayMs ? ` ${order.delayMs} to ${maxMs} ms` : ` ${order.delayMs} ms`
 }
 
 function until({ durationMs }: { readonly durationMs?: number | undefined }): string {

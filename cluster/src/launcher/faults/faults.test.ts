@@ -286,9 +286,9 @@ test.each<[FaultOrderInput, string]>([
   [{ kind: 'partition', sides: [['n1'], ['n3']], oneWay: true }, 'partition n1>n3'],
   [
     { kind: 'delay', delayMs: 5, jitterMs: 2, from: 'n1', messageType: 'accept', probability: 0.5 },
-    'delay accept n1→* 5 ms ± 2 ms p=0.5',
+    'delay accept n1→* 5 to 7 ms p=0.5',
   ],
-  [{ kind: 'slow-disk', node: 'n3', delayMs: 40, jitterMs: 10 }, 'slow-disk n3 40 ms ± 10 ms'],
+  [{ kind: 'slow-disk', node: 'n3', delayMs: 40, jitterMs: 10 }, 'slow-disk n3 40 to 50 ms'],
   [{ kind: 'crash', node: 'n1', messageType: 'vote' }, 'crash n1 before vote'],
   [
     { kind: 'crash', node: 'n1', messageType: 'vote', when: 'committed', count: 3, group: 'orders.0' },

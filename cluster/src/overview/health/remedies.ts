@@ -30,7 +30,7 @@ export function undoOf(id: string, order: FaultOrderInput): Remedy {
     case 'pause':
       return remedy(`Resume ${order.node}`, { kind: 'resume', node: order.node })
     case 'partition':
-      return remedy('Heal the partition', { kind: 'heal' })
+      return remedy('Heal the partition', { kind: 'end', fault: id })
     case 'resume':
     case 'restart':
     case 'heal':
@@ -46,7 +46,11 @@ export function remediesFor(
   overview: HealthInput,
   isResolved: (after: HealthInput) => boolean,
 ): readonly Remedy[] {
-  const undone = Object.values(overview.faults).flatMap(({ undo }) => undo ?? [])
+  const faults = Object.values(overview.faults).filter(({ undo }) => undo !== undefined)
+  // Partitions may overlap, so the status offers to heal them together.
+  const isSingle = faults.filter(({ kind }) => kind === 'partition').length === 1
+  const heal = remedy(isSingle ? 'Heal the partition' : 'Heal all partitions', { kind: 'heal' })
+  const undone = faults.flatMap(({ kind, undo }) => (kind === 'partition' ? heal : (undo ?? [])))
   const distinct = [...new Map(undone.map(remedy => [remedy.command, remedy])).values()]
   const sufficient = distinct.filter(remedy => remedy !== resetAll && isResolved(after(overview, remedy)))
   if (sufficient.length > 0) return sufficient

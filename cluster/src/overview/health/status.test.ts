@@ -95,6 +95,16 @@ test('[OV7] if no single remedy is enough, everything is reset', () => {
   expect(commands(overviewWith(3, down('n1', 'stopped'), down('n2', 'stopped')))).toEqual([])
 })
 
+test('[OV7] a partition can be healed alone, and a remedy that heals several says so', () => {
+  expect(undoOf('partition-2', { kind: 'partition', sides: [['n1'], ['n2']] })).toMatchObject({
+    words: 'Heal the partition',
+    order: { kind: 'end', fault: 'partition-2' },
+  })
+  expect(
+    healthStatusOf(overviewWith(3, partition(['n1'], ['n3']), partition(['n2'], ['n3']))).wayOut,
+  ).toEqual([{ words: 'Heal all partitions', command: 'cluster fault heal', order: { kind: 'heal' } }])
+})
+
 test('[OV7] a fault of messages can be ended alone', () => {
   expect(undoOf('delay-3', { kind: 'delay', delayMs: 5 })).toEqual({
     words: 'Clear message delay',

@@ -1,6 +1,5 @@
 /** Repeats a checkout, and kills its coordinator at a crash point. */
 
-import type { OrderOutcome } from '@synod/cluster/workloads'
 import { useRouter } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
 import type { CrashPoint } from '../../../shared/request-trace/crash-points.ts'
@@ -8,7 +7,8 @@ import type { RequestTrace } from '../../../shared/request-trace/request-trace.t
 import { Menu } from '../../components/menu.tsx'
 import { useReport } from '../../components/report.tsx'
 import { needsFaults, onlyLooks, useMayAct } from '../../feed/access.ts'
-import { act, useView } from '../../feed/index.ts'
+import { useView } from '../../feed/index.ts'
+import { placeOrder } from '../../hooks/last-order.ts'
 import { visited } from '../../hooks/visited.ts'
 
 type Outcome = CrashPoint['outcome']
@@ -48,7 +48,7 @@ export function useOrderAndKill() {
       run(true)
       try {
         const fault = { kind: 'crash', ...leader, messageType, when, restart: true }
-        const { trace, atMs, outcome: ending } = await act<OrderOutcome>('POST', '/api/order', { fault })
+        const { trace, atMs, outcome: ending } = await placeOrder({ fault })
         if (ending === 'paid') visited('kill')
         // A user who has opened another page meanwhile stays there.
         if (router.state.location.pathname !== pathname) return

@@ -1,5 +1,11 @@
 /** What can be done to a node or a link: the items of their menus. */
-import { type FaultOrderInput, isDown, type LinkView, type Overview } from '@synod/cluster/overview'
+import {
+  type FaultOrderInput,
+  isDown,
+  type LinkView,
+  type Overview,
+  separates,
+} from '@synod/cluster/overview'
 import { useNavigate } from '@tanstack/react-router'
 import type { Item } from '../../../components/menu.tsx'
 import { act } from '../../../feed/index.ts'
@@ -27,9 +33,12 @@ export function nodeItems(overview: Overview, node: string): readonly Item[] {
   return [slow, item('Pause', { kind: 'pause', node }), restart, kill]
 }
 
-export function linkItems({ between, cut }: LinkView): readonly Item[] {
-  if (cut !== undefined) return [item('Heal the partition', { kind: 'heal' })]
-  const [one, other] = between
+export function linkItems({ faults }: Overview, { between: [one, other] }: LinkView): readonly Item[] {
+  const heals = Object.entries(faults).flatMap(([fault, { order, text, undo }]) => {
+    const isCut = order.kind === 'partition' && (separates(order, one, other) || separates(order, other, one))
+    return isCut && undo !== undefined ? [item(`Heal ${text}`, { kind: 'end', fault })] : []
+  })
+  if (heals.length > 0) return heals
   const partition = (from: string, to: string, oneWay: boolean): FaultOrderInput => {
     return { kind: 'partition', sides: [[from], [to]], oneWay }
   }

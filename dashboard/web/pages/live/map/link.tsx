@@ -125,7 +125,7 @@ function Label({ overview, name, bundle, isBare }: Props): ReactNode {
   return (
     <Menu
       label={`Link between ${link.between.join(' and ')}`}
-      items={linkItems(link)}
+      items={linkItems(overview, link)}
       why={why}
       style={{ left: at.x, top: at.y, transform: `translate(${isOnLink ? '-50%, -50%' : shift(outward)})` }}
       className={`group absolute whitespace-nowrap px-1 leading-4 hover:bg-wash ${isBare ? 'hover:z-1 focus-visible:z-1' : ''}`}

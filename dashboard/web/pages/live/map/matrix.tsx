@@ -71,7 +71,7 @@ function Cell({ overview, ends }: Props & { readonly ends: readonly [string, str
   return (
     <Menu
       label={`Link between ${ends.join(' and ')}: ${words}`}
-      items={linkItems(link)}
+      items={linkItems(overview, link)}
       why={why}
       className={`h-6 whitespace-nowrap px-1 hover:bg-wash ${cut !== undefined ? 'font-semibold text-bad' : isImpaired ? 'text-warntext' : ''}`}
     >
