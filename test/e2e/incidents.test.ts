@@ -94,7 +94,7 @@ test('[IC4] [IC5] SIGSTOP of a majority is reported with its cause, failures and
   await expect(fact(page, 'End')).toHaveText(/after [\d.]+ s/)
   for (const { id } of suspended) await expect(fact(page, 'Cause')).toContainText(`${id} stalled for`)
   await expect(fact(page, 'Affected groups')).toHaveText(/kv\.0.*unavailable for/)
-  await expect(page.getByText('At least 3', { exact: true })).toBeVisible()
+  await expect(page.getByText('At least 3 requests failed', { exact: true })).toBeVisible()
   await checkLayout(page, 'incident')
   await page.getByRole('link', { name: 'Open timeline' }).click()
   await expect(page).toHaveURL(/\/score\?from=\d+&to=\d+/)

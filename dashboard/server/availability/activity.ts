@@ -1,6 +1,6 @@
-/** Condenses one node's per-second records: when it ran, which peers it could not reach, and which requests failed. */
+/** Condenses one node's per-second records: when it ran, which peers it could not reach, and which requests failed or waited. */
 import type { EventLogNote } from '@synod/cluster/recording'
-import { countsBy, type FailureCounts, totalOf } from '../incidents/incident.ts'
+import { countsBy, type FailureCounts, minOutageMs, totalOf } from '../incidents/incident.ts'
 
 /** A node writes a record every second. A busy machine may delay it up to this. */
 export const maxRecordGapMs = 3_000
@@ -11,9 +11,11 @@ interface Growing {
   toMs: number
 }
 
+type Route = Partial<FailureCounts> & { readonly longestMs?: number; readonly role?: string }
+
 /** See cluster/src/recording/NOTES.md. */
 interface Sections {
-  readonly requests?: Readonly<Record<string, Partial<FailureCounts>>>
+  readonly requests?: Readonly<Record<string, Route>>
   readonly node?: { readonly overloaded?: number }
   readonly links?: Readonly<Record<string, { readonly down?: true }>>
 }
@@ -22,6 +24,8 @@ export class NodeActivity {
   readonly running: Growing[] = []
   readonly unreachable: (Growing & { readonly peer: string })[] = []
   readonly failures: (Growing & { counts: FailureCounts; readonly isServerError: boolean })[] = []
+  /** The slowest request of each sample, if it was slow. It ran within this period. */
+  readonly waits: (Growing & { readonly waitMs: number })[] = []
   /** The lists are complete from this time on. */
   sinceMs = Number.POSITIVE_INFINITY
   lastMs = 0
@@ -53,10 +57,10 @@ export class NodeActivity {
       if (down === true) this.#lose(peer, atMs, false)
       else this.#lost.delete(peer)
     }
-    const parts: Partial<FailureCounts>[] = [
-      ...Object.values(requests),
-      { overloaded: node?.overloaded ?? 0 },
-    ]
+    const routes = Object.values(requests).filter(({ role }) => role !== 'background')
+    const waitMs = Math.max(...routes.map(({ role, longestMs = 0 }) => (role === undefined ? longestMs : 0)))
+    if (waitMs >= minOutageMs) this.#append(this.waits, { fromMs: atMs - 1_000 - waitMs, toMs: atMs, waitMs })
+    const parts: Route[] = [...routes, { overloaded: node?.overloaded ?? 0 }]
     const counts = countsBy(kind => parts.reduce((sum, part) => sum + (part[kind] ?? 0), 0))
     if (totalOf(counts) === 0) return
     const isServerError = totalOf(counts) > counts.gone

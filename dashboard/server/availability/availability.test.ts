@@ -85,3 +85,14 @@ test('[AV6] silence is no outage, but it does not end one that a peer has report
   const { outages } = derive([runs('n1', 1, 30), runs('n2', 1, 30), runs('n3', 1, 50), reports], silence)
   expect(outages.get('kv.0')).toEqual([{ fromMs: 30_500, toMs: forever }])
 })
+
+test('a paused node is no leader, whether or not another node takes over', () => {
+  const pause = (from: number, to: number) => [launcher('n1', from, 'paused'), launcher('n1', to, 'resumed')]
+  expect(
+    derive([healthy(...ids), pause(10, 11), pause(20, 50), leads('n2', 24)]).history.leads,
+  ).toMatchObject([
+    { node: 'n1', fromMs: 2_000, toMs: 10_000 },
+    { node: 'n1', fromMs: 11_000, toMs: 20_000 },
+    { node: 'n2', fromMs: 24_000 },
+  ])
+})

@@ -109,7 +109,18 @@ function completed(past: ClusterHistory, nodes: Nodes): ClusterHistory {
     return down === undefined ? lead : { ...lead, toMs: down.fromMs, end: 'died' }
   })
   const downs = [...past.downs, ...unexplained].sort((one, other) => one.fromMs - other.fromMs)
-  return { ...past, leads, downs }
+  const pauses = past.downs.filter(({ kind }) => kind === 'paused')
+  return { ...past, leads: leads.flatMap(lead => unpaused(lead, pauses)), downs }
+}
+
+/** A paused node cannot record the end of its leadership, and may continue it after a short pause. */
+function unpaused(lead: Leadership, pauses: readonly Downtime[]): Leadership[] {
+  const { toMs, end, ...term } = lead
+  const own = pauses.filter(({ node }) => node === lead.node).map(periodOf)
+  if (own.length === 0) return [lead]
+  return subtract([periodOf(lead)], own).map(part =>
+    part.toMs === (toMs ?? forever) ? { ...lead, fromMs: part.fromMs } : { ...term, ...part },
+  )
 }
 
 function membershipOf(id: string, { past, nodes, groups, activity }: Evidence): Period {
@@ -185,8 +196,12 @@ export function configurations(
 function groupOutages(group: string, nodes: Nodes, evidence: Evidence): Period[] {
   const leads = evidence.past.leads.filter(lead => lead.group === group)
   const downOf = (id: string): readonly Period[] => nodes.get(id)?.down ?? []
+  // A leader that steps down has not committed anything since it last heard from a majority.
+  const stalls = evidence.past.events.flatMap(({ node, atMs, attributes: { why, group: of, silentMs } }) =>
+    why === 'no majority' && of === group ? [{ node, fromMs: atMs - Number(silentMs ?? 0), toMs: atMs }] : [],
+  )
   const led = [...Map.groupBy(leads, ({ node }) => node)].flatMap(([id, own]) =>
-    subtract(own.map(periodOf), downOf(id)),
+    subtract(own.map(periodOf), [...downOf(id), ...stalls.filter(({ node }) => node === id)]),
   )
   const existed = [{ fromMs: leads[0]?.fromMs ?? forever, toMs: forever }]
   const leaderless = subtract(existed, led)

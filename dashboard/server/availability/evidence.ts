@@ -12,6 +12,8 @@ export interface Evidence {
   /** Earlier events have been dropped from `past`. */
   readonly horizonMs: number
   readonly activity: ReadonlyMap<string, NodeActivity>
+  /** How many requests were in flight on a node when it crashed. Only incidents need them. */
+  readonly interrupted?: readonly { readonly node: string; readonly atMs: number; readonly count: number }[]
   /** The current members of each group. */
   readonly groups: Readonly<Record<string, readonly string[]>>
   /** The current nodes, without decommissioned ones, and whether each is up according to the overview. */

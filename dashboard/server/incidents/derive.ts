@@ -1,5 +1,6 @@
 /** Groups symptoms into incidents, and describes each from the records (SPEC.md, IC1, IC3 and IC4). */
 import { type ClusterEvent, downtimeKindOf } from '@synod/cluster/recording'
+import type { NodeActivity } from '../availability/activity.ts'
 import {
   type Availability,
   availabilityOf,
@@ -48,6 +49,8 @@ export function deriveIncidents(evidence: Evidence, stored: readonly Incident[] 
     ...[...nodes.values()].flatMap(({ failed, silent }) => [...failed, ...silent]),
     ...links,
     ...isolations,
+    // Without a fault, a slow request may be an application's normal work.
+    ...intersect(waitsOf(evidence), past.faults.map(periodOf)),
     ...[...outages.values()].flat().filter(period => lengthOf([period], nowMs) >= minOutageMs),
     ...[...activity.values()].flatMap(({ failures }) =>
       failures
@@ -100,6 +103,9 @@ function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incid
   const around = { fromMs: fromMs - marginMs, toMs: toMs + marginMs }
   const outages = [...symptoms.outages.values()].map(all => all.filter(one => overlaps(one, period)))
   const failures = [...activity.values()].flatMap(node => node.failures.filter(one => overlaps(one, period)))
+  const failed = countsBy(kind => failures.reduce((sum, { counts }) => sum + counts[kind], 0))
+  const crashes = evidence.interrupted?.filter(({ atMs }) => atMs >= fromMs && atMs < toMs) ?? []
+  const waits = waitsOf(evidence).filter(one => overlaps(one, period))
   const events = Object.values(eventsOf(past.events.filter(event => isWithin(event, around))))
   const entries = events.flatMap(event => event.parts ?? [event]).map(entryOf)
   const causes = causesOf(period, symptoms, evidence)
@@ -130,13 +136,18 @@ function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incid
     totalOutageMs: outages.length === 0 ? 0 : Math.round(lengthOf(intersect(...outages, [period]), nowMs)),
     causes: abridged(causes),
     groups: affectedGroups(period, symptoms, evidence),
-    failed: countsBy(kind => failures.reduce((sum, { counts }) => sum + counts[kind], 0)),
+    failed: { ...failed, interrupted: crashes.reduce((sum, { count }) => sum + count, 0) },
+    longestWaitMs: waits.reduce((max, { waitMs }) => Math.max(max, waitMs), 0),
     unrecorded: unrecorded.map(([id]) => id),
     events: abridged(entries),
     eventCount: entries.length,
     witnesses: [...activity].filter(([, { sinceMs }]) => sinceMs <= Math.floor(fromMs)).map(([id]) => id),
     isFinal: Object.keys(evidence.nodes).every(id => (activity.get(id)?.lastMs ?? 0) > toMs + settleMs),
   }
+}
+
+function waitsOf({ activity }: Evidence): NodeActivity['waits'] {
+  return [...activity.values()].flatMap(({ waits }) => waits)
 }
 
 function affectedGroups(

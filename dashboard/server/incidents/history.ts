@@ -71,6 +71,7 @@ function extend(old: Incident, rest: Incident | undefined): Incident {
     totalOutageMs: Math.max(old.totalOutageMs, rest.totalOutageMs),
     groups: Object.fromEntries(groups.map(id => [id, Math.max(old.groups[id] ?? 0, rest.groups[id] ?? 0)])),
     failed: countsBy(kind => Math.max(old.failed[kind], rest.failed[kind])),
+    longestWaitMs: Math.max(old.longestWaitMs, rest.longestWaitMs),
     unrecorded: [...new Set([...old.unrecorded, ...rest.unrecorded, ...old.witnesses])],
     causes: abridged([
       ...old.causes,

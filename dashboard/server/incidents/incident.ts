@@ -10,6 +10,8 @@ const failureCounts = z.object({
   unknown: z.number(),
   /** The client disconnected first. */
   gone: z.number(),
+  /** In flight on a node when it crashed. */
+  interrupted: z.number().default(0),
 })
 const entry = z.object({ atMs: z.number(), text: z.string() })
 
@@ -35,12 +37,14 @@ export const incidentSchema = z.object({
   /** The affected groups, with the time for which each was unavailable. 0: only a replica was affected. */
   groups: z.record(z.string(), z.number()),
   failed: failureCounts,
+  /** The duration of the slowest request. 0 if none took `minOutageMs`. */
+  longestWaitMs: z.number().default(0),
   /** Nodes without records for part of the incident. If there are any, `failed` is a lower bound. */
   unrecorded: z.array(z.string()),
   /** The first and last events, of `eventCount`. */
   events: z.array(entry),
   eventCount: z.number(),
-  /** Examples of failed requests. Absent until they have been looked up. */
+  /** Examples of failed or slow requests. Absent until they have been looked up. */
   traces: z.array(entry.extend({ id: z.string() })).optional(),
   /** Nodes whose records reached back to the start. */
   witnesses: z.array(z.string()),
@@ -69,11 +73,12 @@ export function countsBy(count: (kind: keyof FailureCounts) => number): FailureC
     overloaded: count('overloaded'),
     unknown: count('unknown'),
     gone: count('gone'),
+    interrupted: count('interrupted'),
   }
 }
 
-export function totalOf({ unavailable, overloaded, unknown, gone }: FailureCounts): number {
-  return unavailable + overloaded + unknown + gone
+export function totalOf(counts: FailureCounts): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0)
 }
 
 /** Keeps the first and last entries, which show the onset and the recovery. */

@@ -167,6 +167,59 @@ test('[IC3] [IC4] failures on running nodes have an exact count and no cause', (
   ).toMatchObject([{ causes: [], failed: { unknown: 4 }, unrecorded: [] }])
 })
 
+const slow = (at: number, route: object) =>
+  note('n2', at, 'more', { requests: { call: { ok: 1, ...route } } })
+const partitioned = [
+  healthy(...ids),
+  note('n1', 23.6, 'lost the lead', { group: 'kv.0', why: 'no majority', silentMs: 3_600 }),
+  leads('n2', 23.9),
+]
+
+test('[IC2] [IC4] the outage of a partitioned leader starts before it steps down, also in an idle cluster', () => {
+  const outage = { fromMs: 20_000, title: 'Total outage for 3.90 s', failures: 'No requests failed' }
+  const summaries = (...notes: Parameters<typeof derive>[0]) => derive(notes).map(summaryOf)
+  expect(summaries(...partitioned)).toMatchObject([outage])
+  expect(summaries(...partitioned)[0]?.longestWait).toBeUndefined()
+  expect(
+    summaries(...partitioned, slow(24, { longestMs: 3_950 }), slow(70, { longestMs: 9_000 })),
+  ).toMatchObject([{ ...outage, longestWait: '3.95 s' }])
+})
+
+test('[IC4] background work is no request, and waiting for a run is no delay', () => {
+  const [background, openEnded] = ['background', 'openEnded'].map((role, index) =>
+    slow(22 + index, { role, longestMs: 20_000, unavailable: 1 + index }),
+  )
+  expect(derive([...partitioned, background ?? [], openEnded ?? []])).toMatchObject([
+    { longestWaitMs: 0, failed: { unavailable: 2 } },
+  ])
+})
+
+test('[IC1] slow requests are an incident during a fault, and it ends with the recovery', () => {
+  const delay = { id: 'delay-1', kind: 'delay', delayMs: 900 }
+  const waits = [healthy(...ids), ...[22, 24, 26].map(at => slow(at, { longestMs: 1_800 }))]
+  expect(derive(waits)).toEqual([])
+  const found = derive([
+    ...waits,
+    launcher('fault', 20, 'fault', delay),
+    launcher('fault', 25, 'fault over', delay),
+  ])
+  expect(found).toMatchObject([{ fromMs: 20_000, toMs: 25_000, causes: causes('delayed by 900 ms') }])
+  expect(found.map(summaryOf)).toMatchObject([{ title: 'Requests waited up to 1.80 s' }])
+})
+
+test('[IC4] the requests in flight on a crashed node count as failed', () => {
+  const notes = [
+    healthy('n2', 'n3'),
+    ends('n1', 20, 'fails'),
+    leads('n2', 20.1),
+    slow(21, { unavailable: 1 }),
+  ]
+  const interrupted = [20_000, 90_000].map(atMs => ({ node: 'n1', atMs, count: 2 }))
+  expect(derive(notes, { interrupted }).map(summaryOf)).toMatchObject([
+    { title: 'Failed requests', failures: 'At least 3 requests failed' },
+  ])
+})
+
 test('[IC6] polling during an incident gives the same history as reading it afterwards', () => {
   let history: Incident[] = []
   for (let nowMs = 22_000; nowMs <= 100_000; nowMs += 3_000) {
@@ -220,6 +273,11 @@ test('[IC5] [IC8] the history is persisted; a failed write is retried, and a dam
   store.save(incidents)
   expect(store.problem).toBeUndefined()
   expect(new IncidentStore(file).incidents).toEqual(incidents)
+  const older = JSON.stringify(incidents, (key, value) =>
+    /^(interrupted|longestWaitMs)$/.test(key) ? undefined : value,
+  )
+  writeFileSync(file, older)
+  expect(new IncidentStore(file).incidents).toEqual(incidents)
 
   writeFileSync(file, '[{')
   const damaged = new IncidentStore(file)
@@ -242,6 +300,6 @@ test('[IC2] [IC6] a dashboard that is cut off reports an unconfirmed incident, a
 test('[IC3] a brief partition is explained by the timeout that the leader recorded', () => {
   const stepsDown = note('n1', 20, 'lost the lead', { group: 'kv.0', why: 'no majority', silentMs: 900 })
   expect(derive([healthy(...ids), stepsDown, leads('n2', 22)])).toMatchObject([
-    { longestOutage: { fromMs: 20_000, toMs: 22_000 }, causes: causes('no majority responded') },
+    { longestOutage: { fromMs: 19_100, toMs: 22_000 }, causes: causes('no majority responded') },
   ])
 })

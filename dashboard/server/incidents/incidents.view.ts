@@ -12,6 +12,9 @@ export interface IncidentSummary {
   readonly title: string
   /** The first recorded one. */
   readonly cause: string
+  /** The effect on clients, as Live and the report show it: `2 requests failed`, and `3.90 s`. */
+  readonly failures: string
+  readonly longestWait?: string
   readonly isOutage: boolean
   readonly isOngoing: boolean
 }
@@ -46,23 +49,35 @@ export const incidents = view({
 })
 
 export function summaryOf(incident: Incident): IncidentSummary {
-  const { fromMs, toMs, causes } = incident
+  const { fromMs, toMs, causes, longestWaitMs } = incident
   const more = causes.length > 1 ? `, and ${causes.length - 1} more` : ''
   return {
     fromMs,
     ...(incident.longestOutage && { outageFromMs: incident.longestOutage.fromMs }),
     title: titleOf(incident),
     cause: `${causes[0]?.text ?? 'Cause unknown'}${more}`,
+    failures: failuresOf(incident),
+    ...(longestWaitMs > 0 && { longestWait: lengthText(longestWaitMs) }),
     isOutage: isOutage(incident),
     isOngoing: toMs === undefined,
   }
 }
 
+function failuresOf({ failed, unrecorded }: Incident): string {
+  const total = totalOf(failed)
+  if (total === 0) return unrecorded.length > 0 ? 'No failed requests were recorded' : 'No requests failed'
+  const count = `${total.toLocaleString('en-US')} ${total === 1 ? 'request' : 'requests'}`
+  return `${unrecorded.length > 0 ? 'At least ' : ''}${count} failed`
+}
+
 function titleOf(incident: Incident): string {
-  const { totalOutageMs, outageMs, failed } = incident
+  const { totalOutageMs, outageMs, failed, longestWaitMs } = incident
   if (incident.isUnconfirmed === true) return 'No contact with any node'
   if (incident.isPlanned === true) return `Planned shutdown for ${lengthText(outageMs)}`
-  if (!isOutage(incident)) return totalOf(failed) > failed.gone ? 'Failed requests' : 'Reduced redundancy'
+  if (!isOutage(incident)) {
+    if (totalOf(failed) > failed.gone) return 'Failed requests'
+    return longestWaitMs > 0 ? `Requests waited up to ${lengthText(longestWaitMs)}` : 'Reduced redundancy'
+  }
   if (totalOutageMs < minOutageMs) return `Partial outage for ${lengthText(outageMs)}`
   const partialMs = outageMs - totalOutageMs
   return `Total outage for ${lengthText(totalOutageMs)}${partialMs > totalOutageMs ? `, partial for ${lengthText(partialMs)}` : ''}`

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { outcomeOf } from '@synod/cluster/cli'
 import { ClusterObserver, type DashboardSettings } from '@synod/cluster/edge'
-import { isServerError } from '@synod/cluster/recording'
+import { type FoundRequest, isServerError } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import { type Evidence, gatherEvidence } from '../availability/evidence.ts'
 import { getJson } from '../cluster/ask-node.ts'
@@ -11,7 +11,8 @@ import { recordedBy } from '../cluster/recorded.ts'
 import type { EventLogs } from '../history/event-logs.ts'
 import { deriveIncidents } from './derive.ts'
 import { updateHistory } from './history.ts'
-import { type Incident, totalOf } from './incident.ts'
+import { type Incident, minOutageMs, totalOf } from './incident.ts'
+import { readInterrupted } from './interrupted.ts'
 import { IncidentStore } from './store.ts'
 
 const pollMs = 3_000
@@ -27,6 +28,7 @@ export class IncidentMonitor {
   readonly #store: IncidentStore
   /** Retained while no node responds. */
   #groups: Evidence['groups'] = {}
+  #interrupted: NonNullable<Evidence['interrupted']> = []
   #problem: string | undefined = 'The recordings are still loading, so recent incidents may be missing.'
 
   constructor(cluster: Cluster, eventLogs: EventLogs, file?: string) {
@@ -72,14 +74,29 @@ export class IncidentMonitor {
     const evidence = await gatherEvidence(await observer.look(), sources, 'readAll')
     if (Object.keys(evidence.groups).length > 0) this.#groups = evidence.groups
     if (Object.keys(this.#groups).length === 0) throw new Error('no node has responded yet')
-    return { ...evidence, groups: this.#groups }
+    await this.#countInterrupted(evidence)
+    return { ...evidence, groups: this.#groups, interrupted: this.#interrupted }
+  }
+
+  async #countInterrupted({ past, nodes }: Evidence): Promise<void> {
+    const counts = []
+    for (const { node, kind, fromMs: atMs } of past.downs) {
+      const isFinal = this.all.some(one => one.isFinal && one.fromMs <= atMs && atMs < one.seenMs)
+      if (isFinal || !(node in nodes) || (kind !== 'died' && kind !== 'killed')) continue
+      const known = this.#interrupted.find(one => one.node === node && one.atMs === atMs)
+      const count = known?.count ?? (await readInterrupted(this.#cluster, node, atMs))
+      if (count !== undefined) counts.push({ node, atMs, count })
+    }
+    this.#interrupted = counts
   }
 
   /** The trace store outlives the nodes' request logs, so some IDs are saved. One search per poll limits the load. */
   async #addTraces(): Promise<void> {
     const incident = this.all.findLast(
-      ({ fromMs, toMs, seenMs, traces, failed }) =>
-        (toMs !== undefined || seenMs - fromMs > traceDelayMs) && traces === undefined && totalOf(failed) > 0,
+      ({ fromMs, toMs, seenMs, traces, failed, longestWaitMs }) =>
+        (toMs !== undefined || seenMs - fromMs > traceDelayMs) &&
+        traces === undefined &&
+        totalOf(failed) + longestWaitMs > 0,
     )
     if (incident === undefined) return
     const recorded = await recordedBy(this.#cluster)
@@ -87,12 +104,17 @@ export class IncidentMonitor {
       fromMs: incident.fromMs,
       toMs: incident.seenMs,
       failed: true,
+      slowerThanMs: minOutageMs,
       order: 'longest',
       limit: 200,
     })
+    // Longer requests have waited for a run, or are background work. Samples round to three digits.
+    const isWait = ({ tookMs }: FoundRequest): boolean =>
+      tookMs >= minOutageMs && tookMs < 1.01 * incident.longestWaitMs
+    const rank = (request: FoundRequest): number => 2 * Number(isServerError(request)) + Number(request.kept)
     const traces = requests
-      .filter(isServerError)
-      .sort((one, other) => Number(other.kept) - Number(one.kept))
+      .filter(request => isServerError(request) || isWait(request))
+      .sort((one, other) => rank(other) - rank(one))
       .slice(0, maxTraces)
       .map(request => ({
         id: request.traceId,

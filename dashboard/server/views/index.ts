@@ -28,7 +28,6 @@ import { slot } from '../groups/slot.view.ts'
 import { versions } from '../groups/versions.view.ts'
 import { past } from '../history/past.view.ts'
 import { closeup } from '../history/time-slice.view.ts'
-import { unanswered } from '../history/unanswered.view.ts'
 import { incidents } from '../incidents/incidents.view.ts'
 import { nodeHistory, nodeLog, nodes } from '../nodes/nodes.view.ts'
 import { beside } from '../requests/beside.view.ts'
@@ -85,7 +84,6 @@ export const views = {
   trace,
   traceLosses,
   transactions,
-  unanswered,
   versions,
   workers,
 }

@@ -422,9 +422,9 @@ export class Wiring {
       log,
       spanAttributes,
       traced: (name, key, run, span, label) =>
-        callLog === undefined ? run() : callLog.run(name, key, run, span, undefined, label),
+        callLog === undefined ? run() : callLog.run(name, key, run, span, undefined, label, 'background'),
       transaction: (name, key, body, span, label) =>
-        calls.record(name, key, this.transact(body), span, 0, { label }),
+        calls.record(name, key, this.transact(body), span, 0, { label, isBackground: true }),
     })
     this.#grants = new GrantedJobs({
       engine: this.engine,

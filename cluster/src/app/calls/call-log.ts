@@ -7,7 +7,7 @@ import { type CallSpan, callerTrace } from '../../client/tracing.ts'
 import type { DashboardAddress } from '../../node/gateway/dashboard-address.ts'
 import type { Principal } from '../../node/gateway/principal.ts'
 import type { OpenRequest, RequestRecorder } from '../../node/gateway/request-recorder.ts'
-import type { Latencies, RequestOutcome } from '../../node/metrics/latencies.ts'
+import type { Latencies, RequestOutcome, RequestRole } from '../../node/metrics/latencies.ts'
 import { isRun, originOf, reportingClient } from '../../recording/origin.ts'
 import type { CallReport } from '../groups/remote/client-protocol.ts'
 import { CallSampler } from './call-sampler.ts'
@@ -39,6 +39,7 @@ export class CallTimer {
     span?: CallSpan,
     meter?: CallMeter,
     label?: string,
+    role?: RequestRole,
   ): Promise<Result> {
     const { edge, latencies } = this.#ports
     const open = edge.begin(name, this.#client, callerTrace(span))
@@ -56,7 +57,7 @@ export class CallTimer {
       throw this.onFailure(error, open)
     } finally {
       edge.end(open)
-      latencies.record(name, outcome, open.endedMs - open.beganMs)
+      latencies.record(name, outcome, open.endedMs - open.beganMs, role)
       meter?.end(open.endedMs - open.beganMs, result)
     }
   }

@@ -9,12 +9,17 @@ import type { Metric } from './metric.ts'
  */
 export type RequestOutcome = 'ok' | 'refused' | 'unavailable' | 'unknown' | 'gone'
 
+/** `background`: no client waits for it. `openEnded`: it waits for a run, so its duration says nothing about the cluster. */
+export type RequestRole = 'background' | 'openEnded'
+
 /** Each kind has its own time series, and a workflow can compute the names of its steps. */
 const maxKinds = 1_000
 
 export class Latencies {
   /** Kind → outcome → durations. */
   readonly #kinds = new Map<string, Map<RequestOutcome, Histogram>>()
+  /** By kind. An ordinary request has none. */
+  readonly roles = new Map<string, RequestRole>()
 
   // The last one, because most requests are like the one before.
   #kind = ''
@@ -22,8 +27,9 @@ export class Latencies {
   #histogram = new Histogram()
 
   /** Kinds beyond the limit are recorded as `other`. */
-  record(kind: string, outcome: RequestOutcome, ms: number): void {
+  record(kind: string, outcome: RequestOutcome, ms: number, role?: RequestRole): void {
     if (kind !== this.#kind || outcome !== this.#outcome) this.#turnTo(kind, outcome)
+    if (role !== undefined && this.#kinds.has(kind)) this.roles.set(kind, role)
     this.#histogram.record(ms)
   }
 

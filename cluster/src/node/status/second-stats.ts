@@ -49,7 +49,10 @@ export class StatsSampler {
     const requests = Object.fromEntries(
       Array.from(this.#metrics.requestsLately())
         .filter(([kind]) => !operatorRoutes.test(kind))
-        .map(([kind, counts, took]) => [kind, { ...counts, ...times(took) }]),
+        .map(([kind, counts, took]) => {
+          const role = this.#metrics.calls.roles.get(kind)
+          return [kind, { ...counts, ...times(took), ...(role && { role }) }]
+        }),
     )
     const commits = this.#metrics.kernel.commitsLately()
     const waitMs = rounded(this.#waitMs())

@@ -11,7 +11,7 @@ export interface Leadership {
   /** Absent if the election precedes the event log. */
   readonly ballot?: string
   readonly fromMs: number
-  /** Absent for the current leader, like `end`. */
+  /** Absent for the current leader, like `end`. A leadership that a pause interrupted has no `end`. */
   readonly toMs?: number
   readonly end?: LeadershipEnd
 }

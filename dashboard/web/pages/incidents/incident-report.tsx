@@ -14,6 +14,7 @@ const failures: Readonly<Record<keyof FailureCounts, string>> = {
   overloaded: 'rejected by admission control: no changes were applied',
   unknown: 'with an unknown outcome: may have taken effect',
   gone: 'abandoned by the client: may have taken effect',
+  interrupted: 'in flight on a node that crashed: may have taken effect',
 }
 
 export function IncidentReport({ incident }: { readonly incident: Incident & IncidentSummary }): ReactNode {
@@ -53,6 +54,7 @@ export function IncidentReport({ incident }: { readonly incident: Incident & Inc
         <Fact name="Affected groups">
           <Groups incident={incident} />
         </Fact>
+        <Fact name="Longest wait">{incident.longestWait ?? 'No wait of a second or more was recorded'}</Fact>
         <Fact name="Failed requests">
           <Failures incident={incident} />
         </Fact>
@@ -119,21 +121,18 @@ function impactText(unavailableMs: number): string {
     : `unavailable for ${durationText(unavailableMs)}`
 }
 
-function Failures({ incident: { failed, unrecorded } }: { readonly incident: Incident }): ReactNode {
+function Failures({ incident }: { readonly incident: Incident & IncidentSummary }): ReactNode {
+  const { failed, unrecorded } = incident
   const kinds = (Object.keys(failures) as (keyof FailureCounts)[]).filter(kind => failed[kind] > 0)
-  const total = kinds.reduce((sum, kind) => sum + failed[kind], 0)
-  const isPartial = unrecorded.length > 0
   return (
     <>
-      <p className="font-semibold">
-        {!isPartial ? digits(total) : total === 0 ? 'Unknown (none recorded)' : `At least ${digits(total)}`}
-      </p>
+      <p className="font-semibold">{incident.failures}</p>
       {kinds.map(kind => (
         <p key={kind}>
           {digits(failed[kind])} {failures[kind]}
         </p>
       ))}
-      {isPartial && (
+      {unrecorded.length > 0 && (
         <p className="text-ink2">
           Requests to {unrecorded.join(', ')} were not recorded for part of this period.
         </p>

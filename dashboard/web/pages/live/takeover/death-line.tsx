@@ -21,9 +21,9 @@ export function DeathLine({ death, past }: Props): ReactNode {
   const { value: overview } = useView('overview')
   const [copied, setCopied] = useState(false)
   const words = deathWords(death)
-  const broken = useView('unanswered', { node: death.node, at: death.fromMs }).value
+  const incident = useView('incidents', { at: death.fromMs }).value?.selected
   const isShop = overview !== undefined && hasShop(overview)
-  const cost = costWords(death, past, overview?.proof, isShop, broken?.count)
+  const cost = costWords(death, incident, overview?.proof, isShop)
   // A browser offers it only to pages that came safely.
   const { clipboard } = navigator as { readonly clipboard?: Clipboard }
   const save = async () => {
@@ -38,7 +38,10 @@ export function DeathLine({ death, past }: Props): ReactNode {
       <div className="min-w-0 pl-[26px]">
         <p className="font-semibold">{words}</p>
         <p className="text-ink2">{cost}</p>
-        <p className="mt-0.5 flex gap-4 text-ink2">
+        <p className="mt-0.5 flex flex-wrap gap-x-4 text-ink2">
+          <Link to="/incidents" search={{ incident: Math.ceil(death.fromMs) }} className={action}>
+            Open incident
+          </Link>
           <Link to="/score" search={closeTo(death)} className={action}>
             Inspect failover
           </Link>

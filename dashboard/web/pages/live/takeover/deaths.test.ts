@@ -43,18 +43,12 @@ test('a failover names the candidate that kept the leadership', () => {
   expect(deathsIn({ leads, groups }).map(deathWords)).toEqual(['n1 failed. Failover to n3 took 24 ms.'])
 })
 
-test('nothing counts as not lost before it was proved', () => {
-  const refused = [0, 0, 0, 0, 0, 3, 0, 9]
-  const past = { chunks: { 0: { refused } }, chunkSteps: 32, stepMs: 1_000 } as never
-  const cost = (atMs: number | undefined, unanswered?: number, fromMs = 5_000) => {
-    const proof = { ...(atMs !== undefined && { atMs }) } as ChecksView
-    return costWords({ fromMs, toMs: fromMs + 15 }, past, proof, true, unanswered)
-  }
-  expect(cost(undefined)).toBe('3 requests failed. Consistency check pending.')
-  expect(cost(5_010)).toBe(cost(undefined))
-  expect(cost(20_000)).toBe('0 orders lost, 3 requests failed.')
-  expect(cost(20_000, 2)).toBe('0 orders lost, 5 requests failed.')
-  expect(cost(20_000, 0, 1_000)).toBe('0 orders lost, no requests in progress failed.')
-  // The recording of the dead node is gone.
-  expect(cost(20_000, undefined, 1_000)).toBe('0 orders lost.')
+test('[DB13] a failover has the figures of its incident, and no data counts as safe before a later check', () => {
+  const incident = { failures: 'At least 3 requests failed', longestWait: '3.90 s' }
+  const cost = (atMs: number, known?: typeof incident) =>
+    costWords({ fromMs: 5_000, toMs: 5_015 }, known, { atMs } as ChecksView, true)
+  expect(cost(5_010)).toBe('Consistency check pending.')
+  expect(cost(20_000, incident)).toBe(
+    'At least 3 requests failed during this incident. The longest wait was 3.90 s. 0 orders lost.',
+  )
 })

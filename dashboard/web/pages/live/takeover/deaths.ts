@@ -1,8 +1,8 @@
 /** What became of the groups of each leader that died. */
 import type { Overview } from '@synod/cluster/overview'
 import type { PastView } from '../../../../server/history/past.view.ts'
-import { counted, durationText } from '../../../components/numbers.ts'
-import { pointsOf } from '../../../timeline/figures.ts'
+import type { IncidentSummary } from '../../../../server/incidents/incidents.view.ts'
+import { durationText } from '../../../components/numbers.ts'
 import type { Span } from '../../../timeline/spans.ts'
 import { takeOversIn } from '../../timeline/landmarks.ts'
 
@@ -59,36 +59,17 @@ export function deathWords({ node, heirs, fromMs, toMs }: Death): string {
   return `${node} failed. Failover to ${heirs.join(' and ')} took ${durationText(Math.max(0, toMs - fromMs))}.`
 }
 
-/** Refused clients hear of it up to a second later. */
-const aftermathMs = 1_000
-
-/**
- * `0 orders lost, 3 requests failed.` Only a later proof knows that nothing is lost. `proof`: the last one of the present
- * data, which holds all that was confirmed before. `unanswered`: requests that the dead node had begun, if that is known.
- */
+/** The incident's figures, which may cover several failures. Only a later consistency check shows that nothing was lost. */
 export function costWords(
-  { fromMs, toMs }: Span,
-  past: Pick<PastView, 'chunks' | 'chunkSteps' | 'stepMs'>,
+  { toMs }: Span,
+  incident: Pick<IncidentSummary, 'failures' | 'longestWait'> | undefined,
   proof: Overview['proof'],
   isShop: boolean,
-  unanswered: number | undefined,
 ): string {
-  const steps = pointsOf(past, 'refused').filter(({ atMs, value }) => {
-    return value > 0 && atMs + past.stepMs > fromMs && atMs < toMs + aftermathMs
-  })
-  const refused = Math.round(steps.reduce((sum, { value }) => sum + (value * past.stepMs) / 1_000, 0))
-  const isProved = (proof?.atMs ?? 0) > toMs && proof?.violatedMs === undefined
-  const count = refused + (unanswered ?? 0)
-  const asked =
-    count > 0
-      ? `${counted(count, 'request')} failed`
-      : unanswered === 0
-        ? 'no requests in progress failed'
-        : undefined
-  const lost = isShop ? '0 orders lost' : 'No data lost'
-  if (isProved) return `${asked === undefined ? lost : `${lost}, ${asked}`}.`
-  const first = asked === undefined ? '' : `${asked.replace('no', 'No')}. `
-  return `${first}Consistency check pending.`
+  const isVerified = (proof?.atMs ?? 0) > toMs && proof?.violatedMs === undefined
+  const lost = !isVerified ? 'Consistency check pending' : isShop ? '0 orders lost' : 'No data lost'
+  const wait = incident?.longestWait && `The longest wait was ${incident.longestWait}`
+  return `${[incident && `${incident.failures} during this incident`, wait, lost].filter(Boolean).join('. ')}.`
 }
 
 /** About a tenth of a second, with the death and its heirs. */
