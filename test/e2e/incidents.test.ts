@@ -89,7 +89,7 @@ test('[IC4] [IC5] SIGSTOP of a majority is reported with its cause, failures and
   await expect.poll(async () => (await latest(cluster))?.traces?.length).toBe(3)
 
   await page.goto('/')
-  await page.getByRole('link', { name: /Total outage for/ }).click()
+  await page.getByRole('link', { name: /Total outage/ }).click()
   await expect(fact(page, 'Start')).toHaveText(/\d{4}, \d\d:\d\d:\d\d \w+/)
   await expect(fact(page, 'End')).toHaveText(/after [\d.]+ s/)
   for (const { id } of suspended) await expect(fact(page, 'Cause')).toContainText(`${id} stalled for`)

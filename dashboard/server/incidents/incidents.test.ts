@@ -182,7 +182,7 @@ test('[IC2] [IC4] the outage of a partitioned leader starts before it steps down
   expect(summaries(...partitioned)[0]?.longestWait).toBeUndefined()
   expect(
     summaries(...partitioned, slow(24, { longestMs: 3_950 }), slow(70, { longestMs: 9_000 })),
-  ).toMatchObject([{ ...outage, longestWait: '3.95 s' }])
+  ).toMatchObject([{ ...outage, title: 'Total outage: requests waited up to 3.95 s', longestWait: '3.95 s' }])
 })
 
 test('[IC4] background work is no request, and waiting for a run is no delay', () => {
@@ -201,6 +201,7 @@ test('[IC1] slow requests are an incident during a fault, and it ends with the r
   const found = derive([
     ...waits,
     launcher('fault', 20, 'fault', delay),
+    note('n1', 24.5, 'fault over', { id: 'delay-1/n1' }),
     launcher('fault', 25, 'fault over', delay),
   ])
   expect(found).toMatchObject([{ fromMs: 20_000, toMs: 25_000, causes: causes('delayed by 900 ms') }])

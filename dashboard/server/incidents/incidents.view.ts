@@ -78,7 +78,10 @@ function titleOf(incident: Incident): string {
     if (totalOf(failed) > failed.gone) return 'Failed requests'
     return longestWaitMs > 0 ? `Requests waited up to ${lengthText(longestWaitMs)}` : 'Reduced redundancy'
   }
-  if (totalOutageMs < minOutageMs) return `Partial outage for ${lengthText(outageMs)}`
+  const kind = totalOutageMs < minOutageMs ? 'Partial' : 'Total'
+  // The nodes notice a failure later than the requests that it blocks.
+  if (longestWaitMs > outageMs) return `${kind} outage: requests waited up to ${lengthText(longestWaitMs)}`
+  if (kind === 'Partial') return `Partial outage for ${lengthText(outageMs)}`
   const partialMs = outageMs - totalOutageMs
   return `Total outage for ${lengthText(totalOutageMs)}${partialMs > totalOutageMs ? `, partial for ${lengthText(partialMs)}` : ''}`
 }

@@ -41,6 +41,10 @@ class FaultTracker {
     }
     if (name === 'vanished' || name === 'stops' || name === 'fails') this.#endRules(node, atMs)
     else if (node === '' && name === 'ended') this.#endRules(actor, atMs)
+    // A launcher's fault lasts until the last node has removed its part, which the launcher logs.
+    const isPart =
+      (name === 'fault' || name === 'fault over') && node !== '' && this.#launched.has(idOf(note))
+    if (isPart) return
     if (name === 'fault') this.#inject(note)
     else if (name === 'fault over') this.#end(this.#keyOf(note), atMs)
     else if (name === 'paused') this.#start(`process ${actor}`, `pause ${actor}`, note)
@@ -50,15 +54,13 @@ class FaultTracker {
     } else if (name === 'starts' || name === 'resumed') this.#end(`process ${actor}`, atMs)
   }
 
-  /** The launcher logs a fault, and each node logs its part. Any other rule of a node is a fault of its own. */
+  /** A rule that was sent directly to a node is a fault of its own. */
   #keyOf(note: EventLogNote): string {
-    const id = idOf(note)
-    return note.node === '' || this.#launched.has(id) ? id : `${note.attributes.id} on ${note.node}`
+    return note.node === '' ? idOf(note) : `${note.attributes.id} on ${note.node}`
   }
 
   #inject(note: EventLogNote): void {
     const { node, atMs, attributes } = note
-    if (node !== '' && this.#launched.has(idOf(note))) return
     const key = this.#keyOf(note)
     // A rule replaces one with the same ID.
     this.#end(key, atMs)

@@ -65,7 +65,7 @@ export function IncidentReport({ incident }: { readonly incident: Incident & Inc
                 key={`${id} ${atMs}`}
                 to="/traces/{-$trace}"
                 params={{ trace: id }}
-                search={{ ...range, near: atMs }}
+                search={{ at: atMs }}
                 className={`block min-h-6 ${link}`}
               >
                 {text}
@@ -118,7 +118,7 @@ function endText({ fromMs, toMs, seenMs, isEndUnknown }: Incident): string {
 function impactText(unavailableMs: number): string {
   return unavailableMs === 0
     ? 'a replica was down or disconnected'
-    : `unavailable for ${durationText(unavailableMs)}`
+    : `unavailable for at least ${durationText(unavailableMs)}`
 }
 
 function Failures({ incident }: { readonly incident: Incident & IncidentSummary }): ReactNode {

@@ -16,7 +16,7 @@ export function RequestTracePage({ id }: { readonly id: string }): ReactNode {
   const near = useInitialTime(id)
   const { value, problem } = useView('story', near === undefined ? { id } : { id, near })
   const trace = useLast(id, value)
-  useTraceTime(id, value?.beganAt)
+  useTraceTime(id, value?.beganAt, value && failureTime(value))
   const isLoaded = trace !== undefined
   useEffect(() => {
     if (isLoaded) visited('story')
@@ -85,20 +85,29 @@ function useInitialTime(id: string): number | undefined {
   return first.id === id ? first.at : at
 }
 
-/** Selects the trace's time, unless the URL has one. The user did not choose it, so other pages go live again. */
-function useTraceTime(id: string, beganAt: number | undefined): void {
+/** A request may begin before the fault that fails it, so its end counts. */
+function failureTime({ ending, beganAt, tookMs }: TraceView): number | undefined {
+  return ['not carried out', 'unknown', 'gone', 'failed'].includes(ending) ? beganAt + tookMs : undefined
+}
+
+/**
+ * Selects the trace's time, unless the URL has one. A failure always selects its time, so that the header shows the status
+ * that explains it. The user did not choose the time, so other pages go live again.
+ */
+function useTraceTime(id: string, beganAt: number | undefined, failedAt: number | undefined): void {
   const { isLive } = useTimeSelection()
   const navigate = useNavigate()
   const shown = useRef('')
   useEffect(() => {
-    if (beganAt === undefined || shown.current === id) return
-    shown.current = id
-    if (!isLive) return
+    const [at, key] = [failedAt ?? beganAt, `${id} ${failedAt === undefined}`]
+    if (at === undefined || shown.current === key) return
+    shown.current = key
+    if (!isLive && failedAt === undefined) return
     void navigate({
       to: '.',
-      search: (before: object) => ({ ...before, at: Math.round(beganAt) }),
+      search: (before: object) => ({ ...before, from: undefined, to: undefined, at: Math.round(at) }),
       state: { isOfStory: true },
       replace: true,
     })
-  }, [id, beganAt, isLive, navigate])
+  }, [id, beganAt, failedAt, isLive, navigate])
 }
