@@ -6,8 +6,8 @@ test.each([
   [
     'POST /orders/checkout/:order_id',
     '/orders/checkout/1f2e3d4c~a-7',
-    'Checkout of order a-7',
-    'checkout a-7',
+    'Checkout of order 1f2e3d4c~a-7',
+    'checkout 1f2e3d4c~a-7',
   ],
   ['PUT /kv/:keyspace/:key', '/kv/kv/greeting', 'Write of kv/greeting', 'put kv/greeting'],
   ['POST /payment/pay/:user_id/:amount', '/payment/pay/ann/:amount', 'Payment of user ann', 'payment of ann'],

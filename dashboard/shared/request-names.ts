@@ -51,11 +51,6 @@ export function nameOfRequest(asked: RequestTarget): string {
   return named(asked, ([, , inList]) => inList)
 }
 
-/** The ids of orders begin with the place of their shard, which says nothing to people. */
-export function shortId(id: string): string {
-  return id.slice(id.indexOf('~') + 1)
-}
-
 function named(asked: RequestTarget, wordsIn: (entry: (typeof words)[number]) => string): string {
   const byOrigin = titleByOrigin(asked)
   if (byOrigin !== undefined) return byOrigin
@@ -79,7 +74,7 @@ function subjectOf({ route, path }: RequestTarget): string {
     const part = parts[at] ?? ''
     return name.startsWith(':') && part !== '' && !part.startsWith(':') ? [decoded(part)] : []
   })
-  return route.includes('/kv/') ? ids.join('/') : shortId(ids[0] ?? '')
+  return route.includes('/kv/') ? ids.join('/') : (ids[0] ?? '')
 }
 
 function decoded(part: string): string {

@@ -93,7 +93,9 @@ test('a checkout is shown as a waterfall; without --jaeger there is no link to i
   await page.getByRole('button', { name: 'Place an order' }).click()
   await page.getByRole('link', { name: /^Paid/ }).click()
   const trace = page.getByRole('region', { name: 'Trace' })
-  const order = (await trace.getByRole('heading', { name: /checkout/ }).textContent())?.split('~')[1]
+  const order = (await trace.getByRole('heading', { name: /checkout/ }).textContent())?.match(
+    /\w{8}~\S+/,
+  )?.[0]
   await page.goto('/traces')
   await page
     .getByRole('row')

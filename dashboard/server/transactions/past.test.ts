@@ -33,7 +33,7 @@ test('a past moment shows who was in doubt, since when, and how it ended', () =>
       's:1',
       {
         state: 'inDoubt',
-        title: 'checkout a-7',
+        title: 'checkout 1f~a-7',
         groups: { 'orders.0': 'works', 'stock.0': 'prepared' },
         why: 'committed 1.50 s later',
       },

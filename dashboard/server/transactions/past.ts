@@ -6,7 +6,7 @@ import { type FoundRequest, isRead } from '@synod/cluster/cli'
 import { type EventLogNote, preciseDuration } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import type { Sources } from '../views/view.ts'
-import { nameOfKey, transactionName } from './names.ts'
+import { transactionName } from './names.ts'
 import { doubtMs, type TransactionRow, whyEnded } from './rows.ts'
 import type { Waiter } from './waits.ts'
 
@@ -109,7 +109,7 @@ function rowOf(
     groups: doubt === undefined ? {} : groupsOf(doubt),
     beganMs: Math.round(request.atMs),
     tries: 1,
-    why: wait === undefined ? end : `waiting for ${nameOfKey(wait.items[0] ?? 'a lock')}; ${end}`,
+    why: wait === undefined ? end : `waiting for ${wait.items[0] ?? 'a lock'}; ${end}`,
     trace: request.traceId,
   }
 }

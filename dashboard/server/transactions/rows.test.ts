@@ -44,7 +44,7 @@ describe('an open transaction', () => {
     }
     expect(rowIn({ open: [open], leaders: [leader('orders.0', { running: [running] })] })).toEqual({
       state: 'underWay',
-      title: 'checkout a-7',
+      title: 'checkout 1f~a-7',
       groups: { 'orders.0': 'works', 'stock.0': 'works' },
       beganMs: 9_960,
       tries: 2,
@@ -84,7 +84,7 @@ describe('an open transaction', () => {
       'kv/seats': {
         group: 'kv.0',
         holders: ['transaction s:9'],
-        waiting: { 's:1': { title: 'checkout a-7', sinceMs: 9_690 } },
+        waiting: { 's:1': { title: 'checkout 1f~a-7', sinceMs: 9_690 } },
       },
     })
   })

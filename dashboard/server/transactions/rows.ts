@@ -1,7 +1,7 @@
 /** From what the nodes tell to the rows of a table: each transaction once, with its groups, its age and its reason. */
 import type { FoundRequest, GroupTransactions } from '@synod/cluster/cli'
 import { nameOfRequest } from '../../shared/request-names.ts'
-import { nameOfKey, nameOfKeys } from './names.ts'
+import { nameOfKeys } from './names.ts'
 import type { Open, TransactionsNow } from './read.ts'
 
 /** `works`: it may still be given up. `prepared`: the group has promised its share, and holds locks. */
@@ -80,7 +80,7 @@ function openRow(told: TransactionsNow, known: Known, doubts: readonly Doubt[]):
 
 function whyOpen({ open, running, waiting }: Known, coordinator: string, isLed: boolean): string {
   if (!isLed) return `waiting for ${coordinator} to elect a leader`
-  if (waiting !== undefined) return `waiting for ${nameOfKey(waiting.items[0] ?? 'a lock')}`
+  if (waiting !== undefined) return `waiting for ${waiting.items[0] ?? 'a lock'}`
   switch (running?.phase) {
     case 'waiting':
       return 'waiting for locks'

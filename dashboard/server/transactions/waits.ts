@@ -1,5 +1,5 @@
 /** Who waits for whom, and what is promised although nobody waits for it. */
-import { nameOfKey, transactionName } from './names.ts'
+import { transactionName } from './names.ts'
 import type { TransactionsNow } from './read.ts'
 import type { TransactionRow } from './rows.ts'
 
@@ -45,7 +45,7 @@ export function queuesOf(
   atMs: number,
 ): Record<string, Queue> {
   const titleOf = (tx: string) => rows.get(tx)?.title ?? transactionName(tx)
-  const byKey = Map.groupBy(waiters, ({ items }) => nameOfKey(items[0] ?? ''))
+  const byKey = Map.groupBy(waiters, ({ items }) => items[0] ?? '')
   const longest = [...byKey].sort(([, one], [, other]) => other.length - one.length).slice(0, mostQueues)
   return Object.fromEntries(
     longest.map(([key, queue]) => {
