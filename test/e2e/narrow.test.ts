@@ -53,3 +53,19 @@ test('shards and groups are labelled, because they share names', async ({ page }
   await expect(page.getByRole('heading', { name: 'Group kv.0' })).toBeVisible()
   await expect(page.getByRole('region', { name: 'Shard placement' })).toContainText('shard kv.2 in group kv.')
 })
+
+test('at 360 px, the nodes of the map do not overlap, and every page has a visible link', async ({
+  page,
+}) => {
+  await page.setViewportSize({ width: 360, height: 800 })
+  await page.goto('/')
+  const boxOf = (node: string) => page.getByRole('button', { name: `Node ${node}, ready` }).boundingBox()
+  const [left, right] = [await boxOf('n1'), await boxOf('n2')]
+  expect(Number(left?.x) + Number(left?.width)).toBeLessThan(Number(right?.x))
+  for (const link of await page.getByRole('navigation', { name: 'Pages' }).getByRole('link').all())
+    await expect(link).toBeInViewport({ ratio: 1 })
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await page.emulateMedia({ colorScheme })
+    await page.screenshot({ path: test.info().outputPath(`live-${colorScheme}.png`), fullPage: true })
+  }
+})

@@ -18,7 +18,7 @@ export function Header(): ReactNode {
       </span>
       <nav
         aria-label="Pages"
-        className="flex h-[43px] max-w-full gap-3.5 overflow-x-auto pl-3 max-[1400px]:gap-[11px] max-[1400px]:pl-0"
+        className="flex flex-wrap gap-x-3.5 pl-3 max-[1400px]:gap-x-[11px] max-[1400px]:pl-0"
       >
         {pagesFor(value, path).map(page => {
           const { path: own, to, title } = page
@@ -30,7 +30,7 @@ export function Header(): ReactNode {
               params={noParams}
               search={({ at, from, to }) => (isOfStory || livePaths.includes(own) ? {} : { at, from, to })}
               aria-current={isHere ? 'page' : undefined}
-              className={`flex items-center border-b-2 ${isHere ? 'border-ink font-semibold text-ink' : 'border-transparent text-ink2 hover:text-ink'}`}
+              className={`flex h-[43px] items-center border-b-2 max-[700px]:h-8 ${isHere ? 'border-ink font-semibold text-ink' : 'border-transparent text-ink2 hover:text-ink'}`}
             >
               {title}
             </Link>

@@ -31,6 +31,7 @@ test.each([1, 2, 3, 4, 5, 6, 7])('%i nodes stay inside the area', count => {
 
 test.each([4, 5, 6, 7])('[NP5] %i nodes do not overlap', count => {
   for (const area of [
+    { width: 312, height: 400 },
     { width: 342, height: 400 },
     { width: 512, height: 324 },
     { width: 752, height: 324 },

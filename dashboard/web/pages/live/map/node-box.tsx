@@ -11,13 +11,18 @@ import { nodeItems, useDetailsItem } from './items.ts'
 
 /** Room for `directory` and `no leader`. */
 const width = 168
+/** Between two nodes side by side, so that their link can be seen. */
+const minGap = 16
 const mostGroups = 5
 
 /** `isSmall`: only the groups that the node leads are listed. */
 export function nodeSize({ groups, replicaSets = {} }: Overview, isSmall: boolean, area: Size): Size {
   if (isSmall) return compactSize(area)
   const lines = Object.keys(groups).length + Object.keys(replicaSets).length
-  return { width, height: 54 + 16 * Math.max(2, Math.min(lines, mostGroups)) }
+  return {
+    width: Math.min(width, Math.floor((area.width - minGap) / 2)),
+    height: 54 + 16 * Math.max(2, Math.min(lines, mostGroups)),
+  }
 }
 
 interface Props {
