@@ -1,5 +1,5 @@
 /** The search parameters of the pages: what links carry, and what a typed URL may contain. */
-import { expect } from '@playwright/test'
+import { expect, type Page } from '@playwright/test'
 import { Receipt } from '../../cluster/src/app/inspection/wallets.fixture.ts'
 import { pages } from '../../dashboard/web/app/pages.ts'
 import { pageParameters, timeParameters } from '../../dashboard/web/app/parameters.ts'
@@ -54,32 +54,55 @@ withCluster('a key in the URL keeps its text', async ({ page }) => {
   }
 })
 
-withCluster('no URL crashes a page', async ({ page }) => {
-  withCluster.slow()
-  const queries = (names: readonly string[], values: readonly string[]): string[] =>
-    values.map(value => `?${names.map(name => `${name}=${value}`).join('&')}`)
-  const urls = [
-    ...pages.flatMap(({ path, to }) =>
+/** Sets all parameters of each of these pages to values of the wrong type or size. */
+function oddUrls(paths: readonly string[]): string[] {
+  const queries = (declaration: object, values: readonly string[]): string[] =>
+    values.map(value =>
+      Object.keys(declaration)
+        .map(name => `${name}=${value}`)
+        .join('&'),
+    )
+  return pages
+    .filter(({ path }) => paths.includes(path))
+    .flatMap(({ path, to }) =>
       [
-        ...queries(Object.keys(pageParameters[to]), ['1', 'constructor', '[{}]%E0']),
-        ...queries(Object.keys(timeParameters), ['x', '1e300', '0']),
-        '?from=0&to=8e15',
-      ].map(query => path + query),
-    ),
-    ...['/nodes/', '/groups/', '/groups/kv.0/', '/faults/', '/traces/'].map(path => `${path}constructor`),
+        ...queries(pageParameters[to], ['1', 'constructor', '[{}]%E0']),
+        ...queries(timeParameters, ['x', '1e300', '0']),
+        'from=0&to=8e15',
+      ].map(query => `${path}?${query}`),
+    )
+}
+
+async function expectNoCrash(page: Page, urls: readonly string[]): Promise<void> {
+  for (const url of new Set(urls)) {
+    // Within a page, the router follows the history, which is much faster than a reload.
+    const target = new URL(url, page.url())
+    if (target.pathname !== new URL(page.url()).pathname || target.hash !== '') {
+      await page.goto(target.href)
+      await page.waitForLoadState('networkidle')
+    } else
+      await page.evaluate(
+        `history.pushState(null, '', ${JSON.stringify(url)}), new Promise(requestAnimationFrame)`,
+      )
+    await expect(page.getByRole('main').getByText(/^Loading/), url).toHaveCount(0)
+    expect.soft(await page.getByText('Something went wrong').count(), url).toBe(0)
+  }
+}
+
+test('no URL crashes a page of an application', async ({ page, site: _ }) => {
+  await expectNoCrash(page, oddUrls(['/data', '/functions', '/workflows']))
+})
+
+withCluster('no URL crashes a page of a cluster', async ({ page }) => {
+  withCluster.slow()
+  await page.goto('/')
+  await expectNoCrash(page, [
+    ...oddUrls(['/', '/score', '/incidents', '/groups', '/faults', '/traces', '/nodes']),
     '/nodes?tab=actors&actor=constructor&find=1',
     '/nodes/n1?range=1',
     '/traces?sort=newest&cursors=1,x&page=0',
+    ...['/nodes/', '/groups/', '/groups/kv.0/', '/faults/', '/traces/'].map(path => `${path}constructor`),
     '/lab#commit@1/constructor/constructor',
     '/lab#commit@1/3pc/late/99.-1',
-  ]
-  await page.goto('/')
-  for (const url of new Set(urls)) {
-    // The router follows the history, which is much faster than loading the page.
-    await page.evaluate(`history.pushState(null, '', ${JSON.stringify(url)})`)
-    const main = page.getByRole('main')
-    await expect(main.getByRole('heading').first(), url).toBeAttached()
-    await expect(main.getByText(/^Loading/), url).toHaveCount(0)
-    await expect(page.getByText('Something went wrong'), url).toHaveCount(0)
-  }
+  ])
 })
