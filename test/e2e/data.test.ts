@@ -79,6 +79,15 @@ test('[DB19, DB20, DB28] a viewer finds an actor, and pages through its collecti
     await page.goto(previous)
   })
 
+  await test.step('a long value has no scroll box of its own', async () => {
+    const previous = page.url()
+    await site.app.get(Note, 'long').write(Array.from({ length: 40 }, (_, at) => at) as never)
+    await page.goto(`${site.dashboard}/data?type=notes&key=long`)
+    const value = details.locator('pre', { hasText: '39' }).first()
+    expect(await value.evaluate(box => box.scrollHeight - box.clientHeight)).toBe(0)
+    await page.goto(previous)
+  })
+
   await test.step('stored text stays text, and large values are truncated', async () => {
     await site.app.get(Wallet, oddText).deposit({ amount: 1, note: oddText + 'x'.repeat(5_000) })
     await site.app.get(Note, '-7').write(oddText + 'x'.repeat(500_000))
@@ -123,6 +132,7 @@ test('[DB23] a viewer finds actors by an index, with the keyboard', async ({ pag
     await expect(index.getByRole('option')).toHaveText(['key prefix', 'email', 'code', 'team', 'tag'])
     await index.focus()
     for (const key of ['ArrowDown', 'Tab']) await page.keyboard.press(key)
+    await expect(region).toContainText('Unique index on the result of a function.')
     await page.keyboard.type('u7@example.com\n')
     await expect(region.getByRole('status')).toHaveText('1 match for "u7@example.com"')
     await expect(keys.getByRole('cell', { name: 'u7@example.com' })).toBeVisible()
@@ -181,4 +191,17 @@ withCluster('[DB19] the Data page shows the keyspaces of a cluster', async ({ pa
     for (const text of [`"key": "${key}"`, escaped, '"none": null']) await expect(details).toContainText(text)
   }
   await checkAppearance(page, 'data-keyspace')
+})
+
+withCluster('the Data page finds an order by the ID that its trace shows', async ({ page }) => {
+  const { keys, find } = partsOf(page)
+  await page.goto('/traces')
+  await page.getByRole('button', { name: 'Place an order' }).click()
+  await page.getByRole('link', { name: /^Paid/ }).click()
+  const title = await page.getByRole('heading', { level: 1, name: /^Checkout of order/ }).textContent()
+  await page.goto('/data?keyspace=orders')
+  const id = title?.split(' ')[3] ?? ''
+  await find(id)
+  await expect(page).toHaveURL(/prefix=/)
+  await expect(keys.getByRole('link')).toHaveText([id])
 })

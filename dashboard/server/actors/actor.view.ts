@@ -1,12 +1,15 @@
 /** One actor in full: its last messages, its state, its timers. Of the past, only messages are recorded. */
-import { answered, askAll } from '@synod/cluster/cli'
+import { answered, askAll, listActorTypes } from '@synod/cluster/cli'
+import { isApplication } from '@synod/cluster/overview'
 import { z } from 'zod'
 import type { Cluster } from '../cluster/cluster.ts'
 import { secondBefore } from '../cluster/recorded.ts'
+import { mayHaveSecrets, redacted } from '../data/masks.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { type ActorRow, rowOf } from './actors.view.ts'
 import type { Message } from './node-work.ts'
 import { pastActors } from './past-actors.ts'
+import { unreadable } from './sagas.view.ts'
 
 export type { Message } from './node-work.ts'
 
@@ -65,7 +68,11 @@ export const rows = view({
     const { rows } = await inspect(cluster, query, true)
     if (rows === undefined)
       throw new Unreadable(503, `The disk of ${query.node} is too busy to read the stored rows.`)
-    return rows
+    if (!isApplication(await cluster.overview())) return rows
+    // These are truncated texts of the log and the store, in which a credential cannot be recognized.
+    const { types } = await listActorTypes(await cluster.running()).catch(unreadable)
+    if (!types.some(({ type }) => mayHaveSecrets(type))) return rows
+    return { ...rows, first: rows.first.map(({ key }) => ({ key, value: redacted })) }
   },
 })
 

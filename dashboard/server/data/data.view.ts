@@ -21,6 +21,7 @@ import { unreadable } from '../actors/sagas.view.ts'
 import { pollHeaders } from '../cluster/ask-node.ts'
 import { view } from '../views/view.ts'
 import { type FieldTable, fieldTable, truncate } from './fields.ts'
+import { maskOf, rowMasker } from './masks.ts'
 
 /** JSON as text, because the feed cannot carry `null`. */
 export interface Excerpt {
@@ -43,6 +44,8 @@ export interface ActorView extends Omit<ActorSummary, 'state' | 'timers'> {
   /** The type and key, quoted for a shell. */
   readonly shellName: string
 }
+
+export type IndexView = Awaited<ReturnType<typeof listIndexes>>['indexes'][number]
 
 interface Scanned {
   readonly entries: readonly { readonly key: string; readonly value: unknown; readonly version: number }[]
@@ -92,9 +95,10 @@ export const keys = view({
       return { ...fieldTable(entries), next: more ? entries.at(-1)?.key : undefined }
     }
     const { actors, next } = await listActors(found, { type: name, ...query }).catch(unreadable)
+    const mask = await maskOf(found, name)
     const rows = actors.map(({ key, state, isLiteral, collections }) => ({
       key,
-      value: state,
+      value: mask(state),
       hasTags: !isLiteral,
       collections,
       summary: runSummaryIn(name, key, state),
@@ -109,13 +113,13 @@ export const indexes = view({
   async read(
     { type },
     { cluster },
-  ): Promise<{ readonly names: readonly string[]; readonly problem?: string }> {
+  ): Promise<{ readonly indexes: readonly IndexView[]; readonly problem?: string }> {
     const found = await cluster.running()
     try {
-      return { names: (await listIndexes(found, type)).indexes.map(index => index.name) }
+      return { indexes: (await listIndexes(found, type)).indexes }
     } catch (error) {
       // The keys can still be listed, for example if only clients define the type.
-      if (error instanceof Failure) return { names: [], problem: error.message }
+      if (error instanceof Failure) return { indexes: [], problem: error.message }
       throw error
     }
   },
@@ -131,11 +135,11 @@ export const matches = view({
   }),
   everyMs,
   async read(query, { cluster }) {
-    const page = await findActors(await cluster.running(), { ...query, limit: maxRows.keys }).catch(
-      unreadable,
-    )
+    const found = await cluster.running()
+    const page = await findActors(found, { ...query, limit: maxRows.keys }).catch(unreadable)
+    const mask = await maskOf(found, query.type)
     return {
-      ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: state, hasTags: true }))),
+      ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: mask(state), hasTags: true }))),
       next: page.next,
       searched: page.values.map(value => preview(JSON.stringify(value))).join(' or '),
       unreadable: page.unreadable
@@ -164,7 +168,8 @@ export const storedActor = view({
   query: z.strictObject({ type: name, key }),
   everyMs,
   async read(query, { cluster }): Promise<{ readonly actor?: ActorView }> {
-    const stored = await readActor(await cluster.running(), query).catch((error: unknown) =>
+    const found = await cluster.running()
+    const stored = await readActor(found, query).catch((error: unknown) =>
       error instanceof ActorNotFound ? undefined : unreadable(error),
     )
     if (stored === undefined) return {}
@@ -173,7 +178,7 @@ export const storedActor = view({
     return {
       actor: {
         ...rest,
-        ...(state !== undefined && { state: indented(state) }),
+        ...(state !== undefined && { state: indented((await maskOf(found, query.type))(state)) }),
         counters: counters.map(({ name, value }) => ({ name, value: preview(JSON.stringify(value)) })),
         timers: timers.slice(0, maxRows.scheduled).map(({ schedule, ...timer }) => ({
           ...timer,
@@ -222,7 +227,14 @@ async function scan(
 ): Promise<Scanned> {
   const query = new URLSearchParams({ prefix, limit: String(limit), ...(after !== undefined && { after }) })
   const path = `/kv/${encodeURIComponent(keyspace)}?${query}`
-  return (await callAny(found, path, { headers: pollHeaders }).catch(unreadable)).body as Scanned
+  const { entries, more } = (await callAny(found, path, { headers: pollHeaders }).catch(unreadable))
+    .body as Scanned
+  const mask = rowMasker(found)
+  const masked = entries.map(async entry => ({
+    ...entry,
+    value: await mask(keyspace, entry.key, entry.value),
+  }))
+  return { entries: await Promise.all(masked), more }
 }
 
 function excerpt(text: string, maxLength: number): Excerpt {

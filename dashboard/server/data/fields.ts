@@ -77,7 +77,7 @@ function tagText(value: unknown): string | undefined {
   return typeof text === 'string' && Object.keys(value).length === 1 ? text : undefined
 }
 
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null
 }
 

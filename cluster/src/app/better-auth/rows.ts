@@ -22,6 +22,8 @@ export interface RowLayout {
   readonly expiryColumn: string | undefined
   /** [BA11] The values of the columns that a stored row lacks. */
   readonly defaults: Row
+  /** The columns that hold no credentials. */
+  readonly publicFields: readonly string[]
 }
 
 type RowMethods = {
@@ -35,7 +37,7 @@ export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => re
 /** [BA8] Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
 
-export function rowActor({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor {
+export function rowActor({ type, indexes, expiryColumn, defaults, publicFields }: RowLayout): RowActor {
   const declarations = indexes.map(({ name, columns, isUnique }) => {
     const declaration = isFieldList(columns)
       ? columns.map(column => `${column}.${hashSuffix}`)
@@ -70,7 +72,7 @@ export function rowActor({ type, indexes, expiryColumn, defaults }: RowLayout): 
       },
     },
   })
-  return external(defined)
+  return external({ ...defined, publicFields })
 }
 
 /** [BA18] Each adapter, and each copy of this module, has its own definitions. They refer to those of `authActors`. */

@@ -9,6 +9,7 @@ import {
 import type { Actor } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
 import { type IndexedValue, isCompound } from '../model/indexes/encoding.ts'
+import { hashSuffix } from '../model/indexes/field-values.ts'
 import { checkIndexName } from '../model/indexes/index-values.ts'
 import { isNull } from '../model/indexes/is-null.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
@@ -31,10 +32,10 @@ interface Found extends Item {
 
 export function listIndexes(actor: Actor): IndexList {
   const indexes = Object.keys(actor.definition.index ?? {}).map(name => {
-    const { isUnique, isMultiEntry } = declaredIndex(actor, name)
-    return { name, isUnique, isMultiEntry }
+    const { isUnique, isMultiEntry, fields } = declaredIndex(actor, name)
+    return { name, isUnique, isMultiEntry, fields: fields?.map(field => field.replace(`.${hashSuffix}`, '')) }
   })
-  return { indexes }
+  return { indexes, publicFields: actor.publicFields ?? null }
 }
 
 export async function findActors(

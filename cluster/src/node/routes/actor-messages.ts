@@ -86,7 +86,11 @@ export interface IndexList {
     readonly isUnique: boolean
     /** It is declared with `each`. */
     readonly isMultiEntry: boolean
+    /** Absent if a function computes the value. */
+    readonly fields?: readonly string[] | undefined
   }[]
+  /** The fields that hold no credentials, or null if that is true of all. Earlier releases omit it. */
+  readonly publicFields?: readonly string[] | null
 }
 
 export interface IndexQuery extends Paging {

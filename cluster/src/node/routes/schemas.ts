@@ -107,7 +107,14 @@ export const actorResponses = {
   }),
   list: record({ actors: listOf(record(actorFields, stateFields)) }, { next }),
   get: record({ ...actorFields, counters: listOf(record({ name: string, value })) }, stateFields),
-  indexes: record({ indexes: listOf(record({ name: string, isUnique: boolean, isMultiEntry: boolean })) }),
+  indexes: record(
+    {
+      indexes: listOf(
+        record({ name: string, isUnique: boolean, isMultiEntry: boolean }, { fields: listOf(string) }),
+      ),
+    },
+    { publicFields: { type: ['array', 'null'], items: string } },
+  ),
   find: record(
     {
       values: described(listOf(value), 'The index values that were searched for.'),

@@ -1,11 +1,11 @@
 /** The selection of the Data page, which its URL holds, and how the page shows stored text. */
-import { printable } from '@synod/cluster/printable'
+import { printable, printableLines } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { Excerpt } from '../../../server/data/data.view.ts'
 import type { SearchOf } from '../../app/parameters.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { link, StoredText } from '../workflows/run-parts.tsx'
+import { link } from '../workflows/run-parts.tsx'
 
 export type Selection = SearchOf<'/data'>
 
@@ -69,7 +69,7 @@ export function Literal({
 export function Value({ text, isTruncated }: Excerpt): ReactNode {
   return (
     <>
-      <StoredText text={text} />
+      <pre className="whitespace-pre-wrap font-code text-ink2">{printableLines(text)}</pre>
       {isTruncated && <p className="mt-1 text-ink2">Truncated. The command below prints the whole value.</p>}
     </>
   )

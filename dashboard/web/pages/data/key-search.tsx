@@ -1,6 +1,7 @@
 /** [DB23] The form that searches keys by prefix, or actors by an index. */
 import { printable } from '@synod/cluster/printable'
 import { type ReactNode, useEffect, useId, useState } from 'react'
+import type { IndexView } from '../../../server/data/data.view.ts'
 import { Button } from '../../components/button.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
@@ -8,9 +9,9 @@ import { useFilters } from '../../hooks/filters.ts'
 const control = 'h-[26px] min-w-0 flex-1 rounded-control border border-edge'
 
 export function ActorSearch({ type }: { readonly type: string }): ReactNode {
-  const { names = [], problem } = useView('indexes', { type }).value ?? {}
+  const { indexes = [], problem } = useView('indexes', { type }).value ?? {}
   return (
-    <KeySearch indexes={names}>
+    <KeySearch indexes={indexes}>
       {problem !== undefined && (
         <p className="text-ink2">The search by index is unavailable: {printable(problem)}.</p>
       )}
@@ -18,8 +19,13 @@ export function ActorSearch({ type }: { readonly type: string }): ReactNode {
   )
 }
 
+function definitionText({ fields, isUnique, isMultiEntry }: IndexView): string {
+  const source = fields === undefined ? 'the result of a function' : printable(fields.join(', '))
+  return `${isUnique ? 'Unique index' : 'Index'} on ${source}${isMultiEntry ? ', with an entry for each element' : ''}.`
+}
+
 interface Props {
-  readonly indexes: readonly string[]
+  readonly indexes: readonly IndexView[]
   readonly children?: ReactNode
 }
 
@@ -35,8 +41,9 @@ export function KeySearch({ indexes, children }: Props): ReactNode {
     setText(searchedText)
   }, [searchedIndex, searchedText])
   // A link may name an index that the type lacks.
-  const names = [...new Set([...indexes, searchedIndex])].filter(name => name !== '')
+  const names = [...new Set([...indexes.map(({ name }) => name), searchedIndex])].filter(name => name !== '')
   const isByKey = index === ''
+  const selected = indexes.find(({ name }) => name === index)
   return (
     <form
       className="max-w-md space-y-2 py-2"
@@ -81,6 +88,7 @@ export function KeySearch({ indexes, children }: Props): ReactNode {
       </div>
       {!isByKey && (
         <p id={hintId} className="text-ink2">
+          {selected !== undefined && <span className="block text-ink">{definitionText(selected)}</span>}
           The exact text, a number, a time like <span className="whitespace-nowrap">2027-01-31T12:00Z</span>,
           or leading elements like ["acme", 12].
         </p>

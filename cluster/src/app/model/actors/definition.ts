@@ -219,6 +219,8 @@ export interface Actor<
    * defaults of that schema, so `check` does not compare stored fields with it (BA11). @internal
    */
   readonly hasExternalSchema?: true
+  /** If present, other fields may hold credentials, and the dashboard masks them. @internal */
+  readonly publicFields?: readonly string[]
   /** Deletes the actors that belong to an erased tenant, but have other keys (BA15). It receives the application. @internal */
   readonly eraseDependents?: (app: never, tenant: string) => Promise<void>
   /** Only in the copy of a definition that one process uses (SC3). @internal */

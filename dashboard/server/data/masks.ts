@@ -1,0 +1,43 @@
+/** Masks the credentials in the rows of Better Auth, so that they do not reach a browser. */
+import { Failure, type FoundCluster, listIndexes } from '@synod/cluster/cli'
+import { actorIn, actorKeyspace } from '@synod/cluster/edge'
+import { isObject } from './fields.ts'
+
+export const redacted = '[redacted]'
+
+/** Takes the state of an actor, and returns it without its credentials. */
+export type Mask = (state: unknown) => unknown
+
+/** The adapter names its types with this prefix, so other types cost no request. */
+export function mayHaveSecrets(type: string): boolean {
+  return type.startsWith('auth.')
+}
+
+/** Without a declaration, as when only clients define the type, every string but the ID is masked. */
+export async function maskOf(found: FoundCluster, type: string): Promise<Mask> {
+  if (!mayHaveSecrets(type)) return state => state
+  const { publicFields = ['id'] } = await listIndexes(found, type).catch((error: unknown) => {
+    if (error instanceof Failure) return { publicFields: undefined }
+    throw error
+  })
+  const masked = ([field, value]: [string, unknown]): [string, unknown] => [
+    field,
+    typeof value === 'string' && publicFields?.includes(field) === false ? redacted : value,
+  ]
+  return state => (isObject(state) ? Object.fromEntries(Object.entries(state).map(masked)) : state)
+}
+
+/** Takes the stored value of any key, and returns it without its credentials. */
+export type RowMask = (keyspace: string, key: string, row: unknown) => Promise<unknown>
+
+/** The result asks the members once for each type. */
+export function rowMasker(found: FoundCluster): RowMask {
+  const masks = new Map<string, Promise<Mask>>()
+  return async (keyspace, key, row) => {
+    const type = keyspace === actorKeyspace ? actorIn(key)?.type : undefined
+    if (type === undefined || !isObject(row) || !('state' in row)) return row
+    const mask = masks.get(type) ?? maskOf(found, type)
+    masks.set(type, mask)
+    return { ...row, state: (await mask)(row.state) }
+  }
+}
