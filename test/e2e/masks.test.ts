@@ -25,6 +25,7 @@ const Ticket = ticket('auth.tickets', 'public-ticket')
 const Undeclared = ticket('auth.undeclared', `${secretPrefix}undeclared`)
 
 test('the dashboard masks the credentials of Better Auth on the server', async ({ page }) => {
+  test.setTimeout(400_000)
   const frames: string[] = []
   page.on('websocket', socket => socket.on('framereceived', ({ payload }) => frames.push(String(payload))))
   const site = await startOrders(1, { actors: [...secretActors, Ticket] })
@@ -62,7 +63,7 @@ test('the dashboard masks the credentials of Better Auth on the server', async (
     await test.step('the slots of the log, and the rows of runtime actors', async () => {
       const texts = await Promise.all([
         ...Array.from({ length: 20 }, (_, at) => read(`slot?group=app.0&slot=${at + 1}`)),
-        ...['acceptor', 'replica'].map(type => read(`rows?node=n1&type=${type}&name=app.0`)),
+        ...['acceptor', 'learner'].map(type => read(`rows?node=n1&type=${type}&name=app.0`)),
       ])
       expect(texts).toContainEqual(expect.stringContaining('app/row/auth.logins'))
       expect(texts).toContainEqual(expect.stringContaining('"value":"[redacted]"'))

@@ -4,6 +4,8 @@
 type Parser = (text: string) => unknown
 
 const text = (value: string): string => value
+const texts = <Name extends string>(...names: readonly Name[]) =>
+  Object.fromEntries(names.map(name => [name, text])) as Record<Name, typeof text>
 const list = (value: string): readonly string[] => value.split(',')
 /** The limit is the latest time that a `Date` can hold. */
 const number = (value: string): number | undefined => (+value >= 0 && +value <= 8.64e15 ? +value : undefined)
@@ -22,39 +24,21 @@ export const pageParameters = {
   '/score': { groups: list, kinds: list },
   '/incidents': { incident: number },
   '/data': {
-    type: text,
-    keyspace: text,
-    prefix: text,
-    index: text,
-    value: text,
-    after: text,
-    key: text,
-    collection: text,
+    ...texts('type', 'keyspace', 'prefix', 'index', 'value', 'after', 'key', 'collection'),
     before: integer,
   },
   '/functions': { name: text, last: integer },
-  '/workflows': {
-    type: text,
-    prefix: text,
-    state: text,
-    last: integer,
-    after: text,
-    run: text,
-    history: integer,
-  },
+  '/workflows': { ...texts('type', 'prefix', 'state', 'after', 'run'), last: integer, history: integer },
   '/groups/{-$group}/{-$slot}': {},
   '/faults/{-$story}': { fault: text },
   '/traces/{-$trace}': {
-    function: text,
-    type: text,
-    about: text,
+    ...texts('function', 'type', 'about', 'group'),
     only: oneOf('failed'),
     last: integer,
     over: integer,
     sort: oneOf('slowest', 'newest'),
     page: integer,
     cursors: list,
-    group: text,
     scope: oneOf('run'),
     near: number,
   },

@@ -14,7 +14,11 @@ import { loadTools } from './tools.tsx'
 
 const root = createRootRoute({ component: Shell, validateSearch: parseSelection })
 
-function route<Path extends PagePath>(path: Path, component: ReturnType<typeof lazyRouteComponent>) {
+function route<Path extends PagePath, Module extends object>(
+  path: Path,
+  load: () => Promise<Module>,
+  name: keyof Module,
+) {
   const validateSearch = (search: Record<string, unknown>): SearchOf<Path> =>
     parse(pageParameters[path], search)
   const declared = (search: Record<string, unknown>) => ({
@@ -24,7 +28,7 @@ function route<Path extends PagePath>(path: Path, component: ReturnType<typeof l
   return createRoute({
     getParentRoute: () => root,
     path,
-    component,
+    component: lazyRouteComponent(load, name) as ReturnType<typeof lazyRouteComponent>,
     validateSearch,
     // Every link keeps the width of the timeline, and loses the parameters that its target does not declare.
     search: { middlewares: [({ search, next }) => declared({ win: search.win, ...next(search) }) as never] },
@@ -32,50 +36,17 @@ function route<Path extends PagePath>(path: Path, component: ReturnType<typeof l
 }
 
 const tree = root.addChildren([
-  route(
-    '/',
-    lazyRouteComponent(() => import('../pages/live/live.tsx'), 'Live'),
-  ),
-  route(
-    '/nodes/{-$node}',
-    lazyRouteComponent(() => import('../pages/nodes/nodes.tsx'), 'Nodes'),
-  ),
-  route(
-    '/score',
-    lazyRouteComponent(() => import('../pages/timeline/page.tsx'), 'TimelinePage'),
-  ),
-  route(
-    '/incidents',
-    lazyRouteComponent(() => import('../pages/incidents/incidents.tsx'), 'Incidents'),
-  ),
-  route(
-    '/data',
-    lazyRouteComponent(() => import('../pages/data/data.tsx'), 'Data'),
-  ),
-  route(
-    '/functions',
-    lazyRouteComponent(() => import('../pages/functions/functions.tsx'), 'Functions'),
-  ),
-  route(
-    '/workflows',
-    lazyRouteComponent(() => import('../pages/workflows/workflows.tsx'), 'Workflows'),
-  ),
-  route(
-    '/groups/{-$group}/{-$slot}',
-    lazyRouteComponent(() => import('../pages/groups/groups.tsx'), 'Groups'),
-  ),
-  route(
-    '/faults/{-$story}',
-    lazyRouteComponent(() => import('../pages/faults/faults.tsx'), 'Faults'),
-  ),
-  route(
-    '/traces/{-$trace}',
-    lazyRouteComponent(() => import('../pages/traces/traces.tsx'), 'Traces'),
-  ),
-  route(
-    '/lab',
-    lazyRouteComponent(() => import('../pages/lab/page.tsx'), 'LabPage'),
-  ),
+  route('/', () => import('../pages/live/live.tsx'), 'Live'),
+  route('/nodes/{-$node}', () => import('../pages/nodes/nodes.tsx'), 'Nodes'),
+  route('/score', () => import('../pages/timeline/page.tsx'), 'TimelinePage'),
+  route('/incidents', () => import('../pages/incidents/incidents.tsx'), 'Incidents'),
+  route('/data', () => import('../pages/data/data.tsx'), 'Data'),
+  route('/functions', () => import('../pages/functions/functions.tsx'), 'Functions'),
+  route('/workflows', () => import('../pages/workflows/workflows.tsx'), 'Workflows'),
+  route('/groups/{-$group}/{-$slot}', () => import('../pages/groups/groups.tsx'), 'Groups'),
+  route('/faults/{-$story}', () => import('../pages/faults/faults.tsx'), 'Faults'),
+  route('/traces/{-$trace}', () => import('../pages/traces/traces.tsx'), 'Traces'),
+  route('/lab', () => import('../pages/lab/page.tsx'), 'LabPage'),
 ])
 
 export const router = createRouter({

@@ -2,7 +2,7 @@
 import { apiKey } from '@better-auth/api-key'
 import type { BetterAuthOptions } from 'better-auth'
 import { deviceAuthorization, jwt, twoFactor } from 'better-auth/plugins'
-import type { App } from '../index.ts'
+import type { App } from '../application/application.ts'
 import { authActors, synodAdapter } from './index.ts'
 
 export const secretPrefix = 'hush-'
