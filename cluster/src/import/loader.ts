@@ -20,10 +20,12 @@ import {
   checkpointKey,
   initialCheckpoint,
   type Lane,
+  laneIndexOf,
   type Outcome,
   totalOf,
 } from './checkpoint.ts'
 import { compare, type ExistingRows, readExisting, relevantKeys } from './existing.ts'
+import { repeatedMessages } from './messages.ts'
 import { actorRowOf, describeRecord, excerpt, type ImportRecord, tenantOf } from './record.ts'
 import { maxProblems } from './stage.ts'
 import type { Staging } from './staging.ts'
@@ -103,7 +105,7 @@ export class Loader {
 
   /** Writes nothing. Returns the counts that `write` would reach, or throws `Failure`. */
   async check(): Promise<Counts> {
-    const { reporter, unique } = this.#options
+    const { reporter, unique, onConflict } = this.#options
     const counts = this.counts
     const fewKeys = new Map<string, ReadonlySet<string> | undefined>()
     for (const keyspace of this.#staging.keyspaces) {
@@ -125,6 +127,11 @@ export class Loader {
     let problemCount = 0
     let duplicateCount = 0
     const positions = new Map<Lane, string>()
+    // An earlier run has checked the records up to its checkpoints. The staging file orders keys by their bytes.
+    const maySkip = ({ keyspace, key }: ImportRecord): boolean => {
+      const lane = this.#lanes.find(one => one.keyspace === keyspace && one.index === laneIndexOf(key))
+      return onConflict === 'skip' && Buffer.from(key).compare(Buffer.from(lane?.checkpoint.after ?? '')) > 0
+    }
     await this.#eachLane(async lane => {
       const records = this.#page(lane, positions.get(lane) ?? lane.checkpoint.after)
       const keys = relevantKeys(records, this.#staging, undefined).filter(
@@ -137,7 +144,9 @@ export class Loader {
         outcome === 'created' || outcome === 'replaced' ? [record] : [],
       )
       const duplicates = (await unique?.problemsOf(written, existing)) ?? []
-      problems.push(...duplicates)
+      const repeated = await repeatedMessages(written, existing, this.#staging, this.#target, maySkip)
+      problems.push(...duplicates, ...repeated)
+      problemCount += new Set(repeated.map(({ line }) => line)).size
       duplicateCount += duplicates.length
       for (const [{ line, key }, decision] of decisions) {
         positions.set(lane, key)
@@ -173,6 +182,15 @@ export class Loader {
       return true
     })
     return this.counts
+  }
+
+  /** [OB8] Resets the checkpoints of an earlier run. Deleting them would release the messages that it has written. */
+  async restart(): Promise<void> {
+    await this.#eachLane(async lane => {
+      await this.#readCheckpoint(lane)
+      if (lane.version !== 0) await this.#commit(lane, { operations: [], checkpoint: initialCheckpoint })
+      return false
+    })
   }
 
   /** Afterwards, the same input starts a new import. */
@@ -215,7 +233,7 @@ export class Loader {
       lane.checkpoint = found.value as Checkpoint
       lane.version = found.version
     } else if (lane.version !== 0)
-      throw new Failure('another process has finished or restarted the import of the same input')
+      throw new Failure('another process has finished the import of the same input')
   }
 
   #page(lane: LaneState, after: string): ImportRecord[] {

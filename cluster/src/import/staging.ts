@@ -75,11 +75,15 @@ export class Staging {
   add(record: ImportRecord): ImportRecord | undefined {
     const { keyspace, key } = record
     if (!this.keyspaces.includes(keyspace)) this.keyspaces.push(keyspace)
-    if (!this.#write(this.#statements.add, record))
-      return decode(this.#statements.get.get(this.#laneId(keyspace, laneIndexOf(key)), key))
+    if (!this.#write(this.#statements.add, record)) return this.get(keyspace, key)
     this.size += 1
     if (record.actor !== undefined) this.actorTypes.add(actorNameOf(record).type)
     return undefined
+  }
+
+  get(keyspace: string, key: string): ImportRecord | undefined {
+    const found = this.#statements.get.get(this.#laneId(keyspace, laneIndexOf(key)), key)
+    return found === undefined ? undefined : decode(found)
   }
 
   replace(record: ImportRecord): void {
