@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { trace } from '@opentelemetry/api'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import type { Application } from '../app/application/application.ts'
+import type { Logger } from '../app/application/logger.ts'
 import { actor, connect } from '../app/index.ts'
 import { startOrders } from '../app/join/admin.fixture.ts'
 import { withTracer } from '../app/join/tracer.fixture.ts'
@@ -11,8 +12,8 @@ import { cluster } from './program.fixture.ts'
 
 const module = ['--module', join(import.meta.dirname, '../app/timers/messages.fixture.ts')]
 
-async function start(size = 1, actors: readonly unknown[] = [Agent, Ticket]) {
-  const site = await startOrders(size, { actors: actors as never })
+async function start(size = 1, actors: readonly unknown[] = [Agent, Ticket], logger?: Logger) {
+  const site = await startOrders(size, { actors: actors as never, logger })
   onTestFinished(site.stop)
   const run = (...args: string[]) => cluster(...args, '--url', site.url, '--token', site.token)
   const released = async (key: string) => (await site.app.read(Agent, key)).state.released
@@ -22,7 +23,9 @@ async function start(size = 1, actors: readonly unknown[] = [Agent, Ticket]) {
 beforeEach(() => broken.clear())
 
 test('[OB5, OB7] the Functions page locates a stuck message, and the commands show and drop it', async () => {
-  const { app, run, released } = await start()
+  const audit: Record<string, unknown>[] = []
+  const log = (_line: string, fields: Record<string, unknown>) => audit.push(fields)
+  const { app, run, released } = await start(1, undefined, { info: log, warn: log, error: log })
   broken.add('ann')
   await app.get(Ticket, 'a').run(({ send }) => {
     for (const ticket of ['first', 'second']) send(Agent, 'ann').release({ ticket })
@@ -40,6 +43,16 @@ test('[OB5, OB7] the Functions page locates a stuck message, and the commands sh
   const drop = () => run('app', 'drop-message', 'tickets', 'a', id, ...module)
   expect(await drop()).toMatchObject({ code: 0, out: 'dropped: agents ann release {"ticket":"first"}\n' })
   expect(await drop()).toMatchObject({ code: 1, err: expect.stringContaining('has no pending message') })
+  const reports = audit.filter(({ action, status }) => String(action).endsWith('/app/call-report') && status)
+  expect(reports.map(({ parameters }) => JSON.parse(String(parameters)))).toEqual(
+    ['started', 'committed', 'started', 'failed'].map(phase => ({
+      phase,
+      type: 'tickets',
+      key: 'a',
+      method: '(drop-message)',
+      args: { id },
+    })),
+  )
   broken.clear()
   await expect.poll(() => released('ann'), { timeout: 60_000 }).toEqual(['#second'])
 })

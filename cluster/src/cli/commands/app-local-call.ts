@@ -4,6 +4,7 @@ import { type callActor, reportCall } from '../../admin-client/actors.ts'
 import type { FoundCluster } from '../../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
 import { callMethod } from '../../app/inspection/call.ts'
+import { IndefiniteError } from '../../client/errors.ts'
 import { HttpProblem } from '../../node/gateway/problem.ts'
 import type { CallPhase, CallResult, MethodCall } from '../../node/routes/actor-messages.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
@@ -14,14 +15,16 @@ import { connectCommand } from './app-client.ts'
 /** Loads the module, and returns a function that replaces `callActor`. */
 export async function callerFor(file: string, type: string): Promise<typeof callActor> {
   const definitions = await loadActorModule(file, type)
-  return (found, call, idempotencyKey) => callWithModule(found, definitions, call, idempotencyKey)
+  return (found, call, idempotencyKey) =>
+    audited(found, call, idempotencyKey, () => run(found, definitions, call, idempotencyKey))
 }
 
-async function callWithModule(
+/** Runs a change in this process, and reports its start and its outcome to the audit log of a member. */
+export async function audited(
   found: FoundCluster,
-  definitions: ActorModule,
   call: MethodCall,
   idempotencyKey: string,
+  change: () => Promise<CallResult>,
 ): Promise<CallResult> {
   // A lost report must not hide the outcome from the operator.
   const reportOutcome = (phase: CallPhase): Promise<void> =>
@@ -31,7 +34,7 @@ async function callWithModule(
       ),
     )
   await reportCall(found, call, idempotencyKey, 'started')
-  const result = await run(found, definitions, call, idempotencyKey).catch(async (error: unknown) => {
+  const result = await change().catch(async (error: unknown) => {
     const code = exitCodeOf(error)
     await reportOutcome(code === outcomeUnknownExitCode ? 'unknown' : 'failed')
     throw new Failure(errorMessage(error), code)
@@ -56,6 +59,6 @@ async function run(
 
 function exitCodeOf(error: unknown): number {
   const type = error instanceof HttpProblem ? error.type : undefined
-  if (type === 'outcome-unknown') return outcomeUnknownExitCode
+  if (type === 'outcome-unknown' || error instanceof IndefiniteError) return outcomeUnknownExitCode
   return type === 'bad-request' ? exitCode.usage : exitCode.failed
 }

@@ -2,11 +2,11 @@
 import { findCluster, type WhereOptions } from '../../admin-client/find-cluster.ts'
 import { checkKey } from '../../app/model/actors/keys.ts'
 import { dropMessage } from '../../app/timers/outbox.ts'
-import { SynodError } from '../../client/errors.ts'
 import { Failure } from '../../process/failure.ts'
 import { print, printable, printJson, shellWord } from '../output.ts'
 import { loadActorModule } from './actor-module.ts'
 import { connectCommand } from './app-client.ts'
+import { audited } from './app-local-call.ts'
 
 export async function dropMessageCommand(
   type: string,
@@ -15,9 +15,12 @@ export async function dropMessageCommand(
   options: WhereOptions & { readonly module: string; readonly json?: true },
 ): Promise<void> {
   const { actor } = await loadActorModule(options.module, type)
-  try {
+  const found = await findCluster(options, { isDataOnly: true })
+  // The parentheses distinguish the entry from the call of a method.
+  const call = { type, key, method: '(drop-message)', args: { id } }
+  await audited(found, call, crypto.randomUUID(), async () => {
     checkKey(type, key)
-    const app = await connectCommand(await findCluster(options, { isDataOnly: true }), { actors: [actor] })
+    const app = await connectCommand(found, { actors: [actor] })
     const sender = { actor: app.wiring.registry.require(actor), key }
     const drop = app.wiring.transact(tx => dropMessage(tx, sender, id))
     const dropped = await app.wiring.calls.run(`${type} drop-message`, key, drop).finally(app.close)
@@ -35,7 +38,6 @@ export async function dropMessageCommand(
           `dropped: ${dropped.type} ${dropped.key} ${method} ${JSON.stringify(args) ?? ''}`.trimEnd(),
         ),
       )
-  } catch (error) {
-    throw error instanceof SynodError ? new Failure(printable(error.message)) : error
-  }
+    return { isReplay: false }
+  })
 }
