@@ -48,6 +48,7 @@ import type { StoredCursors } from '../../cluster/src/app/model/values/pages.ts'
 import type { HistoryEntry, StreamEntry } from '../../cluster/src/app/model/workflows/state.ts'
 import type { readEntries } from '../../cluster/src/app/queries/entries.ts'
 import type { counterIndex, keyIndex } from '../../cluster/src/app/replica/index-definitions.ts'
+import type { messageIndex } from '../../cluster/src/app/replica/message-index.ts'
 import type { runIndex } from '../../cluster/src/app/replica/run-entries.ts'
 import type { scheduleIndex } from '../../cluster/src/app/replica/schedule-index.ts'
 import type { timerIndexes } from '../../cluster/src/app/replica/timer-index.ts'
@@ -200,6 +201,7 @@ export interface NamingCode {
   'http idempotency': typeof recordedIdempotency
   'index of counters': typeof counterIndex
   'index of keys': typeof keyIndex
+  'index of messages': typeof messageIndex
   'index of placements': typeof placementIndexes
   'index of runs': typeof runIndex
   'index of schedules': typeof scheduleIndex

@@ -42,10 +42,7 @@ const expressions = {
   InactiveTokenUsed: query => rejections(query, reason => inactiveTokenReasons.includes(reason)),
   AccessDeniedOften: query => rejections(query, reason => !inactiveTokenReasons.includes(reason)),
   WorkerMissing: ({ read }) => read('synod_app_unserved_work', 'type'),
-  MessageStuck: ({ read }) => {
-    const age = 'synod_app_message_age_seconds'
-    return mapped(read(age, 'type'), (_, type) => Math.max(...read(age, 'group', { type }).values()))
-  },
+  MessageStuck: query => maxByGroup(query, 'synod_app_message_age_seconds', 'type'),
   SagaParked: ({ read }) => read('synod_sagas', 'type', { state: 'parked' }),
   SagaStuck: ({ read }) => {
     const parked = read('synod_sagas', 'type', { state: 'parked' })
