@@ -87,7 +87,7 @@ export interface BackgroundPorts {
   readonly stats: FunctionStats | undefined
   transact<Result>(
     body: (tx: Drafts) => Promise<Result>,
-    options?: Pick<TransactionPorts, 'senderBacklog'>,
+    options?: Pick<TransactionPorts, 'delivery'>,
   ): (caller: Caller) => Promise<Result>
 }
 
@@ -433,8 +433,7 @@ export class BackgroundWork {
       return thrown
     }
     if (stored?.outbox === undefined) return await fireTimers()
-    const sender = { actor, key, backlog: stored.outbox.length }
-    const failure = await drainOutbox(this.#outboxes, sender, stored.outbox).catch(
+    const failure = await drainOutbox(this.#outboxes, { actor, key }, stored.outbox).catch(
       async (outage: unknown) => {
         // [WT9] An unavailable receiver must not stop the timers of its sender.
         await fireTimers()
@@ -450,14 +449,14 @@ export class BackgroundWork {
     return {
       registry,
       stats,
-      reliefs: new Map(),
+      receiverDrains: new Map(),
       wallMs: () => groups.all[0].now().wallMs,
       nowMs: () => store.environment.nowMs(),
       read: async key =>
         (await store.readRows([{ keyspace, key }], { dueAt: await begin() }))[0]?.value ?? undefined,
-      transaction(body, { trace, label }, { actor, key, backlog }) {
+      transaction(body, { trace, label, delivery }, { actor, key }) {
         const parent = trace && restoredSpan(trace)
-        const run = transact(body, { senderBacklog: backlog })
+        const run = transact(body, { delivery })
         // A process without an SDK has no span of its own, and passes the trace on.
         const traced = (caller: Caller): Promise<void> =>
           run({ ...caller, spans: caller.spans ?? (parent && [parent]) })

@@ -792,7 +792,7 @@ export class Wiring {
 
   transact<Result>(
     body: (tx: Drafts) => Promise<Result>,
-    options?: Pick<TransactionPorts, 'skipsQueue' | 'senderBacklog'>,
+    options?: Pick<TransactionPorts, 'skipsQueue' | 'delivery'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
     return caller => transact(parts, tx => asBody(this.cluster, tx.pace, () => body(tx)), caller)

@@ -130,27 +130,19 @@ export class BatchExecutor {
       gate,
     } = batch
     if (gate === undefined) {
-      const draft = new Draft(
-        actor,
-        key,
-        stored,
-        group.now,
-        group.unique,
-        undefined,
-        undefined,
-        undefined,
-        obligations,
-        this.#registry,
-      )
+      const draft = new Draft(actor, key, stored, group, this.#registry, obligations).fireTimers()
       return { draft, settlers: this.#runMethods(batch, draft, added), added }
     }
-    const { now, unique } = group
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
     const { draft, results } = gate.attempt(
       rowKey(actor.type, key),
       stored.row,
       shared =>
-        new Draft(actor, key, stored, now, unique, timerSpan, shared, timers, obligations, this.#registry),
+        new Draft(actor, key, stored, group, this.#registry, obligations).fireTimers(
+          shared,
+          timers,
+          timerSpan,
+        ),
       draft => this.#runMethods(batch, draft, added),
     )
     // The timers commit even if a backlog holds the methods.

@@ -1,7 +1,7 @@
 /** [WT22, WT23] Lets methods run on a draft that still has missed timer runs. */
 import type { Draft } from '../model/actors/draft.ts'
 import type { Backlog } from '../model/schedules/backlog.ts'
-import { dueTimers, timerIn } from '../model/schedules/timers.ts'
+import { dueTimers, effectiveMs, overdueMs, timerIn } from '../model/schedules/timers.ts'
 
 /** Fires the timers that must precede a method. Returns false, and changes nothing, if methods must still wait. */
 export function overtake(draft: Draft, backlog: Backlog, cancelled: readonly string[] = []): boolean {
@@ -16,6 +16,18 @@ export function overtake(draft: Draft, backlog: Backlog, cancelled: readonly str
   if (keepsRuns && !draft.timers.isBehind) return true
   rollBack()
   return false
+}
+
+/** [OB10] Postpones the due timers for a message, unless one that does not recur came due before its origin time. */
+export function overtakeLater({ row, now, timers }: Draft, backlog: Backlog, originMs: number): boolean {
+  const due = dueTimers(row, now)
+  const mayPostpone = due.every(name => {
+    const [timer, time] = [timerIn(row, name), now()]
+    if (typeof timer !== 'object') return time.wallMs - overdueMs(row, name, time) >= originMs
+    return timer.schedule !== undefined || backlog.recurs(row, name) || effectiveMs(timer) >= originMs
+  })
+  if (mayPostpone) timers.fireExcept(due)
+  return mayPostpone
 }
 
 /**

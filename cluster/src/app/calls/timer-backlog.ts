@@ -7,11 +7,11 @@ import type { Caller, Environment } from '../model/environment.ts'
 import { isOutboxBusy, OutboxFull, outboxLimits } from '../model/schedules/agenda.ts'
 import type { Backlog } from '../model/schedules/backlog.ts'
 import type { SharedPass } from '../model/schedules/timer-pass.ts'
-import { dueTimers, type Scheduled } from '../model/schedules/timers.ts'
+import type { Scheduled } from '../model/schedules/timers.ts'
 import type { ActorCalls } from './actor-calls.ts'
 import { hasWaitedEnough, type KnownBacklogs } from './backlog-wait.ts'
 import { OutboxWait } from './outbox-wait.ts'
-import { overtake, runIfCancelling } from './overtaking.ts'
+import { overtake, overtakeLater, runIfCancelling } from './overtaking.ts'
 
 const pauseMs = { first: 10, max: 200 } as const
 
@@ -125,10 +125,19 @@ interface HeldDraft {
   isAbandoned?: boolean
 }
 
+/** A transaction that delivers messages of one sender. */
+export interface Delivery {
+  /** [OB4] The length of the sender's outbox. */
+  readonly outboxLength: number
+  /** [OB10] The latest origin time of the messages. */
+  readonly originMs: number
+  /** [OB2] The transaction records what a receiver has thrown, to distinguish it from a fault of the cluster. */
+  receiverError?: unknown
+}
+
 /** For one transaction. An attempt that must wait for a backlog is abandoned, so that it holds no claims meanwhile. */
 export class TransactionBacklogs {
-  /** [OB4] In a delivery: the length of the sender's outbox. */
-  senderBacklog: number | undefined
+  readonly #delivery: Delivery | undefined
   readonly #actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>
   readonly #clock: Clock
   readonly #caller: Caller
@@ -141,7 +150,13 @@ export class TransactionBacklogs {
   /** [WT25] Set if the current attempt must wait for an outbox. */
   #outboxFull: OutboxFull | undefined
 
-  constructor(actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>, clock: Clock, caller: Caller) {
+  constructor(
+    actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>,
+    clock: Clock,
+    caller: Caller,
+    delivery?: Delivery,
+  ) {
+    this.#delivery = delivery
     this.#actorCalls = actorCalls
     this.#clock = clock
     this.#caller = caller
@@ -151,6 +166,12 @@ export class TransactionBacklogs {
   beginAttempt(): void {
     this.#held = []
     this.#outboxFull = undefined
+  }
+
+  /** [OB4] Of the actors that wait for each other's outboxes, the one with the longest can always deliver. */
+  outboxCapacity(row: Scheduled | undefined): number {
+    const hasReserve = (row?.outbox?.length ?? 0) <= (this.#delivery?.outboxLength ?? -1)
+    return hasReserve ? outboxLimits.reservedRequests : outboxLimits.requests
   }
 
   /** Throws if the attempt must not use the row. Methods must run on the draft through `run`. */
@@ -169,11 +190,9 @@ export class TransactionBacklogs {
     // A full pass leaves no capacity in the commit.
     const shared = mayOvertake && known === undefined ? create({ backlog, repeats: false }) : draft
     if (mayOvertake && overtake(shared, backlog)) return shared
-    // [OB4] The backlog waits for its outbox, which may be waiting for this sender.
-    if (mayOvertake && isOutboxBusy(row) && (this.senderBacklog ?? 0) >= outboxLimits.requests / 2) {
-      shared.timers.fireExcept(dueTimers(shared.row, shared.now))
-      return shared
-    }
+    // [OB10] The backlog may be waiting for its outbox, and that outbox for this message.
+    const originMs = mayOvertake && row?.outbox !== undefined ? this.#delivery?.originMs : undefined
+    if (originMs !== undefined && overtakeLater(shared, backlog, originMs)) return shared
     this.#held.push({ draft: shared, backlog, mayOvertake })
     if (!mayOvertake) throw backlogError(draft)
     return shared
@@ -186,8 +205,9 @@ export class TransactionBacklogs {
       // Stack traces have ten frames. A further function here would cut off the line of the transaction's body (AP17).
       return held === undefined ? draft.run(method, span) : this.#runHeld(held, method, span)
     } catch (error) {
+      if (this.#delivery !== undefined && held === undefined) this.#delivery.receiverError = error
       // [OB4] A delivery that waited would hold up the other receivers of its sender.
-      if (error instanceof OutboxFull && this.senderBacklog === undefined && this.#outboxFull === undefined) {
+      if (error instanceof OutboxFull && this.#delivery === undefined && this.#outboxFull === undefined) {
         this.#outboxWait ??= new OutboxWait(this.#clock)
         if (this.#outboxWait.shouldWait(draft.initialOutbox ?? [], this.#startMs, this.#caller.dueAt))
           this.#outboxFull = error

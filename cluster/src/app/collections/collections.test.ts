@@ -17,7 +17,7 @@ const rowsIn = (app: Application) => app.wiring.groups.all[0].changeStream.snaps
 test('[CO1] an append writes two small rows, at 10 entries and at 20,000', () => {
   let kept: StoredActor = { row: undefined, version: 0 }
   const write = (entries: unknown[]) => {
-    const draft = new Draft(Chat, 'a', kept, () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }))
+    const draft = new Draft(Chat, 'a', kept, { now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }) })
     draft.run({ name: 'postAll', args: entries })
     kept = draft.storedAs(1)
     return draft.operations()

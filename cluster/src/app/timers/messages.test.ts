@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Operation } from '@synod/actors'
 import { beforeEach, expect, test } from 'vitest'
 import {
   type Application,
@@ -11,6 +12,8 @@ import {
   Unavailable,
 } from '../index.ts'
 import { Draft } from '../model/actors/draft.ts'
+import { keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Process } from '../simulation/process.ts'
 import { play } from './cluster.fixture.ts'
 import { messageAgeMetric } from './message-ages.ts'
 import { Agent, broken, differences, Peer, Ticket } from './messages.fixture.ts'
@@ -19,6 +22,9 @@ const options = { actors: [Agent, Ticket, Peer], faults: false }
 const layouts = [{}, { clients: 1 }, { replicas: 3 }]
 const released = async (app: Pick<Application, 'read'>, key: string) =>
   (await app.read(Agent, key)).state.released
+
+const ages = (processes: readonly Process[]) =>
+  processes.flatMap(({ application }) => messageAgeMetric(application?.wiring.groups.all ?? []).samples)
 
 beforeEach(() => broken.clear())
 
@@ -48,9 +54,7 @@ test.each(layouts)('[OB1] a message commits with its method or timer, and is app
 
 test('[OB2, OB7, OB9] a receiver that throws holds back only its pair, and is reported', () =>
   play(
-    async ({ app, log, processes, jump }) => {
-      const ages = () =>
-        processes.flatMap(({ application }) => messageAgeMetric(application?.wiring.groups.all ?? []).samples)
+    async ({ app, log, jump, processes }) => {
       broken.add('ann')
       await app.get(Ticket, 'acme/a').close(['ann', 'bob'])
       await jump(0, 100_000)
@@ -61,13 +65,13 @@ test('[OB2, OB7, OB9] a receiver that throws holds back only its pair, and is re
         /^message \S+ \(release to agents ann\) of tickets acme\/a failed and will be retried: it is broken/,
       )
       expect(log.length).toBeLessThan(30)
-      expect(ages()).toMatchObject([{ labels: { type: 'tickets' }, value: 100 }])
+      expect(ages(processes)).toMatchObject([{ labels: { type: 'tickets' }, value: 100 }])
       const blocked = await app.erase('acme/').catch(error => error)
       expect([blocked instanceof ErasureBlocked, blocked.sagas]).toEqual([true, []])
       expect(blocked.message).toContain('(release to agents ann) of tickets acme/a has not been delivered')
       broken.clear()
       await jump(0, 61_000)
-      expect([await released(app, 'ann'), ages()]).toEqual([['#acme/a', '#acme/a'], []])
+      expect([await released(app, 'ann'), ages(processes)]).toEqual([['#acme/a', '#acme/a'], []])
       expect(await app.erase('acme/')).toEqual({ rows: 1 })
     },
     { actors: [Agent, Ticket] },
@@ -83,6 +87,7 @@ test('[OB2] a simulation fails if a receiver throws', async () => {
   await expect(simulate(options, program)).rejects.toThrow('(release to agents ann) of tickets a failed')
 })
 
+let stalls = 0
 const Note = actor({ type: 'notes', state: () => ({ text: '' }) })
 const Gate = actor({
   type: 'gates',
@@ -92,6 +97,7 @@ const Gate = actor({
       throw new PublicError('it is closed')
     },
     stall() {
+      stalls += 1
       throw new Unavailable('it is away')
     },
   },
@@ -118,6 +124,72 @@ test('[OB2, WT9] an unavailable receiver does not stop the timers of its sender'
     await sleep(3_000)
     expect(await released(app, 'timer')).toEqual(['#a'])
   }))
+
+test('[OB2] a receiver that throws Unavailable is retried with backoff', () =>
+  simulate({ actors: [Ticket, Gate], faults: false }, async app => {
+    stalls = 0
+    await app.get(Ticket, 'a').run(({ send }) => send(Gate, 'g').stall())
+    await sleep(9_000)
+    const before = stalls
+    await sleep(5_000)
+    expect([before > 0, stalls - before < 5]).toEqual([true, true])
+  }))
+
+test('[OB7] younger messages of many senders do not hide the oldest one', () =>
+  play(
+    async ({ app, jump, processes }) => {
+      broken.add('ann')
+      // The actors of a tenant are adjacent in key order.
+      await app.get(Ticket, 'acme/z').close(['ann'])
+      await jump(100_000, 0)
+      await app.transaction(tx =>
+        Promise.all(Array.from({ length: 501 }, (_, at) => tx.get(Ticket, `acme/${at}`).close(['ann']))),
+      )
+      await app.get(Peer, 'a').start({ route: ['ann'] })
+      await jump(0, 100)
+      expect(ages(processes).map(({ labels, value }) => [labels?.type, value])).toEqual([
+        ['peers', 0],
+        ['tickets', 100],
+      ])
+    },
+    { actors: [Agent, Ticket, Peer] },
+  ))
+
+test.each([false, true])('[OB8] an imported message waits without a log entry; in a client: %s', isInClient =>
+  play(
+    async ({ app, connect, jump, log }) => {
+      const reader = isInClient
+        ? connect({ actors: [Agent, Ticket], logger: (_, line) => void log.push(line) })
+        : app
+      const { store, calls } = app.wiring
+      const commit = (...operations: Operation[]) =>
+        calls.run('import', '', caller => store.commit(operations, caller))
+      const importRow = rowKey('#import', 'test')
+      const message = {
+        id: 'm',
+        type: 'agents',
+        key: 'ann',
+        method: 'release',
+        args: { ticket: 'a' },
+        atMs: 0,
+      }
+      const row = { state: { isClosed: true }, outbox: [{ ...message, importRow }] }
+      await commit(
+        { op: 'put', keyspace, key: importRow, value: {} },
+        { op: 'put', keyspace, key: rowKey('tickets', 'a'), value: row },
+      )
+      await jump(0, 3_000)
+      expect([await released(reader, 'ann'), log.filter(line => line.includes('message m'))]).toEqual([
+        [],
+        [],
+      ])
+      await commit({ op: 'delete', keyspace, key: importRow })
+      await jump(0, 8_000)
+      expect(await released(reader, 'ann')).toEqual(['#a'])
+    },
+    { actors: isInClient ? [] : [Agent, Ticket] },
+  ),
+)
 
 test('[OB3] an invalid message is rejected in its sender', () =>
   simulate(options, async app => {
@@ -152,40 +224,97 @@ test.each(layouts)(
     }),
 )
 
+test('[OB4] a cycle of rows at their size limit is reported, and continues when one shrinks', () => {
+  const large = 'x'.repeat(8_000)
+  const Full = actor({
+    type: 'full',
+    state: () => ({ padding: '', replies: 0 }),
+    on: {
+      ask(full, to: string, { key, send }): void {
+        full.padding = 'x'.repeat(2 ** 20 - 12_000)
+        send(Full, to).reply([key, large])
+      },
+      reply: (_, [to, text]: [string, string], { send }): void => send(Full, to).count(text),
+      count: (full, _text: string) => void Object.assign(full, { replies: full.replies + 1 }),
+      shrink: full => void Object.assign(full, { padding: '' }),
+    },
+  })
+  return play(
+    async ({ app, jump, log }) => {
+      const replies = async () => (await app.list(Full, '')).map(({ state }) => state.replies)
+      await app.transaction(tx => Promise.all([tx.get(Full, 'a').ask('b'), tx.get(Full, 'b').ask('a')]))
+      await jump(0, 500)
+      expect([await replies(), log[0]]).toEqual([[0, 0], expect.stringMatching(/^message .* the limit is/)])
+      await app.get(Full, 'a').shrink()
+      await jump(0, 8_000)
+      expect(await replies()).toEqual([1, 1])
+    },
+    { actors: [Full] },
+  )
+})
+
+interface Ticking {
+  readonly to: string
+  /** The messages of consecutive ticks. */
+  readonly counts: readonly number[]
+  readonly replyTo?: string
+}
+
 const Clock = actor({
   type: 'clocks',
-  state: () => ({ to: '', ticks: 0, ticksAtEnd: 0, received: 0 }),
+  state: () => ({ ticking: null as Ticking | null, ticks: 0, ticksAtEnd: 0, received: 0, receivedOpen: 0 }),
   timers: {
     tick(clock, { send }): void {
-      clock.ticks += 1
-      for (let n = 0; n < 25; n++) send(Clock, clock.to).receive()
+      const { to, counts, replyTo } = clock.ticking as Ticking
+      const count = counts[clock.ticks++ % counts.length] as number
+      for (let n = 0; n < count; n++) send(Clock, to).receive(replyTo)
     },
     end(clock) {
       clock.ticksAtEnd = clock.ticks
     },
   },
   on: {
-    start(clock, to: string, { timer, now }) {
-      clock.to = to
+    start(clock, ticking: Ticking, { timer, now }) {
+      clock.ticking = ticking
       timer('tick', { cron: '* * * * *', timeZone: 'UTC', missed: 'all' })
-      timer('end', { at: now() + 8 * 60_000 })
+      timer('end', { at: now() + 18 * 60_000 })
     },
-    receive(clock) {
+    receive(clock, replyTo: string | undefined, { send }): void {
       clock.received += 1
+      if (replyTo !== undefined) send(Clock, replyTo).receive(undefined)
+    },
+    placeBids(_, to: string, { send }): void {
+      for (let n = 0; n < 60; n++) send(Clock, to).bid()
+    },
+    bid(clock) {
+      if (clock.ticksAtEnd === 0) clock.receivedOpen += 1
     },
   },
 })
 
-test.each([[['a']], [['a', 'b']]])(
-  '[OB4] missed runs before an overdue date can send in the cycle %o',
-  keys =>
+test.each<[Record<string, Ticking>, number]>([
+  [{ a: { to: 'a', counts: [25] } }, 500],
+  [{ a: { to: 'b', counts: [25] }, b: { to: 'a', counts: [25] } }, 500],
+  [{ a: { to: 'b', counts: [45, 60] }, b: { to: 'a', counts: [45, 60] } }, 1_050],
+  [{ a: { to: 'echo', counts: [25], replyTo: 'a' } }, 500],
+])(
+  '[OB10] missed runs send in a cycle, and a late message follows the overdue date: %j',
+  (clocks, received) =>
     play(
-      async ({ app, jump }) => {
-        for (const [at, key] of keys.entries()) await app.get(Clock, key).start(keys.at(at - 1) as string)
-        await jump(10 * 60_000, 20_000)
-        expect((await app.list(Clock, '')).map(({ state }) => state)).toMatchObject(
-          keys.map(() => ({ ticks: 10, ticksAtEnd: 8, received: 250 })),
-        )
+      async ({ app, jump, processes }) => {
+        for (const [key, ticking] of Object.entries(clocks)) await app.get(Clock, key).start(ticking)
+        await jump(20 * 60_000, 0)
+        await app.get(Clock, 'bidder').placeBids('a')
+        await jump(0, 100)
+        for (let seconds = 0; seconds < 40 && ages(processes).length > 0; seconds++) await jump(0, 1_000)
+        for (const key of Object.keys(clocks))
+          expect((await app.read(Clock, key)).state).toMatchObject({
+            ticks: 20,
+            ticksAtEnd: 18,
+            received,
+            receivedOpen: 0,
+          })
+        expect(ages(processes)).toEqual([])
       },
       { actors: [Clock] },
     ),
@@ -193,7 +322,7 @@ test.each([[['a']], [['a', 'b']]])(
 
 test('[OB7] the ID of a message does not look like an option', () => {
   const now = () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 })
-  const draft = new Draft(Ticket, 'a', { row: undefined, version: 0 }, now, () => '-random')
+  const draft = new Draft(Ticket, 'a', { row: undefined, version: 0 }, { now, unique: () => '-random' })
   draft.run({ name: 'close', args: ['ann'] })
   expect(draft.row?.outbox?.[0]?.id).toMatch(/^\w/)
 })

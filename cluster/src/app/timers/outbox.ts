@@ -2,6 +2,7 @@
 import { getOrCreate, type Json, usageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { CallMeter, type FunctionStats } from '../calls/function-stats.ts'
+import type { Delivery } from '../calls/timer-backlog.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { takeFromOutbox } from '../model/actors/draft.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
@@ -25,11 +26,15 @@ export interface OutboxPorts {
   /** A linearizable read. Undefined if the row does not exist. */
   read(row: string): Promise<unknown>
   /** [OB4] By row: the drains that senders have started for a full receiver. */
-  readonly reliefs: Map<string, Promise<unknown>>
+  readonly receiverDrains: Map<string, Promise<unknown>>
   /** [WT20] Runs in `trace`, if given. */
   transaction(
     body: (tx: Drafts) => Promise<void>,
-    details: { readonly trace: OutboxRequest['trace']; readonly label: string | undefined },
+    details: {
+      readonly trace: OutboxRequest['trace']
+      readonly label: string | undefined
+      readonly delivery: Delivery
+    },
     sender: Sender,
   ): Promise<void>
 }
@@ -37,8 +42,6 @@ export interface OutboxPorts {
 export interface Sender {
   readonly actor: Actor
   readonly key: string
-  /** The length of its outbox. */
-  readonly backlog: number
 }
 
 /** Calls wait while a backlog fills the outbox (WT18), so requests share transactions. */
@@ -46,7 +49,7 @@ const maxBatchSize = 25
 /** A receiver with a full outbox is normal under load. From this age on, its message is logged, and retried with backoff. */
 const maxSilentWaitMs = 10_000
 /** Enough for all senders that a scheduler fires at a time, if each causes one reply. */
-const maxReliefs = 3
+const maxReceiverDrains = 3
 
 /** The identities of indexes are computed once for each definition. */
 const outboxes = new WeakMap<Actor, Actor>()
@@ -72,9 +75,11 @@ export async function drainOutbox(
   ports: OutboxPorts,
   sender: Sender,
   requests: readonly OutboxRequest[],
-  reliefsLeft: number = maxReliefs,
+  drainsLeft: number = maxReceiverDrains,
+  outboxLength: number = requests.length,
 ): Promise<TimerFailure | undefined> {
   let failure: TimerFailure | undefined
+  let waiting: TimerFailure | undefined
   let outage: unknown
   /** [OB2] Their later requests must wait. */
   const blocked = new Set<string>()
@@ -86,23 +91,28 @@ export async function drainOutbox(
   }
   for (const [row = '', imported] of Map.groupBy(requests, ({ importRow }) => importRow))
     if (row !== '' && (await ports.read(row)) !== undefined)
-      for (const request of imported)
-        block(request, new Unavailable('it waits for the import that has written it: let that finish'))
+      for (const request of imported) {
+        block(request)
+        const error = new Unavailable('its import has not finished')
+        waiting ??= { timer: describeRequest(request), error, isRequest: true, isExpected: true }
+      }
   const batches = batchesOf(sender, requests)
   while (batches.length > 0) {
     const batch = batches.shift()?.filter(request => !blocked.has(targetOf(request))) ?? []
     const [first] = batch
     if (first === undefined) continue
     const startMs = ports.nowMs()
+    const delivery: Delivery = { outboxLength, originMs: Math.max(...batch.map(originOf)) }
     try {
-      for (const message of await commitBatch(ports, sender, batch))
+      for (const message of await commitBatch(ports, sender, batch, delivery))
         meterOf(ports, message)?.end(ports.nowMs() - startMs)
     } catch (error) {
+      const isOutage = error instanceof Unavailable || error instanceof IndefiniteError
       if (batch.length > 1) batches.unshift(...batch.map(request => [request]))
       else if (error instanceof OutboxFull) {
         full.set(targetOf(first), first)
-        block(first, reliefsLeft === 0 && ports.wallMs() - first.atMs > maxSilentWaitMs ? error : undefined)
-      } else if (error instanceof Unavailable || error instanceof IndefiniteError) {
+        block(first, drainsLeft === 0 && ports.wallMs() - first.atMs > maxSilentWaitMs ? error : undefined)
+      } else if (isOutage && error !== delivery.receiverError) {
         block(first)
         outage ??= error
       } else {
@@ -113,25 +123,25 @@ export async function drainOutbox(
     }
   }
   if (outage !== undefined) throw outage
-  if (full.size === 0 || reliefsLeft === 0) return failure
-  await Promise.all(Array.from(full.values(), request => relieve(ports, request)))
+  if (full.size === 0 || drainsLeft === 0) return failure ?? waiting
+  await Promise.all(Array.from(full.values(), request => drainReceiver(ports, request)))
   const left = requests.filter(request => full.has(targetOf(request)))
-  const later = await drainOutbox(ports, sender, left, reliefsLeft - 1)
-  return failure ?? later
+  const later = await drainOutbox(ports, sender, left, drainsLeft - 1, outboxLength)
+  return failure ?? later ?? waiting
 }
 
 /**
  * [OB4] Drains the outbox of a receiver, which would otherwise get its turn only after all senders that wait for it. That drain
  * waits for no other, so cycles cannot deadlock. The scheduler reports its failures.
  */
-function relieve(ports: OutboxPorts, { type, key }: OutboxRequest): Promise<unknown> {
+function drainReceiver(ports: OutboxPorts, { type, key }: OutboxRequest): Promise<unknown> {
   const row = rowKey(type, key)
   const drain = async (): Promise<unknown> => {
     const [actor, stored] = [ports.registry.actors.get(type), await ports.read(row)]
     const outbox = isRow(stored) ? stored.outbox : undefined
-    return actor && outbox && drainOutbox(ports, { actor, key, backlog: outbox.length }, outbox, 0)
+    return actor && outbox && drainOutbox(ports, { actor, key }, outbox, 0)
   }
-  return getOrCreate(ports.reliefs, row, () => drain().finally(() => ports.reliefs.delete(row)))
+  return getOrCreate(ports.receiverDrains, row, () => drain().finally(() => ports.receiverDrains.delete(row)))
 }
 
 /** Resolves to the messages that it has delivered. Another process may have delivered the others. */
@@ -139,15 +149,17 @@ async function commitBatch(
   { registry, transaction }: OutboxPorts,
   sender: Sender,
   batch: readonly OutboxRequest[],
+  delivery: Delivery,
 ): Promise<readonly Message[]> {
   const first = batch[0] as OutboxRequest
   // A transaction has one draft of each row.
   const outbox = isToItself(sender, first) ? sender.actor : outboxOf(sender.actor)
   let messages: Message[] = []
-  const deliver = async (tx: Drafts, { type, key, method, args }: Message): Promise<unknown> => {
+  const deliver = async (tx: Drafts, message: Message): Promise<unknown> => {
+    const { type, key, method: name, args } = message
     const receiver = registry.actors.get(type)
     if (receiver === undefined) throw usageError(`actor type ${type} is not registered: add it to \`actors\``)
-    return tx.call(receiver, key, { name: method, args })
+    return tx.call(receiver, key, { name, args, originMs: originOf(message) })
   }
   const body = async (tx: Drafts): Promise<void> => {
     messages = []
@@ -165,25 +177,23 @@ async function commitBatch(
     // The rows are read concurrently. The methods of one actor still run in the order of their calls.
     await Promise.all(messages.map(message => deliver(tx, message)))
   }
-  await transaction(
-    body,
-    {
-      trace: first.trace,
-      label: isMessage(first) ? labelOf(nameOf(first)) : undefined,
-    },
-    sender,
-  )
+  const label = isMessage(first) ? labelOf(nameOf(first)) : undefined
+  await transaction(body, { trace: first.trace, label, delivery }, sender)
   return messages
 }
 
 /** [OB7] Resolves to the message, with tags in its arguments, or to undefined if it is not pending. */
 export async function dropMessage(
   tx: Drafts,
-  { actor, key }: Omit<Sender, 'backlog'>,
+  { actor, key }: Sender,
   id: string,
 ): Promise<Message | undefined> {
   const taken = await tx.call(outboxOf(actor), key, takeFromOutbox({ id }))
   return taken === undefined ? undefined : (tag(taken as Json) as unknown as Message)
+}
+
+function originOf({ atMs, originMs = atMs }: OutboxRequest): number {
+  return originMs
 }
 
 function isToItself({ actor, key }: Sender, request: OutboxRequest): boolean {

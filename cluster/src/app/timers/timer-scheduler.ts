@@ -231,7 +231,7 @@ export class TimerScheduler {
     if (current !== undefined) this.#schedule(current, timers)
     if (failure === undefined) return
     const isPaused = isStorageFull(failure.error) && this.#ports.budget.storage.pauses('timers')
-    if (!isPaused) this.#log('error', row, failure)
+    if (!isPaused && !('isExpected' in failure)) this.#log('error', row, failure)
     if (this.#waiting.get(row) !== waiting || waiting.dueMs !== dueMs) return
     const failures = (waiting.backoff?.failures ?? 0) + 1
     const retryMs = nowMs + Math.min(againMs * 2 ** failures, maxBackoffMs)

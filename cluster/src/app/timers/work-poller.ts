@@ -44,7 +44,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
   const unfollow = group.changeStream.follow({ ended })
   const fire = async (change: Change): Promise<void> => {
     const failure = await ports.fire(change).catch((error: unknown) => ({ error }))
-    if (failure === undefined || hasEnded) return
+    if (failure === undefined || 'isExpected' in failure || hasEnded) return
     const { type, key } = actorIn(change.row) ?? {}
     log(
       'warn',

@@ -97,8 +97,6 @@ export interface DraftPorts {
   readonly sagas: SagaCommands
   readonly caller: Caller
   readonly backlogs: TransactionBacklogs
-  /** [OB4] In a delivery: the length of the sender's outbox. */
-  readonly senderBacklog?: number | undefined
   /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
   readonly obligationsOf: (actor: Actor) => Obligations | undefined
 }
@@ -473,24 +471,13 @@ export class Drafts implements Transaction {
     obligations = this.#ports.obligationsOf(actor),
   ): Draft {
     const row = rowKey(actor.type, key)
-    const { now, unique } = this.#ports.groups.of(row)
-    return this.#ports.backlogs.open(
-      row,
-      stored.row,
-      shared =>
-        new Draft(
-          actor,
-          key,
-          stored,
-          now,
-          unique,
-          undefined,
-          shared,
-          timers,
-          obligations,
-          this.#ports.registry,
-          this.#ports.senderBacklog,
-        ),
+    const { groups, registry, backlogs } = this.#ports
+    const capacity = backlogs.outboxCapacity(stored.row)
+    return backlogs.open(row, stored.row, shared =>
+      new Draft(actor, key, stored, groups.of(row), registry, obligations, capacity).fireTimers(
+        shared,
+        timers,
+      ),
     )
   }
 

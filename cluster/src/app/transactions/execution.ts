@@ -16,7 +16,7 @@ import type { ActorCalls } from '../calls/actor-calls.ts'
 import { commitOperations, counterClaims } from '../calls/commit-operations.ts'
 import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
-import { TransactionBacklogs } from '../calls/timer-backlog.ts'
+import { type Delivery, TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { loadNewerVersions } from '../calls/version-record.ts'
 import type { Group, Points } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -33,8 +33,8 @@ import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface TransactionPorts
-  extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'sagas' | 'senderBacklog'> {
+export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'sagas'> {
+  readonly delivery?: Delivery | undefined
   readonly store: Store
   readonly sequencer: Sequencer
   readonly constraints: ConstraintRecord
@@ -73,8 +73,7 @@ export async function transact<Result>(
   body: Body<Result>,
   caller: Caller,
 ): Promise<Result> {
-  const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller)
-  backlogs.senderBacklog = parts.senderBacklog
+  const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller, parts.delivery)
   for (let earlier: number | undefined; ; ) {
     const execution = new Execution(parts, body, caller, backlogs)
     try {
@@ -299,7 +298,6 @@ class Execution<Result> {
       timeFor,
       reserve,
       backlogs,
-      senderBacklog: this.#parts.senderBacklog,
       obligationsOf: this.#parts.constraints.known.obligationsOf,
       read,
       guess,

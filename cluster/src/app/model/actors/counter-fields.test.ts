@@ -16,11 +16,12 @@ const Mail = saga({ type: 'mails', steps: { send: { call: async () => undefined 
 function open(definition: object): { draft: Draft; call(body: Body): unknown } {
   const on = { call: (show: State, body: Body, context: Context): unknown => body(show, context) }
   const Show = actor({ type: 'shows', state: withLog, on, ...definition })
-  const draft = new Draft(Show, 'a', { row: undefined, version: 0 }, () => ({
-    earliestMs: 0,
-    latestMs: 0,
-    wallMs: 0,
-  }))
+  const draft = new Draft(
+    Show,
+    'a',
+    { row: undefined, version: 0 },
+    { now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }) },
+  )
   return { draft, call: body => draft.run({ name: 'call', args: body }) }
 }
 
@@ -127,7 +128,7 @@ test('[VD1] the commit of a timer checks the value that it has read', () => {
   const Show = actor({ type: 'shows', state, timers, on: {} } as never)
   const row = { state: { title: 'a', saved: null }, timers: { note: 0 } }
   const now = () => ({ earliestMs: 1, latestMs: 1, wallMs: 1 })
-  const draft = new Draft(Show, 'a', { row, version: 1, counters: { tickets: 7 } }, now)
+  const draft = new Draft(Show, 'a', { row, version: 1, counters: { tickets: 7 } }, { now }).fireTimers()
   expect(draft.operations()).toContainEqual(expect.objectContaining({ op: 'check', equals: 7 }))
 })
 

@@ -18,6 +18,8 @@ export interface TimerFailure {
   readonly error: unknown
   /** `timer` describes a request in the outbox instead. */
   readonly isRequest?: true
+  /** The request only waits, so it is retried with backoff, but is not logged. */
+  readonly isExpected?: true
 }
 
 export function subjectOf({ timer, isRequest }: TimerFailure): string {
@@ -40,15 +42,14 @@ export class DraftTimers {
   failure: TimerFailure | undefined
   /** The runs that are lost if the draft commits (WT19). */
   dropped: readonly DroppedRuns[] = []
+  shared: SharedPass | undefined
   readonly #host: TimerHost
-  readonly #shared: SharedPass | undefined
   /** Undefined if no timer was due. */
   #pass: TimerPass | undefined
   #postponed: readonly string[] | undefined
 
-  constructor(host: TimerHost, shared: SharedPass | undefined) {
+  constructor(host: TimerHost) {
     this.#host = host
-    this.#shared = shared
   }
 
   /** Whether more missed runs may follow, so that methods must wait. */
@@ -125,7 +126,7 @@ export class DraftTimers {
       isInternal,
       now: host.now,
       row: () => host.row,
-      shared: this.#shared,
+      shared: this.shared,
       defines: timer => definesTimer(host.actor, timer) && !this.#postponed?.includes(timer),
       fire: (timer, step, appended) => {
         const fire = (): void => host.fire(timer, step, appended, span)

@@ -215,11 +215,12 @@ test('a write reads a stored field once to copy it and once to compare it, and n
   const Tally = actor({ type: 'tallies', alwaysStore: true, state, on: { add: tally => ++tally.count } })
   const row = { state: Object.defineProperty({}, 'count', { enumerable: true, get: read }) }
   const write = () => {
-    const draft = new Draft(Tally, 'a', { row, version: 1 }, () => ({
-      earliestMs: 0,
-      latestMs: 0,
-      wallMs: 0,
-    }))
+    const draft = new Draft(
+      Tally,
+      'a',
+      { row, version: 1 },
+      { now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }) },
+    )
     draft.run({ name: 'add', args: undefined })
     return [draft.isChanged, draft.operations().length, draft.storedAs(2).row]
   }

@@ -61,6 +61,8 @@ export interface Method {
   /** [AP111] The definition through which it was called. */
   readonly origin?: Actor
   readonly isTake?: true
+  /** [OB10] For a message. The messages that the method sends inherit it. */
+  readonly originMs?: number
 }
 
 /** A call that only waits for the backlog. It resolves to true if a commit of the missed runs was rejected. */
@@ -85,8 +87,14 @@ interface Run {
 interface RunOptions {
   /** The parent of the sagas that it requests (WT20). */
   readonly span?: CallSpan | undefined
+  readonly originMs?: number | undefined
   readonly isTimer?: boolean
   readonly appended?: AppendTotals
+}
+
+interface DraftGroup {
+  readonly now: () => ClusterTime
+  readonly unique?: () => string
 }
 
 const noCounters: OpenCounters = new Map()
@@ -101,7 +109,7 @@ export class Draft {
   /** The lookups and the labels of a write must follow the same record of constraints. */
   readonly obligations: Obligations | undefined
   /** The outbox before any method has run. */
-  readonly initialOutbox: Scheduled['outbox']
+  initialOutbox: Scheduled['outbox']
   readonly #stored: StoredActor
   /** The stored row after `migrate`. It is written only with the next change. */
   readonly #migrated: Row | undefined
@@ -109,7 +117,7 @@ export class Draft {
   readonly #indexes: EntryChanges | undefined
   readonly #counters: DraftCounters | undefined
   readonly #collections: CollectionWrites | undefined
-  readonly #timerUniqueness: TimerUniqueness | undefined
+  #timerUniqueness: TimerUniqueness | undefined
   /** [AP90] Checks the definitions that methods and timers pass to `context.run` and `send`. */
   readonly #registry: Registry | undefined
   readonly #unique: () => string
@@ -124,27 +132,20 @@ export class Draft {
   /** The latest result of `#differ`. A commit asks for it several times. */
   #compared: readonly [Row | undefined, Row | undefined, boolean] | undefined
 
-  /** Fires the due timers. `timerSpan` is given if the scheduler has asked for that, and `senderBacklog` for a delivery. */
+  /** Call `fireTimers` before any method. */
   constructor(
     actor: Actor,
     key: string,
     stored: StoredActor,
-    now: () => ClusterTime,
-    unique = (): string => crypto.randomUUID(),
-    timerSpan?: CallSpan,
-    shared?: SharedPass,
-    timerUniqueness?: TimerUniqueness,
-    obligations?: Obligations,
+    { now, unique = () => crypto.randomUUID() }: DraftGroup,
     registry?: Registry,
-    senderBacklog = -1,
+    obligations?: Obligations,
+    outboxCapacity: number = outboxLimits.requests,
   ) {
-    // [OB4] Of the actors that wait for each other's outboxes, the one with the longest can always deliver.
-    const hasReserve = (stored.row?.outbox?.length ?? 0) <= senderBacklog
-    this.#outboxCapacity = hasReserve ? outboxLimits.reservedRequests : outboxLimits.requests
+    this.#outboxCapacity = outboxCapacity
     this.#unique = unique
     this.#registry = registry
     this.obligations = obligations
-    this.#timerUniqueness = timerUniqueness
     this.actor = actor
     this.key = key
     this.rowKey = rowKey(actor.type, key)
@@ -157,10 +158,17 @@ export class Draft {
       this.#indexes = new EntryChanges(actor, this.rowKey, this.#stored.row)
     this.#migrated = this.#migrate(this.#stored.row)
     this.#row = this.#migrated
-    this.timers = new DraftTimers(this, shared)
+    this.timers = new DraftTimers(this)
+  }
+
+  /** Fires the due timers. `span` is given if the scheduler has asked for that. */
+  fireTimers(shared?: SharedPass, uniqueness?: TimerUniqueness, span?: CallSpan): this {
+    this.timers.shared = shared
+    this.#timerUniqueness = uniqueness
     const hasTimers = (this.#row?.timers ?? this.#row?.dates) !== undefined
-    if (hasTimers && !actor.isOutbox) this.timers.fireExcept(undefined, timerSpan)
+    if (hasTimers && !this.actor.isOutbox) this.timers.fireExcept(undefined, span)
     this.initialOutbox = this.#row?.outbox
+    return this
   }
 
   get row(): Row | undefined {
@@ -207,7 +215,7 @@ export class Draft {
     return failure ? this.timers.recover(failure, () => this.#call(method, span)) : this.#call(method, span)
   }
 
-  #call({ name, args, origin }: Method, span: CallSpan | undefined): unknown {
+  #call({ name, args, origin, originMs }: Method, span: CallSpan | undefined): unknown {
     const { type, isInternal, sharesValues } = this.actor
     const definition = definitionForCall(this.actor, origin)
     const method = Object.hasOwn(definition.on, name) ? definition.on[name] : undefined
@@ -222,7 +230,7 @@ export class Draft {
     const given =
       schema === undefined ? own : copyOf(checkedArguments(schema, own, `the arguments of ${name}`))
     const before = this.#row
-    const copy = this.#atomically({ span }, run => {
+    const copy = this.#atomically({ span, originMs }, run => {
       const body = (): unknown => synchronous(method(run.state, given as never, run.context), 'method ', name)
       const onAssign = (): void => {
         run.isAssigned = true
@@ -301,7 +309,7 @@ export class Draft {
     return this.#differ(this.#row, before)
   }
 
-  #open({ appended, span }: RunOptions): Run {
+  #open({ appended, span, originMs }: RunOptions): Run {
     const { actor, row } = this
     const registry = this.#registry
     const stored = (row?.state ?? this.#initialState) as object
@@ -309,7 +317,7 @@ export class Draft {
     const counters = this.#counters?.open() ?? noCounters
     for (const [name, counter] of counters) defineCounter(actor, state, name, counter)
     const collections = this.#collections && new MethodChanges(actor, state, row?.collections, appended)
-    const agenda = new Agenda(row, this.now, actor.isInternal, this.#outboxCapacity)
+    const agenda = new Agenda(row, this.now, actor.isInternal, this.#outboxCapacity, originMs)
     const context: Context = {
       key: this.key,
       now: () => Math.floor(this.now().wallMs),

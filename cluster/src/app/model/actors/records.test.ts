@@ -162,7 +162,7 @@ test('[AP213] get fires a due timer first, and a method that changes nothing com
     index: { n: unique(({ n }) => n + 0 * evaluations++) },
   })
   const now = () => ({ earliestMs: 10, latestMs: 10, wallMs: 10 })
-  const idle = new Draft(Timed, 'a', { row: { state: { n: 0 } }, version: 1 }, now)
+  const idle = new Draft(Timed, 'a', { row: { state: { n: 0 } }, version: 1 }, { now }).fireTimers()
   idle.run({ name: 'update', args: { n: 0 } })
   expect([uniqueEntriesAddedBy(idle), evaluations]).toEqual([[], 0])
   const Starter = actor({

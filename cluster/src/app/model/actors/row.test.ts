@@ -52,11 +52,12 @@ test.each([['"hello"'], ['{"left":5}'], ['[1]'], ['7'], ['{"state":{},"timers":{
     expect(() => stateOf(Numbered, 'abba/shows/a1', row)).toThrow(said)
     expect(
       () =>
-        new Draft(Numbered, 'abba/a1', { row, version: 3 }, () => ({
-          earliestMs: 0,
-          latestMs: 0,
-          wallMs: 0,
-        })),
+        new Draft(
+          Numbered,
+          'abba/a1',
+          { row, version: 3 },
+          { now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }) },
+        ),
     ).toThrow(/kv delete abba\/shows\/a1 --keyspace app --url /)
   },
 )

@@ -21,7 +21,9 @@ const [title, tag] = [...indexIds(Post).values()]
 const stored = { row: { state: { title: 'a', tags: ['x', 'y'], views: 0 } }, version: 1 }
 
 function labelsAfter(name: string, args: unknown, from: object = stored) {
-  const draft = new Draft(Post, 'k', from as never, () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }))
+  const draft = new Draft(Post, 'k', from as never, {
+    now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }),
+  })
   draft.run({ name, args })
   return labelsOf(draft)
 }

@@ -70,6 +70,7 @@ export class Agenda {
   readonly #now: () => ClusterTime
   readonly #isInternal: boolean
   readonly #capacity: number
+  readonly #originMs: number | undefined
   #scheduled: Scheduled
   /** The run whose handler is running. */
   #firing: DateTimer | undefined
@@ -82,7 +83,9 @@ export class Agenda {
     now: () => ClusterTime,
     isInternal = false,
     capacity: number = outboxLimits.requests,
+    originMs?: number,
   ) {
+    this.#originMs = originMs
     this.#capacity = capacity
     this.#isInternal = isInternal
     this.#now = now
@@ -184,7 +187,11 @@ export class Agenda {
     if (schema !== undefined) checkedArguments(schema, copyOf(args), what)
     if (this.#ownRequests >= outboxLimits.requests)
       throw usageError(`${ownLimit}: start a job that calls the receivers in batches`)
-    this.#add({ id, type, key, method: name, ...(args !== undefined && { args }) }, span)
+    const originMs = this.#firing === undefined ? this.#originMs : this.#logicalNow()
+    this.#add(
+      { id, type, key, method: name, ...(args !== undefined && { args }), ...(originMs && { originMs }) },
+      span,
+    )
   }
 
   #add(request: Omit<OutboxRequest, 'atMs'>, span: CallSpan | undefined): void {

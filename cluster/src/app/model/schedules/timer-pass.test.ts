@@ -37,7 +37,7 @@ function subject(timers: Record<string, TimerDue>, handlers: Record<string, Hand
     const ms = seconds * 1_000
     const now = { earliestMs: ms, latestMs: ms, wallMs: startMs + ms }
     const create = (shared?: SharedPass): Draft =>
-      new Draft(Subject, 'k', kept, () => now, undefined, undefined, shared)
+      new Draft(Subject, 'k', kept, { now: () => now }).fireTimers(shared)
     const run = (opened: Draft): unknown[] => (change ? [opened.run({ name: 'apply', args: change })] : [])
     const draft = gate?.attempt('k', kept.row, create, run).draft ?? create()
     if (gate === undefined) run(draft)

@@ -33,6 +33,8 @@ export interface OutboxRequest {
   /** These two make it a message. */
   readonly id?: string
   readonly method?: string
+  /** [OB10] The origin time of a message, in Unix milliseconds. Default: `atMs`. */
+  readonly originMs?: number
   /** [OB8] The message waits while this row, the checkpoint of an import, exists. */
   readonly importRow?: string
 }
