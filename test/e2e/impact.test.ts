@@ -1,6 +1,6 @@
 /** The figures of an incident, compared with what a client observed in the same run. */
 import { expect, type Page } from '@playwright/test'
-import type { Overview } from '../../cluster/src/overview/index.ts'
+import { mapValues, type Overview } from '../../cluster/src/overview/index.ts'
 import type { PastView } from '../../dashboard/server/history/past.view.ts'
 import type { IncidentsView } from '../../dashboard/server/incidents/incidents.view.ts'
 import { asOwner } from '../as-owner.fixture.ts'
@@ -16,6 +16,11 @@ const view = async <Value>({ dashboard }: Cluster, name: string) =>
 const latest = async (cluster: Cluster) => (await view<IncidentsView>(cluster, 'incidents')).selected
 const urlOf = ({ nodes }: Cluster, node: string) => nodes.find(({ id }) => id === node)?.url
 const secondsIn = (text: string | null) => Number(/([\d.]+) s\b/.exec(text ?? '')?.[1])
+
+/** An application's nodes have separate ports for Synod and for its own server. */
+async function statusUrls(cluster: Cluster): Promise<Record<string, string>> {
+  return mapValues((await view<Overview>(cluster, 'overview')).nodes, ({ url }) => `${url}/admin/now`)
+}
 
 async function timedWrite(url: string): Promise<{ readonly isOk: boolean; readonly seconds: number }> {
   const sentMs = performance.now()
@@ -87,23 +92,29 @@ for (const { name, app, path, group } of deployments) {
       const leader = await cluster.leader(group)
       const url = `${urlOf(cluster, leader)}/${path}`
       expect(await timedWrite(`${url}answered`)).toMatchObject({ isOk: true })
+      const statuses = await statusUrls(cluster)
       await page.goto('/')
       await cluster.run('fault', 'drop', '--type', 'accept', '--from', leader)
       const writes = []
       for (const key of ['a', 'b', 'c']) {
         writes.push(timedWrite(url + key))
         // The node has started the write when it responds to a later request.
-        await asOwner(`${urlOf(cluster, leader)}/admin/now`).then(response => response.text())
+        await asOwner(String(statuses[leader])).then(response => response.text())
       }
       await cluster.kill(leader)
       const failures = (await Promise.all(writes)).filter(({ isOk }) => !isOk).length
       expect(failures).toBe(3)
 
       const failover = page.getByRole('article', { name: `${leader} failed.` })
-      await expect(failover).toContainText(`At least ${failures} requests failed`)
+      // An application's calls may share a commit, or wait for one, and then leave no record of their own.
+      const count = new RegExp(
+        `At least ${app === undefined ? failures : `[1-${failures}]`} requests? failed`,
+      )
+      await expect(failover).toContainText(count)
+      const [onLive = ''] = count.exec(await failover.innerText()) ?? []
       await takeScreenshots(page, 'live')
       await failover.getByRole('link', { name: 'Open incident' }).click()
-      await expect(fact(page, 'Failed requests')).toContainText(`At least ${failures} requests failed`)
+      await expect(fact(page, 'Failed requests')).toContainText(onLive)
       await expect(fact(page, 'Failed requests')).toContainText('in flight on a node that crashed')
       await takeScreenshots(page, 'kill')
       if (app === undefined) return
@@ -113,8 +124,8 @@ for (const { name, app, path, group } of deployments) {
       const roles: Record<string, unknown> = {}
       await expect(async () => {
         await timedWrite(`${url}job`)
-        for (const node of cluster.nodes) {
-          const { second } = (await (await asOwner(`${node.url}/admin/now`)).json()) as {
+        for (const status of Object.values(statuses)) {
+          const { second } = (await (await asOwner(status)).json()) as {
             second: { requests?: object }
           }
           for (const [call, { role }] of Object.entries(second.requests ?? {})) roles[call] = role

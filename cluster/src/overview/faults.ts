@@ -1,6 +1,6 @@
 /** [OV37] The injected faults of a cluster, and their effect on the messages of a link. */
 import { describeFault } from '../launcher/faults/describe-fault.ts'
-import type { FaultOrder, FaultOrderInput, MessageFault } from '../launcher/faults/fault-requests.ts'
+import type { FaultOrder, MessageFault } from '../launcher/faults/fault-requests.ts'
 import type { FaultRuleReport } from '../node/status/node-status.ts'
 import type { ClusterAnswers } from './assemble.ts'
 import { undoOf } from './health/remedies.ts'
@@ -78,10 +78,7 @@ export function impairmentOf(orders: readonly FaultOrder[], from: string, to: st
 
 /** Whether the fault stops every message in this direction. */
 export function blocks(order: FaultOrder, from: string, to: string): boolean {
-  return order.kind === 'partition' ? separates(order, from, to) : impairmentOf([order], from, to).loss === 1
-}
-
-export function separates(order: FaultOrderInput & { kind: 'partition' }, from: string, to: string): boolean {
+  if (order.kind !== 'partition') return impairmentOf([order], from, to).loss === 1
   const [sender, receiver] = [from, to].map(id => order.sides.findIndex(side => side.includes(id)))
   return sender !== -1 && receiver !== -1 && sender !== receiver && (!order.oneWay || sender === 0)
 }

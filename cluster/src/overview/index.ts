@@ -9,7 +9,7 @@ export {
 export { faultText } from '../recording/event-log/fault-text.ts'
 export { displayedState, matchesState } from '../text/run-state.ts'
 export { faultLine } from './fault-line.ts'
-export { blocks, separates } from './faults.ts'
+export { blocks } from './faults.ts'
 export { isSlow } from './health/slow.ts'
 export { isAside, isDown, takesPart } from './majority.ts'
 export type {

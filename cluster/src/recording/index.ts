@@ -1,6 +1,6 @@
 /** Builds request traces and the cluster history from recordings (README.md). Needs no Node.js API. */
 
-export { preciseDuration } from '../text/format.ts'
+export { counted, preciseDuration } from '../text/format.ts'
 export type { Change } from './changes.ts'
 export type { Choice } from './choices.ts'
 export type { Clocks } from './clock-alignment.ts'

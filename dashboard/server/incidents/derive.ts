@@ -1,6 +1,5 @@
 /** Groups symptoms into incidents, and describes each from the records (SPEC.md, IC1, IC3 and IC4). */
 import { type ClusterEvent, downtimeKindOf } from '@synod/cluster/recording'
-import type { NodeActivity } from '../availability/activity.ts'
 import {
   type Availability,
   availabilityOf,
@@ -50,7 +49,7 @@ export function deriveIncidents(evidence: Evidence, stored: readonly Incident[] 
     ...links,
     ...isolations,
     // Without a fault, a slow request may be an application's normal work.
-    ...intersect(waitsOf(evidence), past.faults.map(periodOf)),
+    ...[...activity.values()].flatMap(({ waits }) => intersect(waits, past.faults.map(periodOf))),
     ...[...outages.values()].flat().filter(period => lengthOf([period], nowMs) >= minOutageMs),
     ...[...activity.values()].flatMap(({ failures }) =>
       failures
@@ -105,7 +104,7 @@ function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incid
   const failures = [...activity.values()].flatMap(node => node.failures.filter(one => overlaps(one, period)))
   const failed = countsBy(kind => failures.reduce((sum, { counts }) => sum + counts[kind], 0))
   const crashes = evidence.interrupted?.filter(({ atMs }) => atMs >= fromMs && atMs < toMs) ?? []
-  const waits = waitsOf(evidence).filter(one => overlaps(one, period))
+  const waits = [...activity.values()].flatMap(node => node.waits.filter(one => overlaps(one, period)))
   const events = Object.values(eventsOf(past.events.filter(event => isWithin(event, around))))
   const entries = events.flatMap(event => event.parts ?? [event]).map(entryOf)
   const causes = causesOf(period, symptoms, evidence)
@@ -144,10 +143,6 @@ function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incid
     witnesses: [...activity].filter(([, { sinceMs }]) => sinceMs <= Math.floor(fromMs)).map(([id]) => id),
     isFinal: Object.keys(evidence.nodes).every(id => (activity.get(id)?.lastMs ?? 0) > toMs + settleMs),
   }
-}
-
-function waitsOf({ activity }: Evidence): NodeActivity['waits'] {
-  return [...activity.values()].flatMap(({ waits }) => waits)
 }
 
 function affectedGroups(

@@ -1,5 +1,5 @@
 /** The incident history, with the details of one incident. */
-import { preciseDuration } from '@synod/cluster/recording'
+import { counted, preciseDuration } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { view } from '../views/view.ts'
 import { retention } from './history.ts'
@@ -66,8 +66,7 @@ export function summaryOf(incident: Incident): IncidentSummary {
 function failuresOf({ failed, unrecorded }: Incident): string {
   const total = totalOf(failed)
   if (total === 0) return unrecorded.length > 0 ? 'No failed requests were recorded' : 'No requests failed'
-  const count = `${total.toLocaleString('en-US')} ${total === 1 ? 'request' : 'requests'}`
-  return `${unrecorded.length > 0 ? 'At least ' : ''}${count} failed`
+  return `${unrecorded.length > 0 ? 'At least ' : ''}${counted(total, 'request')} failed`
 }
 
 function titleOf(incident: Incident): string {
@@ -75,8 +74,10 @@ function titleOf(incident: Incident): string {
   if (incident.isUnconfirmed === true) return 'No contact with any node'
   if (incident.isPlanned === true) return `Planned shutdown for ${lengthText(outageMs)}`
   if (!isOutage(incident)) {
-    if (totalOf(failed) > failed.gone) return 'Failed requests'
-    return longestWaitMs > 0 ? `Requests waited up to ${lengthText(longestWaitMs)}` : 'Reduced redundancy'
+    const wait = longestWaitMs > 0 ? lengthText(longestWaitMs) : undefined
+    if (totalOf(failed) > failed.gone)
+      return wait ? `Failed requests, and waits up to ${wait}` : 'Failed requests'
+    return wait ? `Requests waited up to ${wait}` : 'Reduced redundancy'
   }
   const kind = totalOutageMs < minOutageMs ? 'Partial' : 'Total'
   // The nodes notice a failure later than the requests that it blocks.

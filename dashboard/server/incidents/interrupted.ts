@@ -27,14 +27,9 @@ export async function interruptedIn(blocks: readonly Block[], atMs: number): Pro
   for (const block of blocks.filter(({ process }) => process === crashed)) {
     for (const entry of block.entries()) {
       if (entry.kind === 'handled' || entry.kind === 'request') ended.add(entry.event)
+      if (entry.kind !== 'handled' || entry.atMs < atMs - maxRequestMs) continue
       // Synod's own polls also have no sender, but no request has caused them.
-      if (
-        entry.kind === 'handled' &&
-        entry.from === '' &&
-        entry.cause > 0 &&
-        entry.atMs > atMs - maxRequestMs
-      )
-        causes.add(entry.cause)
+      if (entry.from === '' && entry.cause > 0) causes.add(entry.cause)
     }
     await yieldIfDue()
   }

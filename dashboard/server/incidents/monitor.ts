@@ -1,6 +1,6 @@
 /** Polls the nodes' event logs and updates the incident history, whether or not a browser is open (SPEC.md, IC5). */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type FoundRequest, outcomeOf } from '@synod/cluster/cli'
+import { outcomeOf } from '@synod/cluster/cli'
 import { ClusterObserver, type DashboardSettings } from '@synod/cluster/edge'
 import { isServerError } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
@@ -74,11 +74,11 @@ export class IncidentMonitor {
     const evidence = await gatherEvidence(await observer.look(), sources, 'readAll')
     if (Object.keys(evidence.groups).length > 0) this.#groups = evidence.groups
     if (Object.keys(this.#groups).length === 0) throw new Error('no node has responded yet')
-    await this.#countInterrupted(evidence)
+    this.#interrupted = await this.#countInterrupted(evidence)
     return { ...evidence, groups: this.#groups, interrupted: this.#interrupted }
   }
 
-  async #countInterrupted({ past, nodes }: Evidence): Promise<void> {
+  async #countInterrupted({ past, nodes }: Evidence): Promise<NonNullable<Evidence['interrupted']>> {
     const counts = []
     for (const { node, kind, fromMs: atMs } of past.downs) {
       const isFinal = this.all.some(one => one.isFinal && one.fromMs <= atMs && atMs < one.seenMs)
@@ -87,7 +87,7 @@ export class IncidentMonitor {
       const count = known?.count ?? (await readInterrupted(this.#cluster, node, atMs))
       if (count !== undefined) counts.push({ node, atMs, count })
     }
-    this.#interrupted = counts
+    return counts
   }
 
   /** The trace store outlives the nodes' request logs, so some IDs are saved. One search per poll limits the load. */
@@ -99,22 +99,19 @@ export class IncidentMonitor {
         totalOf(failed) + longestWaitMs > 0,
     )
     if (incident === undefined) return
+    const hasErrors = incident.failed.unavailable + incident.failed.unknown > 0
     const recorded = await recordedBy(this.#cluster)
     const { requests } = await recorded.find({
       fromMs: incident.fromMs,
       toMs: incident.seenMs,
-      failed: true,
-      slowerThanMs: minOutageMs,
+      ...(hasErrors ? { failed: true } : { slowerThanMs: minOutageMs }),
       order: 'longest',
       limit: 200,
     })
-    // Longer requests have waited for a run, or are background work. Samples round to three digits.
-    const isWait = ({ tookMs }: FoundRequest): boolean =>
-      tookMs >= minOutageMs && tookMs < 1.01 * incident.longestWaitMs
-    const rank = (request: FoundRequest): number => 2 * Number(isServerError(request)) + Number(request.kept)
     const traces = requests
-      .filter(request => isServerError(request) || isWait(request))
-      .sort((one, other) => rank(other) - rank(one))
+      // Longer requests have waited for a run, or are background work. Samples round to three digits.
+      .filter(one => (hasErrors ? isServerError(one) : one.tookMs < 1.01 * incident.longestWaitMs))
+      .sort((one, other) => Number(other.kept) - Number(one.kept))
       .slice(0, maxTraces)
       .map(request => ({
         id: request.traceId,

@@ -42,9 +42,7 @@ class FaultTracker {
     if (name === 'vanished' || name === 'stops' || name === 'fails') this.#endRules(node, atMs)
     else if (node === '' && name === 'ended') this.#endRules(actor, atMs)
     // A launcher's fault lasts until the last node has removed its part, which the launcher logs.
-    const isPart =
-      (name === 'fault' || name === 'fault over') && node !== '' && this.#launched.has(idOf(note))
-    if (isPart) return
+    if (name.startsWith('fault') && node !== '' && this.#launched.has(idOf(note))) return
     if (name === 'fault') this.#inject(note)
     else if (name === 'fault over') this.#end(this.#keyOf(note), atMs)
     else if (name === 'paused') this.#start(`process ${actor}`, `pause ${actor}`, note)

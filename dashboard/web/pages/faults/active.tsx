@@ -6,8 +6,8 @@ import { useCommandLine } from '../../components/command.tsx'
 import { durationText, timeOfDay } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { useReport } from '../../components/report.tsx'
-import { act } from '../../feed/index.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
+import { applyRemedy } from '../live/remedies.tsx'
 
 interface Props {
   readonly overview: Overview
@@ -35,7 +35,7 @@ export function ActiveFaults({ overview, why }: Props): ReactNode {
               <Button
                 disabled={why !== undefined}
                 title={why ?? lineOf(fault.undo.command)}
-                onClick={() => report(() => undo(fault.undo))}
+                onClick={() => report(() => applyRemedy(fault.undo?.order))}
               >
                 {fault.undo.words}
               </Button>
@@ -46,11 +46,6 @@ export function ActiveFaults({ overview, why }: Props): ReactNode {
     </section>
   )
 }
-
-const undo = (way: FaultView['undo']) =>
-  way?.order?.kind === 'reset'
-    ? act('DELETE', '/api/faults?wait=true')
-    : act('POST', '/api/faults?wait=true', way?.order)
 
 function wordsOf({ order }: FaultView): string {
   if (order.kind === 'kill') return `${order.node} was killed`

@@ -33,7 +33,7 @@ export function Remedies({ verdict: { requests, wayOut } }: { readonly verdict: 
   )
 }
 
-const applyRemedy = (order: Remedy['order']) =>
+export const applyRemedy = (order: Remedy['order']) =>
   order?.kind === 'reset'
     ? act('DELETE', '/api/faults?wait=true')
     : act('POST', '/api/faults?wait=true', order)

@@ -16,7 +16,7 @@ export function RequestTracePage({ id }: { readonly id: string }): ReactNode {
   const near = useInitialTime(id)
   const { value, problem } = useView('story', near === undefined ? { id } : { id, near })
   const trace = useLast(id, value)
-  useTraceTime(id, value?.beganAt, value && failureTime(value))
+  useTraceTime(id, value)
   const isLoaded = trace !== undefined
   useEffect(() => {
     if (isLoaded) visited('story')
@@ -85,29 +85,26 @@ function useInitialTime(id: string): number | undefined {
   return first.id === id ? first.at : at
 }
 
-/** A request may begin before the fault that fails it, so its end counts. */
-function failureTime({ ending, beganAt, tookMs }: TraceView): number | undefined {
-  return ['not carried out', 'unknown', 'gone', 'failed'].includes(ending) ? beganAt + tookMs : undefined
-}
-
 /**
  * Selects the trace's time, unless the URL has one. A failure always selects its time, so that the header shows the status
  * that explains it. The user did not choose the time, so other pages go live again.
  */
-function useTraceTime(id: string, beganAt: number | undefined, failedAt: number | undefined): void {
+function useTraceTime(id: string, trace: TraceView | undefined): void {
   const { isLive } = useTimeSelection()
   const navigate = useNavigate()
   const shown = useRef('')
   useEffect(() => {
-    const [at, key] = [failedAt ?? beganAt, `${id} ${failedAt === undefined}`]
-    if (at === undefined || shown.current === key) return
-    shown.current = key
-    if (!isLive && failedAt === undefined) return
+    const hasFailed = ['not carried out', 'unknown', 'gone', 'failed'].includes(trace?.ending ?? '')
+    if (trace === undefined || shown.current === `${id} ${hasFailed}`) return
+    shown.current = `${id} ${hasFailed}`
+    if (!isLive && !hasFailed) return
+    // A request may begin before the fault that fails it.
+    const at = trace.beganAt + (hasFailed ? trace.tookMs : 0)
     void navigate({
       to: '.',
       search: (before: object) => ({ ...before, from: undefined, to: undefined, at: Math.round(at) }),
       state: { isOfStory: true },
       replace: true,
     })
-  }, [id, beganAt, failedAt, isLive, navigate])
+  }, [id, trace, isLive, navigate])
 }

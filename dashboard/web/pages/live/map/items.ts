@@ -1,11 +1,5 @@
 /** What can be done to a node or a link: the items of their menus. */
-import {
-  type FaultOrderInput,
-  isDown,
-  type LinkView,
-  type Overview,
-  separates,
-} from '@synod/cluster/overview'
+import { blocks, type FaultOrderInput, isDown, type LinkView, type Overview } from '@synod/cluster/overview'
 import { useNavigate } from '@tanstack/react-router'
 import type { Item } from '../../../components/menu.tsx'
 import { act } from '../../../feed/index.ts'
@@ -35,8 +29,11 @@ export function nodeItems(overview: Overview, node: string): readonly Item[] {
 
 export function linkItems({ faults }: Overview, { between: [one, other] }: LinkView): readonly Item[] {
   const heals = Object.entries(faults).flatMap(([fault, { order, text, undo }]) => {
-    const isCut = order.kind === 'partition' && (separates(order, one, other) || separates(order, other, one))
-    return isCut && undo !== undefined ? [item(`Heal ${text}`, { kind: 'end', fault })] : []
+    if (order.kind !== 'partition' || undo === undefined) return []
+    const cut = { ...order, oneWay: order.oneWay === true }
+    return blocks(cut, one, other) || blocks(cut, other, one)
+      ? item(`Heal ${text}`, { kind: 'end', fault })
+      : []
   })
   if (heals.length > 0) return heals
   const partition = (from: string, to: string, oneWay: boolean): FaultOrderInput => {
