@@ -1,6 +1,7 @@
 /** The requests of a real cluster, as the stores of traces show them. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
+import { placedSpans, type ResourceSpans } from '../../dashboard/server/traces/otlp/otlp.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import { Shop } from './shop.fixture.ts'
@@ -53,6 +54,25 @@ test('[CT10] another store gets the same spans', async () => {
     [cluster.dashboard, other.url].map(url => json(`${url}/api/v3/traces/${traceId}`)),
   )
   expect(theirs).toEqual(ours)
+})
+
+test("[CT10] an export has the caller's tracestate, its remote parent and its method", async () => {
+  const { traceId } = askedTrace()
+  const parentSpanId = '1'.repeat(16)
+  const headers = { traceparent: `00-${traceId}-${parentSpanId}-01`, tracestate: 'shop=7,edge=eu' }
+  await fetch(`${cluster.url(0)}/kv/kv/absent`, { method: 'HEAD', headers })
+  await until('the trace is exported', async () => (await asOwner(`${other.url}/api/traces/${traceId}`)).ok)
+  const { result } = (await json(`${other.url}/api/v3/traces/${traceId}`)) as {
+    result: { resourceSpans: ResourceSpans[] }
+  }
+  const spans = placedSpans(result.resourceSpans).map(({ span }) => span)
+  expect(new Set(spans.map(({ traceState }) => traceState))).toEqual(new Set([headers.tracestate]))
+  expect(spans.find(span => span.parentSpanId === parentSpanId)).toMatchObject({
+    name: 'HEAD /kv/:keyspace/:key',
+    // Sampled, and the parent is known to be remote.
+    flags: 0x301,
+    attributes: expect.arrayContaining([{ key: 'http.request.method', value: { stringValue: 'HEAD' } }]),
+  })
 })
 
 test('[CT16] an unsampled request reaches only the built-in store', async () => {

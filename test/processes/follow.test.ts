@@ -33,7 +33,9 @@ test('an order leads to the trace of its checkout, although the order was read s
   const text = await told('trace', order)
   expect(text).toContain(`POST /orders/checkout/${order} → 200`)
   expect(text).toMatch(/prepare stock\.0 +n\d +█+/)
-  expect(text).toMatch(/\n[\d.]+ ms: [\d.]+ network, [\d.]+ disk, [\d.]+ code(, [\d.]+ waiting)?\n/)
+  expect(text).toMatch(
+    /\n[\d.]+ ms: [\d.]+ network, [\d.]+ disk, [\d.]+ code(, [\d.]+ (waiting|unattributed))*\n/,
+  )
   expect(text).toMatch(/ms {2}Committed\. A majority stored it, so it is durable\.\n/)
   expect(text).toMatch(new RegExp(`trace [\\da-f]{32} .* GET /orders/find/${order} → 200\n`))
 })

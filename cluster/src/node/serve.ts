@@ -283,11 +283,11 @@ export function serve(
   })
   const rotation = new SecretRotation(config, () => running.links(), log)
   const secrets = [config.secret, config.acceptedSecret].flatMap(key => (key ? [key, adminToken(key)] : []))
+  recordings.redact = text => redact(text, [...secrets, config.token])
   const functions = new FunctionWindows({
     monotonicMs: () => performance.now(),
     wallMs: () => Date.now(),
-    visible: message =>
-      config.recordValues === false ? undefined : redact(message, [...secrets, config.token]),
+    visible: message => (config.recordValues === false ? undefined : recordings.redact(message)),
   })
   const admin = adminApp({
     secret: () => rotation.status(),

@@ -7,7 +7,7 @@ import type { RequestRecords } from './trace/request-records.ts'
 import type { Wait } from './trace/waits.ts'
 
 export function sumsOf(path: readonly Segment[]): Readonly<Record<Spent, number>> {
-  const sums = { network: 0, disk: 0, code: 0, waiting: 0 }
+  const sums = { network: 0, disk: 0, code: 0, waiting: 0, unattributed: 0 }
   for (const { spent, fromMs, toMs } of path) sums[spent] += toMs - fromMs
   return sums
 }
@@ -20,14 +20,14 @@ const leastMs = 0.05
  * leader of orders.0 (n1 did not respond for 2.6 s)`.
  */
 export function explain(tookMs: number, path: readonly Segment[]): string {
-  const { network, disk, code, waiting } = sumsOf(path)
-  if (waiting > tookMs / 2) return `${preciseDuration(tookMs)}, of which ${waited(tookMs, path)}`
+  const sums = sumsOf(path)
+  if (sums.waiting > tookMs / 2) return `${preciseDuration(tookMs)}, of which ${waited(tookMs, path)}`
   const unit = tookMs < 1_000 ? millisecondDigits : preciseDuration
-  const parts = Object.entries({ network, disk, code, waiting }).filter(([, ms]) => ms >= leastMs)
+  const parts = Object.entries(sums).filter(([, ms]) => ms >= leastMs)
   return `${preciseDuration(tookMs)}: ${parts.map(([spent, ms]) => `${unit(ms)} ${spent}`).join(', ')}`
 }
 
-/** [TR17] The records of a call lack the work that another call or process did for it, which would otherwise count as code. */
+/** [TR17] Without events, it says where the work of a call was done. */
 export function explainRequest(
   { root, beganMs, endedMs, events }: RequestRecords,
   path: readonly Segment[],

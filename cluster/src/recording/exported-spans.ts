@@ -22,6 +22,8 @@ export function exportedSpans(spans: readonly Span[]): readonly Span[] {
         name: operationOf(child.name),
         traceId: (parent ?? background).traceId,
         parentId: (parent ?? background).spanId,
+        isParentRemote: parent !== undefined && parent.node !== child.node,
+        traceState: parent?.traceState,
         ...(parent && { startMs: clamp(child.startMs, parent), endMs: clamp(child.endMs, parent) }),
         ...(parent !== cause && { links: [{ traceId: cause.traceId, spanId: cause.spanId }] }),
       }

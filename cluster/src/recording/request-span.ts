@@ -29,15 +29,17 @@ export function rpcAttributes(method: string): Attributes {
 
 export function requestSpan(request: Requested): Span {
   const { traceId, spanId, parentId, node, atMs, route, status, client, tokenName, outcome } = request
-  const { sharedBy = 1 } = request
+  const { sharedBy = 1, traceState } = request
   const transaction = transactionKey(request.subject)
   const hasFailed = isServerError(request)
+  const origin = originOf(request.label)
   const space = route.indexOf(' ')
   return {
     traceId,
     spanId,
-    ...(parentId !== undefined && { parentId }),
-    name: route,
+    ...(parentId !== undefined && { parentId, traceState, isParentRemote: client !== 'application' }),
+    // A mutation is recorded as its call of `once`.
+    name: route === 'once' && origin?.kind === 'mutation' ? `mutation ${origin.name}` : route,
     service: gatewayService,
     node,
     kind: 'server',
@@ -51,7 +53,7 @@ export function requestSpan(request: Requested): Span {
             'http.route': route.slice(space + 1),
             'http.response.status_code': status,
           }),
-      ...originAttributes(originOf(request.label)),
+      ...originAttributes(origin),
       ...(sharedBy > 1 && { 'synod.commit.calls': sharedBy }),
       'url.path': request.path,
       ...(client !== '' && { 'user_agent.name': client }),

@@ -5,6 +5,9 @@ export interface Span {
   /** 16 hexadecimal digits. */
   readonly spanId: string
   readonly parentId?: string
+  /** For export: whether the parent is in another process, and the W3C `tracestate` of the request's caller. */
+  readonly isParentRemote?: boolean
+  readonly traceState?: string | undefined
   /** For example `prepare stock.0`. */
   readonly name: string
   /** Jaeger's service: `gateway`, or the keyspace of a group, such as `stock`. */

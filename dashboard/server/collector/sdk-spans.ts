@@ -1,6 +1,7 @@
 /** Replays recorded spans through the OpenTelemetry SDK, which adds resources and applies span limits. */
 import { hostname } from 'node:os'
 import {
+  createTraceState,
   type HrTime,
   ROOT_CONTEXT,
   SpanKind,
@@ -88,7 +89,8 @@ export class SdkSpans {
   }
 
   #replay(recorded: Span): void {
-    const { traceId, parentId, startMs, endMs, error } = recorded
+    const { traceId, parentId, startMs, endMs, error, isParentRemote: isRemote = false } = recorded
+    const traceState = recorded.traceState ? { traceState: createTraceState(recorded.traceState) } : {}
     this.#ids = recorded
     const span = this.#tracer(recorded).startSpan(
       recorded.name.slice(0, limits.name),
@@ -100,7 +102,13 @@ export class SdkSpans {
       },
       parentId === undefined
         ? ROOT_CONTEXT
-        : trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId: parentId, traceFlags }),
+        : trace.setSpanContext(ROOT_CONTEXT, {
+            traceId,
+            spanId: parentId,
+            traceFlags,
+            isRemote,
+            ...traceState,
+          }),
     )
     for (const { name, attributes, atMs } of recorded.events)
       span.addEvent(name.slice(0, limits.name), attributes, hrTime(atMs))

@@ -24,6 +24,8 @@ export interface RequestTrace extends Marks {
   readonly ending: Ending
   /** `out of stock` */
   readonly because?: string
+  /** The error that the caller of an application's function received. */
+  readonly error?: string
   /** The HTTP status. */
   readonly status?: number
   readonly attempts: number
@@ -74,6 +76,7 @@ export function requestTraceOf(followed: Followed, nowMs: number): RequestTrace 
     beganAt: startMs,
     errorMs: trace.errorMs,
     ...summary,
+    ...(trace.error !== undefined && { error: trace.error }),
     ...marks,
     lanes: lanesOf(trace, marks, request.edge),
     phases: phaseBars(trace, request.asked),

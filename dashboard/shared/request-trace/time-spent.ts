@@ -1,5 +1,5 @@
 /** The latency breakdown of a request, as bars on the time axis and as sums. */
-import { labelOf, type Span, sumsOf, type Trace } from '@synod/cluster/recording'
+import { labelOf, type Segment, type Span, sumsOf, type Trace } from '@synod/cluster/recording'
 
 /** An operation, such as a request to a group. */
 export interface TimedWork {
@@ -15,7 +15,7 @@ export interface TimedWork {
 }
 
 export interface Spent {
-  readonly kind: 'network' | 'disk' | 'code' | 'waiting'
+  readonly kind: Segment['spent']
   readonly ms: number
   /** `10 hops` */
   readonly note?: string
@@ -95,6 +95,7 @@ export function spentBy({ path, messages, choices }: Trace): readonly Spent[] {
     { kind: 'disk', ms: sums.disk, ...(waited > 0 && { note: `${waited} of ${disks.length} fsyncs` }) },
     { kind: 'code', ms: sums.code },
     { kind: 'waiting', ms: sums.waiting, ...(longest?.wait && { note: `for ${longest.wait.why}` }) },
+    { kind: 'unattributed', ms: sums.unattributed, note: 'application or queue' },
   ]
   return all.filter(({ ms }) => ms > 0)
 }

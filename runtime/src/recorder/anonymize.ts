@@ -76,6 +76,7 @@ function copyRequest(
     span: wordsOf(spanId),
     parent: parentId === undefined ? undefined : wordsOf(parentId),
     isSampled: sampled,
+    traceState: undefined,
     path: names.path(request),
     // It may be the name of a person.
     tokenName: request.tokenName && names.session(request.tokenName),

@@ -46,6 +46,15 @@ test('the record of a request has all that its edge knows', () => {
   expect(bare).toMatchObject({ parentId: undefined, sampled: false, subject: {} })
 })
 
+test('a tracestate is recorded with or without a label, and truncated between its entries', () => {
+  const { recorder, sink } = recorded()
+  const long = `a=${'x'.repeat(250)},b=${'y'.repeat(250)}`
+  recorder.request({ ...request, traceState: 'a=1', label: 'job mails' })
+  recorder.request({ ...request, traceState: `${long},c=truncated`, transaction: undefined })
+  recorder.flush()
+  expect(sink.entries()).toMatchObject([{ traceState: 'a=1', label: 'job mails' }, { traceState: long }])
+})
+
 test('a label follows the subject', () => {
   const { recorder, sink } = recorded()
   recorder.request({ ...request, label: 'method wallets.withdraw', sharedBy: 3 })

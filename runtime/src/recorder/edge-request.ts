@@ -14,6 +14,8 @@ export interface EdgeRequest {
   /** Two words: the request's own span, and the caller's. */
   readonly span: readonly number[]
   readonly parent: readonly number[] | undefined
+  /** The caller's W3C `tracestate`. */
+  readonly traceState?: string | undefined
   /** The caller asks to keep the trace. */
   readonly isSampled: boolean
   /** For example `POST /orders/checkout/:order_id`, or `transact` on the client socket. */
@@ -34,11 +36,15 @@ export interface EdgeRequest {
   readonly label?: string | undefined
   /** The number of calls that shared its commit. It is recorded only with a label. */
   readonly sharedBy?: number | undefined
+  /** Describes the error that its caller received. The text may quote values, so it is not in the request's record. */
+  readonly describeError?: (() => string) | undefined
   /** It is retained like a failed request. */
   readonly isNotable?: boolean | undefined
 }
 
 const mostPathBytes = 200
+/** W3C Trace Context §3.3.1.5 asks to propagate at least this much. */
+const maxTraceStateBytes = 512
 const noParent = [0, 0]
 
 /** Writes the record of a request: into the detail, and into the list of requests. */
@@ -64,12 +70,19 @@ export function writeRequest(block: BlockWriter, subject: SubjectWriter, request
   const next = block.bytes(at + 16, request.path, mostPathBytes)
   let end = subject.transaction(next, request.transaction)
   // These optional words follow the subject.
+  if (request.traceState !== undefined)
+    end = block.bytes(end, wholeEntries(request.traceState), maxTraceStateBytes)
   if (request.label !== undefined) {
     subject.flags |= flags.labelled
     words[end++] = request.sharedBy ?? 1
     words[end++] = block.text(request.label)
   }
   block.close(kinds.request, subject.flags, end)
+}
+
+/** A `tracestate` may be truncated only between its entries. */
+function wholeEntries(state: string): string {
+  return state.slice(0, Math.max(0, `${state},`.lastIndexOf(',', maxTraceStateBytes)))
 }
 
 const digits = Buffer.from('0123456789abcdef')

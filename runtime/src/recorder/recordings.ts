@@ -45,6 +45,8 @@ export interface RecordingOptions {
 /** Notes after which everything around them is kept. */
 const matters: ReadonlySet<string> = new Set(['leads', 'lost the lead', 'fault', 'link down'])
 
+/** Even with every character escaped, it fits a note. */
+const maxErrorLength = 300
 const workEveryMs = 1_000
 const clocksEveryMs = 10_000
 
@@ -54,6 +56,8 @@ export class Recordings {
   readonly retention = new Retention(wallMs() - monotonicMs())
   readonly files: Readonly<Record<keyof typeof sizes, RingFile>>
   readonly tape: EventLog
+  /** Removes credentials from the text of an error. */
+  redact = (text: string): string => text
   readonly #detail: BlockWriter
   readonly #requests: BlockWriter
   readonly #kept: BlockWriter
@@ -118,7 +122,18 @@ export class Recordings {
     this.recorder.request(request)
     writeRequest(this.#requests, this.#subject, request)
     const kind = this.retention.keeps(request)
-    if (kind !== undefined) this.keeper.keep(kind, request.event, request.beganMs, request.endedMs)
+    if (kind === undefined) return
+    const { event, beganMs, endedMs, describeError } = request
+    this.keeper.keep(
+      kind,
+      event,
+      beganMs,
+      endedMs,
+      request.label === undefined ? undefined : request.transaction,
+    )
+    if (describeError === undefined || this.recorder.changes === undefined) return
+    const error = this.redact(describeError()).slice(0, maxErrorLength).toWellFormed()
+    writeNote(this.#values, event, endedMs, '', 'call failed', { event, error })
   }
 
   /**

@@ -60,7 +60,7 @@ export class Selection extends Stories {
     const { kind, transaction, call } = record
     if (kind === kinds.concerns && block.text(record.at + 4) === batchSteps.queued) {
       if (this.events.has(block.event(record)))
-        this.#found('transactions', block.text(transaction), block.number(record, transaction))
+        this.found('transactions', block.text(transaction), block.number(record, transaction))
       return
     }
     if (kind !== kinds.handled && kind !== kinds.sent && kind !== kinds.replied) return
@@ -71,8 +71,8 @@ export class Selection extends Stories {
     if (isShared || !(isCaused || isNamed)) return
     if (kind === kinds.handled) this.events.add(block.event(record))
     if (transaction > 0)
-      this.#found('transactions', block.text(transaction), block.number(record, transaction))
-    if (call > 0) this.#found('calls', block.text(call), block.number(record, call))
+      this.found('transactions', block.text(transaction), block.number(record, transaction))
+    if (call > 0) this.found('calls', block.text(call), block.number(record, call))
   }
 
   /** Finds the events and slots that the transactions share with others. Only the leader of a group knows the slots. */
@@ -84,8 +84,8 @@ export class Selection extends Stories {
     this.#shared.add(block.event(record))
     const step = block.text(at + 4)
     if (slot === 0) this.#sending.add(block.event(record))
-    else if (step === batchSteps.called) this.#found('calls', block.text(at + 3), block.long(slot))
-    else if (step !== batchSteps.queued) this.#found('slots', groupOf(block.text(at + 3)), block.long(slot))
+    else if (step === batchSteps.called) this.found('calls', block.text(at + 3), block.long(slot))
+    else if (step !== batchSteps.queued) this.found('slots', groupOf(block.text(at + 3)), block.long(slot))
   }
 
   /** Adds what another node has found. */
@@ -96,7 +96,8 @@ export class Selection extends Stories {
     this.#block = undefined
   }
 
-  #found(kind: keyof Stories, owner: string, number: number): void {
+  /** Adds a transaction, call or slot, which the other nodes must learn of too. */
+  found(kind: keyof Stories, owner: string, number: number): void {
     const known = this[kind].get(owner)
     if (known?.has(number) === true) return
     if (known === undefined) this.#block = undefined

@@ -77,14 +77,19 @@ export class TraceArchiver {
     this.#ports = ports
   }
 
-  /** Archives the trace of a completed local request. */
-  keep(kind: RetentionReason, event: number, beganMs: number, endedMs: number): void {
+  /** Archives the trace of a completed local request. `shared`: its transaction, which another call may have sent. */
+  keep(kind: RetentionReason, event: number, beganMs: number, endedMs: number, shared?: unknown): void {
     // Recorded times are truncated to microseconds, so the request may appear to start earlier.
     const afterMs = Math.min(
       Math.max((endedMs - beganMs) * afterResponse.factor, afterResponse.leastMs),
       afterResponse.mostMs,
     )
-    this.#enqueue(kind, 'local', [{ fromMs: beganMs - 1, toMs: endedMs + afterMs }])?.events.add(event)
+    const fromMs = beganMs - (shared === undefined ? 1 : marginMs)
+    const selection = this.#enqueue(kind, 'local', [{ fromMs, toMs: endedMs + afterMs }])
+    selection?.events.add(event)
+    const { session, sequence } = Object(shared) as Record<string, unknown>
+    if (typeof session === 'string' && typeof sequence === 'number')
+      selection?.found('transactions', session, sequence)
   }
 
   /** Archives the local part of a peer's requests. `leastMs` and `mostMs` bound the delay of its message. */

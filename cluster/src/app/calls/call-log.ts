@@ -11,7 +11,7 @@ import type { Latencies, RequestOutcome, RequestRole } from '../../node/metrics/
 import { isRun, originOf, reportingClient } from '../../recording/origin.ts'
 import type { CallReport } from '../groups/remote/client-protocol.ts'
 import { CallSampler } from './call-sampler.ts'
-import type { CallMeter } from './function-stats.ts'
+import { type CallMeter, describeError } from './function-stats.ts'
 
 export interface CallLogPorts {
   /** Of this process, for commands. Undefined while it cannot be asked. */
@@ -45,6 +45,7 @@ export class CallTimer {
     const open = edge.begin(name, this.#client, callerTrace(span))
     open.path = key
     open.label = label
+    if (span !== undefined) open.traceState = span.ids.traceState?.serialize()
     let outcome: RequestOutcome = 'ok'
     let result: Result | undefined
     try {
@@ -54,6 +55,7 @@ export class CallTimer {
       meter?.fail(error)
       outcome = outcomeOf(error)
       open.outcome = recordedOutcome(outcome)
+      open.describeError ??= () => Object.values(describeError(error)).join(': ')
       throw this.onFailure(error, open)
     } finally {
       edge.end(open)
@@ -93,7 +95,7 @@ export class CallLog extends CallTimer {
   }
 
   protected override onFailure(error: unknown, open: OpenRequest): unknown {
-    open.isNotable = this.#isFailedRun(open)
+    open.isNotable = this.#isNotable(open)
     return traced(error, {
       trace: hexOf(open.trace),
       url: this.#ports.url(),
@@ -104,17 +106,20 @@ export class CallLog extends CallTimer {
   /** [FN6] Records a call that a client has reported. */
   recordReported(report: CallReport, principal: Principal | undefined): void {
     const { edge } = this.#ports
-    const { route, key, label, traceparent, outcome, tookMs, sharedBy } = report
+    const { route, key, label, traceparent, outcome, tookMs, sharedBy, transaction, error } = report
     const open = edge.begin(route, reportingClient, traceparent, principal)
-    Object.assign(open, { beganMs: open.beganMs - tookMs, path: key, label, outcome, sharedBy })
-    open.isNotable = this.#isFailedRun(open)
+    Object.assign(open, { beganMs: open.beganMs - tookMs, path: key, label, outcome, sharedBy, transaction })
+    if (error !== undefined) open.describeError = () => error
+    open.isNotable = this.#isNotable(open)
     edge.end(open)
   }
 
-  /** [FN7] Otherwise a step that fails at once would be retained only by chance, like any rejected call. */
-  #isFailedRun({ label = '', outcome }: OpenRequest): boolean {
+  /** [FN7] Otherwise a step or mutation that fails at once would be retained only by chance, like any rejected call. */
+  #isNotable({ label = '', outcome }: OpenRequest): boolean {
+    const origin = outcome === 'ok' ? undefined : originOf(label)
     return (
-      outcome !== 'ok' && isRun(originOf(label)) && this.#sampler.admits(label, performance.now(), 0, true)
+      (isRun(origin) || origin?.kind === 'mutation') &&
+      this.#sampler.admits(label, performance.now(), 0, true)
     )
   }
 }

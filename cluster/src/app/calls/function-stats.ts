@@ -45,7 +45,7 @@ export class FunctionStats {
   flush(): void {
     this.#cancelFlush?.()
     this.#cancelFlush = undefined
-    for (const [counts, error] of this.#errors) counts.lastError = describe(error)
+    for (const [counts, error] of this.#errors) counts.lastError = describeError(error)
     const flushed = [...this.#pending.values()]
     this.#errors.clear()
     this.#pending.clear()
@@ -128,7 +128,7 @@ export function returnedRows(result: unknown): number {
 const maxInspectedValues = 200
 
 /** The application can throw any value, and this runs in a timer. */
-function describe(error: unknown): FunctionCounts['lastError'] {
+export function describeError(error: unknown): { readonly name: string; readonly message: string } {
   try {
     const isError = error instanceof Error || types.isNativeError(error)
     return { name: isError ? String(error.name) : 'Error', message: messageOf(error) }

@@ -3,9 +3,10 @@
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
 import { noParent, traceparentOf } from '../../node/gateway/trace-context.ts'
+import { redact } from '../../node/logging/recent-lines.ts'
 import { requestContext } from '../../node/socket/request-context.ts'
 import { CallSampler } from '../calls/call-sampler.ts'
-import { callReportLimits } from '../groups/remote/client-protocol.ts'
+import { type CallReport, callReportLimits } from '../groups/remote/client-protocol.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { purposeOf } from '../model/internal-types.ts'
 import type { MemberPool } from './member-pool.ts'
@@ -13,10 +14,10 @@ import type { MemberPool } from './member-pool.ts'
 const reportTimeoutMs = 2_000
 
 /** A report is sent once, and its response is ignored: a lost one costs only a trace. */
-export function callReporter(pool: Pick<MemberPool, 'forGroup'>): (call: OpenRequest) => void {
+export function callReporter(pool: Pick<MemberPool, 'forGroup'>, token: string): (call: OpenRequest) => void {
   const sampler = new CallSampler()
   return open => {
-    const { route, path, label = route, outcome, endedMs, sharedBy } = open
+    const { route, path, label = route, outcome, endedMs, sharedBy, describeError } = open
     const tookMs = Math.min(endedMs - open.beganMs, callReportLimits.tookMs)
     if (!sampler.admits(label, endedMs, tookMs, outcome !== 'ok')) return
     const member = pool.forGroup(undefined)
@@ -31,6 +32,9 @@ export function callReporter(pool: Pick<MemberPool, 'forGroup'>): (call: OpenReq
       outcome,
       tookMs,
       sharedBy: sharedBy ?? 1,
+      transaction: open.transaction as CallReport['transaction'],
+      // A credential that is cut off at the limit could no longer be recognized.
+      error: describeError && redact(describeError(), [token]).slice(0, textLength).toWellFormed(),
     } as const
     void member.link.request(report, reportTimeoutMs)
   }

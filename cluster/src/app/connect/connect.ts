@@ -132,7 +132,7 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const warn = warningsTo(toLogger, () => logger !== undefined)
-    const calls = new ClientCalls(environment, callReporter(pool))
+    const calls = new ClientCalls(environment, callReporter(pool, token))
     let reported: Promise<void> | undefined
     const started = Promise.withResolvers<void>()
     const app = new Application({

@@ -59,6 +59,8 @@ const requestSchema = z.discriminatedUnion('type', [
     outcome: z.enum(['ok', 'refused', 'unavailable', 'outcome-unknown']),
     tookMs: z.number().min(0).max(callReportLimits.tookMs),
     sharedBy: z.int32().min(1),
+    transaction: z.object({ session: reportedText, sequence: z.int().min(0) }).optional(),
+    error: reportedText.optional(),
   }),
   z.object({
     type: z.literal('app.forward'),

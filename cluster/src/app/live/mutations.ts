@@ -2,9 +2,10 @@
 
 import { errorMessage } from '@synod/runtime/protocol'
 import { z } from 'zod'
-import { encode, type MutateRequest } from '../../browser/protocol.ts'
+import { encode, type Failure, type MutateRequest } from '../../browser/protocol.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
+import type { Caller } from '../model/environment.ts'
 import type { FunctionName } from '../model/function-names.ts'
 import { decodeOnce, runOnce } from '../model/idempotency/once.ts'
 import { mutationKeyInfix, ResultExpired } from '../model/idempotency/records.ts'
@@ -62,6 +63,15 @@ export async function runMutation(
   const subject = subjectOf(api, 'mutation', name)
   // The key starts with the user, so that `erase` deletes the stored results with the tenant.
   const scopedKey = caller.user + mutationKeyInfix + key
+  let failure: Failure | undefined
+  // The trace ends with the call, so the failure for the browser is determined before that.
+  const onError = (error: unknown, { open }: Caller): never => {
+    if (verdictOf(error, name) !== undefined) throw error
+    failure ??= log.failureOf(error, subject)
+    const { code, message } = failure
+    if (open !== undefined) open.describeError = () => `${code}: ${message}`
+    throw error
+  }
   // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
   const once = async (body: (tx: Drafts) => Promise<string>, named?: FunctionName): Promise<string> => {
     const { wiring } = app
@@ -74,7 +84,7 @@ export async function runMutation(
     const attempt = wiring.transact(tx =>
       runOnce(tx, wiring.once, scopedKey, () => inTime(tx), keyRetentionMs(app)),
     )
-    return wiring.calls.run('once', scopedKey, attempt, {
+    return wiring.calls.run('once', scopedKey, of => attempt(of).catch(error => onError(error, of)), {
       kind: 'transaction',
       function: named,
       label: subject,
@@ -107,7 +117,7 @@ export async function runMutation(
     if (typeof verdict === 'object')
       log.warn('a mutation has failed, and its client will retry it', `${name}: ${errorMessage(error)}`)
     if (verdict !== undefined) return verdict
-    const failure = log.failureOf(error, subject)
+    failure ??= log.failureOf(error, subject)
     if (!isInDoubt) return encode({ error: failure })
     const uncertain = {
       ...failure,

@@ -55,6 +55,7 @@ async function act(id: string, options: Options): Promise<void> {
   print(waterfall(trace, process.stdout.columns ?? usualWidth))
   print(`\n${colour.bold(printable(trace.explanation))}\n`)
   print(storyOf(trace))
+  if (trace.error !== undefined) print(`\n${colour.bold('Error')}\n${printable(trace.error)}`)
   if (trace.changes.length > 0) print(`\n${colour.bold('Changed')}\n${changeLines(trace.changes).join('\n')}`)
   if (followed.others.length > 0) print(`\n${colour.dim(othersOf(followed))}`)
   warnMissing(missing)

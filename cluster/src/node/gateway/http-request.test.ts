@@ -26,6 +26,16 @@ test('[GW27] a request without a valid traceparent begins a trace', async () => 
   expect(ended.map(({ parent }) => parent)).toEqual([undefined, undefined])
 })
 
+test('[GW27] a request is recorded with its real method, and the tracestate of a valid traceparent', async () => {
+  const { app, ended } = gateway(() => read)
+  await app.request('/kv/kv/a', { method: 'HEAD', headers: { traceparent, tracestate: 'shop=7' } })
+  await app.request('/kv/kv/a', { headers: { tracestate: 'shop=7' } })
+  expect(ended).toMatchObject([
+    { route: 'HEAD /kv/:keyspace/:key', path: '/kv/kv/a', traceState: 'shop=7' },
+    { route: 'GET /kv/:keyspace/:key', traceState: undefined },
+  ])
+})
+
 test('[GW28] a problem document names the trace', async () => {
   const { app, ended } = gateway(() => absent)
   const problem = await problemOf(await app.request('/kv/kv/a', { headers: { traceparent } }))

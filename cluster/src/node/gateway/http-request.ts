@@ -28,11 +28,13 @@ export async function recorded(
   failed: (error: unknown, c: Context) => Response,
 ): Promise<Response> {
   const request = recorder.begin(
-    route,
+    // The router passes a HEAD request to the handler of GET.
+    c.req.method === 'HEAD' ? route.replace('GET', 'HEAD') : route,
     clientOf(header(c, 'user-agent')),
     header(c, 'traceparent'),
     principalIn(c),
   )
+  if (request.parent !== undefined) request.traceState = header(c, 'tracestate')
   request.path = recordedPath(route, c.req.raw.url)
   c.set(name, request)
   const response = await answered(c, handle, failed)
@@ -84,7 +86,7 @@ function tell(outgoing: ServerResponse, { trace, span, isSampled }: OpenRequest)
 }
 
 /** Node's own headers cost nothing, as the server has read them before. */
-function header(c: Context, key: 'traceparent' | 'user-agent'): string | undefined {
+function header(c: Context, key: 'traceparent' | 'tracestate' | 'user-agent'): string | undefined {
   const { incoming } = (c.env ?? {}) as Connection
   const value = incoming?.headers === undefined ? c.req.header(key) : incoming.headers[key]
   return typeof value === 'string' ? value : undefined

@@ -89,6 +89,7 @@ function serve(
     typeof traceparent === 'string' ? traceparent : undefined,
     principalOf({ headers }),
   )
+  if (open.parent !== undefined) open.traceState = headers.tracestate?.toString()
   open.path = recordedPath(name, url)
   const end = (answer: PlainResponse): void => {
     conclude(node.edge, open, answer.status, outgoing)

@@ -1,6 +1,7 @@
+import type { Handled, RecordingEntry, Requested } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
 import { callsOf } from '../calls.ts'
-import { assemble, Recording, rootsOf, spansOf, type Trace } from '../index.ts'
+import { assemble, Recording, rootsOf, spansOf, sumsOf, type Trace } from '../index.ts'
 import { messagesOf } from '../messages.ts'
 import { putsInOneSlot, Tape } from '../recording.fixture.ts'
 import { criticalPathOf } from './critical-path.ts'
@@ -133,6 +134,115 @@ test('[TR3] the critical path has the length of the request', () => {
   const sum = trace?.path.reduce((total, { fromMs, toMs }) => total + toMs - fromMs, 0)
   expect(sum).toBeCloseTo(10, 6)
   expect(trace?.explanation).toBe('10.0 ms: 1.3 network, 4.0 disk, 4.7 code')
+})
+
+/** A mutation of n1 from 700 to 1,012 ms. It reads, and then commits at 1,000 ms, together with another call. */
+function mutation(more: Partial<Requested> = {}) {
+  const tape = putsInOneSlot(1)
+  const read = { call: { asker: 'n1', number: 9 } }
+  const transaction = { session: 'n1.s', sequence: 1 }
+  const [commit] = tape.entries as [Handled]
+  Object.assign(commit, { cause: 501, subject: { ...commit.subject, transaction } })
+  const asked = tape.handled(701, commit.actor, 'read', { cause: 500, subject: read })
+  tape.replied(asked, 701.1, read)
+  const request: Requested = {
+    ...{ kind: 'request', node: 'n1', process: 'life of n1', event: 500, atMs: 700, tookMs: 312 },
+    ...{ traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), parentId: undefined, sampled: false, kept: false },
+    ...{ route: 'once', path: 'ann', status: 0, outcome: 'ok', client: 'application', label: 'mutation bid' },
+    subject: { transaction },
+    ...more,
+  }
+  return { tape, request, commit }
+}
+
+function traceOf({ entries }: Tape, request: Requested, ...more: readonly RecordingEntry[]): Trace {
+  return assemble(new Recording([...entries, request, ...more]), request)
+}
+
+test.each([
+  ['its own', 500],
+  ['a shared', 501],
+])('[TR3, TR17] the path of a call leads through its read and %s commit', (_, cause) => {
+  const { tape, request, commit } = mutation()
+  Object.assign(commit, { cause })
+  const { path, spans } = traceOf(tape, request)
+  const sums = sumsOf(path)
+  expect([sums.disk, sums.waiting]).toEqual([4, 0])
+  expect(sums.code).toBeCloseTo(4.8)
+  expect(sums.unattributed).toBeCloseTo(301.9)
+  expect(spans[0]?.name).toBe('mutation bid')
+})
+
+test('[TR7] a call whose commit has no recorded response waits for its group', () => {
+  const { tape, request } = mutation({ outcome: 'outcome-unknown', tookMs: 900 })
+  const entries = tape.entries.filter(({ atMs }) => atMs <= 1_001)
+  const { path } = assemble(new Recording([...entries, request]), request)
+  expect(path.at(-1)?.wait?.why).toBe('a response from kv.0')
+})
+
+test('[TR17] a shared commit is exported only with the call that has caused it', () => {
+  const { tape, request } = mutation()
+  const { spans } = spansOf(new Recording([...tape.entries, request]), request)
+  expect(spans.map(({ name }) => name)).toEqual(['mutation bid'])
+})
+
+test("[TR17] a client's call has the work of its requests, although its report arrives late", () => {
+  const { tape, request } = mutation({ client: 'connect', event: 900, atMs: 750, subject: {} })
+  const part = { ...request, client: 'synod-client', route: 'read', event: 500, atMs: 701, tookMs: 1 }
+  const commit = { ...part, route: 'transact', event: 501, atMs: 1_000, tookMs: 10 }
+  const trace = traceOf(tape, request, part, commit)
+  expect([trace.startMs, trace.endMs, sumsOf(trace.path).disk]).toEqual([701, 1_013, 4])
+  const ofAnotherCall = { ...commit, traceId: 'c'.repeat(32) }
+  expect(sumsOf(traceOf(tape, request, part, ofAnotherCall).path).disk).toBe(0)
+})
+
+test('[TR17] a step of a job has the transactions of its own run', () => {
+  const { tape, request } = mutation({ label: 'job mails', event: 900, subject: {} })
+  const nested = { ...request, event: 501, atMs: 999, tookMs: 12 }
+  expect(sumsOf(traceOf(tape, request, nested).path).disk).toBe(4)
+  expect(traceOf(tape, request, { ...nested, path: 'bob' }).choices).toEqual([])
+})
+
+test('[TR3] a long time between two events is not code', () => {
+  const tape = putsInOneSlot(1)
+  Object.assign(tape.entries[0] as Handled, { atMs: 700 })
+  expect(tracesOf(tape.entries)[0]?.explanation).toBe(
+    '310 ms: 1.3 network, 4.0 disk, 3.8 code, 301 unattributed',
+  )
+})
+
+test('[TR16] a trace has the error of its own call, and an export does not', () => {
+  const { tape, request } = mutation({ outcome: 'refused' })
+  const note = {
+    kind: 'note',
+    node: 'n1',
+    process: request.process,
+    actor: '',
+    atMs: 1_012,
+    name: 'call failed',
+  } as const
+  const notes = [499, 500].map(event => ({
+    ...note,
+    event,
+    attributes: { event, error: `too low ${event}` },
+  }))
+  const { error, spans } = traceOf(tape, request, ...notes)
+  expect([error, spans[0]?.error]).toEqual(['too low 500', 'too low 500'])
+  const exported = spansOf(new Recording([...tape.entries, request, ...notes]), request)
+  expect(JSON.stringify(exported)).not.toContain('too low')
+})
+
+test('[TR12] exported spans keep the tracestate, and say which parents are remote', () => {
+  const { tape, request } = mutation({
+    client: 'curl',
+    event: 501,
+    parentId: 'c'.repeat(16),
+    traceState: 'a=1',
+  })
+  const { spans } = spansOf(new Recording([...tape.entries, request]), request)
+  expect(new Set(spans.map(({ traceState }) => traceState))).toEqual(new Set(['a=1']))
+  const remote = spans.filter(({ isParentRemote }) => isParentRemote)
+  expect(remote.map(({ name, node }) => `${name} ${node}`)).toEqual(['mutation bid n1', 'fsync n2'])
 })
 
 test('[TR4] clocks that differ move no message before its sending', () => {

@@ -34,6 +34,8 @@ export interface Trace {
   readonly messages: readonly Passage[]
   /** The slots that hold the request's transactions, in the order in which they were applied. */
   readonly choices: readonly Choice[]
+  /** The error that the caller of an application's function received. Missing if the recording has no values. */
+  readonly error?: string
   /** Empty if the recording has no values. */
   readonly changes: readonly Change[]
   readonly phases: readonly Phase[]
@@ -46,14 +48,20 @@ export interface Trace {
 }
 
 export function assemble(recording: Recording, root: Root): Trace {
-  const { story, messages, path, choices, ...found } = follow(recording, root)
+  const { story, messages, path, choices, ...found } = follow(recording, root, false)
   const { beganMs: startMs, endedMs: endMs } = story
-  const { spans } = found
+  const error = recording.notes.find(({ name, process, attributes }) => {
+    return name === 'call failed' && process === root.process && attributes.event === root.event
+  })?.attributes.error
+  const failure = typeof error === 'string' ? { error } : undefined
+  const spans = found.spans.map((span, at) => (at === 0 ? { ...span, ...failure } : span))
   const phases = phasesOf(recording, story, choices)
   const deciding = new Set(phases.flatMap(({ role, group }) => (role === 'coordinates' ? [group] : [])))
   const committed = choices.find(({ step, group }) => step === 'committed' && deciding.has(group))
   return {
     ...found,
+    ...failure,
+    spans,
     name: spans[0]?.name ?? '',
     startMs,
     endMs,
@@ -84,7 +92,7 @@ export interface ExportedTrace extends Pick<Trace, 'spans' | 'explanation' | 'le
 
 /** All that a store of traces needs. The pictures and sentences of a trace cost as much again. */
 export function spansOf(recording: Recording, root: Root): ExportedTrace {
-  const { spans, explanation, left, messages } = follow(recording, root)
+  const { spans, explanation, left, messages } = follow(recording, root, true)
   const nodes = new Set([root.node])
   const recorded = new Set([root.node])
   for (const { from, to, lost, process, handledBy } of messages) {
@@ -97,8 +105,8 @@ export function spansOf(recording: Recording, root: Root): ExportedTrace {
   return { spans: exportedSpans(spans), explanation, left, nodes, hasAllNodes }
 }
 
-function follow(recording: Recording, root: Root) {
-  const story = requestRecordsOf(recording, root)
+function follow(recording: Recording, root: Root, isExported: boolean) {
+  const story = requestRecordsOf(recording, root, isExported)
   const messages = messagesOf(recording, story)
   const path = criticalPathOf(recording, story, messages)
   const traceId = root.kind === 'request' ? root.traceId : idOf(`${root.process} ${root.event}`, 4)

@@ -9,11 +9,12 @@ import { withDisk } from '../disk-time.ts'
 import { type Message, messagesOf } from '../messages.ts'
 import { groupOf, isAccept, isAccepted, isRequester, nodeOf } from '../names.ts'
 import { push, type Recording } from '../recording.ts'
-import type { RequestRecords, Slot } from './request-records.ts'
+import { isCall, isReported, type RequestRecords, type Slot } from './request-records.ts'
 import { Retries } from './retries.ts'
 import { isHeld, unknownReason, type Wait, waitForResponse, waitOf, withCause } from './waits.ts'
 
-export type Spent = 'network' | 'disk' | 'code' | 'waiting'
+/** `code` is the work of a node. `unattributed` is time that no record explains, such as that in an application. */
+export type Spent = 'network' | 'disk' | 'code' | 'waiting' | 'unattributed'
 
 /** Part of the critical path. */
 export interface Segment {
@@ -42,6 +43,8 @@ const mostHops = 20
 const leastWaitMs = 1
 /** The same from a proposal to its slot: the node goes on with its turn first. */
 const leastTurnMs = 5
+/** A longer time between two recorded events is more than the node's own work between them. */
+const maxCodeGapMs = 5
 const everywhere = ''
 
 export function criticalPathOf(
@@ -60,8 +63,12 @@ class Walk {
   readonly #messages: readonly Message[]
   readonly #repeats: Retries
   readonly #segments: Segment[] = []
-  /** Of the events with which segments begin. */
-  readonly #actors = new Map<Segment, string>()
+  /** The events with which segments begin. */
+  readonly #starts = new Map<Segment, Handled>()
+  /** The events that responded to the request's calls, in the order of time. */
+  readonly #responses: Handled[]
+  /** How the time before, between and after those calls counts. */
+  readonly #outside: Spent
   readonly #events = new Set<Handled>()
   readonly #onPath = new Set<Committed>()
   /** The request's events by actor and by node, in the order of time. */
@@ -78,6 +85,10 @@ class Walk {
     this.#own = new Set(story.events)
     this.#slots = new Map(story.slots.map(slot => [slot.applied, slot]))
     this.#knownMs = story.endedMs
+    this.#outside = isCall(story.root) || story.events.length === 0 ? 'unattributed' : 'code'
+    this.#responses = story.entries
+      .flatMap(entry => (entry.kind === 'replied' && recording.life(entry).events.get(entry.event)) || [])
+      .sort((one, other) => recording.at(one) - recording.at(other))
     for (const event of story.events) {
       if (repeats.isJoined(event)) continue
       for (const place of [event.actor, event.node, everywhere]) push(this.#earlier, place, event)
@@ -94,27 +105,41 @@ class Walk {
       if (event === root || this.#knownMs <= beganMs) break
       event = this.#before(event)
     }
-    this.#back(beganMs, root.node, 'code')
+    this.#back(beganMs, root.node, this.#outside)
     const segments = this.#segments
       .reverse()
       .flatMap(segment => withCause(this.#recording, this.#story, this.#messages, segment))
-      .flatMap(segment =>
-        withDisk(this.#recording, segment, this.#actors.get(segment), commit => this.#onPath.add(commit)),
-      )
+      .flatMap(segment => {
+        // The commits of a member block its own application, but not a client.
+        if (segment.spent === 'unattributed' && isReported(root)) return [segment]
+        const event = this.#starts.get(segment)
+        const handledMs = event === undefined ? 0 : this.#recording.at(event) + event.tookMs
+        const parts = withDisk(this.#recording, segment, event?.actor, commit => this.#onPath.add(commit))
+        return parts.flatMap(part => withoutGap(part, handledMs))
+      })
     return { segments, events: this.#events, commits: this.#onPath }
+  }
+
+  /** The last response before the known path. A request can make several calls, such as a read and then a commit. */
+  #lastResponse(): Handled | undefined {
+    const event = this.#responses.findLast(
+      one => !this.#events.has(one) && this.#recording.at(one) <= this.#knownMs + roundingMs,
+    )
+    if (event !== undefined && this.#outside !== 'code')
+      this.#back(this.#recording.at(event) + event.tookMs, event.node, this.#outside)
+    return event
   }
 
   /** The event that answered the request. */
   #last(): Handled | undefined {
-    const { entries, events, endedMs, root } = this.#story
-    const replies = entries.filter(entry => entry.kind === 'replied' && entry.node === root.node)
-    const replied = replies.findLast(entry => this.#recording.at(entry) <= endedMs + roundingMs)
-    const by =
-      replied?.kind === 'replied' ? this.#recording.life(replied).events.get(replied.event) : undefined
-    if (by !== undefined) return by
+    const { events, endedMs, root } = this.#story
+    const response = this.#responses.findLast(one => this.#recording.at(one) <= endedMs + roundingMs)
+    const isLast = response && !events.slice(events.indexOf(response) + 1).some(isAsked)
+    if (isLast) return this.#lastResponse()
     // The client disconnected, or the timer that ended the request was not retained.
     const last = events.findLast(event => {
-      return isRequester(event.actor) && event.node === root.node && this.#recording.at(event) <= endedMs
+      const isAtGateway = event.node === root.node || isReported(root)
+      return isRequester(event.actor) && isAtGateway && this.#recording.at(event) <= endedMs
     })
     if (last === undefined) return undefined
     const fromMs = this.#recording.at(last) + last.tookMs
@@ -143,12 +168,13 @@ class Walk {
     const { length } = this.#segments
     this.#back(this.#recording.at(event), event.node, 'code')
     const added = this.#segments[length]
-    if (added !== undefined) this.#actors.set(added, event.actor)
+    if (added !== undefined) this.#starts.set(added, event)
   }
 
   #before(event: Handled): Handled | undefined {
     const slot = this.#slots.get(event)
     if (slot !== undefined) return this.#beforeSlot(slot)
+    if (isAsked(event)) return this.#lastResponse()
     const sender = this.#sender(event)
     if (sender !== undefined && this.#own.has(sender)) return sender
     const first = this.#repeats.firstOf(event)
@@ -263,6 +289,17 @@ class Walk {
     }
     return undefined
   }
+}
+
+/** Whether the event begins one of the request's calls. */
+const isAsked = ({ from, subject }: Handled): boolean => from === '' && subject.call !== undefined
+
+/** Code lasts until `handledMs`, the end of its event, and at most a short gap beyond it. */
+function withoutGap(segment: Segment, handledMs: number): readonly Segment[] {
+  const fromMs = Math.max(segment.fromMs, handledMs)
+  if (segment.spent !== 'code' || segment.toMs - fromMs <= maxCodeGapMs) return [segment]
+  const gap = { ...segment, fromMs, spent: 'unattributed' } as const
+  return fromMs > segment.fromMs ? [{ ...segment, toMs: fromMs }, gap] : [gap]
 }
 
 /** The acceptance that completed the majority: the cause of the leader's choice, or else the last one before it. */

@@ -96,7 +96,9 @@ function firstLine(root: Span): string {
 
 function responseLine(root: Span, atMs: number): Line {
   const { error, attributes } = root
-  const failure = error === undefined ? '' : `: ${error} (cause: ${attributes['synod.cause']})`
+  const cause = attributes['synod.cause']
+  const failure =
+    error === undefined ? '' : cause === undefined ? ' with an error' : `: ${error} (cause: ${cause})`
   const end = hostOfCall(root) === undefined ? 'The client receives the response' : 'The call ends'
   return { atMs, text: `${end}${failure}.` }
 }

@@ -6,6 +6,7 @@
 import type { Handled, Replied, Requested } from '@synod/runtime/host'
 import type { batchSteps as recordedSteps } from '@synod/runtime/protocol'
 import { groupOf, isAccept, isQuorumReplica, isRequester, keysOf, transactionKey } from '../names.ts'
+import { isPartOfCall, originOf, reportingClient } from '../origin.ts'
 import type { Keyed, Life, Recording } from '../recording.ts'
 import { recoveredSlots } from '../recovered-slots.ts'
 
@@ -48,8 +49,18 @@ export interface RequestRecords {
 
 const maxEntries = 20_000
 
-export function requestRecordsOf(recording: Recording, root: Root): RequestRecords {
-  const { keys, entries, left } = follow(recording, root)
+/** How much later than the call's end the report of a client is assumed to arrive, at most. */
+const maxReportDelayMs = 1_000
+
+/** Whether it is a whole call of an application, whose code runs between its requests. */
+export function isCall(root: Root): boolean {
+  return root.kind === 'request' && !!root.label && !isPartOfCall({ ...root, origin: originOf(root.label) })
+}
+
+/** `isExported`: omits the work that is recorded under other requests, because a backend gets it with those (OT3). */
+export function requestRecordsOf(recording: Recording, root: Root, isExported = false): RequestRecords {
+  const parts = root.kind === 'request' && isCall(root) && !isExported ? partsOf(recording, root) : []
+  const { keys, entries, left } = follow(recording, root, parts)
   const own = new Set<Handled>(root.kind === 'handled' ? [root] : [])
   for (const entry of entries) if (entry.kind === 'handled') own.add(entry)
   const found: Slot[] = []
@@ -124,8 +135,20 @@ function inOrder(recording: Recording, events: Iterable<Handled>): Handled[] {
   )
 }
 
-/** All calls and transactions of the request, and the entries that name them. */
-function follow(recording: Recording, root: Root) {
+/** [TR17] A call, the requests that its client has sent for it, and in a step of a job, the calls of that run. */
+function partsOf(recording: Recording, call: Requested): readonly Requested[] {
+  const isJob = originOf(call.label)?.kind === 'job'
+  return recording.requests.filter(one => {
+    if (one === call) return true
+    const endedAfterMs = recording.at(one) + one.tookMs - recording.at(call)
+    if (one.label !== call.label || endedAfterMs > call.tookMs + recording.timeline.errorMs) return false
+    if (isCall(one)) return isJob && one.path === call.path && one.tookMs < call.tookMs && endedAfterMs > 0
+    return one.traceId === call.traceId && one.parentId === call.parentId && endedAfterMs > -maxReportDelayMs
+  })
+}
+
+/** All calls and transactions of the request and its parts, and the entries that name them. */
+function follow(recording: Recording, root: Root, parts: readonly Requested[]) {
   const keys = new Set<string>()
   const entries = new Set<Keyed>()
   const waiting: string[] = []
@@ -142,6 +165,12 @@ function follow(recording: Recording, root: Root) {
   if (root.kind === 'handled') adopt(root)
   const request = root.kind === 'request' ? root.event : root.cause
   for (const entry of callsOf(run, request)) adopt(entry)
+  for (const part of parts) {
+    for (const entry of callsOf(recording.life(part), part.event)) adopt(entry)
+    // A shared commit is caused by only one of its calls, but all of them record its ID.
+    for (const entry of recording.keyed.get(transactionKey(part.subject) ?? '') ?? [])
+      if (entry.kind === 'handled' && entry.from === '') adopt(entry)
+  }
   let left = 0
   for (let key = waiting.pop(); key !== undefined; key = waiting.pop()) {
     for (const entry of recording.keyed.get(key) ?? []) {
@@ -183,10 +212,15 @@ function isOfAnother(recording: Recording, entry: Keyed, root: Root): boolean {
   const began = (entry.kind === 'handled' && recording.sentFor(entry)) || entry
   const atMs = recording.at(began) - recording.at(root)
   const { errorMs } = recording.timeline
-  if (atMs < -errorMs) return true
+  if (atMs < -errorMs - (isReported(root) ? maxReportDelayMs : 0)) return true
   if (root.kind !== 'request' || atMs <= root.tookMs + errorMs) return false
   // The replicas beyond a quorum respond later.
   return addressesOf(entry).some(isRequester) && !addressesOf(entry).some(isQuorumReplica)
+}
+
+/** Whether a client has run the call, and has reported it afterwards. */
+export function isReported(root: Root): boolean {
+  return root.kind === 'request' && root.client === reportingClient
 }
 
 function addressesOf(entry: Keyed): readonly string[] {
@@ -201,7 +235,8 @@ function callsOf(run: Life, event: number): readonly Keyed[] {
 
 /** From the request's arrival to its response, or else to its last record. */
 function timeRange(recording: Recording, root: Root, entries: readonly Keyed[]) {
-  const beganMs = recording.at(root)
+  // A reported call is recorded as if it had ended when its report arrived, but it began before its first request.
+  const beganMs = Math.min(...[root, ...(isReported(root) ? entries : [])].map(one => recording.at(one)))
   if (root.kind === 'request') return { beganMs, endedMs: beganMs + root.tookMs, isAnswered: true }
   const replied = responseTo(root, entries)
   if (replied !== undefined) {

@@ -15,13 +15,14 @@ interface Props {
 }
 
 export function Head({ trace, problem }: Props): ReactNode {
-  const { transaction, traceId, missing } = trace
+  const { transaction, traceId, missing, error } = trace
   return (
     <div className="flex flex-wrap items-start gap-x-6 gap-y-2">
       <div className="min-w-[min(100%,580px)] flex-1">
         <h1 className="truncate text-title" title={titleOf(trace)}>
           {titleOf(trace)}
         </h1>
+        {error !== undefined && <p className="wrap-anywhere font-medium text-bad">{error}</p>}
         <p className="flex flex-wrap gap-x-3 text-ink2">
           <code className="font-code">{transaction ?? traceId}</code>
           {trace.phases.length > 0 && <span>{remarksOf(trace)}</span>}

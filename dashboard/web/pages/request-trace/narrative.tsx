@@ -37,7 +37,13 @@ function Lines({ lines }: Pick<RequestTrace, 'lines'>): ReactNode {
   )
 }
 
-const shades = { network: 'bg-ink', disk: 'bg-ink3', code: 'bg-rule2', waiting: 'bg-warn' } as const
+const shades = {
+  network: 'bg-ink',
+  disk: 'bg-ink3',
+  code: 'bg-rule2',
+  waiting: 'bg-warn',
+  unattributed: 'border border-ink3',
+} as const
 
 function LatencyBreakdown({ trace: { spent, tookMs } }: { readonly trace: RequestTrace }): ReactNode {
   if (spent.length === 0) return null

@@ -265,6 +265,9 @@ export class BlockReader implements Block {
   #request(common: Common, flag: number, end: number): Requested {
     const parentId = this.#hex(11, 2)
     const path = this.#string(this.#at + 16, end)
+    const subjectAt = 17 + ((this.#number(16) + 3) >> 2)
+    const stateAt = this.#at + subjectAt + ((flag & flags.transaction) === 0 ? 0 : 3)
+    const hasState = stateAt < end - ((flag & flags.labelled) === 0 ? 0 : 2)
     return {
       kind: 'request',
       ...common,
@@ -285,7 +288,8 @@ export class BlockReader implements Block {
         label: this.#text(end - this.#at - 1),
       }),
       path,
-      subject: this.#subject(17 + ((this.#number(16) + 3) >> 2), flag, end),
+      ...(hasState && { traceState: this.#string(stateAt, end) }),
+      subject: this.#subject(subjectAt, flag, end),
     }
   }
 

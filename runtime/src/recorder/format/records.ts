@@ -91,6 +91,8 @@ export interface Requested extends Recorded {
   /** The request's own span, and the caller's. */
   readonly spanId: string
   readonly parentId: string | undefined
+  /** The caller's W3C `tracestate`. */
+  readonly traceState?: string | undefined
   /** The caller asked to keep the trace. */
   readonly sampled: boolean
   readonly route: string

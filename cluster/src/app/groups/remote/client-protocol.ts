@@ -36,6 +36,9 @@ export interface CallReport {
   readonly outcome: string
   readonly tookMs: number
   readonly sharedBy: number
+  /** Its last commit, which other calls may have shared. Members of 0.7.0 ignore this field and the next. */
+  readonly transaction?: { readonly session: string; readonly sequence: number } | undefined
+  readonly error?: string | undefined
 }
 
 /** A record holds no longer texts or durations. */
