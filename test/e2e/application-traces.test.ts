@@ -77,6 +77,19 @@ for (const host of ['member', 'client']) {
         await expectSlowDisk(name, title)
       }
 
+      const changed = page.getByRole('region', { name: 'Changes' }).getByRole('listitem')
+      await expect(changed.first()).toHaveText(`lots ${host}-lotprice 10 → 20`)
+      await expect(changed.last()).toContainText(/synod\.once.*internal$/)
+      await changed.first().getByRole('link').click()
+      await expect(page).toHaveURL(new RegExp(`/data\\?.*type=lots&key=${host}-lot`))
+      await expect(page.getByText('"price": 20')).toBeVisible()
+
+      expect(await call('fail')).toContain('RangeError')
+      await openTrace(page, 'lots.fail')
+      await expect(
+        page.getByText('RangeError: no provider accepts password=[redacted]').first(),
+      ).toBeVisible()
+
       expect(await call('lowBid')).toContain('Bid more than $20.')
       await expect(async () => {
         await openTrace(page, bid)

@@ -69,6 +69,18 @@ test('the dashboard masks the credentials of Better Auth on the server', async (
       expect(texts).toContainEqual(expect.stringContaining('"value":"[redacted]"'))
       expect(texts.filter(text => text.includes(secretPrefix))).toEqual([])
     })
+
+    await test.step('the changes of a trace', async () => {
+      const changes = page.getByRole('region', { name: 'Changes' })
+      // Only a sample of the fast calls is retained with its changes.
+      await expect(async () => {
+        const key = crypto.randomUUID()
+        await client.get(Undeclared, key).issue()
+        await page.goto(`${dashboard}/traces/${key}`)
+        await expect(changes).toContainText('token none → [redacted]', { timeout: 20_000 })
+      }).toPass()
+      expect(frames.filter(frame => frame.includes(secretPrefix))).toEqual([])
+    })
   }
   await withDashboard(site, visit).finally(() => client.close().then(site.stop))
 })

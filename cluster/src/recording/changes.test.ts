@@ -54,3 +54,19 @@ test('[TR8] of an object, a trace has the fields that differ', () => {
     { group, key: 'orders/7', field: 'total', before: null, after: 3 },
   ])
 })
+
+test('[TR8] nested, new and deleted objects are listed by field', () => {
+  const changes = changesOf(
+    { key: 'kv/a', before: { state: { title: 'x', price: 1 } }, after: { state: { price: 2, title: 'x' } } },
+    { key: 'kv/b', before: null, after: { price: 1 } },
+    { key: 'kv/c', before: { price: 1 }, after: null },
+    { key: 'kv/d', before: null, after: {} },
+    { key: 'kv/reordered', before: { a: 1, b: 2 }, after: { b: 2, a: 1 } },
+  )
+  expect(changes).toEqual([
+    { group, key: 'kv/a', field: 'state.price', before: 1, after: 2 },
+    { group, key: 'kv/b', field: 'price', before: null, after: 1 },
+    { group, key: 'kv/c', field: 'price', before: 1, after: null },
+    { group, key: 'kv/d', before: null, after: {} },
+  ])
+})

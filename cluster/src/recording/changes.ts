@@ -8,7 +8,7 @@ export interface Change {
   readonly group: string
   /** `orders/7` */
   readonly key: string
-  /** Of a value that was an object before and after: the field that differs. */
+  /** Of an object: the path of the field that differs, like `address.city`. */
   readonly field?: string
   /** Null: there was none. Missing: too long to be kept. */
   readonly before?: Json
@@ -29,29 +29,23 @@ function changeOf(writes: readonly Noted[]): readonly Change[] {
   const [first] = writes
   if (first === undefined) return []
   const place = { group: groupOf(first.actor), key: String(first.attributes.key) }
-  const { before } = first.attributes
-  const after = writes.at(-1)?.attributes.after
-  if (!isObject(before) || !isObject(after)) {
-    return before !== undefined && isSame(before, after) ? [] : [changed(place, before, after)]
-  }
-  const fields = new Set([...Object.keys(before), ...Object.keys(after)])
-  return [...fields]
-    .filter(field => !isSame(before[field], after[field]))
-    .map(field => changed({ ...place, field }, before[field] ?? null, after[field] ?? null))
+  return differences(place, first.attributes.before, writes.at(-1)?.attributes.after)
 }
 
-function changed(
-  place: Omit<Change, 'before' | 'after'>,
-  before: Json | undefined,
-  after: Json | undefined,
-): Change {
-  return { ...place, ...(before !== undefined && { before }), ...(after !== undefined && { after }) }
+function differences(place: Change, before: Json | undefined, after: Json | undefined): readonly Change[] {
+  if (before !== undefined && JSON.stringify(before) === JSON.stringify(after)) return []
+  const [from, to] = [fieldsOf(before), fieldsOf(after)]
+  const names = from && to ? [...new Set([...from.keys(), ...to.keys()])] : []
+  const fields = names.flatMap(name => {
+    const field = place.field === undefined ? name : `${place.field}.${name}`
+    return differences({ ...place, field }, from?.get(name) ?? null, to?.get(name) ?? null)
+  })
+  // Two objects may differ only in the order of their fields.
+  if (fields.length > 0 || (from?.size && to?.size)) return fields
+  return [{ ...place, ...(before !== undefined && { before }), ...(after !== undefined && { after }) }]
 }
 
-function isObject(value: Json | undefined): value is { readonly [field: string]: Json } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
-function isSame(one: Json | undefined, other: Json | undefined): boolean {
-  return JSON.stringify(one) === JSON.stringify(other)
+/** A missing value has no fields, so that a new object is listed field by field. Undefined for other values. */
+function fieldsOf(value: Json | undefined): ReadonlyMap<string, Json> | undefined {
+  return typeof value === 'object' && !Array.isArray(value) ? new Map(Object.entries(value ?? {})) : undefined
 }

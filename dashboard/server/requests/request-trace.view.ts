@@ -3,7 +3,9 @@ import { Failure, follow, recordedName } from '@synod/cluster/cli'
 import { z } from 'zod'
 import { type RequestTrace, requestTraceOf } from '../../shared/request-trace/request-trace.ts'
 import { around, mostDetail, recordedBy } from '../cluster/recorded.ts'
+import { rowMasker } from '../data/masks.ts'
 import { Unreadable, view } from '../views/view.ts'
+import { shownChanges } from './changed-rows.ts'
 
 export const story = view({
   query: z.strictObject({
@@ -16,10 +18,9 @@ export const story = view({
   async read({ id, near }, { cluster }): Promise<RequestTrace> {
     const recorded = await recordedBy(cluster)
     try {
-      return requestTraceOf(
-        await follow(recorded, recordedName(id), { near: around(cluster, near), mostDetail }),
-        Date.now(),
-      )
+      const followed = await follow(recorded, recordedName(id), { near: around(cluster, near), mostDetail })
+      const changes = await shownChanges(followed.trace.changes, rowMasker(await cluster.running()))
+      return { ...requestTraceOf(followed, Date.now()), changes }
     } catch (error) {
       if (error instanceof Failure) throw new Unreadable(404, error.message)
       throw error

@@ -6,6 +6,13 @@ import { type PhaseBar, phaseBars } from './phase-bars.ts'
 import { type Ending, type Followed, requestOf } from './request.ts'
 import { type Spent, spentBy, type TimedWork, workOf } from './time-spent.ts'
 
+export interface ShownChange extends Change {
+  /** Its selection on the Data page. */
+  readonly row?: { readonly key: string } & ({ readonly type: string } | { readonly keyspace: string })
+  /** One of Synod's own rows. It has no values, because it can hold the results and arguments of calls. */
+  readonly isInternal?: boolean
+}
+
 export interface RequestTrace extends Marks {
   readonly traceId: string
   /** `session:sequence`. Absent for a read-only request. */
@@ -45,7 +52,7 @@ export interface RequestTrace extends Marks {
   readonly spent: readonly Spent[]
   readonly lines: readonly { readonly atMs: number; readonly text: string }[]
   /** Empty if nothing changed, or if no values were recorded. */
-  readonly changes: readonly Change[]
+  readonly changes: readonly ShownChange[]
   /** Groups that committed, but whose changed values were not recorded. */
   readonly unkept: readonly string[]
   /** Nodes whose records are missing. */

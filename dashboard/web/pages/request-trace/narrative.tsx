@@ -1,9 +1,10 @@
 /** The narrative of a request trace, its latency breakdown, and its changes. */
 import type { ReactNode } from 'react'
-import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace, ShownChange } from '../../../shared/request-trace/request-trace.ts'
 import { GroupDot } from '../../components/groups.tsx'
 import { hoversGroup } from '../../components/hovered-group.ts'
 import { useTimeline } from '../../timeline/context.tsx'
+import { DataLink, Literal } from '../data/data-parts.tsx'
 import { inMs, withUnit } from './times.ts'
 import { valueText } from './value-text.ts'
 
@@ -87,18 +88,29 @@ function Changes({ trace: { changes, unkept, isComplete } }: { readonly trace: R
         Changes
       </h2>
       <ul className="mt-1.5">
-        {changes.map(({ group, key, field, before, after }) => (
-          <li key={`${key} ${field}`} className="flex h-[19px] items-center gap-2" {...hoversGroup(group)}>
-            <GroupDot place={past?.groups[group]?.place ?? 0} />
-            <code className="min-w-0 flex-1 truncate font-code" title={key}>
-              {key}
-            </code>
-            <span className="text-ink3">{field}</span>
-            <span className="shrink-0 text-right font-medium">
-              {valueText(before)} → {valueText(after)}
-            </span>
-          </li>
-        ))}
+        {[...Map.groupBy(changes, ({ row }) => JSON.stringify(row))].map(([id, fields]) => {
+          const { group, key, row, isInternal } = fields[0] as ShownChange
+          return (
+            <li key={id} className="wrap-anywhere mb-1.5" {...hoversGroup(group)}>
+              <div className="flex items-center gap-2">
+                <GroupDot place={past?.groups[group]?.place ?? 0} />
+                <DataLink select={row ?? {}}>
+                  <Literal
+                    text={row && 'type' in row ? `${row.type} ${row.key}` : key}
+                    className="line-clamp-2"
+                  />
+                </DataLink>
+                {isInternal && <span className="ml-auto shrink-0 text-ink3">internal</span>}
+              </div>
+              {(isInternal ? [] : fields).map(({ key, field = '', before, after }) => (
+                <p key={`${key} ${field}`} className="pl-4">
+                  <Literal text={field} className="text-ink3" /> <Literal text={valueText(before)} /> →{' '}
+                  <Literal text={valueText(after)} />
+                </p>
+              ))}
+            </li>
+          )
+        })}
       </ul>
       {isPartial && (
         <p className="text-ink3">{unkept.join(' and ')}: committed, but no changed values were recorded</p>

@@ -72,8 +72,8 @@ describe('who led, and who was down', () => {
 })
 
 test('values and times are short', () => {
-  expect([null, undefined, true, 1_000, 'hello', { a: 'b'.repeat(20) }].map(valueText)).toEqual([
-    ...['none', 'long', 'yes', '1,000', 'hello', '{"a":"bbbbbbbbbbb…'],
+  expect([null, undefined, true, 1_000, 'hello', { a: 'b'.repeat(200) }].map(valueText)).toEqual([
+    ...['none', 'too long to record', 'yes', '1,000', 'hello', `{"a":"${'b'.repeat(113)}…`],
   ])
   expect([0, 10.44, 99.96, 184.3, 2_610].map(inMs)).toEqual(['0.0', '10.4', '100', '184', '2.61 s'])
 })

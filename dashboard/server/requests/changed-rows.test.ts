@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest'
+import { rowMasker } from '../data/masks.ts'
+import { shownChanges } from './changed-rows.ts'
+
+const group = 'app.0'
+/** Without a member to ask, every string of Better Auth but the ID is masked. */
+const mask = rowMasker({ nodes: [], launcher: undefined, token: 'token' })
+
+test("the application's rows come first, with their fields and their place on the Data page", async () => {
+  const changes = [
+    { group, key: 'app/ann/synod.once/~live/1', field: 'state.result', before: null, after: 'private' },
+    { group, key: 'app/7/payments' },
+    { group, key: 'app/acme/lots/7', field: 'state.price', before: 1, after: 2 },
+    { group, key: 'app/acme/lots#views/7', before: 3, after: 4 },
+    { group, key: 'app/acme/lots#bids[]/7/g.0000000001', field: 'entries', before: null, after: [2] },
+    { group, key: 'kv/a/b', before: 1, after: null },
+  ]
+  const row = { type: 'lots', key: 'acme/7' }
+  const shown = await shownChanges(changes, mask)
+  expect(shown.map(({ group, key, ...rest }) => rest)).toEqual([
+    { row, field: 'price', before: 1, after: 2 },
+    { row, field: 'views', before: 3, after: 4 },
+    { row, field: 'bids[]', before: null, after: [2] },
+    { row: { keyspace: 'kv', key: 'a/b' }, before: 1, after: null },
+    { row: { type: 'payments', key: '7' } },
+    { row: { keyspace: 'app', key: 'ann/synod.once/~live/1' }, isInternal: true },
+  ])
+})
+
+test('the credentials of Better Auth are masked, also next to a value that was too long to record', async () => {
+  const changes = [
+    { group, key: 'app/1/auth.account', field: 'state.password', before: 'old hash', after: 'new hash' },
+    { group, key: 'app/2/auth.session', before: { state: { id: '2', token: 'secret' } } },
+  ]
+  expect(await shownChanges(changes, mask)).toMatchObject([
+    { field: 'password', before: '[redacted]', after: '[redacted]' },
+    { before: { state: { id: '2', token: '[redacted]' } } },
+  ])
+})
