@@ -71,13 +71,24 @@ const Delivery = workflow({
   },
 })
 
+const bug = (): Promise<never> => Promise.reject(new TypeError('a bug'))
+const Broken = workflow({
+  type: 'broken',
+  async run(ctx, { place }: { place: 'function' | 'cleanup' | 'undo' }) {
+    const undo = place === 'undo' ? bug : () => undefined
+    await ctx.step('charge', () => 'receipt', { undo, undoOptions: { backoff: { initialMs: 3_600_000 } } })
+    if (place === 'function') await bug()
+    await ctx.receive('never').finally(() => place === 'cleanup' && bug())
+  },
+})
+
 const test = base.extend<{ site: Awaited<ReturnType<typeof startOrders>> & { dashboard: string } }>({
   site: [
     async ({ page }, use) => {
       const errors: Error[] = []
       page.on('pageerror', error => errors.push(error))
       const site = await startOrders(1, {
-        runs: [Mail, Summary, Report, Purchase, Import, Export, Delivery],
+        runs: [Mail, Summary, Report, Purchase, Import, Export, Delivery, Broken],
       })
       await withDashboard(site, dashboard => use({ ...site, dashboard })).finally(site.stop)
       expect(errors).toEqual([])
@@ -228,6 +239,29 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await expect(cells('mail').nth(1)).toHaveText('active')
     await expect(cells('mail').nth(2)).not.toContainText('override')
   })
+})
+
+test('[DB17, WF20, SG15] an operator ends a run, wherever its bug is', async ({ page, site }) => {
+  const { report, button, find, confirm, enter } = partsOf(page, site)
+  await enter('operator')
+  for (const [place, state, remedy] of [
+    ['function', 'parked at run', undefined],
+    ['cleanup', 'signal never', 'Cancel without cleanup'],
+    ['undo', 'signal never', 'Skip compensation'],
+  ] as const) {
+    await site.app.start(Broken, { place }, { key: place })
+    await find(`broken/${place}`)
+    await expect(report).toContainText(new RegExp(`broken ${place}.*${state}`))
+    await confirm('Cancel workflow')
+    if (remedy !== undefined) {
+      await expect(report).toContainText('a bug')
+      await expect(button('Cancel workflow')).toHaveCount(0)
+      await checkAppearance(page, `workflows-${place}`)
+      await confirm(remedy)
+    }
+    await expect(report).toContainText('cancelled: it was cancelled')
+    await expect(button('Restart')).toBeVisible()
+  }
 })
 
 test('[DB21, DB22] an operator finds, repairs and traces runs', async ({ page, site }) => {

@@ -214,7 +214,7 @@ export async function viewOf(app: Offices, run: RunName, member: number): Promis
     history: await app.call(member, '/history', run),
     stream: await app.call(member, '/stream', { ...run, limit: 2 }),
   }
-  const omitted = ['waitingFor', 'error', 'message', 'stack', 'needsConfirmation', 'phase']
+  const omitted = ['waitingFor', 'error', 'message', 'stack', 'needsConfirmation', 'isCleaningUp', 'phase']
   return JSON.parse(JSON.stringify(view, (name, value) => (omitted.includes(name) ? undefined : value)))
 }
 

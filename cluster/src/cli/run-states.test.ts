@@ -66,12 +66,14 @@ describe('with a real application', () => {
     expect((await run('status', type, state)).out).toMatch(
       new RegExp(`^${kind} +${type} ${state}\n(version .*\n)?state +${state}\n(?!phase)`),
     )
-    const { err } = await run('skip', type, state)
+    // Each of these runs rejects its command, and so keeps its state.
+    const command = state === 'compensating' ? 'restart' : 'skip'
+    const { err } = await run(command, type, state)
     expect(err).toContain(`${kind} ${type} ${state} is ${state}, and`)
     if (kind !== 'saga') expect(err).not.toMatch(/\bsaga\b(?!s)/)
     await expect
       .poll(() => readFileSync(join(member.folder, 'n1', 'node.log'), 'utf8'))
-      .toContain(`an operator requested ${kind} skip`)
+      .toContain(`an operator requested ${kind} ${command}`)
   })
 
   test('the JSON output and the filters keep the coarse state', async () => {

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Impossible, workflow } from '../app/index.ts'
 import { attachAdmin } from '../app/join/admin.ts'
 import { play } from '../app/timers/cluster.fixture.ts'
-import { applicableCommands, isParkedInCleanup, type SagaDetails } from '../node/admin/saga-messages.ts'
+import { applicableCommands, type SagaDetails } from '../node/admin/saga-messages.ts'
 import { sagaRoutes } from '../node/admin/sagas.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
 
@@ -72,7 +72,7 @@ test('[WF14, WF20] an operator repeats a step, and abandons a cleanup that has p
       await jump(0)
       expect(await execute('restart', { from: ['check'] })).toMatchObject({ state: 'waiting' })
       const parked = await execute('cancel')
-      expect([isParkedInCleanup(parked), applicableCommands(parked)]).toEqual([true, ['retry']])
+      expect([parked.isCleaningUp, applicableCommands(parked)]).toEqual([true, ['retry', 'cancel']])
       expect(await execute('cancel', { force: true })).toMatchObject({ state: 'compensated' })
     },
     { runs: [Order] },

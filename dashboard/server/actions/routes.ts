@@ -40,6 +40,7 @@ const orderSchema = z.strictObject({
 const sagaIdSchema = z.strictObject({ type: z.string(), key: z.string() })
 const sagaSchema = sagaIdSchema.extend({
   reason: z.string().optional(),
+  force: z.boolean().optional(),
   from: z.array(z.string()).optional(),
 })
 const signalSchema = sagaIdSchema.extend({

@@ -82,7 +82,7 @@ export interface SagaControl {
   /** Runs the steps that are parked or waiting for a retry now. Parked steps get all their attempts again. */
   retry(saga: SagaType, key: string): Promise<SagaStatus>
   /**
-   * Marks the parked compensations as skipped. Use it after you have settled them by other means.
+   * Marks the parked compensations as skipped, or else those that wait for a retry. Use it after you have settled them by other means.
    * In a final state, it waives an `onFailure` call that no process has the code for. After a restart, it confirms that
    * the step that has parked the run is still valid.
    */
@@ -281,11 +281,12 @@ async function resolveFrom(
 }
 
 const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
-  cancel: 'cancel applies only until it completes or its irreversible step starts',
+  cancel:
+    'cancel applies only until it completes or its irreversible step starts. Wait until such a step ends or is parked, which maxAttempts ensures',
   retry: 'retry applies only to steps that are parked or waiting for a retry',
   restart:
     'restart applies only to a failed or cancelled run that has its arguments and has reported its failure, and a child restarts with its parent',
-  skip: 'skip applies only to the parked compensations of a failed or cancelled run, or to a step that a restart has parked',
+  skip: 'skip applies only to compensations that are parked or waiting for a retry, or to a step that a restart has parked',
 }
 
 async function execute(store: JournalStore, name: SagaName, command: SagaCommand): Promise<SagaStatus> {

@@ -519,7 +519,8 @@ export class Batch {
       const hint = cancellation
         ? '. The run is already cancelled: to omit its cleanup, cancel it with force'
         : ''
-      return { type: 'park', error: { ...problem, message: problem.message + hint } }
+      const isUnwound = !cancellation && open.length === 0 && this.#replay.isUnwound
+      return { type: 'park', error: { ...problem, message: problem.message + hint }, isUnwound }
     }
     const hasSpace = this.#hasSpace
     const countOf = (all: Iterable<{ readonly kind: string }>): number =>

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import { Impossible, type WorkflowContext, workflow } from '../index.ts'
+import { applicableCommands } from '../../node/admin/saga-messages.ts'
+import { Impossible, type SagaStatus, type WorkflowContext, workflow } from '../index.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import {
@@ -87,12 +88,81 @@ test('[WF20] a cleanup in another branch can await a signal, and its failure is 
     expect((await cluster.settles('compensated')).failure?.message).toMatch(/cancelled.*delete#1.*declined/)
   }))
 
-test('[WF20] a cancelled run that stays parked names the remedy', () =>
+const bug = (): Promise<never> => Promise.reject(new TypeError('a bug'))
+
+test.each(['cancelled', 'deadline'])('[WF20] %s: a run whose function has thrown ends without force', cause =>
   withCluster(async cluster => {
-    cluster.deploy(unwinding(() => Promise.reject(new TypeError('a bug'))))
-    await cluster.run()
-    await cluster.app.sagas.cancel(flows, 'a')
-    expect((await cluster.settles('parked')).waitingFor).toMatch(/a bug.*force/)
+    const Flow = unwinding(ctx =>
+      book(ctx, 'held')
+        .then(bug)
+        .finally(() => book(ctx, 'cleaned')),
+    )
+    cluster.deploy(Flow)
+    await cluster.app.transaction(tx => tx.run(Flow, 'a', {}, { withinMs: 5_000 }))
+    await cluster.settles('parked')
+    if (cause === 'cancelled') await cluster.app.sagas.cancel(flows, 'a')
+    expect((await cluster.settles('compensated')).failure?.cause).toBe(cause)
+    expect(await cluster.ledger()).toEqual(['held', 'cleaned', '-cleaned', '-held'])
+  }),
+)
+
+test.each(['a deployment', 'force'])(
+  '[WF20, SG15] a run whose cleanup a bug prevents names the remedy, and ends after %s',
+  remedy =>
+    withCluster(async cluster => {
+      const Original = unwinding(ctx => ctx.sleep(1_000).finally(() => book(ctx, 'cleaned')))
+      cluster.deploy(Original)
+      await cluster.start()
+      await cluster.settles('waiting')
+      cluster.deploy(unwinding(bug))
+      await cluster.settles('parked')
+      await cluster.app.sagas.cancel(flows, 'a')
+      expect(await cluster.settles('parked')).toMatchObject({
+        isCleaningUp: true,
+        waitingFor: expect.stringMatching(/a bug.*force/),
+      })
+      if (remedy === 'force') await cluster.app.sagas.cancel(flows, 'a', 'broken', { force: true })
+      else {
+        cluster.deploy(Original)
+        await cluster.app.sagas.retry(flows, 'a')
+      }
+      expect((await cluster.settles('compensated')).isCleaningUp).toBeUndefined()
+      expect(await cluster.ledger()).toEqual(remedy === 'force' ? [] : ['cleaned', '-cleaned'])
+    }),
+)
+
+test('[SG15] skip ends a run whose compensation keeps failing', () =>
+  withCluster(async cluster => {
+    const undoOptions = { backoff: { initialMs: 60_000 } }
+    cluster.deploy(
+      unwinding(ctx =>
+        book(ctx, 'held')
+          .then(() => ctx.step('charge', () => 1, { undo: bug, undoOptions }))
+          .then(decline),
+      ),
+    )
+    await cluster.start()
+    await cluster.until(async () => (await cluster.status())?.waitingFor?.includes('a bug'))
+    expect(applicableCommands(await cluster.settles('compensating'))).toEqual(['retry', 'skip'])
+    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.settles('compensated')
+    expect(await cluster.ledger()).toEqual(['held', '-held'])
+  }))
+
+test('[SG15] the offered commands end a run whose code was removed', () =>
+  withCluster(async cluster => {
+    const { sagas } = cluster.connect({ runs: [] })
+    const state = async () => (await sagas.status(flows, 'a')) as SagaStatus
+    cluster.deploy(unwinding(ctx => ctx.receive('never')))
+    await cluster.start()
+    await cluster.settles('waiting')
+    cluster.deploy()
+    await sagas.cancel(flows, 'a')
+    expect((await state()).isCleaningUp).toBe(true)
+    await sagas.cancel(flows, 'a', 'removed', { force: true })
+    await cluster.sleep(55_000)
+    await cluster.until(async () => applicableCommands(await state()).includes('skip'))
+    expect(await sagas.skip(flows, 'a')).toMatchObject({ state: 'compensated' })
   }))
 
 test('[WF20] an error in one branch unwinds the others, and one restart completes them', () =>

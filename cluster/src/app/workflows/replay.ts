@@ -131,6 +131,7 @@ export class Replay {
   #handles: string | undefined
   /** How the function has ended. It becomes `ending` when the function blocks. */
   #exit: Exit | undefined
+  #threwAt: number | undefined
   #cleanup: Cleanup | undefined
   readonly #awaitedSignals = new Set<string>()
   /** The outcomes of shielded operations that arrived between the function's error and its cleanup. */
@@ -207,9 +208,15 @@ export class Replay {
       const result = requirePayload(value, `the result of workflow ${this.saga.type}`)
       this.#end({ type: 'complete', result })
     } catch (error) {
-      if (isRunFailure(error)) this.#end({ type: 'throw', error })
-      else this.#onBug('the function', error)
+      if (isRunFailure(error)) return this.#end({ type: 'throw', error })
+      if (this.problem === undefined) this.#threwAt = this.position
+      this.#onBug('the function', error)
     }
+  }
+
+  /** [WF20] Whether the function has thrown at the end of the history, so that its `finally` blocks have run. */
+  get isUnwound(): boolean {
+    return this.#threwAt === this.position && this.#unsettled.size === 0
   }
 
   /** [WF22] False for a part of the history that was executed without the checks, and so must replay without them. */

@@ -19,7 +19,6 @@ import {
   applicableCommands,
   type HistoryPage,
   historyLimits,
-  isParkedInCleanup,
   listLimits,
   type RunQuery,
   type SagaCommandName,
@@ -61,7 +60,7 @@ type Action<Own = object> = (
 const summaries: Readonly<Record<SagaCommandName, string>> = {
   cancel: 'fail the run, and compensate its steps',
   retry: 'run its parked or failing steps now',
-  skip: 'skip parked compensations that you have settled manually, or confirm that a restart may reuse the earlier result of a step',
+  skip: 'skip parked or failing compensations that you have settled manually, or confirm that a restart may reuse the earlier result of a step',
   restart: 'start a failed run again, or all that failed in a time range',
 }
 const signalTexts: Readonly<Record<SignalResult['outcome'], string>> = {
@@ -347,9 +346,11 @@ function show(
   }
   if (stack !== undefined) print(`\nStack:\n${stackText(stack)}`)
   if (!steps.some(({ isParked }) => isParked)) return
-  const remedies = applicableCommands(details).map((name): string[] => [summaries[name], name])
-  if (isParkedInCleanup(details))
-    remedies.push(['abandon its cleanup, and compensate its steps', 'cancel', '--force'])
+  const remedies = applicableCommands(details).map((name): string[] =>
+    name === 'cancel' && details.isCleaningUp
+      ? ['abandon its cleanup, and compensate its steps', name, '--force']
+      : [summaries[name], name],
+  )
   for (const [summary, ...words] of remedies) {
     const line = clusterLine(
       'saga',

@@ -152,6 +152,7 @@ export interface SagaDetails extends RunProgress {
   readonly isJob?: true
   readonly progress?: Json
   readonly needsConfirmation?: boolean
+  readonly isCleaningUp?: true
   readonly at?: number
   readonly args?: Json
   readonly unusedSignals?: Readonly<Record<string, Json>>
@@ -331,30 +332,16 @@ export function byUrgency(one: SagaSummary, other: SagaSummary): number {
   )
 }
 
-/** [WF20] Whether a cancelled workflow has parked in its function. It has no compensation to skip yet. */
-export function isParkedInCleanup({
-  failure,
-  steps,
-}: Pick<SagaDetails, 'steps'> & { readonly failure?: object | undefined }): boolean {
-  return failure !== undefined && steps.some(({ kind, isParked }) => kind === 'workflow' && isParked)
-}
-
-/** The commands that can apply in this state. The journal has the final say. */
-export function applicableCommands({
-  state,
-  failure,
-  steps,
-  parent,
-  waitingFor,
-  needsConfirmation,
-}: SagaDetails): SagaCommandName[] {
+/** The commands that can apply in this state. The journal has the final say. While `isCleaningUp`, `cancel` needs `force`. */
+export function applicableCommands(details: SagaDetails): SagaCommandName[] {
+  const { state, failure, steps, parent, waitingFor, needsConfirmation, isCleaningUp } = details
   if (state === 'completed') return []
-  if (state === 'compensated') return parent === undefined && waitingFor === undefined ? ['restart'] : []
-  const hasParkedStep = steps.some(({ isParked }) => isParked)
-  const commands: SagaCommandName[] = []
-  if (hasParkedStep || steps.some(({ error }) => error !== undefined)) commands.push('retry')
-  if (failure === undefined) commands.push('cancel')
-  const isCompensating = failure !== undefined && !isParkedInCleanup({ failure, steps })
-  if (hasParkedStep && (isCompensating || needsConfirmation)) commands.push('skip')
+  // [SG33] In a final state, a run waits only for its `onFailure`.
+  if (state === 'compensated') return waitingFor !== undefined ? ['skip'] : parent ? [] : ['restart']
+  const isFailing = steps.some(({ isParked, error }) => isParked || error !== undefined)
+  const isCompensating = failure !== undefined && !isCleaningUp
+  const commands: SagaCommandName[] = isFailing ? ['retry'] : []
+  if (!isCompensating) commands.push('cancel')
+  if (isFailing && (isCompensating || needsConfirmation)) commands.push('skip')
   return commands
 }

@@ -11,30 +11,40 @@ type Command = SagaView['commands'][number]
 
 interface CommandOptions {
   readonly reason?: string | undefined
+  readonly force?: true | undefined
   readonly from?: readonly string[] | undefined
 }
 
-function labelOf(command: Command, { kind, failure, needsConfirmation }: SagaView): string {
+function labelOf(
+  command: Command,
+  { kind, state, failure, needsConfirmation, isCleaningUp }: SagaView,
+): string {
+  if (command === 'skip' && state === 'compensated') return 'Skip onFailure'
   const labels: Readonly<Record<Command, string>> = {
     retry: 'Retry now',
     restart: 'Restart',
-    cancel: `Cancel ${kind}`,
+    cancel: isCleaningUp ? 'Cancel without cleanup' : `Cancel ${kind}`,
     skip: failure === undefined || needsConfirmation ? 'Confirm step' : 'Skip compensation',
   }
   return labels[command]
 }
 
-function consequenceOf(command: Command, { steps, failure, workflow, needsConfirmation }: SagaView): string {
+function consequenceOf(command: Command, saga: SagaView): string {
+  const { state, steps, failure, workflow, needsConfirmation, isCleaningUp } = saga
+  if (command === 'cancel' && isCleaningUp)
+    return 'The run is already cancelled. Its remaining finally blocks are abandoned, and its steps are compensated.'
   if (command === 'cancel' && workflow !== undefined)
-    return 'The run fails, and its steps are compensated. Its finally blocks run first.'
+    return 'The run fails, and its steps are compensated. Its finally blocks run first. If they cannot finish, you can then cancel it without cleanup.'
   if (command === 'cancel') return 'The run fails, and its steps are compensated.'
   if (command === 'restart')
     return 'The run starts again with the same arguments. Steps that still have their effect are not repeated, unless you name them below. Compensated calls are repeated with new idempotency keys.'
   if (failure === undefined || needsConfirmation)
     return 'The run continues with what the step did before the restart. Confirm only if it is the same operation, and its result is still valid.'
-  const parked = steps.filter(({ isParked }) => isParked).map(({ name }) => name)
-  if (parked.length === 0) return 'Synod will not call onFailure.'
-  return `Synod will not compensate ${parked.join(', ')}. Skip only after you have settled the effects manually.`
+  if (state === 'compensated') return 'Synod will not call onFailure.'
+  const parked = steps.filter(({ isParked }) => isParked)
+  const skipped = parked.length > 0 ? parked : steps.filter(({ error }) => error !== undefined)
+  const names = skipped.map(({ kind, name }) => (kind === 'workflow' ? 'any remaining step' : name))
+  return `Synod will not compensate ${names.join(', ')}. Skip only after you have settled the effects manually.`
 }
 
 export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
@@ -43,7 +53,8 @@ export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
   const [isSending, setSending] = useState(false)
   const [status, setStatus] = useState('')
   const [isSignalling, setSignalling] = useState(false)
-  const [confirming, setConfirming] = useState<Command>()
+  // The dialog keeps the run as it was shown, so that another operator's command cannot change what it confirms.
+  const [confirming, setConfirming] = useState<{ readonly command: Command; readonly saga: SagaView }>()
   const send = (command: Command, options?: CommandOptions): void =>
     report(async () => {
       setConfirming(undefined)
@@ -63,7 +74,7 @@ export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
           key={command}
           disabled={disabledReason !== undefined || isSending}
           title={disabledReason}
-          onClick={() => (command === 'retry' ? send(command) : setConfirming(command))}
+          onClick={() => (command === 'retry' ? send(command) : setConfirming({ command, saga }))}
         >
           {labelOf(command, saga)}
         </Button>
@@ -83,9 +94,8 @@ export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
       {isSignalling && <SignalDialog saga={saga} sent={setStatus} close={() => setSignalling(false)} />}
       {confirming !== undefined && (
         <Confirmation
-          saga={saga}
-          command={confirming}
-          confirm={options => send(confirming, options)}
+          {...confirming}
+          confirm={options => send(confirming.command, options)}
           close={() => setConfirming(undefined)}
         />
       )}
@@ -108,6 +118,7 @@ function Confirmation({ saga, command, confirm, close }: ConfirmationProps): Rea
     .map(line => line.trim())
     .filter(line => line !== '')
   const label = labelOf(command, saga)
+  const force = command === 'cancel' ? saga.isCleaningUp : undefined
   return (
     <CommandDialog
       subject={`${saga.type} ${saga.key}`}
@@ -118,7 +129,7 @@ function Confirmation({ saga, command, confirm, close }: ConfirmationProps): Rea
         <Button
           kind="danger"
           onClick={() =>
-            confirm({ reason: reason.trim() || undefined, from: from.length > 0 ? from : undefined })
+            confirm({ reason: reason.trim() || undefined, force, from: from.length > 0 ? from : undefined })
           }
         >
           {label}

@@ -39,6 +39,8 @@ export interface SagaStatus {
   readonly waitingFor?: string
   /** While a step is parked: whether a restart changed its input, which `skip` confirms. */
   readonly needsConfirmation?: boolean
+  /** Present from the cancellation of a workflow until its `finally` blocks have ended. `cancel` with `force` abandons them. */
+  readonly isCleaningUp?: true
   /** The start date in Unix milliseconds, while the saga waits for it. */
   readonly at?: number
   /** The values of stored signals that no step has used, by signal name. */
@@ -106,6 +108,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     phase: runPhase(journal),
     waitingFor: waitingFor(journal),
     needsConfirmation: steps.some(step => step.isParked) ? needsConfirmation(journal) : undefined,
+    isCleaningUp: journal.failure === null && workflow?.cancellation !== undefined ? true : undefined,
     at: journal.startAtMs ?? undefined,
     unusedSignals:
       unused.length === 0 ? undefined : Object.fromEntries(unused.map(({ name, value }) => [name, value])),

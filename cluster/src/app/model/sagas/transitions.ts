@@ -311,7 +311,9 @@ function onSkip(journal: Journal, out: SagaEffects): boolean {
     resetReport(journal, 0)
     return schedule(journal, out)
   }
-  const steps = outstanding(journal).filter(({ parked }) => parked !== undefined)
+  const parked = outstanding(journal).filter(step => step.parked !== undefined)
+  const failing = outstanding(journal).filter(step => journal.lease === null && step.backoffMs !== undefined)
+  const steps = parked.length > 0 ? parked : failing
   if (journal.failure === null || steps.length === 0) return false
   for (const step of steps) conclude(step, 'skipped')
   return schedule(journal, out)
