@@ -6,6 +6,7 @@ import { Mutations } from './mutations.ts'
 import { Observable } from './observable.ts'
 import { encode, type Failure, type ServerMessage, type Welcome } from './protocol.ts'
 import { type State, Subscriptions } from './subscriptions.ts'
+import { credentialsChanged, signedOut, type Tabs } from './tabs.ts'
 import {
   type ConnectionState,
   idle,
@@ -19,11 +20,15 @@ const closed: Failure = { code: 'CLOSED', message: 'the client is closed' }
 
 class Client {
   readonly status = new Observable(idle)
+  /** The outcome of the last handshake: the user, or `signedOut`. Undefined at first, and after `reconnect`. */
+  readonly identity = new Observable<string | undefined>(undefined)
   readonly subscriptions: Subscriptions
   readonly initialData: InitialData
   readonly #connection: Connection
   readonly #mutations: Mutations
   readonly #timeoutMs: number
+  readonly #tabs: Tabs | undefined
+  readonly #stopListening: (() => void) | undefined
   #user: string | undefined
   /** The error of every query while the client is closed or refused. */
   #refusal: Failure | undefined
@@ -33,6 +38,8 @@ class Client {
     if (!(timeoutMs > 0 && timeoutMs < 2 ** 31))
       throw new RangeError('timeoutMs must be from 1 to 2,147,483,647')
     this.#timeoutMs = timeoutMs
+    this.#tabs = transport.tabs
+    this.#stopListening = transport.tabs?.listen(message => this.#onOtherTab(message))
     this.#connection = new Connection(transport, token, {
       onMessage: (message, text) => this.#receive(message, text),
       onDisconnect: refusal => this.#onDisconnect(refusal),
@@ -84,19 +91,46 @@ class Client {
     return this.#mutations.add(name, args, this.#user, update)
   }
 
-  reconnect(): void {
+  /** Without `isReported`, the other tabs learn only the outcome of the handshake. */
+  reconnect(isReported: boolean): void {
     if (this.#refusal === closed) return
     this.#connection.stop()
     this.#mutations.onReconnect()
     this.#forgetUser()
+    this.identity.set(undefined)
+    if (isReported) this.#tabs?.post(credentialsChanged)
+    else this.#connection.start()
   }
 
   close(): void {
+    this.#stopListening?.()
     this.#connection.stop(closed)
+  }
+
+  /** [LQ61] `#user` stays until the next `welcome`, because this page still calls mutations for that user. */
+  #onOtherTab(message: string): void {
+    const { isStarted } = this.#connection
+    if (message === this.identity.state()) return
+    this.#connection.stop()
+    if (message === credentialsChanged) {
+      this.#mutations.onReconnect()
+      this.#forgetResults()
+    }
+    if (isStarted) this.#connection.start()
+  }
+
+  /** Only the first outcome is reported. Otherwise two tabs with different users would restart each other forever. */
+  #onIdentified(identity: string): void {
+    if (this.identity.state() === undefined) this.#tabs?.post(identity)
+    this.identity.set(identity)
   }
 
   #forgetUser(): void {
     this.#user = this.#refusal = undefined
+    this.#forgetResults()
+  }
+
+  #forgetResults(): void {
     this.initialData.hasUserChanged = true
     this.subscriptions.clear()
   }
@@ -155,12 +189,14 @@ class Client {
   #onWelcome({ user }: Welcome): void {
     if (this.#refusal !== undefined || user !== (this.#user ?? user)) this.#forgetUser()
     this.#user = user
+    this.#onIdentified(user)
     this.#mutations.onWelcome(user)
     this.#flushSoon()
   }
 
   #onDisconnect(refusal: Failure | undefined): void {
     this.#refusal = refusal ?? this.#refusal
+    if (refusal?.code === 'UNAUTHENTICATED') this.#onIdentified(signedOut)
     this.initialData.hasUserChanged ||= refusal !== undefined
     this.subscriptions.onDisconnect(refusal)
     this.#mutations.onDisconnect(refusal)
@@ -175,6 +211,8 @@ export function clientOver<Api>(transport: Transport, options: SessionOptions): 
     name,
     connection: client.status,
     initialData: client.initialData,
+    identity: client.identity,
+    restart: () => client.reconnect(false),
     mutate: async (args, update) => client.mutate(name, encode(args), update),
   })
   const refTo = (name: string, own = internalsFor(name)): QueryRef<unknown, unknown> =>
@@ -185,7 +223,7 @@ export function clientOver<Api>(transport: Transport, options: SessionOptions): 
     } satisfies QueryRef<unknown, unknown>)
   const members: Record<PropertyKey, unknown> = {
     [internals]: internalsFor(''),
-    $reconnect: () => client.reconnect(),
+    $reconnect: () => client.reconnect(true),
     $close: () => client.close(),
   }
   return new Proxy(members, {

@@ -8,6 +8,7 @@ import {
   type ServerMessage,
   type Welcome,
 } from './protocol.ts'
+import type { Tabs } from './tabs.ts'
 import { LiveError, type SessionOptions } from './types.ts'
 
 export interface Socket {
@@ -22,6 +23,7 @@ export interface Transport {
   readonly isReliable?: boolean
   /** Reports that the user has returned to the page, or that the network is back. Returns the function that stops it. */
   onResume?(listener: () => void): () => void
+  readonly tabs?: Tabs | undefined
 }
 
 export interface ConnectionListener {

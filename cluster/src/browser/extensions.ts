@@ -1,5 +1,6 @@
 /** Features that are functions instead of members of a client, because the members are the application's queries and mutations. */
 import type { InitialData } from './initial-data.ts'
+import type { Observable } from './observable.ts'
 import { decode, encode } from './protocol.ts'
 import type { ClientControl, ConnectionRef, OptimisticStore } from './types.ts'
 
@@ -9,6 +10,8 @@ export interface Internals {
   readonly name: string
   readonly connection: ConnectionRef
   readonly initialData: InitialData
+  readonly identity: Observable<string | undefined>
+  restart(): void
   mutate(args: unknown, update?: OptimisticUpdate): Promise<unknown>
 }
 

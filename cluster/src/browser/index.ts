@@ -1,8 +1,10 @@
 /** `synod/browser`: live queries and mutations over one WebSocket. It imports nothing from Node.js. */
 import { clientOver } from './client.ts'
 import type { Transport } from './connection.ts'
+import { tabs } from './tabs.ts'
 import type { LiveClient, SessionOptions } from './types.ts'
 
+export { followSession } from './better-auth.ts'
 export { connectionOf, withOptimisticUpdate } from './extensions.ts'
 export type { ArgumentIssue, LiveErrorCode } from './protocol.ts'
 export {
@@ -44,7 +46,7 @@ export function createClient<Api>(options: LiveClientOptions = {}): LiveClient<A
     socket.onclose = socket.onerror = onClose
     return socket
   }
-  return clientOver({ open, onResume }, options)
+  return clientOver({ open, onResume, tabs }, options)
 }
 
 function onResume(listener: () => void): () => void {

@@ -80,7 +80,7 @@ export type Received<Value> = Value extends readonly (infer Item)[] & { readonly
 
 /** The methods of every client. Their names start with `$`, which no query or mutation may. */
 export interface ClientControl {
-  /** Authenticates again. Call it after a sign-in or a sign-out. */
+  /** Authenticates again, in all tabs. Call it after a sign-in or a sign-out, unless you use `followSession`. */
   $reconnect(): void
   /** Closes the connection for good, and rejects the open mutations. */
   $close(): void

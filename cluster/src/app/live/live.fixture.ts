@@ -2,6 +2,7 @@
 import { Simulation } from '@synod/runtime/simulation'
 import { z } from 'zod'
 import { clientOver } from '../../browser/client.ts'
+import type { Tabs } from '../../browser/tabs.ts'
 import type { LiveClient, QueryRef, QueryState, SessionOptions } from '../../browser/types.ts'
 import type { Application } from '../application/application.ts'
 import {
@@ -78,7 +79,7 @@ export interface LiveCluster<Api> {
   readonly apps: readonly [Application, Application, Application, Application, ...Application[]]
   readonly logs: { message: string; errorId?: string; cause?: string }[]
   endpoint(at: number): Endpoint
-  connect(to?: number, options?: SessionOptions): [LiveClient<Api>, Network]
+  connect(to?: number, options?: SessionOptions, tabs?: Tabs): [LiveClient<Api>, Network]
 }
 
 interface Options extends Partial<ProcessOptions> {
@@ -116,7 +117,7 @@ export function playLive<Api extends LiveApi>(
         )
         return endpoints[at]
       }
-      const connect: LiveCluster<Api>['connect'] = (to = 0, session = {}) => {
+      const connect: LiveCluster<Api>['connect'] = (to = 0, session = {}, tabs) => {
         const network: Network = { to, carry: async () => true, sent: [], received: [], connections: 0 }
         const { open } = localTransport(() => ({ endpoint: endpoint(network.to), link: network }))
         const recording: typeof open = (hello, onText, onClose) => {
@@ -128,7 +129,7 @@ export function playLive<Api extends LiveApi>(
           network.resume = resume
           return () => delete network.resume
         }
-        return [clientOver({ open: recording, onResume }, session), network]
+        return [clientOver({ open: recording, onResume, tabs }, session), network]
       }
       await apps[0].get(Lot, 'warm').price()
       await program({ sim, apps, logs, endpoint, connect })

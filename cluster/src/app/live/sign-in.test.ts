@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { connectionOf } from '../../browser/index.ts'
+import type { Tabs } from '../../browser/tabs.ts'
 import { type LiveCaller, PublicError, query } from '../index.ts'
 import { auction, observe, playLive, sleep } from './live.fixture.ts'
 
@@ -154,3 +155,90 @@ test('[LQ27] an outage of the session store forces a refresh of the token at mos
     },
     { authenticate: () => Promise.reject(new Error('no session store')) },
   ))
+
+/** Each call of the result opens another tab of one browser. */
+function browser(): () => Tabs {
+  const listeners = new Map<Tabs, (message: string) => void>()
+  return () => {
+    const tab: Tabs = {
+      post(message) {
+        for (const [other, listener] of listeners) if (other !== tab) setTimeout(listener, 0, message)
+      },
+      listen(listener) {
+        listeners.set(tab, listener)
+        return () => listeners.delete(tab)
+      },
+    }
+    return tab
+  }
+}
+
+test.each([
+  ['$reconnect', 'bob'],
+  ['$reconnect', ''],
+  ['a new page', 'bob'],
+  ['a new page', ''],
+])('[LQ61] after %s as "%s", another tab neither reads nor mutates as the previous user', (cause, next) =>
+  playLive(
+    auction,
+    async ({ connect }) => {
+      let cookie = 'ann'
+      const newTab = browser()
+      const open = () => connect(0, { token: () => cookie }, newTab())[0]
+      const [first, second] = [open(), open()]
+      const user = observe(second.whoami)
+      await sleep(100)
+      cookie = next
+      if (cause === '$reconnect') first.$reconnect()
+      else observe(open().whoami)
+      await sleep(2_000)
+      expect(user.data()).toBe(next || undefined)
+      expect(await second.raise('a').catch(({ code }) => code)).toBe(next ? 1 : 'UNAUTHENTICATED')
+    },
+    { authenticate },
+  ),
+)
+
+test.each([true, false])(
+  '[LQ6, LQ61] mutations that are queued in another tab never run as the next user (was connected: %s)',
+  wasConnected =>
+    playLive(
+      auction,
+      async ({ connect }) => {
+        let cookie = 'ann'
+        const newTab = browser()
+        const open = () => connect(0, { token: () => cookie }, newTab())
+        const [[first], [second, network]] = [open(), open()]
+        network.carry = async () => wasConnected
+        const user = observe(second.whoami)
+        await sleep(100)
+        network.carry = async () => false
+        const raise = () => second.raise('a').catch(({ code }) => code)
+        const calls = [raise()]
+        await sleep(100)
+        cookie = 'bob'
+        first.$reconnect()
+        await sleep(100)
+        expect(user.data()).toBeUndefined()
+        if (wasConnected) calls.push(raise())
+        network.carry = async () => true
+        expect(new Set(await Promise.all(calls))).toEqual(new Set(['UNAUTHENTICATED']))
+        expect(await second.price.read('a')).toBe(0)
+      },
+      { authenticate },
+    ),
+)
+
+test('[LQ61] a new tab does not disturb one of the same user, and only once one of another user', () =>
+  playLive(auction, async ({ connect }) => {
+    const newTab = browser()
+    const [client, network] = connect(0, { token: 'ann' }, newTab())
+    const user = observe(client.whoami)
+    for (const token of ['ann', 'bob']) {
+      await sleep(1_000)
+      observe(connect(0, { token }, newTab())[0].whoami)
+      await sleep(10_000)
+      expect(network.connections).toBe(token === 'ann' ? 1 : 2)
+    }
+    expect(new Set(user.states.map(({ data }) => data))).toEqual(new Set(['ann']))
+  }))
