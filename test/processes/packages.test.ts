@@ -214,7 +214,7 @@ test('pnpm adds the package without any setting, and installs a new application'
 
 test.each([
   ['agent', /Tests +3 passed/],
-  ['auction', /Tests +3 passed/],
+  ['auction', /Tests +7 passed/],
   ['billing', /Tests +8 passed/],
   ['conduit', /Tests +11 passed/],
   ['delivery', /Tests +2 passed/],

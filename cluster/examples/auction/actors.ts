@@ -1,6 +1,6 @@
 /** A lot takes bids until its timer closes it. A workflow then charges the winner. */
 import { actor, PublicError, type Workflow, workflow } from 'synod'
-import { mockCharge } from './mock-payments.ts'
+import { mockCharge, mockRefund } from './mock-payments.ts'
 
 type Status = 'open' | 'unsold' | 'charging' | 'paid' | 'unpaid'
 
@@ -20,6 +20,7 @@ export const Lot = actor({
     // `seller` and `leader` are the IDs of users, because names are not unique.
     seller: '',
     sellerName: '',
+    offeredAt: 0,
     endsAt: 0,
     price: 0,
     bids: 0,
@@ -30,6 +31,8 @@ export const Lot = actor({
   index: {
     byEnd: lot => [lot.category, lot.status === 'open', lot.endsAt],
     prices: ['category', 'status', 'price'],
+    offered: ['seller', 'offeredAt'],
+    won: lot => (lot.status !== 'open' && lot.bids > 0 ? [lot.leader, lot.endsAt] : undefined),
   },
   search: { text: { title: 3, sellerName: 1 } },
   timers: {
@@ -42,6 +45,7 @@ export const Lot = actor({
     open(lot, { minutes, ...offer }: Offer, { now, timer }) {
       Object.assign(lot, offer)
       lot.status = 'open'
+      lot.offeredAt = now()
       lot.endsAt = now() + minutes * 60_000
       timer('close', { at: lot.endsAt })
     },
@@ -70,7 +74,17 @@ interface Sale {
 export const Payment: Workflow<Sale, void> = workflow({
   type: 'payments',
   async run(ctx, { id, user, amount }: Sale): Promise<void> {
-    const isPaid = await ctx.step('charge', step => mockCharge(step.idempotencyKey, { user, amount }))
-    await ctx.transaction('settle', tx => tx.get(Lot, id).settle({ isPaid }))
+    try {
+      // An error or a timeout is retried. All attempts have the same key, so the provider charges once.
+      await ctx.step('charge', step => mockCharge(step.idempotencyKey, { user, amount }, step.signal), {
+        timeoutMs: 10_000,
+        undo: (_, step) => mockRefund(step.idempotencyKey),
+      })
+      await ctx.transaction('paid', tx => tx.get(Lot, id).settle({ isPaid: true }))
+    } catch (error) {
+      await ctx.transaction('unpaid', tx => tx.get(Lot, id).settle({ isPaid: false }))
+      // The run must fail too, so that an operator finds it on the dashboard, with this cause.
+      throw error
+    }
   },
 })

@@ -7,6 +7,11 @@ import type { Caller } from './auth.ts'
 const Category = z.enum(['Art', 'Books', 'Music'])
 export type Category = z.infer<typeof Category>
 
+// The page shows the messages of these schemas to its users.
+const Amount = z.int('Bid whole dollars, from $1 to $1,000,000.').min(1).max(1_000_000)
+const Title = z.string('Enter a title of up to 60 characters.').trim().min(1).max(60)
+const Minutes = z.int('Enter 1 to 60 whole minutes.').min(1).max(60)
+
 export const api = {
   lots: query({
     args: z.object({ category: Category, isOpen: z.boolean(), limit: z.int().min(1).max(1_000) }),
@@ -26,16 +31,17 @@ export const api = {
     args: z.object({ text: z.string().max(100) }),
     run: (db, _caller, { text }) => db.search(Lot, 'text', '', text, { limit: 12 }),
   }),
+  myLots: query({
+    args: z.object({ relation: z.enum(['offered', 'won']) }),
+    run: (db, { user }, { relation }) =>
+      db.find(Lot, relation, range({ prefix: [user] }), { limit: 5, reverse: true }),
+  }),
   bid: mutation({
-    args: z.object({ id: z.uuid(), amount: z.int().min(1).max(1_000_000) }),
+    args: z.object({ id: z.uuid(), amount: Amount }),
     run: (tx, { user, name }: Caller, { id, amount }) => tx.get(Lot, id).bid({ user, name, amount }),
   }),
   sell: mutation({
-    args: z.object({
-      title: z.string().trim().min(1).max(60),
-      category: Category,
-      minutes: z.int().min(1).max(60),
-    }),
+    args: z.object({ title: Title, category: Category, minutes: Minutes }),
     async run(tx, { user, name }: Caller, offer) {
       const id = crypto.randomUUID()
       await tx.get(Lot, id).open({ ...offer, seller: user, sellerName: name })

@@ -71,6 +71,40 @@ test('a lot rejects invalid bids, and closes without a bid or a payment', () =>
     expect((await ann.lots.read(closed)).map(({ state }) => state.status)).toEqual(['unsold', 'unpaid'])
   }))
 
+test.each([
+  [
+    'declines',
+    2_000,
+    'unpaid',
+    { phase: 'failed', failure: { message: expect.stringContaining('declined') } },
+  ],
+  ['fails', 503, 'paid', { phase: 'completed' }],
+  ['hangs', 504, 'paid', { phase: 'completed' }],
+])('if the provider %s, the winner pays at most once', (_, amount, status, run) =>
+  simulate({ ...options, faults: false }, async app => {
+    mockCharges.clear()
+    const [sue, ann] = [signIn(app, 'sue'), signIn(app, 'ann')]
+    const id = await sue.sell(offer)
+    await ann.bid({ id, amount })
+    await sleep(90_000)
+    expect(await ann.myLots.read({ relation: 'won' })).toMatchObject([{ key: id, state: { status } }])
+    expect(await app.sagas.status(Payment, id)).toMatchObject(run)
+    expect([...mockCharges.values()]).toEqual(status === 'paid' ? [{ user: 'ann', amount }] : [])
+  }),
+)
+
+test('a payment that is cancelled while the provider hangs is refunded', () =>
+  simulate({ ...options, faults: false }, async app => {
+    mockCharges.clear()
+    const id = await signIn(app, 'sue').sell(offer)
+    await signIn(app, 'ann').bid({ id, amount: 504 })
+    await sleep(65_000)
+    expect(mockCharges.size).toBe(1)
+    await app.sagas.cancel(Payment, id)
+    await sleep(30_000)
+    expect([mockCharges.size, (await app.read(Lot, id)).state.status]).toEqual([0, 'unpaid'])
+  }))
+
 test('a session cookie identifies its user until it expires', () =>
   simulate({ actors: authActors(authOptions), faults: false }, async app => {
     // A simulation does not wait for real work that is as slow as scrypt.

@@ -3,11 +3,11 @@ import type { ChildProcess } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { AxeBuilder } from '@axe-core/playwright'
-import { expect, test } from '@playwright/test'
+import { expect, type Page, test } from '@playwright/test'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
 import { root } from '../../processes/cluster.fixture.ts'
 import { Project, stop } from './project.ts'
-import { bid, changeUser, expectStale, firstLot, offer, signUp } from './visitor.ts'
+import { bid, changeUser, expectStale, firstLot, offer, signIn, signUp } from './visitor.ts'
 
 const tutorial = readFileSync(join(root, 'docs/tutorial/live-application.md'), 'utf8')
 let project: Project
@@ -87,10 +87,7 @@ test('the list is paged and filtered, shows a rejection, and is accessible in bo
   await expect(page.getByRole('button', { name: 'Show more' })).toHaveCount(0)
   await bid(page, 10)
   await expect(page.getByRole('alert')).toHaveText('You cannot bid on your own lot.')
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme })
-    expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([])
-  }
+  await checkThemes(page, 'list')
   await page.getByLabel('Closed lots').check()
   await expect(page.getByText('There are no lots')).toBeVisible()
   await page.getByLabel('Closed lots').uncheck()
@@ -112,6 +109,132 @@ test('the search box finds lots of all categories, and its results are live', as
   expect((await new AxeBuilder({ page: bob }).analyze()).violations).toEqual([])
   await bob.getByRole('searchbox').fill('*')
   await expect(bob.getByText('No lot matches')).toBeVisible()
+})
+
+async function newTab(page: Page): Promise<Page> {
+  const tab = await page.context().newPage()
+  await tab.goto(url)
+  await expect(tab.getByRole('status')).toHaveText('Live')
+  return tab
+}
+
+/** Checks accessibility, and saves a screenshot of each theme in the test's output. */
+async function checkThemes(page: Page, name: string): Promise<void> {
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await page.emulateMedia({ colorScheme })
+    await page.screenshot({ path: test.info().outputPath(`${name}-${colorScheme}.png`), fullPage: true })
+    expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([])
+  }
+}
+
+test('[LQ61] a second tab follows a sign-out and each change of user', async ({ browser }) => {
+  const sue = await signUp(browser, url, 'sue')
+  await offer(sue, 'Etching')
+  await (await signUp(browser, url, 'bob')).close()
+  const first = await signUp(browser, url, 'ann')
+  const second = await newTab(first)
+  const expectBidder = async (name: string, amount: number): Promise<void> => {
+    await expect(second.getByRole('button', { name: `Sign out ${name}` })).toBeVisible()
+    await bid(second, amount)
+    await expect(firstLot(sue)).toContainText(new RegExp(`\\$${amount}.*highest by ${name}`))
+  }
+  await expectBidder('ann', 10)
+
+  await first.getByRole('button', { name: 'Sign out' }).click()
+  await expect(second.getByRole('button', { name: 'Sign up' })).toBeVisible()
+  await expect(second.getByText('Etching')).toHaveCount(0)
+  await signIn(first, 'bob')
+  await expectBidder('bob', 20)
+
+  // As after a social sign-in, the cookie is replaced without the page's code, and a new page loads.
+  const data = { email: 'ann@example.com', password: 'the password of ann' }
+  await expect(
+    await first.request.post(`${url}/api/auth/sign-in/email`, { headers: { Origin: url }, data }),
+  ).toBeOK()
+  await first.reload()
+  await expectBidder('ann', 30)
+
+  // A mutation that directly follows a sign-in has the new user.
+  await first.evaluate(`import('/client.ts').then(async ({ authClient, client }) => {
+    await authClient.signIn.email({ email: 'bob@example.com', password: 'the password of bob' })
+    await client.sell({ title: 'Atlas', category: 'Books', minutes: 60 })
+  })`)
+  await expect(second.getByText('You offered Atlas')).toBeVisible()
+  await expectBidder('bob', 40)
+})
+
+test('[LQ61] without followSession, $reconnect in one tab changes the user of the others', async ({
+  browser,
+}) => {
+  const file = join(project.folder, 'web/client.ts')
+  writeFileSync(file, readFileSync(file, 'utf8').replace('[followSession(client)]', '[]'))
+  const sue = await signUp(browser, url, 'sue')
+  await offer(sue, 'Etching')
+  await (await signUp(browser, url, 'bob')).close()
+  const first = await signUp(browser, url, 'ann')
+  const second = await newTab(first)
+  await offer(second, 'Sketch')
+  await expect(second.getByText('You offered Sketch')).toBeVisible()
+  await first.evaluate(`import('/client.ts').then(async ({ authClient, client }) => {
+    await authClient.signIn.email({ email: 'bob@example.com', password: 'the password of bob' })
+    client.$reconnect()
+  })`)
+  await expect(second.getByText('You offered Sketch')).toHaveCount(0)
+  await expect(second.getByRole('status')).toHaveText('Live')
+  await bid(second, 10)
+  await expect(firstLot(sue)).toContainText('highest by bob')
+})
+
+test('a page that cannot read its session waits, and does not offer a sign-up', async ({ browser }) => {
+  const page = await signUp(browser, url, 'ann')
+  let failures = 0
+  await page.route('**/api/auth/**', route =>
+    ++failures % 2 ? route.abort() : route.fulfill({ status: 502 }),
+  )
+  await page.getByRole('button', { name: 'Sign out' }).click()
+  await expect(page.getByRole('alert')).toHaveText('The auction is unavailable. Try again in a moment.')
+  await page.reload()
+  await expect.poll(() => failures).toBeGreaterThan(3)
+  await expect(page.getByRole('status')).toHaveText('Connecting to the auction…')
+  await expect(page.getByRole('button', { name: 'Sign up' })).toBeHidden()
+  await page.unrouteAll()
+  await expect(page.getByRole('status')).toHaveText('Live')
+})
+
+test('users see messages that are written for them, and the lots that they offered or won', async ({
+  browser,
+}) => {
+  test.slow()
+  const [ann, bob] = [await signUp(browser, url, 'ann'), await signUp(browser, url, 'bob')]
+  await offer(ann, 'Etching', 1)
+  for (const amount of [0, 2_000_000]) {
+    await bid(bob, amount)
+    await expect(bob.getByRole('alert')).toHaveText('Bid whole dollars, from $1 to $1,000,000.')
+  }
+  await bid(bob, 2_000)
+  for (let count = 1; count <= 7; count++) await offer(ann, `Print ${count}`)
+  await expect(ann.getByRole('listitem', { name: 'Print 7' })).toHaveCount(0)
+  await expect(ann.getByText('You offered Print 7 in Art · no bids')).toBeVisible()
+  await ann.getByLabel('Title').fill(' ')
+  await ann.getByRole('button', { name: 'Offer' }).click()
+  await expect(ann.getByRole('alert')).toHaveText('Enter a title of up to 60 characters.')
+  await checkThemes(ann, 'seller')
+
+  await ann.getByRole('button', { name: 'Sign out' }).click()
+  for (const [label, value] of Object.entries({
+    Name: 'dee',
+    Email: 'dee@home',
+    Password: 'a long password',
+  }))
+    await ann.getByLabel(label).fill(value)
+  await ann.getByRole('button', { name: 'Sign up' }).click()
+  await expect(ann.getByRole('alert')).toHaveText('Enter a complete email address.')
+
+  await expect(bob.getByText('You won Etching in Art · $2000 · Payment failed')).toBeVisible({
+    timeout: 120_000,
+  })
+  await expect(bob.getByRole('listitem', { name: 'Etching' })).toHaveCount(0)
+  await checkThemes(bob, 'winner')
 })
 
 test('Vite does not serve the data folder', async ({ request }) => {

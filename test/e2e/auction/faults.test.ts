@@ -7,7 +7,7 @@ import { ensureServer } from '../../server-package.ts'
 import { longTestTimeoutMs } from '../../timeouts.ts'
 import { Project, stop } from './project.ts'
 import { Relay } from './relay.ts'
-import { bid, changeUser, expectStale, firstLot, offer, signUp } from './visitor.ts'
+import { bid, expectStale, firstLot, offer, signIn, signUp } from './visitor.ts'
 
 const indexes = [0, 1, 2]
 const authSecret = crypto.randomUUID()
@@ -133,14 +133,27 @@ async function revokeSession(): Promise<void> {
   const options = { headers: { Origin: nginx.url }, data: {} }
   await expect(await ann.request.post(`${nginx.url}/api/auth/revoke-sessions`, options)).toBeOK()
   front?.socketOf('ann')?.client.destroy()
-  await expect(ann.getByRole('alert')).toHaveText('the server has refused the credentials')
+  await expect(ann.getByRole('heading', { name: 'Sign up' })).toBeVisible()
   await bid(bob, 60)
   await expectPrice(60, bob)
   await expect(ann.getByRole('listitem')).toHaveCount(0)
-  await changeUser(ann, 'ann')
+  await signIn(ann, 'ann')
   await expectPrice(60, ann)
   await bid(ann, 70)
   await expectPrice(70, ann, bob)
+}
+
+/** A process without a quorum cannot read the session. */
+async function loseQuorum(): Promise<void> {
+  for (const { relay } of links) relay.cut()
+  await expectStale(ann)
+  const failure = ann.waitForResponse(response => response.url().includes('get-session') && !response.ok())
+  await ann.reload()
+  await failure
+  await expect(ann.getByRole('status')).toHaveText('Connecting to the auction…')
+  await expect(ann.getByRole('button', { name: 'Sign up' })).toBeHidden()
+  for (const { relay } of links) relay.heal()
+  await expectPrice(70, ann)
 }
 
 test('[LQ3, LQ6, LQ9, LQ10, LQ11] each bid counts once, and no page shows an old price as current', async ({
@@ -167,4 +180,5 @@ test('[LQ3, LQ6, LQ9, LQ10, LQ11] each bid counts once, and no page shows an old
     expect(prices).toEqual(prices.toSorted((a, b) => a - b))
     expect(prices.at(-1)).toBe(70)
   }
+  await test.step('a page is loaded during an outage', loseQuorum)
 })

@@ -14,6 +14,10 @@ export async function signUp(browser: Browser, url: string, user: string): Promi
 /** Signs out, and then signs in to an existing account. */
 export async function changeUser(page: Page, user: string): Promise<void> {
   await page.getByRole('button', { name: 'Sign out' }).click()
+  await signIn(page, user)
+}
+
+export async function signIn(page: Page, user: string): Promise<void> {
   await page.getByLabel('I have an account').check()
   await submitCredentials(page, user, 'Sign in')
 }
@@ -25,9 +29,9 @@ async function submitCredentials(page: Page, user: string, button: string): Prom
   await expect(page.getByRole('status')).toHaveText('Live')
 }
 
-export async function offer(page: Page, title: string): Promise<void> {
+export async function offer(page: Page, title: string, minutes = 60): Promise<void> {
   await page.getByLabel('Title').fill(title)
-  await page.getByLabel('Minutes').fill('60')
+  await page.getByLabel('Minutes').fill(String(minutes))
   await page.getByRole('button', { name: 'Offer' }).click()
   await expect(page.getByLabel('Title')).toBeEmpty()
 }

@@ -3,6 +3,7 @@ import type { Category } from '../api.ts'
 import { authClient, client } from './client.ts'
 import { Form } from './form.tsx'
 import { Lots } from './lots.tsx'
+import { MyLots } from './my-lots.tsx'
 import { SearchResults } from './search.tsx'
 import { SignIn } from './sign-in.tsx'
 import { Total } from './total.tsx'
@@ -10,25 +11,21 @@ import { Total } from './total.tsx'
 const categories: readonly Category[] = ['Art', 'Books', 'Music']
 
 export function App(): ReactNode {
-  const { data, isPending } = authClient.useSession()
-  async function signOut(): Promise<void> {
-    await authClient.signOut()
-    client.$reconnect()
-  }
+  const { data, error, isPending } = authClient.useSession()
+  // After an error, the user may well be signed in. `followSession` repeats the request.
+  const isUnknown = isPending || error !== null
+  const signOut = (): Promise<unknown> => authClient.signOut({}, { throw: true })
   return (
     <>
       <header>
         <h1>Auction</h1>
-        {data && (
-          <button type="button" onClick={signOut}>
-            Sign out {data.user.name}
-          </button>
-        )}
+        {data && <Form button={`Sign out ${data.user.name}`} onSubmit={signOut} />}
       </header>
-      {data && <Market />}
+      {data && <Market key={data.user.id} />}
+      {!data && isUnknown && <p role="status">Connecting to the auction…</p>}
       {/* A hidden form keeps its input while Better Auth checks the session again. */}
       {!data && (
-        <div hidden={isPending}>
+        <div hidden={isUnknown}>
           <SignIn />
         </div>
       )}
@@ -44,6 +41,7 @@ function Market(): ReactNode {
     client.sell({ category, title: String(fields.get('title')), minutes: Number(fields.get('minutes')) })
   return (
     <>
+      <MyLots relation="won" />
       <nav aria-label="Filter">
         {categories.map(name => (
           <button key={name} type="button" aria-pressed={name === category} onClick={() => setCategory(name)}>
@@ -78,6 +76,7 @@ function Market(): ReactNode {
             Minutes <input name="minutes" type="number" required min={1} max={60} defaultValue={2} />
           </label>
         </Form>
+        <MyLots relation="offered" />
       </section>
     </>
   )

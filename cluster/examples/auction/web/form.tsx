@@ -1,9 +1,10 @@
 import { type ReactNode, type SubmitEvent, useState } from 'react'
+import { explain } from './errors.ts'
 
 interface Props {
   readonly button: string
   readonly onSubmit: (fields: FormData) => unknown
-  readonly children: ReactNode
+  readonly children?: ReactNode
 }
 
 /** A form that is disabled while its mutation runs, and shows the error. */
@@ -19,7 +20,7 @@ export function Form({ button, onSubmit, children }: Props): ReactNode {
       await onSubmit(new FormData(form))
       form.reset()
     } catch (failure) {
-      setError((failure as Error).message)
+      setError(explain(failure))
     }
     setPending(false)
   }

@@ -4,6 +4,7 @@ import { useQuery } from 'synod/react'
 import type { Lot } from '../actors.ts'
 import type { Category } from '../api.ts'
 import { client } from './client.ts'
+import { explain } from './errors.ts'
 import { Form } from './form.tsx'
 
 const pageSize = 6
@@ -13,14 +14,14 @@ const outcomes = {
   unsold: 'Not sold',
   charging: 'Awaiting payment',
   paid: 'Paid',
-  unpaid: 'Payment declined',
+  unpaid: 'Payment failed',
 }
 
 export function Lots(filter: { category: Category; isOpen: boolean }): ReactNode {
   // One query with a growing limit has no page boundaries, at which a lot could be lost or repeated.
   const [limit, setLimit] = useState(pageSize)
   const { data, error, isStale } = useQuery(client.lots, { ...filter, limit }, { keepPreviousData: true })
-  if (error) return <p role="alert">{error.message}</p>
+  if (error) return <p role="alert">{explain(error)}</p>
   if (!data) return <p role="status">Loading…</p>
   return (
     <div className={isStale ? 'stale' : 'live'}>
@@ -45,7 +46,7 @@ export function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): 
     <li aria-label={lot.title}>
       <h2>{lot.title}</h2>
       <p>
-        From {lot.sellerName} · {lot.status === 'open' ? <Countdown to={lot.endsAt} /> : outcomes[lot.status]}
+        From {lot.sellerName} · <Progress lot={lot} />
       </p>
       <data value={lot.price}>${lot.price}</data>
       <p>
@@ -67,6 +68,10 @@ export function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): 
   )
 }
 
+export function Progress({ lot }: { lot: StateOf<typeof Lot> }): ReactNode {
+  return lot.status === 'open' ? <Countdown to={lot.endsAt} /> : outcomes[lot.status]
+}
+
 /** Only for display. The lot's timer decides when it closes. */
 function Countdown({ to }: { to: number }): ReactNode {
   const [now, setNow] = useState(Date.now)
@@ -75,5 +80,7 @@ function Countdown({ to }: { to: number }): ReactNode {
     return () => clearInterval(timer)
   }, [])
   const seconds = Math.max(0, Math.round((to - now) / 1_000))
-  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')} left`
+  const left = `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`
+  // A screen reader does not announce the changes of a timer.
+  return <span role="timer">{left} left</span>
 }

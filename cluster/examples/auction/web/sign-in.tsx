@@ -1,5 +1,6 @@
 import { type ReactNode, useState } from 'react'
-import { authClient, client } from './client.ts'
+import { authClient } from './client.ts'
+import { UserError } from './errors.ts'
 import { Form } from './form.tsx'
 
 export function SignIn(): ReactNode {
@@ -9,9 +10,8 @@ export function SignIn(): ReactNode {
     const { error } = hasAccount
       ? await authClient.signIn.email(credentials)
       : await authClient.signUp.email({ ...credentials, name: String(fields.get('name')) })
-    if (error) throw new Error(error.message ?? 'The request failed. Try again.')
-    // This discards the results of the previous user, and connects with the new cookie.
-    client.$reconnect()
+    if (error?.code === 'VALIDATION_ERROR') throw new UserError('Enter a complete email address.')
+    if (error) throw error.status < 500 && error.message ? new UserError(error.message) : error
   }
   const action = hasAccount ? 'Sign in' : 'Sign up'
   return (

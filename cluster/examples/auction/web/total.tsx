@@ -5,7 +5,7 @@ import { client } from './client.ts'
 
 export function Total({ category }: { category: Category }): ReactNode {
   const { data, error, isStale } = useQuery(client.total, { category })
-  if (error) return <p>The total is unavailable: {error.message}</p>
+  if (error) return <p>The total is unavailable.</p>
   return (
     <p>
       {data && `Open lots in ${category}: ${data.lots}. Their highest bids add up to $${data.dollars}.`}
