@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import pg from 'pg'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   actor,
   connect,
+  type FeedChange,
   IndefiniteError,
   type Transaction,
   Unavailable,
@@ -21,7 +22,8 @@ import { startPostgres } from '../peers/postgres.ts'
 
 const root = join(import.meta.dirname, '../..')
 const guide = readFileSync(join(root, 'docs/how-to/feeds.md'), 'utf8')
-const block = (language: string): string => guide.split(`\`\`\`${language}\n`)[1]?.split('```')[0] as string
+const block = (language: string, number = 1): string =>
+  guide.split(`\`\`\`${language}\n`)[number]?.split('```')[0] as string
 const library = pathToFileURL(join(root, 'cluster/src/app/index.ts')).href
 const secret = 'the secret of the warehouse'
 const polling = { timeout: 150_000, interval: 200 }
@@ -35,13 +37,51 @@ const server = createServer().listen(Number(process.argv[2]), '127.0.0.1')
 await join({ data: 'data', secret: '${secret}', server, actors: [Ticket], runs: [Warehouse], leaseMs: 2_000 })
 `
 
-test('[CF1, CF4] the table equals the actors after kills of the member and of PostgreSQL', async () => {
+async function installRecipe() {
   const database = await startPostgres({ schema: block('sql'), users: 20, isAlone: true })
   onTestFinished(database.stop)
   const folder = temporaryFolder()
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(join(root, 'bench/node_modules/pg'), join(folder, 'node_modules/pg'))
   writeFileSync(join(folder, 'warehouse.mjs'), block('js').replace("'synod'", `'${library}'`))
+  const query = async (sql: string): Promise<pg.QueryResult['rows']> => {
+    const client = new pg.Client(database.url)
+    await client.connect()
+    return (await client.query(sql).finally(() => client.end())).rows
+  }
+  return { database, folder, query }
+}
+
+/** The recipe's `run`, for calls in any order. */
+async function importRecipe() {
+  const { database, folder, query } = await installRecipe()
+  vi.stubEnv('WAREHOUSE_URL', database.url)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const { Warehouse } = await import(pathToFileURL(join(folder, 'warehouse.mjs')).href)
+  return { query, run: Warehouse.feed.run as (changes: FeedChange<object>[]) => Promise<unknown> }
+}
+
+test('the recipe stores a bigint without loss', async () => {
+  const { query, run } = await importRecipe()
+  await run([{ key: 'a', state: { cents: 2n ** 64n + 1n }, version: 1 }])
+  expect(await query("SELECT (state->>'cents')::numeric AS cents FROM current_tickets")).toEqual([
+    { cents: '18446744073709551617' },
+  ])
+}, 120_000)
+
+test('[CF8] after the cleanup of a restore, a late delivery brings back no actor that was lost', async () => {
+  const { query, run } = await importRecipe()
+  const printed = Number(/\d{10,}/.exec(block('sql', 2))?.[0])
+  const deliver = (keys: string[], version: number) => run(keys.map(key => ({ key, state: {}, version })))
+  await deliver(['kept', 'lost'], printed - 2)
+  await deliver(['kept'], printed + 1)
+  await query(block('sql', 2))
+  await deliver(['kept', 'lost', 'lost before its first delivery'], printed - 1)
+  expect(await query('SELECT key FROM current_tickets')).toEqual([{ key: 'kept' }])
+}, 120_000)
+
+test('[CF1, CF4] the table equals the actors after kills of the member and of PostgreSQL', async () => {
+  const { database, folder, query } = await installRecipe()
   writeFileSync(join(folder, 'server.mjs'), server)
   const port = await freePorts(1)
   const env = { ...process.env, WAREHOUSE_URL: database.url }
@@ -60,11 +100,6 @@ test('[CF1, CF4] the table equals the actors after kills of the member and of Po
   const data = join(database.folder, 'data')
   const crashDatabase = () =>
     database.call('pg_ctl', ['-D', data, '-w', '-l', `${data}.log`, '-m', 'immediate', 'restart'])
-  const query = async (sql: string): Promise<pg.QueryResult['rows']> => {
-    const client = new pg.Client(database.url)
-    await client.connect()
-    return (await client.query(sql).finally(() => client.end())).rows
-  }
   const logger = { debug() {}, info() {}, warn() {}, error() {} }
   const urls = [`http://127.0.0.1:${port}`]
   const options = {

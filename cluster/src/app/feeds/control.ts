@@ -33,7 +33,8 @@ export interface FeedControl {
   list(): Promise<FeedStatus[]>
   /**
    * Delivers all existing actors again, each with a higher version than the one to which this resolves. Once the feed is not
-   * loading and has no backlog, the destination can delete what has a lower version. Throws `DefiniteError` for an unknown feed.
+   * loading and has no backlog, the destination can delete what has a lower version, and must ignore it from then on.
+   * Throws `DefiniteError` for an unknown feed.
    */
   reload(name: string): Promise<{ readonly version: number }>
   /**
