@@ -171,6 +171,23 @@ test('[AG1] a mistake or a limit is an error, and too many entries are not scann
     expect(add).not.toHaveBeenCalled()
   }))
 
+test.each([
+  { minutes: [1, '5'], error: 'several types' },
+  { minutes: [2 ** 53], error: 'safe range' },
+  { minutes: [1, -(2 ** 53)], error: 'safe range' },
+  { minutes: [0.5, 2 ** 53 - 1, 2 ** 53 - 1], status: 'open', error: 'safe range' },
+])('[AG1] $minutes are an error in any group', ({ minutes, status, error }) =>
+  simulate(options, async app => {
+    for (const [n, value] of minutes.entries())
+      await app.get(Ticket, `t${n}`).create({ status: status ?? `s${n}`, minutes: value as number })
+    const groups = app.aggregate(Ticket, 'report', range({}), { by: ['status'], of: ['minutes'] })
+    await expect(groups).rejects.toMatchObject({
+      name: 'RangeError',
+      message: expect.stringContaining(error),
+    })
+  }),
+)
+
 test('[AG1] a request with more fields than an index can have is not folded', async () => {
   const next = () => ({ positions: [encode(1)], isLast: true })
   expect(await foldInSteps({ by: [], of: Array(17).fill(0) }, next, undefined)).toEqual({

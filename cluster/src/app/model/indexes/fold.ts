@@ -54,6 +54,8 @@ export class Fold {
   readonly #groups = new Map<string, FoldedGroup>()
   /** Where each element of the current position starts. */
   readonly #starts: number[]
+  /** The type of each field of `of`, which all groups must share. */
+  readonly #tags: (string | undefined)[] = []
   #characters = 0
 
   constructor(spec: FoldSpec) {
@@ -101,7 +103,7 @@ export class Fold {
       if (position[start] === 'a') continue
       const value =
         position[start] === 'n' ? decodeDouble(position, start + 1) : position.slice(start, starts[at + 1])
-      this.#addTotals(group.fields[n] as FieldTotals, 1, summandOf(value), value, value)
+      this.#addTotals(group, n, 1, summandOf(value), value, value)
     }
   }
 
@@ -111,8 +113,7 @@ export class Fold {
       const group = this.#groups.get(key) ?? this.#newGroup(key)
       group.count += count
       for (const [n, one] of fields.entries())
-        if (one.count > 0)
-          this.#addTotals(group.fields[n] as FieldTotals, one.count, one.sum, one.min, one.max)
+        if (one.count > 0) this.#addTotals(group, n, one.count, one.sum, one.min, one.max)
     }
   }
 
@@ -124,17 +125,20 @@ export class Fold {
   }
 
   #addTotals(
-    totals: FieldTotals,
+    group: FoldedGroup,
+    field: number,
     count: number,
     sum: number | string,
     min: Comparable,
     max: Comparable,
   ): void {
+    const totals = group.fields[field] as FieldTotals
     const isFirst = totals.count === 0
-    if (!isFirst && tagOf(min) !== tagOf(totals.min))
+    this.#tags[field] ??= tagOf(min)
+    if (tagOf(min) !== this.#tags[field])
       throw rangeError('a field in `of` has values of several types: migrate the actors')
     totals.count += count
-    totals.sum = isFirst ? sum : plus(totals.sum, sum)
+    totals.sum = plus(totals.sum, sum)
     if (isFirst || min < totals.min) totals.min = this.#replace(totals.min, min)
     if (isFirst || max > totals.max) totals.max = this.#replace(totals.max, max)
   }
@@ -186,10 +190,9 @@ function summandOf(value: Comparable): number | string {
 function plus(one: number | string, other: number | string): number | string {
   if (typeof one === 'string' || typeof other === 'string') return String(BigInt(one) + BigInt(other))
   const sum = one + other
-  const isExactSoFar = Number.isSafeInteger(one) && Number.isSafeInteger(other)
-  if (Math.abs(sum) <= Number.MAX_SAFE_INTEGER || (!isExactSoFar && Number.isFinite(sum))) return sum
+  if (Math.max(Math.abs(sum), Math.abs(other)) <= Number.MAX_SAFE_INTEGER) return sum
   throw rangeError(
-    'a sum exceeds the safe range of a number: store the field as a bigint, or a time as a Date',
+    'a value or a sum exceeds the safe range of a number: store the field as a bigint, or a time as a Date',
   )
 }
 
