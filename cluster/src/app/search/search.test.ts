@@ -157,6 +157,30 @@ test('[WD5] the first of two builds that do not fit together is not dropped', ()
     expect(await second).toEqual(['a/b/599'])
   }))
 
+test('[WD5] a prefix whose words fit, but not with the rest of its table, is rejected and not built again', () =>
+  deploy({ actors: [Ticket] }, async ({ members: [member], connect }) => {
+    const app = connect({ actors: [Ticket] })
+    await write(member, many('a/', 100))
+    await member.prepareSearch(Ticket, 'text', 'a/')
+    overrideLimits(searchLimits, { bytes: member.wiring.searches.bytes - 1 })
+    const add = vi.spyOn(WordIndex.prototype, 'add')
+    onTestFinished(() => add.mockRestore())
+    for (const _ of [1, 2]) await expect(keysFor(app, 'jam')).rejects.toThrow('MiB of memory')
+    expect(add).toHaveBeenCalledTimes(100)
+  }))
+
+test('[WD5] a build that concurrent writes take beyond the limit is rejected', () =>
+  deploy({ actors: [Ticket] }, async ({ members: [member], connect }) => {
+    const app = connect({ actors: [Ticket] })
+    await write(member, many('a/', 600))
+    await member.prepareSearch(Ticket, 'text', 'a/')
+    overrideLimits(searchLimits, { bytes: member.wiring.searches.bytes + 1_000, pageRows: 2 })
+    const built = app.prepareSearch(Ticket, 'text', 'a/').catch((error: unknown) => error)
+    while (app.wiring.searches.bytes < searchLimits.bytes / 2) await sleep(1)
+    await write(member, many('a/', 600, 'jam '.repeat(20)))
+    expect(await built).toBeInstanceOf(RangeError)
+  }))
+
 test('[WD4] a long text is indexed and checked in steps, which keep its words whole', async () => {
   const words = Array.from({ length: 20_000 }, (_, at) => `WORD${at}`)
   const [index, text, pause] = [new WordIndex(), words.join(' '), vi.fn(() => undefined)]

@@ -91,7 +91,7 @@ export class SearchTable {
     this.#takePending(key)
     this.#pending.set(key, texts)
     this.#otherBytes += bytesOf(key, texts)
-    this.#ports.onResize()
+    this.#onResize()
     if (this.#isUpdateQueued) return
     this.#isUpdateQueued = true
     void detached(() => this.#tasks.run(() => this.#paced(this.#update())))
@@ -134,14 +134,12 @@ export class SearchTable {
 
   *#addPage(actors: Listing<object>): Steps<void> {
     const { actor, index } = this.scope
-    const { limits, onResize } = this.#ports
     for (const { key } of actors.unreadable) yield* this.#set(key, null)
     for (const { key, state } of actors) {
       yield* this.#set(key, textsIn(actor, index, state))
-      if (this.#index.bytes > limits.bytes)
-        this.#reject(`needs more than ${limits.bytes >> 20} MiB of memory`)
+      this.#onResize()
     }
-    onResize()
+    this.#onResize()
   }
 
   /** Later changes queue another update, so constant writes cannot keep a search waiting. */
@@ -153,7 +151,7 @@ export class SearchTable {
       const compacted = yield* this.#index.compacted()
       if (this.error === undefined) this.#index = compacted
     }
-    this.#ports.onResize()
+    this.#onResize()
   }
 
   #takePending(key: string): Texts {
@@ -181,12 +179,18 @@ export class SearchTable {
     }
   }
 
-  /** [WD5] */
-  #reject(problem: string): never {
+  /** [WD5] The cache would drop a table of this size, and the next search would repeat the build. */
+  #onResize(): void {
+    const { limits, onResize } = this.#ports
+    if (this.isBuilt || this.bytes <= limits.bytes) onResize()
+    else this.#reject(`needs more than ${limits.bytes >> 20} MiB of memory`)
+  }
+
+  /** The cache keeps the closed table, so that further searches get its error without a build. */
+  #reject(problem: string): void {
     const remedy = 'search a longer prefix, or fill a search server with a feed (docs/how-to/feeds.md)'
     this.close(rangeError(`${this.name} ${problem}: ${remedy}`))
     this.#ports.onResize()
-    throw this.error
   }
 
   #requireOpen(): void {
