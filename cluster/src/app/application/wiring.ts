@@ -30,7 +30,8 @@ import { asBody } from '../calls/nested-calls.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { Delivery, type DeliveryPorts } from '../feeds/delivery.ts'
-import { declareFeed, deleteFailedJobs, undeliveredOf } from '../feeds/records.ts'
+import { declareFeed } from '../feeds/records.ts'
+import { TenantFeeds } from '../feeds/tenants.ts'
 import { Barriers } from '../groups/barriers.ts'
 import { type Group, type GroupPorts, Groups } from '../groups/groups.ts'
 import { ReadPoints } from '../groups/read-points.ts'
@@ -475,8 +476,7 @@ export class Wiring {
       journals,
       log,
       clusterId,
-      undelivered: (prefix, caller) => undeliveredOf(store, prefix, caller),
-      deleteFailedDeliveries: (prefix, caller) => deleteFailedJobs(this.listPorts, journals, prefix, caller),
+      feeds: new TenantFeeds({ store, groups, journals }),
       eraseDependents: async tenant => {
         for (const actor of this.registry.actors.values())
           await actor.eraseDependents?.(application as never, tenant)

@@ -5,6 +5,7 @@ import { usageError } from '@synod/runtime/protocol'
 import { IndefiniteError } from '../../client/errors.ts'
 import type { Attempt } from '../../client/optimistic-retry.ts'
 import type { SharedActivity } from '../budget/shared-activity.ts'
+import type { TenantFeeds } from '../feeds/tenants.ts'
 import { checkKey, keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { ErasureBlocked, ErasureIncomplete } from '../model/erasure/errors.ts'
@@ -34,13 +35,7 @@ export interface ErasurePorts extends MarkerPorts {
   readonly journals: JournalStore
   /** [BA15] Deletes the actors that belong to the tenant, but have other keys. */
   eraseDependents(tenant: string): Promise<void>
-  /** [CF10] The first change under this prefix that a feed has yet to deliver. */
-  undelivered(
-    prefix: string,
-    caller: Caller,
-  ): Promise<{ readonly name: string; readonly mark: string } | undefined>
-  /** [CF10] Deletes the stored errors of feeds that can concern this prefix. */
-  deleteFailedDeliveries(prefix: string, caller: Caller): Promise<void>
+  readonly feeds: TenantFeeds
   /** Runs one step as a call with its own timeout. */
   call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
 }
@@ -111,7 +106,7 @@ export class Erasure {
     throw this.#incomplete(busyTenant)
   }
 
-  /** [ER9] For a member that has taken over the marker. It logs the outcome, because there is no caller. */
+  /** [ER9] For a member that has taken over the marker. It logs the outcome, and leaves the marker to `ErasureResumer`. */
   async resume(): Promise<void> {
     const { log } = this.#ports
     const subject = `the resumed erasure of ${this.#prefix}`
@@ -123,7 +118,7 @@ export class Erasure {
         return log('warn', `${subject} will be retried, because ${unfinished(error.sagas)}`)
       if (!(error instanceof Superseded)) throw error
     }
-    log('info', `${subject} has ended; it deleted ${this.#deletedRows} rows`)
+    log('info', `${subject} has deleted ${this.#deletedRows} rows`)
   }
 
   async #eraseOrWithdraw(): Promise<boolean> {
@@ -140,7 +135,7 @@ export class Erasure {
     }
   }
 
-  /** Resolves to whether the tenant is empty. In either case the marker is gone: a tenant in use is not erased forever. */
+  /** Resolves to whether the tenant is empty. In either case nothing is pending: a tenant in use is not erased forever. */
   #erase(): Promise<boolean> {
     return this.#ports.activity.run(() => this.#runPasses())
   }
@@ -159,20 +154,20 @@ export class Erasure {
 
   /** [CF10] Waits as long as the feeds make progress. Their marks have the tenant's keys, so the purge must follow them. */
   async #awaitFeeds(hasMarker: boolean): Promise<void> {
-    const { call, undelivered, deleteFailedDeliveries } = this.#ports
+    const { call, feeds } = this.#ports
     const awaitProgress = async (caller: Caller): Promise<boolean> => {
-      const first = await undelivered(this.#prefix, caller)
+      const first = await feeds.undelivered(this.#prefix, caller)
       if (first === undefined) return false
       while (await this.#pause(caller)) {
         if (hasMarker) await this.#marker.renew(caller)
-        if ((await undelivered(this.#prefix, caller))?.mark !== first.mark) return true
+        if ((await feeds.undelivered(this.#prefix, caller))?.mark !== first.mark) return true
       }
       throw new ErasureIncomplete(
         `the rows of ${this.#prefix} are deleted, but feed ${first.name} has not delivered that yet: see synod app feed list, and erase again`,
       )
     }
     while (await call(awaitProgress));
-    await call(caller => deleteFailedDeliveries(this.#prefix, caller))
+    await call(caller => feeds.deleteFailedJobs(this.#prefix, caller))
   }
 
   /** [ER4] Resolves to whether the tenant is empty. */
@@ -180,7 +175,11 @@ export class Erasure {
     return this.#marker.commit(caller, async () => {
       const { rows, isWhole } = await this.#scan(undefined, caller)
       const isEmpty = isWhole && rows.length === 0
-      return { result: isEmpty, operations: isEmpty || isLastPass ? this.#marker.delete() : [] }
+      if (!isEmpty && !isLastPass) return { result: false, operations: [] }
+      return {
+        result: isEmpty,
+        operations: this.#isResumed ? this.#record('emptied') : this.#marker.delete(),
+      }
     })
   }
 
@@ -293,7 +292,6 @@ export class Erasure {
 
   #record(phase: ErasurePhase): Operation[] {
     const marker = this.#marker
-    if (phase === 'emptied' && this.#isResumed) return marker.delete()
     const cancelSagas = this.#cancelsSagas || (marker.isPending && marker.state?.cancelSagas === true)
     return marker.put({ phase, cancelSagas })
   }

@@ -56,7 +56,7 @@ export class ErasureMarker {
 
   /** Whether a member would delete further rows. */
   get isPending(): boolean {
-    return this.state !== undefined && this.state.phase !== 'emptied'
+    return this.state?.phase === 'cancelling' || this.state?.phase === 'deleting'
   }
 
   get isDue(): boolean {
@@ -191,10 +191,10 @@ export class ErasureMarker {
   }
 
   /** Reads the marker, and commits the operations that `change` returns. */
-  update(caller: Caller, change: () => Operation[]): Promise<void> {
+  update(caller: Caller, change: (version: number) => Operation[] | Promise<Operation[]>): Promise<void> {
     return this.commit(caller, async () => {
       await this.read(caller)
-      return { result: undefined, operations: change() }
+      return { result: undefined, operations: await change(this.#version) }
     })
   }
 

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { storageFull } from '../../client/errors.ts'
 import { isDeletion } from '../../node/capacity/growth.ts'
 import type { Application } from '../application/application.ts'
+import { Destination, isCurrent, Ticket, writeTickets } from '../feeds/tickets.fixture.ts'
 import { ErasureBlocked, ErasureIncomplete } from '../model/erasure/errors.ts'
 import { type ErasurePhase, type ErasureRow, erasureKey } from '../model/erasure/marker-format.ts'
 import { type Saga, saga } from '../model/sagas/definition.ts'
@@ -139,6 +140,47 @@ test('[ER10] members delete nothing after the batch that emptied the tenant', ()
     await untilEnded()
     expect(await count()).toBe(1)
   }))
+
+test.each(['deleting', 'emptied'] as const)(
+  '[CF10, ER7] members request the purge only after a feed has delivered an erasure that was %s',
+  phase =>
+    play({}, async ({ connect, members, freezeIn, untilEnded, sleep }) => {
+      const destination = new Destination()
+      const worker = connect({ actors: [Ticket], runs: [destination.feed] })
+      await writeTickets(
+        worker,
+        Array.from({ length: 260 }, (_, at) => `acme/${at}`),
+      )
+      while (!(await isCurrent(worker))) await sleep(100)
+      destination.intercept = () => Promise.reject(new Error('acme is invalid'))
+      const { wiring } = (members[0] as Process).application
+      await freezeIn(phase)
+      const ended = untilEnded().then(() => JSON.stringify(wiring.groups.all[0].changeStream.snapshot()))
+      await sleep(20_000)
+      destination.intercept = () => undefined
+      expect((await ended).includes('acme')).toBe(false)
+      expect(destination.states).toEqual({})
+    }),
+)
+
+test('[CF10, ER10] an erasure that waits for a feed neither changes a reopened tenant nor waits for its writes', () => {
+  const eraseDependents = vi.fn(async () => undefined)
+  return play({ actors: [{ ...Ledger, eraseDependents }] }, async ({ connect, freezeIn, phase, sleep }) => {
+    const destination = new Destination()
+    const worker = connect({ actors: [Ticket], runs: [destination.feed] })
+    await writeTickets(worker, ['acme/old'])
+    while (!(await isCurrent(worker))) await sleep(100)
+    destination.intercept = () => Promise.reject(new Error('down'))
+    await freezeIn('emptied')
+    await sleep(15_000)
+    expect(phase()).toBe('delivering')
+    eraseDependents.mockClear()
+    // The tenant has a mark at all times.
+    destination.intercept = () => writeTickets(worker, ['acme/new'])
+    while (phase() !== undefined) await sleep(100)
+    expect([Object.keys(destination.states), eraseDependents.mock.calls]).toEqual([['acme/new'], []])
+  })
+})
 
 test('[ER9, ER11] an erasure that was cancelling sagas stays pending until they are compensated', () =>
   play({}, async ({ connect, fill, count, startOrder, freezeIn, untilEnded, logs, sleep }) => {

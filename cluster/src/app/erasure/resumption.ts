@@ -1,6 +1,7 @@
 /** [ER9] Continues the erasures whose process has stopped renewing their marker. */
 import type { Operation } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
 import { Erasure, type ErasurePorts } from './erase.ts'
 import { ErasureMarker, Superseded } from './marker.ts'
 
@@ -29,22 +30,29 @@ export class ErasureResumer {
   }
 
   async #resume(prefix: string): Promise<void> {
-    const { call, log, clusterId } = this.#ports
+    const { call, log, clusterId, feeds } = this.#ports
     const marker = new ErasureMarker(this.#ports, prefix)
     let isFromBackup = false
-    const takeOver = (): Operation[] => {
+    const takeOver = (version: number, caller: Caller): Operation[] | Promise<Operation[]> => {
       const { state } = marker
       isFromBackup = false
       if (state === undefined || !marker.isDue || clusterId() === undefined) return []
       // [ER12]
       isFromBackup = state.phase === 'cancelling' && state.clusterId !== clusterId()
-      return isFromBackup || !marker.isPending
-        ? marker.delete()
-        : marker.put({ resumptions: state.resumptions + 1 })
+      if (isFromBackup) return marker.delete()
+      return marker.isPending ? marker.put({ resumptions: state.resumptions + 1 }) : end(version, caller)
     }
+    // [CF10] Marks that are newer than the marker belong to a reopened tenant, which may always have some.
+    const end = async (version: number, caller: Caller): Promise<Operation[]> => {
+      if (await feeds.undelivered(prefix, caller, version))
+        return marker.put({ phase: 'delivering', resumptions: (marker.state?.resumptions ?? 0) + 1 })
+      await feeds.deleteFailedJobs(prefix, caller)
+      return marker.delete()
+    }
+    await call(caller => marker.read(caller))
     // [BA15] An erasure that has emptied the tenant is not resumed, but may have been interrupted before this step.
-    await this.#ports.eraseDependents(prefix.slice(0, -1))
-    await call(caller => marker.update(caller, takeOver))
+    if (marker.state?.phase !== 'delivering') await this.#ports.eraseDependents(prefix.slice(0, -1))
+    await call(caller => marker.update(caller, version => takeOver(version, caller)))
     if (isFromBackup) {
       log(
         'warn',
@@ -54,5 +62,6 @@ export class ErasureResumer {
     if (!marker.isHeld || !marker.isPending) return
     log('warn', `resuming the interrupted erasure of ${prefix}`)
     await new Erasure(this.#ports, prefix, marker, marker.state?.cancelSagas === true).resume()
+    await call(caller => marker.update(caller, version => (marker.isPending ? [] : end(version, caller))))
   }
 }

@@ -1,18 +1,17 @@
 /** [CF2, CF9] Reads and writes the records of feeds. */
-import { feedMarkPrefix, feedRecordKey, feedShardOf, feedShards, type Operation } from '@synod/actors'
+import { feedRecordKey, feedShards, type Operation } from '@synod/actors'
 import { supports, usageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Warn } from '../../config/warnings.ts'
 import type { Group } from '../groups/groups.ts'
 import type { QueryResponses } from '../groups/remote/protocol.ts'
-import { keyspace, rowKey } from '../model/actors/keys.ts'
+import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import type { FeedDefinition } from '../model/feeds/definition.ts'
-import { type FeedRecord, feedJobKey, feedJobType } from '../model/feeds/format.ts'
+import type { FeedRecord } from '../model/feeds/format.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import type { MarkRange } from '../replica/feed-marks.ts'
-import type { JournalStore } from '../sagas/journal-store.ts'
 import type { Store } from '../store/store.ts'
 
 /** Every write of an application compares its type with that of each feed. */
@@ -108,36 +107,4 @@ export async function declareFeed(
     if (record.type !== type) throw usageError(otherType(name, record.type, type))
     return undefined
   })
-}
-
-/** [CF10] The first mark of a tenant, with its feed. `prefix` is like `acme/`. */
-export async function undeliveredOf(
-  store: Store,
-  prefix: string,
-  caller: Caller,
-): Promise<{ readonly name: string; readonly mark: string } | undefined> {
-  const shard = feedShardOf(prefix)
-  for (const name of await feedNames(store, caller, shard)) {
-    const [first] = (await store.scan(feedMarkPrefix(shard, name) + prefix, undefined, caller, 1)).entries
-    if (first !== undefined) return { name, mark: first.key }
-  }
-  return undefined
-}
-
-/** [CF10] Deletes the jobs of a tenant's group that have an error, which can quote its data. The leader starts new ones. */
-export async function deleteFailedJobs(
-  { store, groups }: ListPorts,
-  journals: JournalStore,
-  prefix: string,
-  caller: Caller,
-): Promise<void> {
-  const keys = feedShards.map(feedJobKey).filter(key => groups.of(key) === groups.of(prefix))
-  const names = await feedNames(store, caller, feedShardOf(prefix))
-  const jobs = names.flatMap(name => keys.map(key => ({ type: feedJobType(name), key })))
-  await Promise.all(
-    jobs.map(async job => {
-      if ((await journals.read(job))?.steps[0]?.error === undefined) return
-      await store.commit([{ op: 'delete', keyspace, key: rowKey(job.type, job.key) }], caller)
-    }),
-  )
 }

@@ -1,8 +1,11 @@
 /** [ER9] The stored form of an erasure in progress: one row within its tenant. */
 import { actorIn } from '../actors/keys.ts'
 
-/** `cancelling`: nothing was deleted yet. `emptied`: a batch has deleted the last rows, and only the check is left (ER4). */
-export type ErasurePhase = 'cancelling' | 'deleting' | 'emptied'
+/**
+ * `cancelling`: nothing was deleted yet. `emptied`: a batch has deleted the last rows, and only the check is left (ER4).
+ * `delivering`: a member waits for a feed (CF10), so this phase occurs only from cluster version 8.
+ */
+export type ErasurePhase = 'cancelling' | 'deleting' | 'emptied' | 'delivering'
 
 export type ErasureRow = {
   readonly state: {
