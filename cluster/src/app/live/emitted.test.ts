@@ -1,7 +1,13 @@
 import { expect, expectTypeOf, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type QueryDatabase, query, type Saga, serve, simulate, type Workflow, workflow } from '../index.ts'
+import { keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
+import { entryKey, entryPrefix, type Head } from '../model/collections/format.ts'
+import { decodeJournal } from '../model/sagas/journal-format.ts'
+import { readEmitted } from '../queries/emitted.ts'
 import { Store } from '../store/store.ts'
+import { type Cluster, withCluster } from '../workflows/workflows.fixture.ts'
 import { observe, sleep } from './live.fixture.ts'
 
 const layouts = [{}, { clients: 1 }, { replicas: 3 }]
@@ -141,3 +147,94 @@ test('[LQ60] the schema types and validates the values, and a large output is re
     expect(errors).toMatchObject([{ name: 'RangeError', message: expect.stringContaining('use app.stream') }])
   })
 })
+
+/** Each signal makes it emit its value, or continue if that is null. */
+const Echo = workflow({
+  type: 'echoes',
+  async run(ctx) {
+    for (;;) {
+      const value = await ctx.receive('next')
+      if (value === null) await ctx.continueAs({})
+      await ctx.step('echo', ({ emit }) => emit(value))
+    }
+  },
+})
+
+function withEcho(program: (echo: ReturnType<typeof echoIn>) => Promise<void>): Promise<void> {
+  return withCluster(async cluster => {
+    cluster.deploy(Echo)
+    await cluster.start()
+    await program(echoIn(cluster))
+  })
+}
+
+function echoIn(cluster: Cluster) {
+  const { store } = cluster.app.wiring
+  const caller = () => ({ dueAt: cluster.nowMs() + 5_000 })
+  const key = rowKey('echoes', 'a')
+  const row = async () => (await store.readRows([{ keyspace, key }], caller()))[0]?.value as unknown as Row
+  const put = (key: string, value: object) =>
+    store.commit([{ op: 'put', keyspace, key, value: JSON.parse(JSON.stringify(value)) }], caller())
+  return {
+    cluster,
+    store,
+    row,
+    put,
+    async send(...values: unknown[]): Promise<void> {
+      for (const value of values) await cluster.signal('next', value).then(() => cluster.sleep(500))
+    },
+    async values(): Promise<unknown[]> {
+      const steps = await readEmitted(store, keys => store.readRows(keys, caller()), Echo, 'a')
+      return steps.flatMap(({ values }) => values)
+    },
+    /** 0.7.0 preserves the fields that it does not know, but does not update them. */
+    async continueAsOldRelease(): Promise<void> {
+      const { epochStream } = decodeJournal((await row()).state as object)?.workflow ?? {}
+      await this.send(null)
+      const stored = await row()
+      const journal = decodeJournal(stored.state as object)
+      await put(key, {
+        ...stored,
+        state: { $saga: { ...journal, workflow: { ...journal?.workflow, epochStream } } },
+      })
+    },
+  }
+}
+
+test('[LQ60] after a continueAs of 0.7.0, the result is an error unless the stream was empty', () =>
+  withEcho(async echo => {
+    await echo.continueAsOldRelease()
+    await echo.send('a')
+    expect(await echo.values()).toEqual(['a'])
+    await echo.continueAsOldRelease()
+    await echo.send('b')
+    await expect(echo.values()).rejects.toThrow(/called continueAs under 0.7.0.*use app.stream/)
+    await echo.send(null, 'c')
+    expect(await echo.values()).toEqual(['c'])
+  }))
+
+test('[LQ60, BU73] a value that a salvaged backup lacks is a permanent error with a remedy', () =>
+  withEcho(async ({ send, row, put, values }) => {
+    await send('a', 'b')
+    const head = (await row()).collections?.stream as Head
+    await put(entryKey(entryPrefix('echoes', 'a', 'stream'), head, 0), { entries: [] })
+    await expect(values()).rejects.toMatchObject({
+      name: 'DefiniteError',
+      message: expect.stringContaining('restore a backup'),
+    })
+  }))
+
+test('[LQ60] values leave the cache when no query has read them for 30 seconds, as after an erasure', () =>
+  withEcho(async ({ cluster, store, send, values }) => {
+    await send('a')
+    const read = vi.spyOn(store, 'read')
+    const readsAfter = async (ms: number): Promise<number> => {
+      await cluster.sleep(ms)
+      read.mockClear()
+      await values()
+      return read.mock.calls.flatMap(([rows]) => rows).filter(({ key }) => key.includes('stream')).length
+    }
+    const reads: number[] = []
+    for (const ms of [0, 20_000, 20_000, 31_000]) reads.push(await readsAfter(ms))
+    expect(reads).toEqual([1, 0, 0, 1])
+  }))

@@ -3,8 +3,9 @@
  * journal, and a process reads each entry once.
  */
 import { getOrCreate, type Json, rangeError } from '@synod/runtime/protocol'
-import { Unavailable } from '../../client/errors.ts'
+import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import { detached } from '../../client/tracing.ts'
 import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { isRow } from '../model/actors/row.ts'
 import { decodeRow } from '../model/actors/row-encoding.ts'
@@ -16,13 +17,15 @@ import { storedSizeOf } from '../model/values/tags.ts'
 import { copyValue } from '../model/values/value.ts'
 import type { HistoryEntry, Operation, StreamEntry } from '../model/workflows/state.ts'
 import type { Store } from '../store/store.ts'
-import { readValues } from './entries.ts'
+import { lostEntry, readValues } from './entries.ts'
 
 export const emittedLimits = {
   /** Of the values of one run, including those of earlier attempts. */
   bytes: 1 << 20,
   values: 100_000,
   cacheBytes: 16 << 20,
+  /** The cache does not learn of an erasure, so unused values must leave it before the purge is due. */
+  cacheIdleMs: 30_000,
 } as const
 
 const entryOverheadBytes = 120
@@ -39,6 +42,7 @@ interface Known<Entry extends Attempt = Attempt> {
   bytes: number
   /** What the cache has counted for them. */
   countedBytes: number
+  cancelExpiry?: () => void
 }
 
 interface Cache {
@@ -62,8 +66,13 @@ export async function readEmitted(
   const { workflow, recent = [] } = decodeJournal(decodeRow(stored).state as object) ?? {}
   const [stream, history] = [headIn(stored.collections, 'stream'), headIn(stored.collections, 'history')]
   if (workflow?.stream === undefined || stream === undefined) return []
-  const from = Math.max(0, (workflow.epochStreamStart ?? 0) - workflow.stream.start)
   const subject = `workflow ${type} ${key}`
+  const { epoch = 0, start = 0 } = workflow.epochStream ?? {}
+  if (epoch !== workflow.epoch)
+    throw new DefiniteError(
+      `${subject} has called continueAs under 0.7.0, which did not record where its new values start: use app.stream until it continues again`,
+    )
+  const from = Math.max(0, start - workflow.stream.start)
   const emitted = await load(
     store,
     subject,
@@ -125,10 +134,12 @@ async function load<Stored, Entry extends Attempt & { readonly value?: Json }>(
       const page = await readValues(store, prefix, head, indexes, {
         dueAt: store.environment.nowMs() + readTimeoutMs,
       })
-      if (page.some(entry => typeof entry !== 'object'))
-        throw new Unavailable(
-          `entries of ${subject} were deleted while they were read, or a salvaged backup lacks them`,
+      if (page.includes(lostEntry))
+        throw new DefiniteError(
+          `a salvaged backup lacks entries of ${subject}: restore a backup that has them, or delete the run`,
         )
+      if (page.includes(undefined))
+        throw new Unavailable(`entries of ${subject} were deleted while they were read: retry`)
       // Another query may have added some meanwhile.
       for (const entry of page.slice(entries.length - start).map(one => reduce(one as Stored))) {
         entries.push(entry)
@@ -136,7 +147,7 @@ async function load<Stored, Entry extends Attempt & { readonly value?: Json }>(
       }
     }
   } finally {
-    remember(cache, id, known)
+    remember(cache, id, known, store)
   }
   if (known.bytes <= emittedLimits.bytes && entries.length <= emittedLimits.values)
     return entries.slice(0, length)
@@ -146,13 +157,16 @@ async function load<Stored, Entry extends Attempt & { readonly value?: Json }>(
   )
 }
 
-function remember(cache: Cache, id: string, known: Known): void {
+function remember(cache: Cache, id: string, known: Known, { environment }: Store): void {
   const forget = (name: string): void => {
-    cache.bytes -= cache.collections.get(name)?.countedBytes ?? 0
+    const old = cache.collections.get(name)
+    old?.cancelExpiry?.()
+    cache.bytes -= old?.countedBytes ?? 0
     cache.collections.delete(name)
   }
   forget(id)
   known.countedBytes = id.length + known.bytes + entryOverheadBytes * (known.entries.length + 1)
+  known.cancelExpiry = detached(() => environment.schedule(emittedLimits.cacheIdleMs, () => forget(id)))
   cache.collections.set(id, known)
   cache.bytes += known.countedBytes
   for (const name of cache.collections.keys()) {

@@ -34,7 +34,7 @@ interface Query extends EntryRange {
 }
 
 /** [BU73] In place of an entry that a salvaged backup lacks. */
-const lostEntry = Symbol('lost entry')
+export const lostEntry = Symbol('lost entry')
 
 const defaultLimit = 100
 /** In the cursors of an array that has not been converted yet. They stay valid after the conversion. */

@@ -172,8 +172,8 @@ export interface WorkflowState {
   parks?: number | undefined
   /** [WF20] The `sequence` of the batch that parked the run after its function had thrown, with no operation left. */
   unwoundAt?: number | undefined
-  /** [LQ60] The length of the stream at the latest `continueAs`. Step IDs start again there. */
-  epochStreamStart?: number | undefined
+  /** [LQ60] The length of the stream at the latest `continueAs`. Step IDs start again there. 0.7.0 does not update it. */
+  epochStream?: { readonly epoch: number; readonly start: number } | undefined
   /** `start`: the index of the first value that is still stored. */
   stream?: { readonly start: number; readonly length: number; readonly bytes: number } | undefined
 }

@@ -135,6 +135,8 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
       break
     case 'emit': {
       const { start = 0, length = 0, bytes = 0 } = workflow.stream ?? {}
+      // [LQ60] For a run that has continued under 0.7.0.
+      if (workflow.epoch > 0 && start === length) workflow.epochStream = { epoch: workflow.epoch, start }
       workflow.stream = { start, length: length + 1, bytes: bytes + action.bytes }
       out.stream?.append(action.entry)
       break
@@ -242,7 +244,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       start: 0,
       startBytes: undefined,
       epoch: workflow.epoch + 1,
-      epochStreamStart: workflow.stream?.length,
+      epochStream: { epoch: workflow.epoch + 1, start: workflow.stream?.length ?? 0 },
       beganMs: undefined,
       abandoned: undefined,
       restart: undefined,
