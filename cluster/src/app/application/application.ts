@@ -312,7 +312,7 @@ export class Application {
   ): Promise<ReadResult<State>> {
     const { calls, actorCalls, registry, store } = this.#wiring
     const read = (caller: Caller) =>
-      readState(store, actorCalls, registry.prefer(actor), key, options, caller)
+      readState(store, actorCalls.reads, registry.prefer(actor), key, options, caller)
     return withCallSite(() =>
       calls.run(`${actor.type} read`, key, read, { function: readName(actor, 'read') }),
     )

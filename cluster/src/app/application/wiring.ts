@@ -29,8 +29,7 @@ import { LargeStateQueues } from '../calls/large-states.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
-import { Delivery, type DeliveryPorts } from '../feeds/delivery.ts'
-import { declareFeed } from '../feeds/records.ts'
+import { FeedHost } from '../feeds/host.ts'
 import { TenantFeeds } from '../feeds/tenants.ts'
 import { Barriers } from '../groups/barriers.ts'
 import { type Group, type GroupPorts, Groups } from '../groups/groups.ts'
@@ -49,7 +48,6 @@ import { refTo } from '../model/actors/ref.ts'
 import { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller, CapacityCheck, Environment, SessionNode } from '../model/environment.ts'
-import { feedJob } from '../model/feeds/definition.ts'
 import { type OnceActor, onceActor, onceType } from '../model/idempotency/once.ts'
 import {
   type IdempotencyLimits,
@@ -168,9 +166,6 @@ const defaultDeadlineMs = 10_000
 const bodyGraceMs = 600
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
-const maxFeedRetryMs = 5_000
-/** About six seconds. A new cluster, too, has the previous version until its members have met. */
-const feedAttemptsUntilWarning = 5
 
 export class Wiring {
   readonly registry: Registry
@@ -216,9 +211,7 @@ export class Wiring {
   readonly #warn: NonNullable<ApplicationPorts['warn']>
   readonly cluster: object
   readonly #recordings = new WeakMap<Actor, Promise<void>>()
-  readonly #feedJobs = new WeakMap<Saga, Saga>()
-  /** Resolves when the feeds that this process last defined are recorded. */
-  feedsDeclared: Promise<unknown> | undefined
+  readonly feeds: FeedHost
   #lastReload: Promise<unknown> = Promise.resolve()
   /** Whether `end` was called. */
   hasEnded = false
@@ -253,6 +246,16 @@ export class Wiring {
       () => supports(clusterVersion(), 'messages') || ports.isNewCluster?.() === true,
     )
     this.#warn = warn
+    this.feeds = new FeedHost({
+      lists: () => this.listPorts,
+      registry: this.registry,
+      stats: this.stats,
+      isWorker,
+      warn,
+      caller: async () => ({ dueAt: await this.#begin() }),
+      isLeaving: () => this.hasEnded,
+      retry: (step, warn, ...rest) => runStartupCheck(step, warn, () => this.hasEnded, environment, ...rest),
+    })
     this.#register(ports.actors, ports.runs)
     const budget = applicationBudget(ports.budget, capacityError)
     const limits = idempotencyLimits(ports.idempotency)
@@ -529,7 +532,7 @@ export class Wiring {
     if (ports.started === undefined) startTimers()
     else void ports.started.then(startTimers)
     this.#preloadDefaults()
-    if (!ports.checksDefinitions) this.#declareFeeds()
+    if (!ports.checksDefinitions) this.feeds.declare()
   }
 
   get rewoundAtMs(): number | undefined {
@@ -597,49 +600,8 @@ export class Wiring {
   }
 
   #register(actors: readonly Actor[], runs: readonly Saga[] = []): boolean {
-    const bound = runs.map(run => this.#withDelivery(run))
+    const bound = runs.map(run => this.feeds.withDelivery(run))
     return this.registry.register([...actors, ...bound], checkDefinitions(actors, runs))
-  }
-
-  /** Gives a feed the job that delivers it through this application. */
-  #withDelivery(run: Saga): Saga {
-    const { feed } = run
-    if (feed === undefined) return run
-    const cursors: DeliveryPorts['cursors'] = new Map()
-    const ports = (): DeliveryPorts => ({
-      cursors,
-      lists: this.listPorts,
-      registry: this.registry,
-      stats: this.stats,
-      caller: async () => ({ dueAt: await this.#begin() }),
-      isLeaving: () => this.hasEnded,
-    })
-    return getOrCreate(this.#feedJobs, run, () => ({
-      ...feedJob(feed.name, (pass, context) => new Delivery(ports(), feed, pass, context).run()),
-      feed,
-    }))
-  }
-
-  /** [CF2] Only a worker records its feeds, so that a command which merely loads the code changes nothing. */
-  #declareFeeds(): void {
-    const { worker = true, environment } = this.#ports
-    const feeds = [...this.registry.sagas.values()].flatMap(({ feed }) => feed ?? [])
-    if (!worker || feeds.length === 0) return
-    const declarations = feeds.map(feed => {
-      let attempts = 0
-      const warnOnce = (code: string, message: string): void => {
-        if (++attempts === feedAttemptsUntilWarning) this.#warn(code, message)
-      }
-      return runStartupCheck(
-        async () => declareFeed(this.listPorts, feed, { dueAt: await this.#begin() }, warnOnce),
-        (_, message) => this.#warn('SYNOD_FEED_REJECTED', message),
-        () => this.hasEnded,
-        environment,
-        `record the feed ${feed.name}`,
-        maxFeedRetryMs,
-      )
-    })
-    this.feedsDeclared = Promise.all(declarations)
   }
 
   /** [SC3] A call loads the defaults that it needs, but an index build has no caller, and a read with `maxAgeMs` may have no quorum. */
@@ -673,7 +635,7 @@ export class Wiring {
     await this.checkDefinitions()
     await this.#record(actors, this.#ports.access !== undefined, report)
     // That check takes any row for existing data, so the records of feeds follow it.
-    this.#declareFeeds()
+    this.feeds.declare()
   }
 
   #record(actors: readonly Actor[], isClient: boolean, report: (message: string) => void): Promise<void> {

@@ -40,13 +40,15 @@ import {
 import type { KnownBacklogs } from './backlog-wait.ts'
 import { commitOperations } from './commit-operations.ts'
 import type { DropRecorder } from './dropped-runs.ts'
+import { ReadAdmission } from './large-states.ts'
 import { RetryLoop } from './retry-loop.ts'
 import { type CacheEntry, RowCache } from './row-cache.ts'
 
 export class ActorCalls {
   readonly cache: RowCache
-  readonly retries: RetryLoop
+  readonly reads: ReadAdmission
   readonly backlogs: KnownBacklogs
+  readonly #retries: RetryLoop
   readonly #store: Store
   readonly #executor: BatchExecutor
   readonly #unique: UniquePorts
@@ -58,8 +60,9 @@ export class ActorCalls {
     this.#store = store
     this.cache = new RowCache(groups)
     this.#executor = new BatchExecutor(store, this.cache, registry, drops)
-    this.retries = new RetryLoop(store, groups, this.cache, this.#executor, unique)
-    this.backlogs = this.retries.backlogs
+    this.reads = new ReadAdmission(store.environment, groups)
+    this.#retries = new RetryLoop(store, this.reads, this.cache, this.#executor, unique)
+    this.backlogs = this.#retries.backlogs
   }
 
   /** Without a method, it only fires the due timers, and resolves to a `TimerFailure` if one stays due. */
@@ -178,7 +181,7 @@ export class ActorCalls {
     calls: Call[],
     first: FirstAttempt,
   ): Promise<void> {
-    await this.retries.serve(queue, actor, calls, first)
+    await this.#retries.serve(queue, actor, calls, first)
     queue.isSplitting = false
     this.#afterBatch(queue)
   }

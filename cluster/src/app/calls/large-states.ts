@@ -2,6 +2,7 @@
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
+import type { Groups } from '../groups/groups.ts'
 import type { Caller, Environment } from '../model/environment.ts'
 import { CallQueue } from '../store/call-queue.ts'
 
@@ -54,6 +55,30 @@ export class LargeStateQueues {
     let count = 0
     for (const { holders } of this.#queues.values()) count += Number(holders > 0)
     return Math.max(1, count)
+  }
+}
+
+type ReadKind = 'linearizable' | 'stale'
+
+/** [CQ5] Runs reads within the limit for large states. A remote state is in use only once it arrives. */
+export class ReadAdmission {
+  readonly #groups: Groups
+  /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
+  readonly #queues: Readonly<Record<ReadKind, LargeStateQueues>>
+
+  constructor(environment: Environment, groups: Groups) {
+    this.#groups = groups
+    this.#queues = {
+      linearizable: new LargeStateQueues(environment, 'calls'),
+      stale: new LargeStateQueues(environment, 'calls'),
+    }
+  }
+
+  run<Result>(row: string, kind: ReadKind, caller: Caller, read: () => Promise<Result>): Promise<Result> {
+    const { isHere, changeStream } = this.#groups.of(row)
+    const queues = this.#queues[kind]
+    const queue = isHere ? queues.forSize(changeStream.heapSizeOf(row)) : undefined
+    return queue === undefined ? read() : queues.run(queue, caller, read)
   }
 }
 

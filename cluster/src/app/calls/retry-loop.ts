@@ -15,7 +15,6 @@ import {
   untilCommitted,
 } from '../../client/optimistic-retry.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import type { Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { StoredActor } from '../model/actors/row.ts'
@@ -51,11 +50,10 @@ import {
 } from './actor-batch.ts'
 import { KnownBacklogs } from './backlog-wait.ts'
 import { commitOperations, counterClaims } from './commit-operations.ts'
-import { LargeStateQueues, StateReservation } from './large-states.ts'
+import { LargeStateQueues, type ReadAdmission, StateReservation } from './large-states.ts'
 import type { RowCache } from './row-cache.ts'
 import { BacklogGate } from './timer-backlog.ts'
 import { loadDefaults } from './version-record.ts'
-export type ReadKind = 'linearizable' | 'stale'
 
 /** The row on which an attempt runs. */
 interface Snapshot {
@@ -76,40 +74,27 @@ const noRows: PrefetchedRows = new Map()
 export class RetryLoop {
   readonly backlogs = new KnownBacklogs()
   readonly #store: Store
-  readonly #groups: Groups
   readonly #cache: RowCache
   readonly #executor: BatchExecutor
   readonly #unique: UniquePorts
   readonly #largeStates: LargeStateQueues
-  /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
-  readonly #readQueues: Readonly<Record<ReadKind, LargeStateQueues>>
+  readonly #reads: ReadAdmission
   /** [AP78] The methods, like `seats.hold`, whose last call to a remote group changed its actor. */
   readonly #remoteWriters = new Set<string>()
 
-  constructor(store: Store, groups: Groups, cache: RowCache, executor: BatchExecutor, unique: UniquePorts) {
+  constructor(
+    store: Store,
+    reads: ReadAdmission,
+    cache: RowCache,
+    executor: BatchExecutor,
+    unique: UniquePorts,
+  ) {
     this.#store = store
-    this.#groups = groups
+    this.#reads = reads
     this.#cache = cache
     this.#executor = executor
     this.#unique = unique
     this.#largeStates = new LargeStateQueues(store.environment, 'calls')
-    this.#readQueues = {
-      linearizable: new LargeStateQueues(store.environment, 'calls'),
-      stale: new LargeStateQueues(store.environment, 'calls'),
-    }
-  }
-
-  /** [CQ5] Runs a read within the limit for large states. A remote state is in use only once it arrives. */
-  admitRead<Result>(
-    row: string,
-    kind: ReadKind,
-    caller: Caller,
-    read: () => Promise<Result>,
-  ): Promise<Result> {
-    const { isHere, changeStream } = this.#groups.of(row)
-    const queues = this.#readQueues[kind]
-    const queue = isHere ? queues.forSize(changeStream.heapSizeOf(row)) : undefined
-    return queue === undefined ? read() : queues.run(queue, caller, read)
   }
 
   async serve(queue: ActorQueue, actor: Actor, calls: Call[], firstAttempt?: FirstAttempt): Promise<void> {
@@ -159,7 +144,7 @@ export class RetryLoop {
   async #read(actor: Actor, key: string, calls: readonly Call[], caller: Caller): Promise<boolean> {
     const rows = rowsOf(actor, key)
     const row = (rows[0] as OnKey).key
-    const found = await this.admitRead(row, 'linearizable', caller, () => this.#store.readRows(rows, caller))
+    const found = await this.#reads.run(row, 'linearizable', caller, () => this.#store.readRows(rows, caller))
     const stored = storedActorOf(actor, found)
     if ((stored.row?.timers ?? stored.row?.dates) !== undefined) return false
     const exists = found.some(isStoredPart)

@@ -3,7 +3,7 @@
 import type { AgeBound } from '../../client/read-options.ts'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { optionCheck } from '../../config/unknown-options.ts'
-import type { ActorCalls } from '../calls/actor-calls.ts'
+import type { ReadAdmission } from '../calls/large-states.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor, Methods } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
@@ -24,7 +24,7 @@ const checkOptions = optionCheck<ReadOptions>('read', { maxAgeMs: true })
 
 export async function readState<On extends Methods, State extends object>(
   store: Store,
-  actorCalls: ActorCalls,
+  reads: ReadAdmission,
   actor: Actor<On, State>,
   key: string,
   options: ReadOptions,
@@ -36,7 +36,7 @@ export async function readState<On extends Methods, State extends object>(
   const loading = loadDefaults(store, actor, caller)
   if (loading !== undefined) await loading
   const kind = (bound?.maxAgeMs ?? 0) === 0 ? 'linearizable' : 'stale'
-  const stored = await actorCalls.retries.admitRead(rowKey(actor.type, key), kind, caller, () =>
+  const stored = await reads.run(rowKey(actor.type, key), kind, caller, () =>
     store.readWithin(actor, key, bound, caller),
   )
   return { state: stateWithCounters(actor, key, stored), ageMs: stored.ageMs } as ReadResult<State>

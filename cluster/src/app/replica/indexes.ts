@@ -426,7 +426,7 @@ export class Indexes {
     }
   }
 
-  /** [AG2] */
+  /** [AG2] The scan is pinned, so that writes during its pauses do not change the result. Undefined if the index is lost meanwhile. */
   async #fold(
     index: IndexReader,
     range: Interval,

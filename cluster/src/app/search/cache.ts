@@ -14,7 +14,7 @@ import { merge } from '../queries/selection.ts'
 import { type ListPorts, select } from '../queries/sources.ts'
 import type { Commit } from '../replica/change-stream.ts'
 import type { Ranker, Ranking, RankRequest, SearchScope } from '../snapshots/search.ts'
-import { Source, type SourcePorts } from '../snapshots/source.ts'
+import { type Source, type SourcePorts, SourceSet } from '../snapshots/source.ts'
 import { SearchTable } from './table.ts'
 import { TaskQueue } from './task-queue.ts'
 
@@ -42,15 +42,13 @@ export class SearchCache implements Ranker {
   readonly #reads: SourcePorts
   readonly #lists: ListPorts
   readonly #slicer: TimeSlicer
-  readonly #sources: readonly Source[]
+  readonly #sources: SourceSet
   /** By `idOf`. The least recently searched is first. */
   readonly #entries = new Map<string, Entry>()
   /** By type: the indexes that have had a table. */
   readonly #indexes = new Map<string, Set<string>>()
   /** Concurrent reads share a read point, so the pages of many builds would all be decoded in one turn. */
   readonly #pageQueues = new Map<Source | undefined, TaskQueue>()
-  /** Set while there are tables. */
-  #stopMonitor: (() => void) | undefined
   /** [WD5] It is not evicted while it is being built. */
   #firstBuild: SearchTable | undefined
   #hasEnded = false
@@ -59,14 +57,11 @@ export class SearchCache implements Ranker {
     this.#reads = reads
     this.#lists = lists
     this.#slicer = slicer
-    this.#sources = reads.groups.all.map(
-      group =>
-        new Source(reads, group, {
-          changed: commit => this.#onCommit(commit),
-          lost: () => this.#onLost(group),
-          confirmed: () => undefined,
-        }),
-    )
+    this.#sources = new SourceSet(reads, {
+      changed: commit => this.#onCommit(commit),
+      lost: group => this.#onLost(group),
+      isIdle: () => this.#entries.size === 0,
+    })
   }
 
   /** Resolves when the table is built, however long that takes. */
@@ -95,7 +90,7 @@ export class SearchCache implements Ranker {
   end(): void {
     this.#hasEnded = true
     for (const id of this.#entries.keys()) this.#drop(id, 'the process is leaving')
-    this.#onTick()
+    this.#sources.stop()
   }
 
   async #build(table: SearchTable): Promise<void> {
@@ -121,10 +116,7 @@ export class SearchCache implements Ranker {
     this.#entries.set(id, entry)
     getOrCreate(this.#indexes, actor.type, () => new Set()).add(index)
     this.#onResize(id, entry)
-    if (this.#stopMonitor === undefined) {
-      for (const { probe, catchUp } of this.#sources) probe.listeners.add(catchUp)
-      this.#stopMonitor = this.#reads.freshness.monitor(this.#reads.groups.all, () => this.#onTick())
-    }
+    this.#sources.activate()
     return entry.table
   }
 
@@ -155,7 +147,7 @@ export class SearchCache implements Ranker {
 
   #sourcesOf({ actor, prefix }: SearchScope): readonly Source[] {
     const own = prefix === '' ? undefined : this.#reads.groups.of(rowKey(actor.type, prefix))
-    return this.#sources.filter(({ group }) => own === undefined || group === own)
+    return this.#sources.all.filter(({ group }) => own === undefined || group === own)
   }
 
   #onCommit({ changes }: Commit): void {
@@ -197,19 +189,6 @@ export class SearchCache implements Ranker {
     this.#entries.delete(id)
     this.bytes -= entry.bytes
     entry.table.close(new Unavailable(`${entry.table.name} was dropped, because ${reason}`))
-  }
-
-  #onTick(): void {
-    const isIdle = this.#entries.size === 0
-    for (const source of this.#sources) {
-      if (isIdle) {
-        source.probe.listeners.delete(source.catchUp)
-        source.reset()
-      } else source.onTick()
-    }
-    if (!isIdle) return
-    this.#stopMonitor?.()
-    this.#stopMonitor = undefined
   }
 }
 

@@ -90,7 +90,7 @@ export async function playSeed(
       return within(caller, () => Promise.race([run(), caller.ended]))
     }
     const all = async () => {
-      const declared = used[0]?.application.wiring.feedsDeclared
+      const declared = used[0]?.application.wiring.feeds.declared
       if (declared !== undefined) await user.calling(declared)
       const result = await (callers === undefined
         ? program(app, 0)

@@ -10,7 +10,7 @@ import type { Searchable } from '../model/search/definition.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { type DatabasePorts, databaseOf } from './database.ts'
 import { Pass, type PassPorts } from './pass.ts'
-import { Source } from './source.ts'
+import { SourceSet } from './source.ts'
 
 export interface SingleQueryPorts extends DatabasePorts {
   readonly reads: PassPorts['reads']
@@ -52,31 +52,31 @@ export class SingleQueries {
   readonly #ports: SingleQueryPorts
   readonly #passPorts: PassPorts
   readonly #runs = new Set<Run>()
-  /** Set while the sources are in use. */
-  #stopMonitor: (() => void) | undefined
+  readonly #sources: SourceSet
   #hasRunSinceTick = false
 
   constructor(ports: SingleQueryPorts) {
     const { reads } = ports
     const maxReadBytes = maxSnapshotBytes()
-    const sources = reads.groups.all.map(
-      group =>
-        new Source(reads, group, {
-          changed: commit => {
-            for (const { pass } of this.#runs) pass.record(commit)
-          },
-          lost: () => {
-            for (const { pass } of this.#runs)
-              pass.failure ??= new Unavailable(`the changes of ${group.name} are no longer retained`)
-          },
-          confirmed: () => undefined,
-        }),
-    )
+    this.#sources = new SourceSet(reads, {
+      changed: commit => {
+        for (const { pass } of this.#runs) pass.record(commit)
+      },
+      lost: group => {
+        for (const { pass } of this.#runs)
+          pass.failure ??= new Unavailable(`the changes of ${group.name} are no longer retained`)
+      },
+      isIdle: () => {
+        const isIdle = this.#runs.size === 0 && !this.#hasRunSinceTick
+        this.#hasRunSinceTick = false
+        return isIdle
+      },
+    })
     this.#ports = ports
     this.#passPorts = {
       reads,
       maxReadBytes,
-      sources: new Map(sources.map(source => [source.group, source])),
+      sources: new Map(this.#sources.all.map(source => [source.group, source])),
       sizeError: () =>
         rangeError(
           `the query reads more than ${maxReadBytes >> 20} MiB: use smaller pages, or raise the heap limit`,
@@ -94,7 +94,8 @@ export class SingleQueries {
     const since = freshness.now()
     const { promise: expired, resolve } = Promise.withResolvers<undefined>()
     const cancel = environment.schedule(dueAt - environment.nowMs(), () => resolve(undefined))
-    this.#activate()
+    this.#hasRunSinceTick = true
+    this.#sources.activate()
     const run: Run = { pass: new Pass(this.#passPorts), isContended: false, usage: caller.usage, expired }
     this.#runs.add(run)
     try {
@@ -188,27 +189,5 @@ export class SingleQueries {
     return isOverLimit && sizes.some(size => size > heldBytes)
       ? new Unavailable('concurrent queries hold too much memory')
       : undefined
-  }
-
-  #activate(): void {
-    const { freshness, groups } = this.#ports.reads
-    this.#hasRunSinceTick = true
-    if (this.#stopMonitor !== undefined) return
-    for (const { probe, catchUp } of this.#passPorts.sources.values()) probe.listeners.add(catchUp)
-    this.#stopMonitor = freshness.monitor(groups.all, () => this.#onTick())
-  }
-
-  #onTick(): void {
-    const isIdle = this.#runs.size === 0 && !this.#hasRunSinceTick
-    this.#hasRunSinceTick = false
-    for (const source of this.#passPorts.sources.values()) {
-      if (isIdle) {
-        source.probe.listeners.delete(source.catchUp)
-        source.reset()
-      } else source.onTick()
-    }
-    if (!isIdle) return
-    this.#stopMonitor?.()
-    this.#stopMonitor = undefined
   }
 }

@@ -17,6 +17,48 @@ export interface SourcePorts {
   readonly fence: FenceGuard
 }
 
+interface SourceOwner extends Pick<TailListener, 'changed'> {
+  lost(group: Group): void
+  /** Called at each tick of the monitor. If it returns true, the sources stop until the next `activate`. */
+  isIdle(): boolean
+}
+
+/** A source for each group, for an owner that uses them only at times. */
+export class SourceSet {
+  readonly all: readonly Source[]
+  readonly #ports: SourcePorts
+  readonly #owner: SourceOwner
+  /** Set while the sources are in use. */
+  #stopMonitor: (() => void) | undefined
+
+  constructor(ports: SourcePorts, owner: SourceOwner) {
+    const { changed, lost } = owner
+    this.all = ports.groups.all.map(
+      group => new Source(ports, group, { changed, lost: () => lost(group), confirmed: () => undefined }),
+    )
+    this.#ports = ports
+    this.#owner = owner
+  }
+
+  activate(): void {
+    if (this.#stopMonitor !== undefined) return
+    for (const { probe, catchUp } of this.all) probe.listeners.add(catchUp)
+    this.#stopMonitor = this.#ports.freshness.monitor(this.#ports.groups.all, () => {
+      if (this.#owner.isIdle()) this.stop()
+      else for (const source of this.all) source.onTick()
+    })
+  }
+
+  stop(): void {
+    for (const source of this.all) {
+      source.probe.listeners.delete(source.catchUp)
+      source.reset()
+    }
+    this.#stopMonitor?.()
+    this.#stopMonitor = undefined
+  }
+}
+
 export class Source {
   readonly group: Group
   readonly probe: Probe

@@ -87,7 +87,7 @@ export async function handleQuery(
 
 type PointQuery = Exclude<GroupQuery, QueryOf<'changes' | 'time' | 'definitions'>>
 
-/** [AG5] */
+/** [AG5] Folds wait in a queue, because many that share the CPU would all time out together. */
 function readQueued(group: Group, query: PointQuery, ports: HandlerPorts): Promise<AnyResponse | undefined> {
   if (!isFold(query)) return readAtPoint(group, query, ports)
   return group.indexes.folds
