@@ -68,7 +68,7 @@ function oddUrls(paths: readonly string[]): string[] {
       [
         ...queries(pageParameters[to], ['1', 'constructor', '[{}]%E0']),
         ...queries(timeParameters, ['x', '1e300', '0']),
-        'from=0&to=8e15',
+        'from=0&to=1e14',
       ].map(query => `${path}?${query}`),
     )
 }

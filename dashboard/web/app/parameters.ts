@@ -7,8 +7,8 @@ const text = (value: string): string => value
 const texts = <Name extends string>(...names: readonly Name[]) =>
   Object.fromEntries(names.map(name => [name, text])) as Record<Name, typeof text>
 const list = (value: string): readonly string[] => value.split(',')
-/** The limit is the latest time that a `Date` can hold. */
-const number = (value: string): number | undefined => (+value >= 0 && +value <= 8.64e15 ? +value : undefined)
+/** The limit is well below the latest time that a `Date` can hold. */
+const number = (value: string): number | undefined => (+value >= 0 && +value <= 1e14 ? +value : undefined)
 const integer = (value: string): number | undefined => (/^\d+$/.test(value) ? number(value) : undefined)
 const oneOf =
   <const Value extends string>(...values: readonly Value[]) =>

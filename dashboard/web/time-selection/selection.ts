@@ -8,10 +8,12 @@ export type SelectionQuery = Parsed<typeof timeParameters>
 const defaultWindowMs = 300_000
 export const minWindowMs = 10_000
 export const maxWindowMs = 24 * 3_600_000
+/** An axis has a tick for each day at least, so a much longer range would freeze the page. */
+const maxSelectionMs = 366 * maxWindowMs
 
 export function parseSelection(search: Readonly<Record<string, unknown>>): SelectionQuery {
   const { at, from, to, win } = parse(timeParameters, search)
-  const isRange = from !== undefined && to !== undefined && from < to
+  const isRange = from !== undefined && to !== undefined && from < to && to - from <= maxSelectionMs
   return {
     at,
     from: isRange ? from : undefined,
