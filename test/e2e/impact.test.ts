@@ -111,7 +111,7 @@ for (const { name, app, path, group } of deployments) {
         `At least ${app === undefined ? failures : `[1-${failures}]`} requests? failed`,
       )
       await expect(failover).toContainText(count)
-      const [onLive = ''] = count.exec(await failover.innerText()) ?? []
+      const [onLive = ''] = count.exec(String(await failover.textContent())) ?? []
       await takeScreenshots(page, 'live')
       await failover.getByRole('link', { name: 'Open incident' }).click()
       await expect(fact(page, 'Failed requests')).toContainText(onLive)
