@@ -176,7 +176,7 @@ test('[CF10, ER10] an erasure that waits for a feed neither changes a reopened t
     expect(phase()).toBe('delivering')
     eraseDependents.mockClear()
     // The tenant has a mark at all times.
-    destination.intercept = () => writeTickets(worker, ['acme/new'])
+    destination.intercept = () => writeTickets(worker, ['acme/new'], `${destination.calls.length}`)
     while (phase() !== undefined) await sleep(100)
     expect([Object.keys(destination.states), eraseDependents.mock.calls]).toEqual([['acme/new'], []])
   })
