@@ -11,7 +11,7 @@ export interface Tabs {
 }
 
 /** One for the page, so that its own clients do not receive its messages. A server has no `location`, and no tabs. */
-let channel: BroadcastChannel | undefined
+let channel: InstanceType<typeof BroadcastChannel> | undefined
 
 export const tabs: Tabs = {
   post: message => channel?.postMessage(message),
