@@ -159,7 +159,7 @@ test('a paused node is not drawn as a leader, and a failed trace has the status 
 
   await page.goto('/incidents')
   await page.getByRole('link', { name: 'Open failed requests' }).click()
-  await page.getByRole('table', { name: 'Requests' }).getByText(/key/).click()
+  await page.getByRole('row').filter({ hasText: 'put kv/key' }).click()
   await expect(page.getByRole('banner')).toContainText(/At [\d:]+ The cluster is unavailable/)
   await takeScreenshots(page, 'trace')
 })
