@@ -13,7 +13,7 @@ const exclude = [
   'test/contract/runs/**',
   'test/e2e/**',
   'test/simulation/**',
-  'cluster/examples/new-app/**',
+  'library/examples/new-app/**',
 ]
 export const unitFiles: readonly string[] = globSync(include, { cwd: root, exclude }).sort()
 

@@ -3,7 +3,7 @@
  * one operation is what counts: small losses add up unseen, and rates depend on who else uses the cores.
  */
 import { join } from 'node:path'
-import { clusterProgram } from '../cluster/src/config/command.ts'
+import { clusterProgram } from '../cli/src/cli-program.ts'
 import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import { checkOut } from '../test/releases/released.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'

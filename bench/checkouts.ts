@@ -1,7 +1,7 @@
 /** Newly paid orders over HTTP, by the users of the `shop` workload. */
-import { drive } from '../cluster/src/workloads/drive.ts'
-import { Shop } from '../cluster/src/workloads/shop.ts'
-import type { Workload } from '../cluster/src/workloads/workload.ts'
+import { drive } from '../cli/src/workloads/drive.ts'
+import { Shop } from '../cli/src/workloads/shop.ts'
+import type { Workload } from '../cli/src/workloads/workload.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import type { Measured } from './figures/figure.ts'
 import { percentilesOf } from './figures/latencies.ts'

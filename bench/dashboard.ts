@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { WebSocket } from 'ws'
-import { findCluster } from '../cluster/src/admin-client/find-cluster.ts'
+import { findCluster } from '../cli/src/admin-client/find-cluster.ts'
 import { readRunning } from '../cluster/src/launcher/running.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'

@@ -1,7 +1,7 @@
 /** Our own cluster under kills: processes are killed by id, and the launcher restarts them at once. */
 import { locate, type ShardMap } from '@synod/actors'
-import { answered, askAll, askAny } from '../cluster/src/admin-client/ask-nodes.ts'
-import { answerOf, findCluster, getJson, request } from '../cluster/src/admin-client/find-cluster.ts'
+import { answered, askAll, askAny } from '../cli/src/admin-client/ask-nodes.ts'
+import { answerOf, findCluster, getJson, request } from '../cli/src/admin-client/find-cluster.ts'
 import { connect } from '../cluster/src/client/index.ts'
 import type { ClusterView } from '../cluster/src/launcher/http.ts'
 import type { GroupRow } from '../cluster/src/node/admin/admin.ts'

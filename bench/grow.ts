@@ -3,9 +3,9 @@
  * spreads the keys. All nodes share this machine's cores, so the rate cannot grow here. On machines of their own, the
  * busiest node sets it.
  */
-import { askAny } from '../cluster/src/admin-client/ask-nodes.ts'
-import { type FoundCluster, findCluster, request } from '../cluster/src/admin-client/find-cluster.ts'
-import { clusterProgram } from '../cluster/src/config/command.ts'
+import { askAny } from '../cli/src/admin-client/ask-nodes.ts'
+import { type FoundCluster, findCluster, request } from '../cli/src/admin-client/find-cluster.ts'
+import { clusterProgram } from '../cli/src/cli-program.ts'
 import type { Balance } from '../cluster/src/node/shards/balance.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import { type BenchReport, count } from './figures/figure.ts'

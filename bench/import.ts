@@ -5,7 +5,7 @@
 import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { clusterProgram } from '../cluster/src/config/command.ts'
+import { clusterProgram } from '../cli/src/cli-program.ts'
 import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import { type BenchReport, count, type Figure } from './figures/figure.ts'
 import { keepScript, run } from './harness/children.ts'

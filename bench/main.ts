@@ -2,7 +2,7 @@
 /** `pnpm bench [name|all]`: ratios beside a peer or limit of the same run, and times and sizes beside their goals. */
 import { quorums } from '@synod/actors'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
-import { printJson } from '../cluster/src/cli/output.ts'
+import { printJson } from '../cli/src/program/output.ts'
 import { benchAgainst } from './against.ts'
 import { benchAggregate } from './aggregate/aggregate.ts'
 import { benchApp } from './app.ts'

@@ -2,7 +2,7 @@
  * The cost of the flight recorder: the same cluster under the same load, with the recorder on and off in turns. The
  * processor time of one operation says more than the rate, which depends on who else uses the cores.
  */
-import { answerOf, findCluster, request } from '../cluster/src/admin-client/find-cluster.ts'
+import { answerOf, findCluster, request } from '../cli/src/admin-client/find-cluster.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import { checkouts, puts } from './harness/cluster-loads.ts'
 import { interleave, secondsOf } from './harness/interleave.ts'

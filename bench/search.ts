@@ -1,8 +1,8 @@
 /** Ranked word search, compared with `tsvector` and GIN in PostgreSQL. Texts have 80 words, in Zipf's distribution. */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import pg from 'pg'
-import { actor, join } from '../cluster/src/app/index.ts'
 import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
+import { actor, join } from '../library/src/index.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import type { Value } from './figures/value.ts'
 import { scratchFolder } from './harness/cleanup.ts'

@@ -3,12 +3,12 @@
  * It is smaller than the noise between two runs of a load, so the hooks are timed separately, and compared with whole calls.
  */
 
-import { CallMeter, FunctionStats } from '../cluster/src/app/calls/function-stats.ts'
-import { actor, join } from '../cluster/src/app/index.ts'
-import { callerOf } from '../cluster/src/app/model/environment.ts'
-import { methodName } from '../cluster/src/app/model/function-names.ts'
 import { connect } from '../cluster/src/client/index.ts'
 import { callerTrace, detached, inSpan, isTracing } from '../cluster/src/client/tracing.ts'
+import { CallMeter, FunctionStats } from '../library/src/data/calls/function-stats.ts'
+import { callerOf } from '../library/src/data/model/environment.ts'
+import { methodName } from '../library/src/data/model/function-names.ts'
+import { actor, join } from '../library/src/index.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile, type Value } from './figures/value.ts'
 import { scratchFolder } from './harness/cleanup.ts'

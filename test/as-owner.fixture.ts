@@ -1,5 +1,5 @@
 /** `fetch` with the token that the commands of this user find by themselves. */
-import { tokenOf } from '../cluster/src/admin-client/find-cluster.ts'
+import { tokenOf } from '../cli/src/admin-client/find-cluster.ts'
 
 export function asOwner(url: string | URL, init: RequestInit = {}): Promise<Response> {
   const token = tokenOf(String(url))

@@ -1,6 +1,6 @@
 /** `pnpm test`: parses the command line, runs the stages, and prints the summary. See `test/README.md`. */
 
-import { endWithRunner } from '../cluster/src/cli/package-runner.ts'
+import { endWithRunner } from '../cli/src/program/package-runner.ts'
 import { readArguments } from './arguments.ts'
 import { runStages, summarize } from './runner/pipeline.ts'
 import { type Plan, planOf, stageNames, UsageError } from './runner/plan.ts'

@@ -4,7 +4,7 @@ name: Lab
 on:
   push:
     branches: [main]
-    paths: [actors/src/**, cluster/src/lab/**, dashboard/web/**, runtime/src/**, .github/workflows/lab.yml]
+    paths: [actors/src/**, cli/src/lab/**, dashboard/web/**, runtime/src/**, .github/workflows/lab.yml]
   workflow_dispatch:
 permissions:
   contents: read

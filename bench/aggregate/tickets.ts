@@ -1,7 +1,7 @@
 /** The same tickets in Synod and in PostgreSQL, and the same daily report from each. */
 import pg from 'pg'
-import { actor, type Joined, join, range } from '../../cluster/src/app/index.ts'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
+import { actor, type Joined, join, range } from '../../library/src/index.ts'
 import { scratchFolder } from '../harness/cleanup.ts'
 import { startPostgres } from '../peers/postgres.ts'
 

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
-import { actor, feed, join } from '../../cluster/src/app/index.ts'
+import { actor, feed, join } from '../../library/src/index.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { timeoutMs } from '../harness/processes.ts'
 

@@ -7,6 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import pg from 'pg'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { temporaryFolder } from '../../cluster/src/config/tls.fixture.ts'
+import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import {
   actor,
   connect,
@@ -14,9 +16,7 @@ import {
   IndefiniteError,
   type Transaction,
   Unavailable,
-} from '../../cluster/src/app/index.ts'
-import { temporaryFolder } from '../../cluster/src/config/tls.fixture.ts'
-import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+} from '../../library/src/index.ts'
 import { freePorts } from '../harness/ports.ts'
 import { startPostgres } from '../peers/postgres.ts'
 
@@ -24,7 +24,7 @@ const root = join(import.meta.dirname, '../..')
 const guide = readFileSync(join(root, 'docs/how-to/feeds.md'), 'utf8')
 const block = (language: string, number = 1): string =>
   guide.split(`\`\`\`${language}\n`)[number]?.split('```')[0] as string
-const library = pathToFileURL(join(root, 'cluster/src/app/index.ts')).href
+const library = pathToFileURL(join(root, 'library/src/index.ts')).href
 const secret = 'the secret of the warehouse'
 const polling = { timeout: 150_000, interval: 200 }
 const Ticket = actor({ type: 'tickets', state: () => ({ subject: '', status: 'open' }) })

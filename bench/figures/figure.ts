@@ -1,5 +1,5 @@
 /** The result of a bench: our rates beside those of a peer or limit from the same run. */
-import { colour, print, table } from '../../cluster/src/cli/output.ts'
+import { colour, print, table } from '../../cli/src/program/output.ts'
 import { describeMachine, type Machine } from './machine.ts'
 import { meetsGoal, type Value, valueTable } from './value.ts'
 

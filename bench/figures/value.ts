@@ -1,5 +1,5 @@
 /** Results that are not rates: times and sizes, where less is better. */
-import { colour, table } from '../../cluster/src/cli/output.ts'
+import { colour, table } from '../../cli/src/program/output.ts'
 
 export interface Value {
   /** The measured value, for example `write after a kill, p99`. */

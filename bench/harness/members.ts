@@ -1,8 +1,8 @@
 /** Starts the library processes of a benchmark. */
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import type { JoinOptions } from '../../cluster/src/app/index.ts'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
+import type { JoinOptions } from '../../library/src/index.ts'
 import { scratchFolder } from './cleanup.ts'
 import { freePorts } from './ports.ts'
 import { type Methods, Processes, processCount, timeoutMs } from './processes.ts'

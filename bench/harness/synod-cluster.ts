@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { clusterProgram } from '../../cluster/src/config/command.ts'
+import { clusterProgram } from '../../cli/src/cli-program.ts'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { run } from './children.ts'
 import { atExit, scratchFolder } from './cleanup.ts'

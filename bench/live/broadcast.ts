@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { WebSocketServer } from 'ws'
-import type { ServerMessage } from '../../cluster/src/browser/protocol.ts'
+import type { ServerMessage } from '../../library/src/browser/protocol.ts'
 import { serve } from '../harness/processes.ts'
 import type { Member } from './member.ts'
 import { during, newLot } from './workload.ts'

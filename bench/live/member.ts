@@ -1,8 +1,8 @@
 /** One library process of the live benchmark. */
 import { createServer } from 'node:http'
-import type { Application } from '../../cluster/src/app/application/application.ts'
-import { actor, join, query, range, serve as serveLive } from '../../cluster/src/app/index.ts'
-import { telemetryOf, type Usage } from '../../cluster/src/app/live/telemetry.ts'
+import type { Application } from '../../library/src/application/application.ts'
+import { actor, join, query, range, serve as serveLive } from '../../library/src/index.ts'
+import { telemetryOf, type Usage } from '../../library/src/live/telemetry.ts'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { serve } from '../harness/processes.ts'

@@ -7,7 +7,7 @@ import {
   protocolRevision,
   protocolVersion,
   type ServerMessage,
-} from '../../cluster/src/browser/protocol.ts'
+} from '../../library/src/browser/protocol.ts'
 import { serve } from '../harness/processes.ts'
 import { waitFor } from '../harness/wait.ts'
 import { inParallel, type LotState } from './workload.ts'

@@ -1,7 +1,7 @@
 /** A process of an application that calls its own actors, turn by turn. */
 import { createServer } from 'node:http'
-import { type Application, actor, join } from '../../cluster/src/app/index.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import { type Application, actor, join } from '../../library/src/index.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 

@@ -1,7 +1,7 @@
 /** A process of an application, for the contended bench. It joins with its first message, and calls with each later one. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { actor, type Joined, type JoinOptions, join } from '../../cluster/src/app/index.ts'
+import { actor, type Joined, type JoinOptions, join } from '../../library/src/index.ts'
 
 export interface ContendedMember extends Pick<JoinOptions, 'data' | 'members' | 'secret'> {
   readonly name: string

@@ -1,8 +1,8 @@
 /** The rows of the import benchmark, a member that stores them, and the callers that write them one by one. */
 import { createServer } from 'node:http'
-import { actor, connect as connectApp, join } from '../../cluster/src/app/index.ts'
 import { connect } from '../../cluster/src/client/index.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import { actor, connect as connectApp, join } from '../../library/src/index.ts'
 
 export type ImportKind = 'keys' | 'actors'
 export type ImportLoad =

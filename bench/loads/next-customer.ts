@@ -1,5 +1,5 @@
 /** The next version of the import benchmark's actors, for `synod app check` and `synod app migrate`. */
-import { actor } from '../../cluster/src/app/index.ts'
+import { actor } from '../../library/src/index.ts'
 
 export const Customer = actor({
   type: 'customers',

@@ -1,6 +1,6 @@
 /** Checkouts turn by turn, in their own process. The first turn prepares the shop. */
-import { ShopUser } from '../../cluster/src/workloads/shop-user.ts'
-import type { Workload } from '../../cluster/src/workloads/workload.ts'
+import { ShopUser } from '../../cli/src/workloads/shop-user.ts'
+import type { Workload } from '../../cli/src/workloads/workload.ts'
 import { measureCheckouts, prepareShop, type ShopSize } from '../checkouts.ts'
 import type { Measured } from '../figures/figure.ts'
 

@@ -1,5 +1,5 @@
 /** Loads the constant server over as many connections as the shop has. */
-import { HttpConnection } from '../../cluster/src/workloads/http-connection.ts'
+import { HttpConnection } from '../../cli/src/workloads/http-connection.ts'
 import { Latencies } from '../figures/latencies.ts'
 import { scriptArgument } from '../harness/children.ts'
 

@@ -2,10 +2,10 @@
 import { createReadStream, createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { decode, encode } from '@synod/runtime/protocol'
-import { rowKey } from '../../cluster/src/app/model/actors/keys.ts'
-import { onceType } from '../../cluster/src/app/model/idempotency/records.ts'
 import { type BackupFrame, encodeFrame, readFrames } from '../../cluster/src/backup/format.ts'
 import { replay } from '../../cluster/src/backup/group-states.ts'
+import { onceType } from '../../library/src/data/idempotency/model/records.ts'
+import { rowKey } from '../../library/src/data/model/actors/keys.ts'
 import { accountKey, accountState, templateKey } from './accounts.ts'
 
 export interface Contents {

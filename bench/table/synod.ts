@@ -1,8 +1,8 @@
 /** The table on Synod. With `--function-indexes`, it needs only the API of release 759e6106. */
 import { createServer } from 'node:http'
-import type * as Synod from '../../cluster/src/app/index.ts'
-import { rowKey } from '../../cluster/src/app/model/actors/keys.ts'
-import { tag } from '../../cluster/src/app/model/values/tags.ts'
+import { rowKey } from '../../library/src/data/model/actors/keys.ts'
+import { tag } from '../../library/src/data/model/values/tags.ts'
+import type * as Synod from '../../library/src/index.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { timeoutMs } from '../harness/processes.ts'
 import { type Copies, type Row, writeCopies } from '../size/seed.ts'

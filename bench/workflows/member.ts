@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type * as Synod from '../../cluster/src/app/index.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import type * as Synod from '../../library/src/index.ts'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { processCount, serve } from '../harness/processes.ts'
@@ -56,7 +56,7 @@ const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const randomKey = (keys: number): string => String(Math.floor(Math.random() * keys))
 
 serve<Settings, Member>(async ({ library, count = processCount, ...settings }) => {
-  const synod = (await import(library ?? '../../cluster/src/app/index.ts')) as typeof Synod
+  const synod = (await import(library ?? '../../library/src/index.ts')) as typeof Synod
   const { actor, job, queue, saga, workflow } = synod
   const Account = actor({ type: 'accounts', state: () => ({ n: 0 }), on: { add: account => ++account.n } })
   const add = (tx: Synod.Transaction, key: string): Promise<number> => tx.get(Account, key).add()

@@ -1,6 +1,6 @@
 /** The pages, the views that they show, and the requests that only a launcher can answer. */
 import type { IncomingMessage } from 'node:http'
-import { type Access, auditActions, callerOf, HttpProblem, type Log, problem } from '@synod/cluster/edge'
+import { type Access, auditActions, callerOf, HttpProblem, type Log, problem } from '@synod/cli/edge'
 import { Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { compress } from 'hono/compress'

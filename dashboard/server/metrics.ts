@@ -1,6 +1,6 @@
 /** `GET /metrics` at the base port: traces and the consistency check. docs/reference/metrics.md lists them. */
-import { clusterInfo, counter, gauge, type Metric, prometheus } from '@synod/cluster/edge'
-import { type ChecksView, checks } from '@synod/cluster/overview'
+import { clusterInfo, counter, gauge, type Metric, prometheus } from '@synod/cli/edge'
+import { type ChecksView, checks } from '@synod/cli/overview'
 import { Hono } from 'hono'
 import type { Collecting } from './collector/index.ts'
 import type { TraceFigures, TraceStore } from './traces/index.ts'

@@ -1,5 +1,5 @@
 /** A plain page about the cluster, until the dashboard is built. */
-import { type ClusterView, clusterLine, type NodeState, type NodeStatus } from '@synod/cluster/edge'
+import { type ClusterView, clusterLine, type NodeState, type NodeStatus } from '@synod/cli/edge'
 import { html, raw } from 'hono/html'
 import type { Led } from './cluster/leaders.ts'
 

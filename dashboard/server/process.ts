@@ -23,7 +23,7 @@ import {
   RemoteTokens,
   restrictFolder,
   setEntryPoints,
-} from '@synod/cluster/edge'
+} from '@synod/cli/edge'
 import { Cluster } from './cluster/cluster.ts'
 import { nodeToken } from './cluster/node-token.ts'
 import { Nodes } from './cluster/nodes.ts'

@@ -1,7 +1,7 @@
 /** The base port in front of a launcher that answers as the test defines. */
 import { createServer, type IncomingMessage, request, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { Access, type ClusterView, type NodeStatus, signSession } from '@synod/cluster/edge'
+import { Access, type ClusterView, type NodeStatus, signSession } from '@synod/cli/edge'
 import { Hono } from 'hono'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { administration } from './administration.ts'

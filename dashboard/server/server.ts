@@ -12,7 +12,7 @@ import {
   type Log,
   nextHop,
   Relay,
-} from '@synod/cluster/edge'
+} from '@synod/cli/edge'
 import type { Hono } from 'hono'
 import { closedPage, enterPath, enterRoute } from './access/enter.ts'
 import { administered, administration } from './administration.ts'

@@ -12,7 +12,7 @@ import {
   probeNode,
   problem,
   shopDeadlineMs,
-} from '@synod/cluster/edge'
+} from '@synod/cli/edge'
 import { Hono } from 'hono'
 import { getJson } from './cluster/ask-node.ts'
 import type { Cluster } from './cluster/cluster.ts'

@@ -9,7 +9,7 @@ import {
   TlsCredentials,
   tlsMetrics,
   trustCaFile,
-} from '@synod/cluster/edge'
+} from '@synod/cli/edge'
 
 interface DashboardTls {
   /** Adds TLS to the server, if it is configured. */

@@ -2,7 +2,7 @@
  * An instance of msgpackr that only the codec uses. msgpackr registers extensions per module instance: in a shared one,
  * ours would change the application's data, and the application's would change our stored bytes.
  *
- * The build of the package `synod` replaces this file (cluster/packages/private-modules.ts).
+ * The build of the package `synod` replaces this file (cli/packages/private-modules.ts).
  */
 import { addExtension, Packr, Unpackr } from 'msgpackr'
 

@@ -5,10 +5,10 @@ import { join } from 'node:path'
 
 const patterns: readonly string[] = [
   '{runtime,actors,cluster}/src/**/*.{ts,json}',
-  '{cluster/packages,dashboard/server,dashboard/shared,test/build,test/simulation}/**/*.ts',
+  '{cli/packages,dashboard/server,dashboard/shared,test/build,test/simulation}/**/*.ts',
   'test/contract/patches.ts',
   // The bundler reads the compiler options and the module type from these.
-  '{,*/,cluster/packages/}{tsconfig,package}.json',
+  '{,*/,cli/packages/}{tsconfig,package}.json',
   'pnpm-lock.yaml',
 ]
 

@@ -5,11 +5,11 @@ const root = join(import.meta.dirname, '..', '..')
 
 /** The entry points of the test build, relative to the project's root. */
 export const entryPoints = {
-  cli: 'cluster/src/cli/main.ts',
+  cli: 'cli/src/main.ts',
   launcher: 'cluster/src/launcher/main.ts',
   node: 'cluster/src/node/main.ts',
   dashboard: 'dashboard/server/main.ts',
-  library: 'cluster/src/app/index.ts',
+  library: 'library/src/index.ts',
   client: 'cluster/src/client/index.ts',
   simulation: 'test/simulation/runner/worker.ts',
 } as const

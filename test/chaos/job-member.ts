@@ -1,6 +1,6 @@
 /** A member for paused-jobs.ts. Each job calls the service in the parent process, and credits its own account. */
 import { createServer } from 'node:http'
-import { actor, type JoinOptions, job, join, queue } from '@synod/cluster/app'
+import { actor, type JoinOptions, job, join, queue } from '@synod/library'
 import { type Handlers, openChannel } from '../contract/channel.ts'
 
 const Account = actor({

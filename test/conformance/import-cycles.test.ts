@@ -39,7 +39,7 @@ test.each([
   ['runtime/src/address.ts', './protocol.ts'],
   ['actors/src/shop/keyspaces.ts', './order.ts'],
   ['actors/src/shop/keyspaces.ts', '@synod/cluster'],
-  ['cluster/src/edge.ts', '../../dashboard/server/server.ts'],
+  ['cli/src/edge.ts', '../../dashboard/server/server.ts'],
 ])('a cycle is found if %s imports %s', (path, specifier) => {
   const planted = { ...product, [path]: `import '${specifier}'\n${product[path]}` }
   expect(findCycles(planted).join('\n')).toContain(path)

@@ -1,8 +1,8 @@
 /** The tables of docs/tutorial/lab.md. `node test/conformance/lab.ts` writes them anew after a change of a lesson. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { lessons } from '../../cluster/src/lab/lessons.ts'
-import { columnsOf, rowOf } from '../../cluster/src/lab/table.ts'
+import { lessons } from '../../cli/src/lab/lessons.ts'
+import { columnsOf, rowOf } from '../../cli/src/lab/table.ts'
 
 export const page = join(import.meta.dirname, '..', '..', 'docs/tutorial/lab.md')
 

@@ -29,7 +29,7 @@ const packages: Readonly<
   runtime: { code: 'runtime/src', imports: [] },
   actors: { code: 'actors/src', imports: ['runtime'] },
   // The package that people install has the pages in it.
-  cluster: { code: 'cluster/src', imports: ['actors', 'runtime'], except: 'cluster/packages/synod-cli.ts' },
+  cluster: { code: 'cluster/src', imports: ['actors', 'runtime'], except: 'cli/packages/synod-cli.ts' },
   dashboard: { code: 'dashboard', imports: ['cluster'] },
 }
 /** They measure and test the others. Nobody imports them. */
@@ -70,7 +70,7 @@ const library: Readonly<Record<string, string>> = {
 }
 const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client', 'browser']
 
-/** The files of `app/upgrade/` that the data model itself needs. */
+/** The files of `library/src/upgrade/` that the data model itself needs. */
 const upgradesOfModel = [
   'app/upgrade/adapter-indexes.ts',
   'app/upgrade/flat-journal.ts',
@@ -313,7 +313,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
       browser: { holds: '`synod/browser` and `synod/react`', imports: [] },
       ...libraryLayers(),
       app: {
-        holds: '`@synod/cluster/app`, published as `synod`: actors in the processes of a service',
+        holds: '`@synod/library`, published as `synod`: actors in the processes of a service',
         imports: belowLibrary,
       },
       launcher: {

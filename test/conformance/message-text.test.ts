@@ -16,7 +16,7 @@ const decisions: readonly RegExp[] = [
 /** The number of permitted lines in a file, and the reason. */
 const exceptions: Readonly<Record<string, readonly [lines: number, reason: string]>> = {
   'cluster/src/backup/encryption.ts': [1, 'the errors of age have no code'],
-  'cluster/src/lab/own-protocol.ts': [1, 'the errors of V8 have no code'],
+  'cli/src/lab/own-protocol.ts': [1, 'the errors of V8 have no code'],
   'cluster/src/launcher/exit-reason.ts': [1, 'V8 reports a full heap only as text'],
   'runtime/src/mesh/tls-errors.ts': [1, 'a failed write reports every OpenSSL error as EPROTO'],
   'runtime/src/state-files/worker-client.ts': [

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { root, typed } from './newcomer.fixture.ts'
 
 test('the Node of these tests cannot run TypeScript', async () => {
-  expect((await typed('node cluster/src/cli/main.ts')).err).toContain('Unknown file extension ".ts"')
+  expect((await typed('node cli/src/main.ts')).err).toContain('Unknown file extension ".ts"')
 })
 
 test.each([['.'], ['docs'], ['cluster/src']])(

@@ -99,7 +99,7 @@ describe('the simulation runner', () => {
   it('records requests with their keys and transactions', async () => {
     const file = join(folder, 'shop.rec')
     await replay({ suite: 'shop', seed: 1 }, { record: file })
-    const cli = join(import.meta.dirname, '..', '..', 'cluster', 'src', 'cli', 'main.ts')
+    const cli = join(import.meta.dirname, '..', '..', 'cli', 'src', 'main.ts')
     const events = spawnSync(process.execPath, [cli, 'events', '--file', file], { encoding: 'utf8' })
     expect(events.stdout).toContain('n1 leads orders.0, ballot 1')
     const entries = [...readBlocks(readFileSync(file))].flatMap(block => [...block.entries()])

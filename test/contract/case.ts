@@ -1,7 +1,7 @@
 /** What the files in `cases/` use. They run in the deployment's processes, so they assert with `node:assert`. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Application, Connected, JoinOptions } from '@synod/cluster/app'
 import type { Client } from '@synod/cluster/client'
+import type { Application, Connected, JoinOptions } from '@synod/library'
 import { type Handlers, openChannel, type Request } from './channel.ts'
 import type { Variant } from './matrix.ts'
 

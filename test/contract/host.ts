@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { flushCompileCache } from 'node:module'
+import { type Client, connect as connectStore } from '@synod/cluster/client'
 import {
   type Application,
   type Connected,
@@ -10,8 +11,7 @@ import {
   connect,
   type JoinOptions,
   join,
-} from '@synod/cluster/app'
-import { type Client, connect as connectStore } from '@synod/cluster/client'
+} from '@synod/library'
 import { type Case, handlers, request, type TaskContext, until, type Warning } from './case.ts'
 import { Account } from './cases/calls.ts'
 import { features } from './cases/index.ts'

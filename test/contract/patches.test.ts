@@ -17,7 +17,7 @@ test.each([...new Set(patches.map(({ file }) => file))])('[DC4] the patches of %
 test.each(['const otherMs = 1', 'const lateMs = 1; { const lateMs = 2 }'])(
   '[DC4] a patch rejects %j',
   source => {
-    const path = join(root, 'cluster/src/app/timers/timer-scheduler.ts')
+    const path = join(root, 'library/src/data/timers/timer-scheduler.ts')
     expect(() => applyPatches(patches, path, source)).toThrow(/[02] matches of .*lateMs/)
   },
 )

@@ -14,30 +14,30 @@ export const startedFlag = 'synodContractHasStarted'
 const timeouts: Readonly<Record<string, readonly string[]>> = {
   // Claims and reservations
   'actors/src/transactions/leader/state.ts': ['claimMs', 'claimBeforeOlderMs', 'readPatienceMs'],
-  'cluster/src/app/transactions/contended-batch.ts': ['claimTimeoutMs', 'maxSharedWaitMs'],
-  'cluster/src/app/transactions/sequencer.ts': ['stalledMs'],
-  'cluster/src/app/replica/choices.ts': ['lentMs'],
+  'library/src/data/transactions/contended-batch.ts': ['claimTimeoutMs', 'maxSharedWaitMs'],
+  'library/src/data/transactions/sequencer.ts': ['stalledMs'],
+  'library/src/data/replica/choices.ts': ['lentMs'],
   // Leases and background work
-  'cluster/src/app/model/sagas/journal.ts': ['leaseMs', 'definitionWaitMs'],
-  'cluster/src/app/timers/timer-scheduler.ts': ['lateMs'],
-  'cluster/src/app/application/background.ts': ['offerAfterMs'],
-  'cluster/src/app/groups/ready-work.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
-  'cluster/src/app/erasure/marker.ts': ['leaseMs.first', 'leaseMs.max'],
+  'library/src/runs/journal/journal.ts': ['leaseMs', 'definitionWaitMs'],
+  'library/src/data/timers/timer-scheduler.ts': ['lateMs'],
+  'library/src/application/background.ts': ['offerAfterMs'],
+  'library/src/data/groups/ready-work.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
+  'library/src/data/erasure/marker.ts': ['leaseMs.first', 'leaseMs.max'],
   // Requests
-  'cluster/src/app/store/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
-  'cluster/src/app/connect/member-pool.ts': ['handshakeTimeoutMs'],
-  'cluster/src/app/connect/remote-node.ts': ['firstAttemptMs'],
-  'cluster/src/app/groups/remote/client.ts': ['travelMs'],
-  'cluster/src/app/groups/remote/protocol.ts': ['maxQueryWaitMs'],
-  'cluster/src/app/groups/remote/responder.ts': ['replyTimeoutMs'],
-  'cluster/src/app/groups/remote/server.ts': ['maxChunkMs'],
+  'library/src/data/store/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
+  'library/src/hosts/connect/member-pool.ts': ['handshakeTimeoutMs'],
+  'library/src/hosts/connect/remote-node.ts': ['firstAttemptMs'],
+  'library/src/data/groups/remote/client.ts': ['travelMs'],
+  'library/src/data/groups/remote/protocol.ts': ['maxQueryWaitMs'],
+  'library/src/data/groups/remote/responder.ts': ['replyTimeoutMs'],
+  'library/src/data/groups/remote/server.ts': ['maxChunkMs'],
   'cluster/src/client/router.ts': ['askMs'],
   'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
   // Learning the version of a new cluster
   // Failure detection. An election or a new connection would drop claims and repeat requests.
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
   'actors/src/paxos/leading.ts': ['silenceTicks'],
-  'cluster/src/app/connect/stall-detector.ts': ['probeMs'],
+  'library/src/hosts/connect/stall-detector.ts': ['probeMs'],
   'cluster/src/client/connection.ts': ['silenceMs.most'],
   'runtime/src/mesh/options.ts': ['handshakeMs', 'silenceMs', 'phi'],
 }
@@ -69,10 +69,10 @@ export const raisedTimeouts: readonly Patch[] = [
     replacement: String(raisedMs),
   },
   // A member must accept the raised timeouts of its clients.
-  { file: 'cluster/src/app/join/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },
+  { file: 'library/src/hosts/join/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },
   // A worker finds a new leader only when its poll ends.
   {
-    file: 'cluster/src/app/groups/work-offers.ts',
+    file: 'library/src/data/groups/work-offers.ts',
     pattern: 'maxQueryWaitMs(?=, resolve)',
     replacement: '1_000',
   },

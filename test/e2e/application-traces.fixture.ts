@@ -1,7 +1,7 @@
 /** An application with each kind of call. As a program, it is a member that makes the call that a request's path names. */
 import { createServer } from 'node:http'
 import { z } from 'zod'
-import type { App } from '../../cluster/src/app/application/application.ts'
+import type { App } from '../../library/src/application/application.ts'
 import {
   actor,
   job,
@@ -11,7 +11,7 @@ import {
   PublicError,
   serve,
   workflow,
-} from '../../cluster/src/app/index.ts'
+} from '../../library/src/index.ts'
 
 export const Lot = actor({
   type: 'lots',

@@ -1,8 +1,8 @@
 /** The traces of an application's calls, from a member and a `connect` client, while every disk is slow. */
 import { join } from 'node:path'
 import { expect, type Page } from '@playwright/test'
-import { connect } from '../../cluster/src/app/index.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
+import { connect } from '../../library/src/index.ts'
 import { type CallName, callsOf, Lot, runsOf } from './application-traces.fixture.ts'
 import { type Cluster, test } from './cluster.ts'
 

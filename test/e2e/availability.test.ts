@@ -1,7 +1,7 @@
 /** For each kind of fault, with and without a launcher: what the Live page says, compared with what a client observes. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, type Page } from '@playwright/test'
-import type { FaultOrderInput, Overview } from '../../cluster/src/overview/index.ts'
+import type { FaultOrderInput, Overview } from '../../cli/src/overview/index.ts'
 import type { PastView } from '../../dashboard/server/history/past.view.ts'
 import { type FaultyCluster, withLauncher, withoutLauncher } from './faulty-clusters.ts'
 

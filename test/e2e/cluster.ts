@@ -4,11 +4,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Cookie, expect } from '@playwright/test'
-import { createTest } from '../../cluster/src/playwright/fixtures.ts'
+import { createTest } from '../../cli/src/playwright/fixtures.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { builtProgram } from '../build/programs.ts'
 
-export type { Cluster } from '../../cluster/src/playwright/types.ts'
+export type { Cluster } from '../../cli/src/playwright/types.ts'
 
 /** The public fixture, with the CLI of the test build. */
 export const publicTest = createTest(builtProgram('cli'))

@@ -1,7 +1,7 @@
 /** What the pages say is what the command line says. */
 import { expect, type Page } from '@playwright/test'
-import type { GroupTransactions } from '../../cluster/src/admin-client/transactions.ts'
-import { summarize } from '../../cluster/src/cli/commands/groups.ts'
+import type { GroupTransactions } from '../../cli/src/admin-client/transactions.ts'
+import { summarize } from '../../cli/src/commands/groups.ts'
 import { type Cluster, test } from './cluster.ts'
 
 test('the pages say the same as the command line, in trouble and after it', async ({ cluster, page }) => {

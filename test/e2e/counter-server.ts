@@ -1,6 +1,6 @@
 /** An application with three replicas of each group. A request writes enough actors to reach all groups. */
 import { createServer } from 'node:http'
-import { actor, join, optionsFromEnvironment } from '../../cluster/src/app/index.ts'
+import { actor, join, optionsFromEnvironment } from '../../library/src/index.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
 

@@ -1,8 +1,8 @@
 /** The traces of an application's functions, from a member and a `connect` worker without an SDK. */
 import { expect, test } from '@playwright/test'
-import { connect } from '../../cluster/src/app/index.ts'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
+import { connect } from '../../library/src/index.ts'
 import { Account, Mail, useAccounts } from '../processes/function-traces.fixture.ts'
 import { withDashboard } from './standalone.ts'
 

@@ -1,9 +1,9 @@
 /** An operator finds a query that scans, and a job that keeps failing. */
 import { expect, test } from '@playwright/test'
-import type { Application } from '../../cluster/src/app/application/application.ts'
-import { actor, connect, job, workflow } from '../../cluster/src/app/index.ts'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import type { Application } from '../../library/src/application/application.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
+import { actor, connect, job, workflow } from '../../library/src/index.ts'
 import { checkAppearance } from './appearance.ts'
 import { withDashboard } from './standalone.ts'
 

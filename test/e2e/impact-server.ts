@@ -1,6 +1,6 @@
 /** An application with one call for each request. `/job` waits for the result of a job. */
 import { createServer } from 'node:http'
-import { actor, job, join, optionsFromEnvironment } from '../../cluster/src/app/index.ts'
+import { actor, job, join, optionsFromEnvironment } from '../../library/src/index.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
 const Mail = job({ type: 'mails', run: (_: object) => undefined })

@@ -1,6 +1,6 @@
 /** The figures of an incident, compared with what a client observed in the same run. */
 import { expect, type Page } from '@playwright/test'
-import { mapValues, type Overview } from '../../cluster/src/overview/index.ts'
+import { mapValues, type Overview } from '../../cli/src/overview/index.ts'
 import type { PastView } from '../../dashboard/server/history/past.view.ts'
 import type { IncidentsView } from '../../dashboard/server/incidents/incidents.view.ts'
 import { asOwner } from '../as-owner.fixture.ts'

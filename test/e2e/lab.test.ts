@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import AxeBuilder from '@axe-core/playwright'
 import { test as alone, expect, type Page } from '@playwright/test'
-import { commit } from '../../cluster/src/lab/commit.ts'
-import { isolation } from '../../cluster/src/lab/isolation.ts'
-import { judge } from '../../cluster/src/lab/verdict.ts'
+import { commit } from '../../cli/src/lab/commit.ts'
+import { isolation } from '../../cli/src/lab/isolation.ts'
+import { judge } from '../../cli/src/lab/verdict.ts'
 import { test } from './cluster.ts'
 
-const program = join(import.meta.dirname, '..', '..', 'cluster', 'src', 'cli', 'main.ts')
+const program = join(import.meta.dirname, '..', '..', 'cli', 'src', 'main.ts')
 const folder = mkdtempSync(join(tmpdir(), 'synod-lab-'))
 const file = join(folder, 'lab.html')
 const url = pathToFileURL(file).href

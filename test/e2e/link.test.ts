@@ -9,10 +9,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from '@playwright/test'
-import { adminToken, sessionLifetimeMs, signSession } from '../../cluster/src/edge.ts'
+import { adminToken, sessionLifetimeMs, signSession } from '../../cli/src/edge.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 
-const main = join(import.meta.dirname, '..', '..', 'cluster', 'src', 'cli', 'main.ts')
+const main = join(import.meta.dirname, '..', '..', 'cli', 'src', 'main.ts')
 const folder = mkdtempSync(join(tmpdir(), 'synod-link-'))
 let dashboard: ChildProcess
 

@@ -1,13 +1,9 @@
 /** The credentials of Better Auth do not reach the browser. */
 import { expect, test } from '@playwright/test'
-import {
-  secretActors,
-  secretPrefix,
-  storeSecrets,
-} from '../../cluster/src/app/better-auth/secrets.fixture.ts'
-import { actor, connect } from '../../cluster/src/app/index.ts'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { secretActors, secretPrefix, storeSecrets } from '../../library/src/better-auth/secrets.fixture.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
+import { actor, connect } from '../../library/src/index.ts'
 import { checkAppearance } from './appearance.ts'
 import { withDashboard } from './standalone.ts'
 

@@ -15,7 +15,7 @@ let project = ''
 
 test.beforeEach(() => {
   project = mkdtempSync(join(tmpdir(), 'synod-project-'))
-  const template = readFileSync(new URL('../../cluster/examples/new-app/server.ts', import.meta.url), 'utf8')
+  const template = readFileSync(new URL('../../library/examples/new-app/server.ts', import.meta.url), 'utf8')
   linkLibrary(project)
   writeFileSync(join(project, 'server.ts'), template)
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')

@@ -1,8 +1,8 @@
 /** The search parameters of the pages: what links carry, and what a typed URL may contain. */
 import { expect, type Page } from '@playwright/test'
-import { Receipt } from '../../cluster/src/app/inspection/wallets.fixture.ts'
 import { pages } from '../../dashboard/web/app/pages.ts'
 import { pageParameters, timeParameters } from '../../dashboard/web/app/parameters.ts'
+import { Receipt } from '../../library/src/data/inspection/wallets.fixture.ts'
 import { test as withCluster } from './cluster.ts'
 import { test } from './wallets.ts'
 

@@ -1,9 +1,9 @@
 /** An operator finds and settles the sagas of a real application. */
 import AxeBuilder from '@axe-core/playwright'
 import { test as base, expect } from '@playwright/test'
-import { Invoice, startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
-import { saga } from '../../cluster/src/app/model/sagas/definition.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { Invoice, startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
+import { saga } from '../../library/src/runs/journal/definition.ts'
 import { checkAppearance } from './appearance.ts'
 import { withDashboard } from './standalone.ts'
 

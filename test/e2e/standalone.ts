@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { dirname, join } from 'node:path'
 import { expect } from '@playwright/test'
-import { clusterProgram } from '../../cluster/src/config/command.ts'
+import { clusterProgram } from '../../cli/src/cli-program.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 

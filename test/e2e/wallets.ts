@@ -1,9 +1,9 @@
 /** An application with 300 wallets and its dashboard, signed in as a viewer. */
 import { test as base, expect } from '@playwright/test'
-import { User } from '../../cluster/src/app/inspection/users.fixture.ts'
-import { Note, Receipt, Wallet } from '../../cluster/src/app/inspection/wallets.fixture.ts'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { User } from '../../library/src/data/inspection/users.fixture.ts'
+import { Note, Receipt, Wallet } from '../../library/src/data/inspection/wallets.fixture.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
 import { withDashboard } from './standalone.ts'
 
 const notes = ['top-up', 'refund', 'gift card']

@@ -1,9 +1,9 @@
 /** An operator inspects and repairs the workflows of a real application. */
 import { test as base, expect, type Locator, type Page } from '@playwright/test'
-import { Impossible, job, queue, saga, workflow } from '../../cluster/src/app/index.ts'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
-import { withTracer } from '../../cluster/src/app/join/tracer.fixture.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
+import { withTracer } from '../../library/src/hosts/join/tracer.fixture.ts'
+import { Impossible, job, queue, saga, workflow } from '../../library/src/index.ts'
 import { checkAppearance } from './appearance.ts'
 import { withDashboard } from './standalone.ts'
 

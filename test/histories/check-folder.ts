@@ -1,8 +1,8 @@
 /** Compares the linearizability checker's results with the expected results in a folder of Jepsen logs. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { parseJepsenLog } from '../../cluster/src/verify/checkers/jepsen-log.fixture.ts'
-import { checkLinearizability } from '../../cluster/src/verify/checkers/linearizability.ts'
+import { parseJepsenLog } from '../../cli/src/verify/checkers/jepsen-log.fixture.ts'
+import { checkLinearizability } from '../../cli/src/verify/checkers/linearizability.ts'
 
 export interface Result {
   readonly path: string

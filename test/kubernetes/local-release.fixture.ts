@@ -24,7 +24,7 @@ export const applicationValues = { mode: 'application', image: { repository: 'my
 export function templateProject(example = 'new-app'): string {
   const folder = temporaryFolder()
   for (const name of ['new-app', example])
-    cpSync(join(root, 'cluster/examples', name), folder, { recursive: true })
+    cpSync(join(root, 'library/examples', name), folder, { recursive: true })
   linkLibrary(folder)
   symlinkSync(join(root, 'cluster/node_modules/zod'), join(folder, 'node_modules/zod'))
   return folder

@@ -1,7 +1,7 @@
 /** Compares what a cluster reports about itself with the model. */
 import assert from 'node:assert/strict'
 import type { ShardMap } from '@synod/actors'
-import type { HealthStatus } from '../../cluster/src/overview/overview.ts'
+import type { HealthStatus } from '../../cli/src/overview/overview.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Deployment } from './deployment.ts'
 import { allNodes, type Model, replicas, vrKeyspace } from './model.ts'

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { parseExport } from '../../cluster/src/export/export.fixture.ts'
+import { parseExport } from '../../cli/src/export/export.fixture.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { send, type Target } from '../processes/counted-load.fixture.ts'
 import { ballastEnd } from './ballast.ts'

@@ -1,7 +1,7 @@
 /** The actions of the pages, on a real cluster. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { OrderOutcome } from '../../cli/src/workloads/order-something.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
-import type { OrderOutcome } from '../../cluster/src/workloads/order-something.ts'
 import type { LoadView } from '../../dashboard/server/actions/load.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { processesWith, RealCluster, until } from './cluster.fixture.ts'

@@ -19,7 +19,7 @@ async function kill() {
 }
 
 const run = (file: string, env: object = {}) =>
-  spawn(process.execPath, [join(root, 'cluster/examples/agent', file)], {
+  spawn(process.execPath, [join(root, 'library/examples/agent', file)], {
     cwd: folder,
     env: { ...process.env, PORT: `${port}`, ...env },
     stdio: ['pipe', 'pipe', 'inherit'],

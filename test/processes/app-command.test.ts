@@ -3,11 +3,11 @@ import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { listActors } from '../../cluster/src/admin-client/actors.ts'
-import { connect } from '../../cluster/src/app/index.ts'
-import { Receipt, Wallet } from '../../cluster/src/app/inspection/wallets.fixture.ts'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
-import { clusterProgram } from '../../cluster/src/config/command.ts'
+import { listActors } from '../../cli/src/admin-client/actors.ts'
+import { clusterProgram } from '../../cli/src/cli-program.ts'
+import { Receipt, Wallet } from '../../library/src/data/inspection/wallets.fixture.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
+import { connect } from '../../library/src/index.ts'
 
 test('[DA1, DA2, DA4, DA5] a scoped token reads all groups, and calls a method from a module', async () => {
   const site = await startOrders(5, { replicas: 3, runs: [] })
@@ -42,7 +42,7 @@ test('[DA1, DA2, DA4, DA5] a scoped token reads all groups, and calls a method f
   }
 
   const file = join(site.folder, 'my actors #1.mjs')
-  const fixture = new URL('../../cluster/src/app/inspection/wallets.fixture.ts', import.meta.url)
+  const fixture = new URL('../../library/src/data/inspection/wallets.fixture.ts', import.meta.url)
   writeFileSync(file, `export * from '${fixture}'\nsetInterval(() => {}, 1_000)\n`)
   const call = ['call', 'wallets', 't1/w1']
   const deposit = [...call, 'deposit', '{"amount":5}', '--idempotency-key', 'ticket-42']

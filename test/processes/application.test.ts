@@ -83,7 +83,7 @@ async function rest(names: readonly string[]): Promise<void> {
 async function replicasAreEqual(at = 'n1'): Promise<void> {
   const secretFile = join(folder, 'secret')
   writeFileSync(secretFile, secret)
-  const program = join(import.meta.dirname, '../../cluster/src/cli/main.ts')
+  const program = join(import.meta.dirname, '../../cli/src/main.ts')
   const args = [program, 'verify', '--url', `http://${addressOf(at)}/_synod`, '--secret-file', secretFile]
   const { stdout } = await promisify(execFile)(process.execPath, args)
   expect(stdout).toContain('replicas')

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { valuesIn } from '@synod/actors'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { actor, type Joined, type JoinOptions, join } from '../../cluster/src/app/index.ts'
 import { rangesIn } from '../../cluster/src/backup/catalog.ts'
 import { readBackup } from '../../cluster/src/backup/file.ts'
+import { actor, type Joined, type JoinOptions, join } from '../../library/src/index.ts'
 
 const folder = mkdtempSync(resolve(tmpdir(), 'synod-backup-indexes-'))
 const backups = resolve(folder, 'backups')

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { clusterProgram } from '../../cluster/src/config/command.ts'
+import { clusterProgram } from '../../cli/src/cli-program.ts'
 import { cli, RealCluster, until } from './cluster.fixture.ts'
 import { Load, put } from './load.fixture.ts'
 

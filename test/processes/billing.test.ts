@@ -79,14 +79,7 @@ const pay = (account: string, id: string, cents: number) =>
   writeTwice('POST', '/webhook', { id, order: `${account}/${id}`, cents })
 
 beforeAll(async () => {
-  await run(
-    process.execPath,
-    join(root, 'cluster/src/cli/main.ts'),
-    'new-app',
-    folder,
-    '--example',
-    'billing',
-  )
+  await run(process.execPath, join(root, 'cli/src/main.ts'), 'new-app', folder, '--example', 'billing')
   await run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund')
   base = await freeBasePort()
   edit('worker.ts', text => text.replace(/\b300([1-3])\b/g, (_, digit) => `${base + Number(digit)}`))

@@ -1,6 +1,6 @@
 /** A single process that prints the number and the time of each acknowledged write. Argument: `join` options as JSON. */
 import { setTimeout } from 'node:timers/promises'
-import { actor, join } from '../../cluster/src/app/index.ts'
+import { actor, join } from '../../library/src/index.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
 const app = await join({ actors: [Counter], ...JSON.parse(process.argv[2] ?? '') })

@@ -70,7 +70,7 @@ export const refs: [QueryRef<undefined, number>, library.QueryRef<undefined, num
 `
 
 beforeAll(async () => {
-  await promisify(execFile)(process.execPath, ['cluster/packages/build.ts', project], { cwd: root })
+  await promisify(execFile)(process.execPath, ['cli/packages/build.ts', project], { cwd: root })
   mkdirSync(folder, { recursive: true })
   await run('tar', '-xzf', `synod-${manifestOf(root).version}.tgz`, '-C', folder, '--strip-components=1')
   for (const dependency of Object.keys(manifestOf(folder).dependencies)) link(dependency, folder)

@@ -23,13 +23,13 @@ const url = (at: number) => `http://127.0.0.1:${base + at}`
 
 beforeAll(async () => {
   base = await freeBasePort()
-  cpSync(join(root, 'cluster', 'examples', 'delivery'), folder, { recursive: true })
+  cpSync(join(root, 'library', 'examples', 'delivery'), folder, { recursive: true })
   const payments = join(folder, 'payments.ts')
   writeFileSync(payments, readFileSync(payments, 'utf8').replace('3009', `${base + 4}`))
   linkLibrary(folder)
   launch('payments', ['payments.ts'])
   for (const name of names) launch(name, ['server.ts'])
-  door = new LoadBalancer(await ensureServer('nginx'), base, 'cluster/examples/delivery/nginx.conf')
+  door = new LoadBalancer(await ensureServer('nginx'), base, 'library/examples/delivery/nginx.conf')
   await door.ready()
   await until('all take part', async () => (await Promise.all([1, 2, 3].map(isReady))).every(Boolean))
 })

@@ -15,8 +15,8 @@ registerHooks({
       : loaded
   },
 })
-const { actor, join }: typeof import('../../cluster/src/app/index.ts') = await import(
-  library ?? '../../cluster/src/app/index.ts'
+const { actor, join }: typeof import('../../library/src/index.ts') = await import(
+  library ?? '../../library/src/index.ts'
 )
 
 const Journal = actor({

@@ -1,8 +1,8 @@
 /** Follower reads on real processes: the interfaces, and a register history checked against the stated ages. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import type { RegisterOperation } from '../../cli/src/verify/checkers/history.ts'
+import { checkLinearizability } from '../../cli/src/verify/checkers/linearizability.ts'
 import { connect, IndefiniteError, Unavailable } from '../../cluster/src/client/index.ts'
-import type { RegisterOperation } from '../../cluster/src/verify/checkers/history.ts'
-import { checkLinearizability } from '../../cluster/src/verify/checkers/linearizability.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 
 const anyAge = { maxAgeMs: 600_000 }

@@ -19,7 +19,7 @@ beforeAll(() => {
   git('init', '--quiet')
   git('add', '.')
   git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '--quiet', '--message', 'now')
-  const build = ['cluster/packages/build.ts', place]
+  const build = ['cli/packages/build.ts', place]
   const tarball = execFileSync(process.execPath, build, { cwd: root, encoding: 'utf8' }).trim()
   execFileSync('tar', ['-xzf', tarball, '-C', place])
 })

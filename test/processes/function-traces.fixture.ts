@@ -1,8 +1,8 @@
 /** An application with slow functions and a failing job. As a program, it is a `connect` worker: `URL TOKEN`. */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import type { App } from '../../cluster/src/app/application/application.ts'
-import { actor, connect, job, mutation, query, serve } from '../../cluster/src/app/index.ts'
+import type { App } from '../../library/src/application/application.ts'
+import { actor, connect, job, mutation, query, serve } from '../../library/src/index.ts'
 
 /** The functions take at least this long. A timer may fire slightly early. */
 export const slowMs = 100

@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { Chat, fill, numbers, readAll } from '../../cluster/src/app/collections/chat.fixture.ts'
-import { connect as connectApp } from '../../cluster/src/app/connect/connect.ts'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
+import { parseExport } from '../../cli/src/export/export.fixture.ts'
+import { exportOf, ndjson } from '../../cli/src/import/import.fixture.ts'
 import { connect } from '../../cluster/src/client/index.ts'
-import { parseExport } from '../../cluster/src/export/export.fixture.ts'
-import { exportOf, ndjson } from '../../cluster/src/import/import.fixture.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
+import { Chat, fill, numbers, readAll } from '../../library/src/data/collections/chat.fixture.ts'
+import { connect as connectApp } from '../../library/src/hosts/connect/connect.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
 import { main, RealCluster } from './cluster.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-import-test-'))
@@ -120,7 +120,7 @@ test('[IM2, IM6] actors move to five partitions whose members have no actor code
     await succeed(['token', 'create', 'loader', '--write', 'app', '--json', '--url', target.url]),
   )
   const args = ['import', '-', '--url', target.url, '--token', token]
-  const module = join(import.meta.dirname, '../../cluster/src/app/collections/chat.fixture.ts')
+  const module = join(import.meta.dirname, '../../library/src/data/collections/chat.fixture.ts')
   const due = { value: { state: { topic: '' }, timers: { remind: 1e12 + 10 } }, clockMs: 1e12 }
   await succeed(args, exported)
   await succeed(args, exportOf(keys.map(key => ({ key: `${key}/chats/due`, ...due }))))

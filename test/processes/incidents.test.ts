@@ -12,7 +12,7 @@ import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import type { IncidentsView } from '../../dashboard/server/incidents/incidents.view.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 
-const program = join(import.meta.dirname, '../../cluster/src/cli/main.ts')
+const program = join(import.meta.dirname, '../../cli/src/main.ts')
 
 function run(cwd: string, ...args: string[]): ChildProcess {
   const child = spawn(process.execPath, [program, ...args], { cwd, stdio: 'ignore' })

@@ -14,9 +14,9 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { compile, importedBy, packageName, root } from '../../cluster/packages/compile.ts'
-import { manifest } from '../../cluster/packages/manifest.ts'
-import { buildCode } from '../../cluster/packages/synod.ts'
+import { compile, importedBy, packageName, root } from '../../cli/packages/compile.ts'
+import { manifest } from '../../cli/packages/manifest.ts'
+import { buildCode } from '../../cli/packages/synod.ts'
 import { runIn, writeFiles } from './recipe.fixture.ts'
 
 const project = realpathSync(mkdtempSync(join(tmpdir(), 'synod-dependencies-')))

@@ -108,7 +108,7 @@ test('[LA3] the output is prefixed, the threads and children of the program work
   writeFileSync(
     join(project.folder, 'helper.mjs'),
     `import { parentPort } from 'node:worker_threads'
-    import { join } from '${new URL('../../cluster/src/app/index.ts', import.meta.url)}'
+    import { join } from '${new URL('../../library/src/index.ts', import.meta.url)}'
     await join({ actors: [], data: process.argv[2] })
     parentPort ? parentPort.postMessage('the thread works') : process.send('the child works')`,
   )

@@ -10,7 +10,7 @@ import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { type CliResult, main, root } from './cluster.fixture.ts'
 
-const library = pathToFileURL(join(root, 'cluster/src/app/index.ts'))
+const library = pathToFileURL(join(root, 'library/src/index.ts'))
 
 /** The parts of the program that a test can replace. */
 export interface Source {

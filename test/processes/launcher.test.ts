@@ -106,7 +106,7 @@ describe('a detached cluster', () => {
 
 test('in the foreground, Ctrl-C ends all', async () => {
   await cluster.stop()
-  const main = join(import.meta.dirname, '..', '..', 'cluster', 'src', 'cli', 'main.ts')
+  const main = join(import.meta.dirname, '..', '..', 'cli', 'src', 'main.ts')
   const args = [main, 'start', '--data', cluster.data, '--port', String(cluster.port)]
   const foreground = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'], detached: true })
   let out = ''

@@ -2,9 +2,9 @@
 import { createServer } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import { expect, test } from 'vitest'
-import type { Joined } from '../../cluster/src/app/index.ts'
-import { Counter, members } from '../../cluster/src/app/join/tls.fixture.ts'
 import { threeLevels, writeTlsFiles } from '../../cluster/src/config/tls.fixture.ts'
+import { Counter, members } from '../../library/src/hosts/join/tls.fixture.ts'
+import type { Joined } from '../../library/src/index.ts'
 
 test('[TL11] every member serves calls after each restart of a rolling move', async () => {
   const [mesh, web] = [threeLevels(), threeLevels({ leaf: { extension: 'extendedKeyUsage=serverAuth' } })]

@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.destroy())
 
 test('the example of the client library runs beside a cluster', async () => {
-  const example = join(root, 'cluster', 'examples', 'apples.ts')
+  const example = join(root, 'library', 'examples', 'apples.ts')
   const run = () => promisify(execFile)(process.execPath, [example, cluster.url(0)])
   expect((await run()).stdout).toBe('apples 1\n')
   expect((await run()).stdout).toBe('apples 2\n')
@@ -38,7 +38,7 @@ interface Running {
 }
 
 function run(...args: readonly string[]): Running {
-  const child = spawn(process.execPath, ['cluster/src/cli/main.ts', ...args], {
+  const child = spawn(process.execPath, ['cli/src/main.ts', ...args], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
   })

@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { verifyCluster } from '../../cli/src/verify/verify.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
-import { verifyCluster } from '../../cluster/src/verify/verify.ts'
 import { cli, type GroupView, main, until } from './cluster.fixture.ts'
 
 export interface NodesOptions {

@@ -8,13 +8,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import {
-  actor,
-  type Joined,
-  type JoinOptions,
-  join as joinCluster,
-  workflow,
-} from '../../cluster/src/app/index.ts'
 import { SegmentedLog } from '../../cluster/src/backup/archive-log.ts'
 import { catalogOf, findRestorePoint, rangesIn } from '../../cluster/src/backup/catalog.ts'
 import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
@@ -25,6 +18,13 @@ import { IsolatedFs } from '../../cluster/src/backup/scheduled/isolated-fs.ts'
 import { removeBackup, uniqueName } from '../../cluster/src/backup/segments.ts'
 import { Bucket } from '../../cluster/src/backup/storage/bucket.ts'
 import { readAll } from '../../cluster/src/backup/storage/storage.ts'
+import {
+  actor,
+  type Joined,
+  type JoinOptions,
+  join as joinCluster,
+  workflow,
+} from '../../library/src/index.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { applicationFlags } from '../build/programs.ts'
 import { ensureServer } from '../server-package.ts'

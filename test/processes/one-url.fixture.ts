@@ -2,7 +2,7 @@
 import './names.fixture.ts'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { cluster } from '../../cluster/src/cli/program.fixture.ts'
+import { cluster } from '../../cli/src/program/program.fixture.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { until } from './cluster.fixture.ts'
 import { Nodes, type NodesOptions } from './nodes.fixture.ts'

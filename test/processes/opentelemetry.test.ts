@@ -94,7 +94,7 @@ async function install(folder: string, tarball: string, api: string, sdk: string
 }
 
 beforeAll(async () => {
-  const { stdout } = await run(root, process.execPath, 'cluster/packages/build.ts', place)
+  const { stdout } = await run(root, process.execPath, 'cli/packages/build.ts', place)
   const tarball = stdout.trim().split('\n').at(-1) ?? ''
   await install(current, tarball, '1.10.0', '0.302.0', 'sdk-trace')
   await install(older, tarball, '1.9.0', '0.203.0', 'sdk-trace-base')

@@ -38,7 +38,7 @@ const pages = [
   'how-to/changing-code',
   'how-to/check-and-migrate',
 ]
-/** These sections run in jest.test.ts, nextjs.test.ts, rename-field.test.ts and cluster/examples/workflows/patterns.test.ts. */
+/** These sections run in jest.test.ts, nextjs.test.ts, rename-field.test.ts and library/examples/workflows/patterns.test.ts. */
 const testedElsewhere = [
   'Use Jest',
   'Next.js',
@@ -296,10 +296,10 @@ test('the failure paths of the examples release the seat and return the money', 
 
 test('[AP90, AP91] Vite reloads the application, also with a second copy of the package', async () => {
   symlinkSync(join(root, 'dashboard', 'node_modules', 'vite'), join(folder, 'node_modules', 'vite'))
-  expect(await runWithGuide('reload.fixture.mjs', join(root, 'cluster', 'src', 'app'))).toBe('passed\n')
+  expect(await runWithGuide('reload.fixture.mjs', join(root, 'library', 'src'))).toBe('passed\n')
 })
 
-const example = (name: string) => join(root, 'cluster', 'examples', name)
+const example = (name: string) => join(root, 'library', 'examples', name)
 
 test('the program in the README runs unchanged', async () => {
   const [, shown] = /```ts\n([\s\S]*?)```/.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? []

@@ -27,7 +27,7 @@ const install = (cwd: string, ...packages: readonly string[]) =>
 const synod = (...args: readonly string[]) => run(tools, 'npx', '--no-install', 'synod', ...args)
 
 beforeAll(async () => {
-  const build = run(root, process.execPath, 'cluster/packages/build.ts', place)
+  const build = run(root, process.execPath, 'cli/packages/build.ts', place)
   ;[oldNode, leastNode] = await Promise.all([
     ensureNode(nodeVersions.tooOld),
     ensureNode(nodeVersions.oldest),

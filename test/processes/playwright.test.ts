@@ -31,7 +31,7 @@ function writeTest(name: string, body: string): void {
 }
 
 beforeAll(async () => {
-  execFileSync(process.execPath, ['cluster/packages/build.ts', place], { cwd: root })
+  execFileSync(process.execPath, ['cli/packages/build.ts', place], { cwd: root })
   const manual = readFileSync(join(root, 'docs/reference/compatibility.md'), 'utf8')
   const oldest = /`@playwright\/test` +\| ([\d.]+)/.exec(manual)?.[1]
   mkdirSync(project)
@@ -54,7 +54,7 @@ test('the fault tests of the auction pass', async () => {
 })
 
 test("the guide shows the auction's tests", () => {
-  const tests = readFileSync(join(root, 'cluster/examples/auction/faults.e2e.ts'), 'utf8')
+  const tests = readFileSync(join(root, 'library/examples/auction/faults.e2e.ts'), 'utf8')
   const examples = [
     ...readFileSync(join(root, 'docs/how-to/fault-tests.md'), 'utf8').matchAll(/```ts\n(.*?)```/gs),
   ]

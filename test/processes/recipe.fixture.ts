@@ -24,7 +24,7 @@ export async function runIn(cwd: string, program: string, ...args: readonly stri
 }
 
 export async function installProject(folder: string, packages: readonly string[]): Promise<void> {
-  const output = await runIn(root, process.execPath, 'cluster/packages/build.ts', folder)
+  const output = await runIn(root, process.execPath, 'cli/packages/build.ts', folder)
   const tarball = output.trim().split('\n').at(-1) ?? ''
   writeFiles(folder, { 'package.json': '{ "type": "module" }' })
   await runIn(folder, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...packages)

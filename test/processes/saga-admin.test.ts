@@ -1,9 +1,9 @@
 /** `cluster saga` where no member has all sagas, and where there are none. */
 import { expect, onTestFinished, test } from 'vitest'
-import { findCluster } from '../../cluster/src/admin-client/find-cluster.ts'
-import { commandSaga, listSagas } from '../../cluster/src/admin-client/sagas.ts'
-import { Invoice, startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
-import { cluster } from '../../cluster/src/cli/program.fixture.ts'
+import { findCluster } from '../../cli/src/admin-client/find-cluster.ts'
+import { commandSaga, listSagas } from '../../cli/src/admin-client/sagas.ts'
+import { cluster } from '../../cli/src/program/program.fixture.ts'
+import { Invoice, startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
 import { RealCluster } from './cluster.fixture.ts'
 
 test('[SG15] with replicas, the list merges all groups, and one member controls every saga', async () => {

@@ -2,9 +2,12 @@
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { saga } from '@synod/cluster/app'
+import { saga } from '@synod/library'
 import { beforeAll, beforeEach, expect, test } from 'vitest'
-import { Chat, readAll } from '../../cluster/src/app/collections/chat.fixture.ts'
+import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
+import { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
+import { Chat, readAll } from '../../library/src/data/collections/chat.fixture.ts'
+import { applicationModel } from '../../library/src/data/model/salvage.ts'
 import {
   createData,
   Doc,
@@ -16,10 +19,7 @@ import {
   textFor,
   withApp,
   zeroPage,
-} from '../../cluster/src/app/join/salvage.fixture.ts'
-import { applicationModel } from '../../cluster/src/app/model/salvage.ts'
-import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
-import { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
+} from '../../library/src/hosts/join/salvage.fixture.ts'
 import { cli, until } from './cluster.fixture.ts'
 
 let [root, folder, data, file] = ['', '', '', '']

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
+import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
 import { root, until } from './cluster.fixture.ts'
 
 test('[BU24, BU26] a service starts without its backup share, reports it, and recovers', async () => {
@@ -15,7 +15,7 @@ test('[BU24, BU26] a service starts without its backup share, reports it, and re
     await stop()
     rmSync(base, { recursive: true })
   })
-  const args = [join(root, 'cluster/src/cli/main.ts'), 'status', '--check', '--url', url, `--token=${token}`]
+  const args = [join(root, 'cli/src/main.ts'), 'status', '--check', '--url', url, `--token=${token}`]
   const check = () => new Promise(done => execFile(process.execPath, args, error => done(error?.code ?? 0)))
   const metric = async (name: string) => {
     const response = await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${token}` } })

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { applicationBackupOf } from '../../cli/src/export/export.fixture.ts'
 import { encodeFrame } from '../../cluster/src/backup/format.ts'
-import { applicationBackupOf } from '../../cluster/src/export/export.fixture.ts'
 import { main, root } from './cluster.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-sql-'))
@@ -39,7 +39,7 @@ async function firstOutput({ stdout, stderr }: ChildProcessWithoutNullStreams): 
 
 test('[XP13] Ctrl-C ends an endless statement, even if the module listens for it, and leaves no file', async () => {
   const module = join(folder, 'module.mjs')
-  const actors = JSON.stringify(join(root, 'cluster/src/cli/sql.fixture.ts'))
+  const actors = JSON.stringify(join(root, 'cli/src/program/sql.fixture.ts'))
   writeFileSync(module, `export * from ${actors}; process.on('SIGINT', () => {})`)
   const child = start(main, 'sql', endless, backup, '--module', module, '--format', 'csv')
   await firstOutput(child)

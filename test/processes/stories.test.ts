@@ -1,8 +1,8 @@
 /** All stories on a real cluster, each in its short form. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { scenarios } from '../../cli/src/scenarios/catalog.ts'
+import type { ScenarioLine } from '../../cli/src/scenarios/line.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
-import { scenarios } from '../../cluster/src/scenarios/catalog.ts'
-import type { ScenarioLine } from '../../cluster/src/scenarios/line.ts'
 import type { ScenariosView } from '../../dashboard/server/actions/scenarios.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { processesWith, RealCluster, until } from './cluster.fixture.ts'

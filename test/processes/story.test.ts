@@ -1,6 +1,6 @@
 /** The stories of transactions, as their page gets them from a real cluster. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { OrderOutcome } from '../../cluster/src/workloads/order-something.ts'
+import type { OrderOutcome } from '../../cli/src/workloads/order-something.ts'
 import type { RequestTrace } from '../../dashboard/shared/request-trace/request-trace.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'

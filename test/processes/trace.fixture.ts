@@ -1,7 +1,7 @@
 /** Traces as Jaeger's API shows them at the base port, and another store to which a cluster sends them. */
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { Access, door, guardedServer } from '@synod/cluster/edge'
+import { Access, door, guardedServer } from '@synod/cli/edge'
 import { openTraceStore, traceRoutes } from '../../dashboard/server/traces/index.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { until } from './cluster.fixture.ts'

@@ -1,7 +1,7 @@
 /** What an operator sees of the workers of a `HostCluster`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { cluster as cli } from '../../cluster/src/cli/program.fixture.ts'
+import { cluster as cli } from '../../cli/src/program/program.fixture.ts'
 import type { WorkerStatus } from '../../cluster/src/node/admin/worker-messages.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { pollTimeoutMs } from '../timeouts.ts'

@@ -1,6 +1,6 @@
 /** A member that defines the types in its arguments, a producer, or a worker. */
 import { createServer } from 'node:http'
-import { actor, connect, type JoinOptions, job, join, queue, saga, workflow } from '@synod/cluster/app'
+import { actor, connect, type JoinOptions, job, join, queue, saga, workflow } from '@synod/library'
 import { type Handlers, openChannel, type Request } from '../contract/channel.ts'
 
 const hourMs = 3_600_000

@@ -1,6 +1,6 @@
 /** A member without definitions, or a worker. Its parent process controls it, and provides the payment service. */
 import { createServer } from 'node:http'
-import { connect, type JoinOptions, join } from '@synod/cluster/app'
+import { connect, type JoinOptions, join } from '@synod/library'
 import { type Handlers, openChannel } from '../contract/channel.ts'
 import { checkout, Sales } from './workflows-model.fixture.ts'
 

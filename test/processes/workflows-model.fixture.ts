@@ -1,5 +1,5 @@
 /** Two versions of an order workflow. */
-import { actor, Impossible, queue, type Workflow, workflow } from '@synod/cluster/app'
+import { actor, Impossible, queue, type Workflow, workflow } from '@synod/library'
 import type { Request } from '../contract/channel.ts'
 
 export interface Order {

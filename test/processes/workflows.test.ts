@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { type Connected, connect, IndefiniteError, Unavailable, Undone } from '@synod/cluster/app'
+import { type Connected, connect, IndefiniteError, Unavailable, Undone } from '@synod/library'
 import { expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { longTestTimeoutMs, pollTimeoutMs } from '../timeouts.ts'

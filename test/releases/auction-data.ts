@@ -1,6 +1,6 @@
 /** The actors, jobs and workflows that are left in auction.ts. */
 import assert from 'node:assert/strict'
-import type { Enforcement, SagaStatus } from '@synod/cluster/app'
+import type { Enforcement, SagaStatus } from '@synod/library'
 import { until } from '../processes/cluster.fixture.ts'
 import type { RunName, SalePlan } from './auction.ts'
 import { pastDate } from './club-data.ts'

@@ -1,5 +1,5 @@
 /** Checks through the public API that the data of auction.ts keeps its meaning. */
-import type { SagaState } from '@synod/cluster/app'
+import type { SagaState } from '@synod/library'
 import { expect, onTestFinished } from 'vitest'
 import type { AuctionSettings, RunName } from './auction.ts'
 import { type Auction, bills, constraints, type SaleCase, sales, statusOf } from './auction-data.ts'

@@ -17,7 +17,7 @@ import {
   unique,
   type WorkflowContext,
   workflow,
-} from '@synod/cluster/app'
+} from '@synod/library'
 import type { Start } from './office.ts'
 
 export interface AuctionSettings extends Pick<JoinOptions, 'restore' | 'leaseMs' | 'replicas' | 'worker'> {

@@ -1,7 +1,7 @@
 /** Restores the scheduled backups that released commits wrote, and compares them with what clients had been told. */
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { parseExport } from '../../cluster/src/export/export.fixture.ts'
+import { parseExport } from '../../cli/src/export/export.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
 import { commitOf, opened } from './archives.fixture.ts'
 import { latestMarkers, markersOf, openBucket } from './bucket.fixture.ts'

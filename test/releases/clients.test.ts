@@ -1,8 +1,8 @@
 /** The `connect` clients and the CLI of the previous release, with an application during and after its upgrade. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import * as current from '../../cluster/src/app/index.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import * as current from '../../library/src/index.ts'
 import { cli, runProgram } from '../processes/cluster.fixture.ts'
 import { expectClusterVersion, finalize } from './club.fixture.ts'
 import { outputOf } from './commands.ts'

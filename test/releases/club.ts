@@ -4,16 +4,7 @@
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
-import {
-  actor,
-  collection,
-  counter,
-  Impossible,
-  type JoinOptions,
-  join,
-  range,
-  saga,
-} from '@synod/cluster/app'
+import { actor, collection, counter, Impossible, type JoinOptions, join, range, saga } from '@synod/library'
 import type { Start } from './office.ts'
 
 export interface ClubSettings extends Pick<JoinOptions, 'backup' | 'restore' | 'at'> {

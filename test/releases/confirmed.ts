@@ -1,5 +1,5 @@
 /** What the clients of a released program knew when it was killed. It is packed with the folder that they wrote. */
-import type { Constraint } from '@synod/cluster/app'
+import type { Constraint } from '@synod/library'
 import type { JobName } from './depot.ts'
 import type { WrittenJob } from './depot-jobs.ts'
 import type { WrittenRuns } from './forum-runs.ts'

@@ -1,8 +1,8 @@
 import { createServer } from 'node:http'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { actor, join } from '../../cluster/src/app/index.ts'
 import { startS3Server } from '../../cluster/src/backup/storage/s3-server.fixture.ts'
 import { temporaryFolder } from '../../cluster/src/config/tls.fixture.ts'
+import { actor, join } from '../../library/src/index.ts'
 import { libraryIn, previousSources } from './previous.fixture.ts'
 
 test('[TL14, BU160] the previous release starts with the consents to plaintext, before an upgrade and after a rollback', async () => {

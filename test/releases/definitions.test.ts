@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import * as current from '../../cluster/src/app/index.ts'
-import type { LooseActor } from '../../cluster/src/app/queries/loose-types.fixture.ts'
+import type { LooseActor } from '../../library/src/data/queries/loose-types.fixture.ts'
+import * as current from '../../library/src/index.ts'
 import { libraryIn, previousSources } from './previous.fixture.ts'
 
 type Library = typeof current

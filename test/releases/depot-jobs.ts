@@ -1,6 +1,6 @@
 /** The jobs, schedules and accounts that are left in depot.ts. Dates and bigints are in the notation of its routes. */
 import assert from 'node:assert/strict'
-import type { QueueLimits, RunSummary, SagaState, SagaStatus, ScheduleStatus } from '@synod/cluster/app'
+import type { QueueLimits, RunSummary, SagaState, SagaStatus, ScheduleStatus } from '@synod/library'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { pastDate } from './club-data.ts'

@@ -1,5 +1,5 @@
 /** Checks through the public API that the jobs and schedules of depot.ts continue, and have each effect once. */
-import type { SagaState } from '@synod/cluster/app'
+import type { SagaState } from '@synod/library'
 import { expect, onTestFinished } from 'vitest'
 import type { ConfirmedByDepot } from './confirmed.ts'
 import type { DepotSettings, JobName } from './depot.ts'

@@ -27,7 +27,7 @@ import {
   type Schema,
   type StartOptions,
   serve,
-} from '@synod/cluster/app'
+} from '@synod/library'
 import type { Start } from './office.ts'
 
 export interface DepotSettings extends Pick<JoinOptions, 'restore' | 'leaseMs' | 'replicas' | 'worker'> {

@@ -1,5 +1,5 @@
 /** Validated takes, for the library of either release. */
-import type * as current from '../../cluster/src/app/index.ts'
+import type * as current from '../../library/src/index.ts'
 
 export function driverOf({ actor }: typeof current) {
   return actor({

@@ -1,6 +1,6 @@
 /** The debounced jobs and workflows that are left in forum.ts. The name of a case is its debounce ID. */
 import assert from 'node:assert/strict'
-import type { SagaStatus, StartOptions } from '@synod/cluster/app'
+import type { SagaStatus, StartOptions } from '@synod/library'
 import { until } from '../processes/cluster.fixture.ts'
 import { pastDate } from './club-data.ts'
 import type { RunName } from './forum.ts'

@@ -1,6 +1,6 @@
 /** The unique constraints and recorded versions that are left in forum.ts. */
 import assert from 'node:assert/strict'
-import type { Constraint, Enforcement } from '@synod/cluster/app'
+import type { Constraint, Enforcement } from '@synod/library'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Offices } from './offices.ts'
 

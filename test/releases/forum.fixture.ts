@@ -1,5 +1,5 @@
 /** Checks through the public API that the data of forum.ts keeps its meaning. */
-import { actor, connect, type SagaState } from '@synod/cluster/app'
+import { actor, connect, type SagaState } from '@synod/library'
 import { expect, onTestFinished } from 'vitest'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import type { ConfirmedByForum } from './confirmed.ts'

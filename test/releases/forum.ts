@@ -18,14 +18,14 @@ import {
   unique,
   type WorkflowContext,
   workflow,
-} from '@synod/cluster/app'
+} from '@synod/library'
 import { betterAuth } from 'better-auth'
 import { organization } from 'better-auth/plugins/organization'
-import type * as Adapter from '../../cluster/src/app/better-auth/index.ts'
+import type * as Adapter from '../../library/src/better-auth/index.ts'
 import type { Start } from './office.ts'
 
 // Only the package `synod` has this entry point, and only the library's own folder resolves that name.
-const load = createRequire(import.meta.resolve('@synod/cluster/app'))
+const load = createRequire(import.meta.resolve('@synod/library'))
 const { authActors, synodAdapter }: typeof Adapter = load('synod/better-auth')
 
 export interface ForumSettings extends Pick<JoinOptions, 'restore' | 'leaseMs' | 'replicas' | 'worker'> {

@@ -46,7 +46,7 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
 
   expect(load.chunkedCount).toBe(0)
   // With a path as its argument, it keeps the job types of a released client.
-  await deploy(['@synod/cluster/app'], ['w1'])
+  await deploy(['@synod/library'], ['w1'])
   cluster.args = []
 
   // These calls occupy slots from before the finalization, so new jobs must not get those slots.

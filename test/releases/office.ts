@@ -1,7 +1,7 @@
 /** A ticket office of three processes. `older.test.ts` also runs it on old releases, so it uses only their API. */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { actor, counter, join } from '@synod/cluster/app'
+import { actor, counter, join } from '@synod/library'
 
 const Account = actor({
   type: 'accounts',

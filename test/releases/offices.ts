@@ -43,7 +43,7 @@ export function officeOf(source: string, file: string = officeToday, library = '
     writeFileSync(join(source, 'programs/package.json'), JSON.stringify({ type: 'module' }))
   }
   const program = join(source, 'programs', basename(file))
-  writeFileSync(program, readFileSync(file, 'utf8').replaceAll("'@synod/cluster/app'", `'${library}'`))
+  writeFileSync(program, readFileSync(file, 'utf8').replaceAll("'@synod/library'", `'${library}'`))
   return program
 }
 

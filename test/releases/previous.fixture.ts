@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import type * as current from '../../cluster/src/app/index.ts'
+import type * as current from '../../library/src/index.ts'
 import { checkOut, previousCommit } from './released.ts'
 
 /** Returns a folder with its sources, which is removed when the test ends. */

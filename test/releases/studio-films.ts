@@ -1,6 +1,6 @@
 /** The workflows that are left open in studio.ts. A batch has each case once, under keys that start with its name. */
 import assert from 'node:assert/strict'
-import type { Emitted, HistoryPage, SagaState, SagaStatus } from '@synod/cluster/app'
+import type { Emitted, HistoryPage, SagaState, SagaStatus } from '@synod/library'
 import { until } from '../processes/cluster.fixture.ts'
 import { pastDate } from './club-data.ts'
 import type { Offices } from './offices.ts'

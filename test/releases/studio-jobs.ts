@@ -1,5 +1,5 @@
 /** The jobs that are left waiting in the queues of studio.ts. Each has arrived before the next of its queue starts. */
-import type { QueueStatus } from '@synod/cluster/app'
+import type { QueueStatus } from '@synod/library'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { type Offices, secret } from './offices.ts'

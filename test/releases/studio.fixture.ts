@@ -1,5 +1,5 @@
 /** Checks through the public API that the workflows and jobs of studio.ts continue, and have each effect once. */
-import type { Emitted, RunList, SagaState } from '@synod/cluster/app'
+import type { Emitted, RunList, SagaState } from '@synod/library'
 import { expect, onTestFinished } from 'vitest'
 import type { ConfirmedByStudio } from './confirmed.ts'
 import { Offices, studioToday } from './offices.ts'

@@ -20,7 +20,7 @@ import {
   type UndoContext,
   type WorkflowContext,
   workflow,
-} from '@synod/cluster/app'
+} from '@synod/library'
 import type { Start } from './office.ts'
 
 export interface StudioSettings

@@ -1,6 +1,7 @@
 /** The definitions of the tracker's issues. */
-import type * as current from '../../cluster/src/app/index.ts'
-import type { LooseActor, LooseState } from '../../cluster/src/app/queries/loose-types.fixture.ts'
+
+import type { LooseActor, LooseState } from '../../library/src/data/queries/loose-types.fixture.ts'
+import type * as current from '../../library/src/index.ts'
 
 export type Schema = 'functions' | 'fields' | 'step'
 

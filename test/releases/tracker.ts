@@ -2,9 +2,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { createRequire } from 'node:module'
-import type { Application } from '../../cluster/src/app/application/application.ts'
-import type * as current from '../../cluster/src/app/index.ts'
-import type { LooseActor, LooseState } from '../../cluster/src/app/queries/loose-types.fixture.ts'
+import type { Application } from '../../library/src/application/application.ts'
+import type { LooseActor, LooseState } from '../../library/src/data/queries/loose-types.fixture.ts'
+import type * as current from '../../library/src/index.ts'
 import { issueOf, type Schema } from './tracker-schema.ts'
 
 export interface TrackerStart {

@@ -4,7 +4,7 @@
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { actor, Impossible, join, type RunOptions, saga, Undone } from '@synod/cluster/app'
+import { actor, Impossible, join, type RunOptions, saga, Undone } from '@synod/library'
 import type { Start } from './office.ts'
 
 export interface WarehouseSettings {

@@ -3,7 +3,7 @@ import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { orphanedStates } from '@synod/runtime/host'
 import { expect, vi } from 'vitest'
-import { withApp } from '../../cluster/src/app/join/salvage.fixture.ts'
+import { withApp } from '../../library/src/hosts/join/salvage.fixture.ts'
 import type { Site } from './site.fixture.ts'
 
 export type Remedy = (site: Site, message: string) => Promise<unknown>

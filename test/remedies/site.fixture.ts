@@ -5,10 +5,10 @@ import { cpSync, existsSync, mkdtempSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { join } from '@synod/cluster/app'
+import { join } from '@synod/library'
 import { openSqlite, type SqliteStorage } from '@synod/runtime/host'
 import { expect } from 'vitest'
-import { type App, missingIds, options, withApp } from '../../cluster/src/app/join/salvage.fixture.ts'
+import { type App, missingIds, options, withApp } from '../../library/src/hosts/join/salvage.fixture.ts'
 import { main } from '../processes/cluster.fixture.ts'
 
 export const memberNames = ['n1', 'n2', 'n3'] as const

@@ -12,7 +12,7 @@ const rules: readonly Rule[] = [
   [['unit', 'contract'], 'cluster/src/{app,client}/**', 'test/contract/{cases,runs}/**'],
   [['unit', 'browser'], 'dashboard/{web,shared}/**', 'test/e2e/*.test.ts', 'test/e2e/auction/**'],
   // The simulations use these checkers.
-  [['simulation'], 'cluster/src/verify/**'],
+  [['simulation'], 'cli/src/verify/**'],
   [['chaos'], 'cluster/src/{scenarios,workloads}/**'],
   // Membership, backup and restore.
   [
@@ -23,7 +23,7 @@ const rules: readonly Rule[] = [
     'cluster/src/{backup,admin-client}/**',
     'cluster/src/node/*',
     'cluster/src/node/{members,shards,keyspaces,tokens}/**',
-    'cluster/src/cli/commands/{backup,drain,join,node,replace}*',
+    'cli/src/commands/{backup,drain,join,node,replace}*',
   ],
   // File formats, messages and exports. A new stored or transmitted name also changes the inventory in `test/formats`.
   [
@@ -33,12 +33,12 @@ const rules: readonly Rule[] = [
     '{runtime,actors,cluster}/src/**/{index,edge,protocol,*messages}.ts',
     '{runtime,actors,cluster}/src/**/upgrade/**',
     'cluster/src/{backup,export,node/cluster-version}/**',
-    'cluster/src/app/{model,calls,sagas,workflows,queues,jobs}/**',
+    'library/src/{model,calls,sagas,workflows,queues,jobs}/**',
     '{runtime,actors,cluster}/package.json',
     'test/formats/**',
     'test/releases/folders/**',
   ],
-  [['unit', 'packages'], 'package.json', '*/package.json', 'cluster/packages/**'],
+  [['unit', 'packages'], 'package.json', '*/package.json', 'cli/packages/**'],
   // Tests run the code of the guides and the examples.
   [['unit', 'processes'], 'README.md', 'docs/**', '*/examples/**'],
   [
@@ -46,12 +46,12 @@ const rules: readonly Rule[] = [
     'README.md',
     'docs/tutorial/**',
     'docs/how-to/{testing,connect,monitoring}.md',
-    'cluster/examples/**',
+    'library/examples/**',
   ],
   [
     ['browser'],
     'cluster/src/{browser,app/live}/**',
-    'cluster/examples/auction/**',
+    'library/examples/auction/**',
     'docs/tutorial/live-application.md',
   ],
   [['unit', 'simulation'], 'test/simulation/**'],
@@ -67,7 +67,7 @@ const contributorDocuments: readonly string[] = [
 /** The tests of any stage may import these files, or run a build that they produce. */
 const sharedFiles: readonly string[] = [
   'cluster/src/**/*.fixture.ts',
-  'cluster/packages/{compile,embedded-worker,private-modules}.ts',
+  'cli/packages/{compile,embedded-worker,private-modules}.ts',
 ]
 
 const stageOfTestFile: ReadonlyMap<string, string> = new Map(

@@ -37,7 +37,7 @@ test.each([
   ['actors/src/paxos/messages.ts', 'unit simulation chaos releases'],
   ['actors/src/paxos/acceptor.test.ts', 'unit'],
   ['actors/src/paxos/SPEC.md', 'unit'],
-  ['cluster/src/app/calls/actor-calls.ts', 'unit processes contract releases'],
+  ['library/src/data/calls/actor-calls.ts', 'unit processes contract releases'],
   ['cluster/src/client/router.ts', 'unit processes contract'],
   ['cluster/src/launcher/ports.fixture.ts', undefined],
   ['cluster/src/backup/restore.ts', 'unit processes operators releases'],

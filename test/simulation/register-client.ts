@@ -5,7 +5,7 @@
 
 import { type Address, type Json, nodeOf } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
-import type { RegisterOperation } from '../../cluster/src/verify/checkers/history.ts'
+import type { RegisterOperation } from '../../cli/src/verify/checkers/history.ts'
 import type { Action, Ask, Command, Reply } from './machines/registers.ts'
 
 export interface ClientPorts {

@@ -4,8 +4,8 @@
  */
 
 import { createServer } from 'node:http'
-import type * as Synod from '../../../cluster/src/app/index.ts'
-import { range } from '../../../cluster/src/app/model/indexes/range.ts'
+import { range } from '../../../library/src/data/model/indexes/range.ts'
+import type * as Synod from '../../../library/src/index.ts'
 import { type Booking, bookingMinutes } from '../bookings.ts'
 import type { Item } from '../items.ts'
 import { charge, type Product, serve } from '../routes.ts'

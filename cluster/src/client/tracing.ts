@@ -1,4 +1,4 @@
-/** The OpenTelemetry spans of the client and the library (../app/calls/SPEC.md). */
+/** The OpenTelemetry spans of the client and the library (library/src/data/calls/SPEC.md). */
 import {
   type Attributes,
   type Context,

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-export { clusterProgram } from './cli-program.ts'
+export { clusterProgram } from '../../../cli/src/cli-program.ts'
 
 interface Environment {
   readonly npm_execpath?: string | undefined

@@ -1,4 +1,4 @@
-import { type Role, signSession } from '@synod/cluster/edge'
+import { type Role, signSession } from '@synod/cli/edge'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { enterRoute } from './enter.ts'

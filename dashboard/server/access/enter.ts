@@ -1,5 +1,5 @@
 /** `GET /enter?pass=…`: the link that `cluster link` prints. The browser gets its cookie, and forgets the address. */
-import { clusterLine, cookieName, roleOf, sessionLifetimeMs, signSession } from '@synod/cluster/edge'
+import { clusterLine, cookieName, roleOf, sessionLifetimeMs, signSession } from '@synod/cli/edge'
 import { type Context, Hono } from 'hono'
 import { html, raw } from 'hono/html'
 

@@ -1,7 +1,7 @@
 /** How commands are called for this cluster, so that a page can show lines to paste into a shell. */
-import { dataOption } from '@synod/cluster/cli'
-import { clusterCommand, isInstalled, quoted, trustedCaFile } from '@synod/cluster/edge'
-import { isApplication } from '@synod/cluster/overview'
+import { dataOption } from '@synod/cli'
+import { clusterCommand, isInstalled, quoted, trustedCaFile } from '@synod/cli/edge'
+import { isApplication } from '@synod/cli/overview'
 import { z } from 'zod'
 import { view } from '../views/view.ts'
 

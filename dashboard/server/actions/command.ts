@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
-import { clusterProgram, trustedCaFile } from '@synod/cluster/edge'
+import { clusterProgram, trustedCaFile } from '@synod/cli/edge'
 import type { Cluster } from '../cluster/cluster.ts'
 
 export interface Command {

@@ -1,6 +1,6 @@
 /** The load that pages start and stop: `cluster load`, one at a time. */
-import { HttpProblem } from '@synod/cluster/edge'
-import type { Stretch } from '@synod/cluster/workloads'
+import { HttpProblem } from '@synod/cli/edge'
+import type { Stretch } from '@synod/cli/workloads'
 import { z } from 'zod'
 import type { Cluster } from '../cluster/cluster.ts'
 import { type Command, runCommand } from './command.ts'

@@ -1,5 +1,5 @@
 /** The types of messages that nodes send each other: a fault can name one. */
-import { type MessageType, messageTypes } from '@synod/cluster/edge'
+import { type MessageType, messageTypes } from '@synod/cli/edge'
 import { z } from 'zod'
 import { view } from '../views/view.ts'
 

@@ -10,9 +10,9 @@ import {
   sagaCommands,
   signalSaga,
   startQueueDrain,
-} from '@synod/cluster/cli'
-import { clientNodes, HttpProblem, jsonBody, parse } from '@synod/cluster/edge'
-import { orderFrom } from '@synod/cluster/workloads'
+} from '@synod/cli'
+import { clientNodes, HttpProblem, jsonBody, parse } from '@synod/cli/edge'
+import { orderFrom } from '@synod/cli/workloads'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import { forwardTo } from '../cluster/launcher.ts'

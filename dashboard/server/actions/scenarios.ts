@@ -1,12 +1,12 @@
 /** Runs fault scenarios with `cluster story`, one at a time, and keeps the last run of each. */
-import { HttpProblem } from '@synod/cluster/edge'
+import { HttpProblem } from '@synod/cli/edge'
 import {
   describeScenario,
   type Result,
   type ScenarioLine,
   type StepState,
   scenarios,
-} from '@synod/cluster/stories'
+} from '@synod/cli/scenarios'
 import { z } from 'zod'
 import type { Cluster } from '../cluster/cluster.ts'
 import { type Command, runCommand } from './command.ts'

@@ -1,6 +1,6 @@
 /** One actor in full: its last messages, its state, its timers. Of the past, only messages are recorded. */
-import { answered, askAll, listActorTypes } from '@synod/cluster/cli'
-import { isApplication } from '@synod/cluster/overview'
+import { answered, askAll, listActorTypes } from '@synod/cli'
+import { isApplication } from '@synod/cli/overview'
 import { z } from 'zod'
 import type { Cluster } from '../cluster/cluster.ts'
 import { secondBefore } from '../cluster/recorded.ts'

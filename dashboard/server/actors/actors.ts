@@ -1,7 +1,7 @@
 /** Follows the actors of all nodes while somebody watches them: their counters, and a sample of their newest messages. */
 
-import { answered, askAll } from '@synod/cluster/cli'
-import type { ActorRow } from '@synod/cluster/edge'
+import { answered, askAll } from '@synod/cli'
+import type { ActorRow } from '@synod/cli/edge'
 import type { Cluster } from '../cluster/cluster.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 import { SharedPoll } from '../cluster/shared-poll.ts'

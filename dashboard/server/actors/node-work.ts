@@ -1,5 +1,5 @@
 /** From the newest records of a node: how long messages waited for each of its actors, and how long they took. */
-import type { RecordingEntry } from '@synod/cluster/edge'
+import type { RecordingEntry } from '@synod/cli/edge'
 
 export interface Message {
   /** Its number in the node's process. */

@@ -1,4 +1,4 @@
-import type { RecordingEntry } from '@synod/cluster/edge'
+import type { RecordingEntry } from '@synod/cli/edge'
 import { expect, test } from 'vitest'
 import { onceEach } from '../cluster/recorded.ts'
 import { pastActors } from './past-actors.ts'

@@ -1,7 +1,7 @@
 /**
  * The actors that worked in the second before a past moment. Nobody records their states, and how many messages waited.
  */
-import type { RecordingEntry } from '@synod/cluster/edge'
+import type { RecordingEntry } from '@synod/cli/edge'
 import { type ActorSeen, timesOf } from './actors.ts'
 import { type ActorWork, NodeWork } from './node-work.ts'
 

@@ -1,4 +1,4 @@
-import { decodeJournal, sagaStatusOf } from '@synod/cluster/edge'
+import { decodeJournal, sagaStatusOf } from '@synod/cli/edge'
 import { expect, test } from 'vitest'
 import { runSummaryIn, type SagaView, sagaView } from './saga.ts'
 

@@ -6,9 +6,9 @@ import {
   type SagaCommandName,
   type SagaDetails,
   type StepStatus,
-} from '@synod/cluster/cli'
-import { decodeJournal, decodeOnce, onceType, sagaStatusOf } from '@synod/cluster/edge'
-import { displayedState } from '@synod/cluster/overview'
+} from '@synod/cli'
+import { decodeJournal, decodeOnce, onceType, sagaStatusOf } from '@synod/cli/edge'
+import { displayedState } from '@synod/cli/overview'
 
 export interface SagaStep extends Omit<StepStatus, 'result'> {
   /** JSON. */

@@ -1,5 +1,5 @@
 /** The unfinished sagas of an application. */
-import { Failure, listLimits, listSagas } from '@synod/cluster/cli'
+import { Failure, listLimits, listSagas } from '@synod/cli'
 import { z } from 'zod'
 import { Unreadable, view } from '../views/view.ts'
 

@@ -1,5 +1,5 @@
 /** When nodes, links and groups were unavailable. This is the only place that derives it (SPEC.md). */
-import { blocks, orderOfRecorded } from '@synod/cluster/overview'
+import { blocks, orderOfRecorded } from '@synod/cli/overview'
 import type { ClusterHistory, Downtime, Leadership } from '@synod/cluster/recording'
 import { maxRecordGapMs } from './activity.ts'
 import type { Evidence } from './evidence.ts'

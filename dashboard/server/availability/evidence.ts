@@ -1,5 +1,5 @@
 /** What is known about availability: the event logs for the past, and the overview for the present. */
-import { isDown, type Overview } from '@synod/cluster/overview'
+import { isDown, type Overview } from '@synod/cli/overview'
 import type { ClusterHistory } from '@synod/cluster/recording'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { EventLogs } from '../history/event-logs.ts'

@@ -1,5 +1,5 @@
 /** Reads what a node tells about itself under `/admin`. */
-import { handshakeProblem, networkFacts, PollRejected, sendRequest } from '@synod/cluster/edge'
+import { handshakeProblem, networkFacts, PollRejected, sendRequest } from '@synod/cli/edge'
 import { dashboardClient } from '@synod/cluster/recording'
 
 /** The page is rebuilt every two seconds, so a slow node is asked again then. */

@@ -1,6 +1,6 @@
 /** The cluster that this dashboard shows: its nodes, and its launcher if they have a common one. */
 
-import type { FoundCluster } from '@synod/cluster/cli'
+import type { FoundCluster } from '@synod/cli'
 import {
   addRoutes,
   CheckScheduler,
@@ -8,8 +8,8 @@ import {
   type ClusterView,
   type DashboardSettings,
   sendRequest,
-} from '@synod/cluster/edge'
-import type { ChecksView, Overview } from '@synod/cluster/overview'
+} from '@synod/cli/edge'
+import type { ChecksView, Overview } from '@synod/cli/overview'
 import type { SavedRecording } from '../saved/saved-recording.ts'
 import { type AnswerOrProblem, askNode, getJson } from './ask-node.ts'
 import { askLauncher } from './launcher.ts'

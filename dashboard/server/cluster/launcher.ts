@@ -1,5 +1,5 @@
 /** Hands requests to the launcher of a local cluster, or to a node. */
-import { effectRequestTimeoutMs, errorMessage, onBehalfOf, problem, sendRequest } from '@synod/cluster/edge'
+import { effectRequestTimeoutMs, errorMessage, onBehalfOf, problem, sendRequest } from '@synod/cli/edge'
 import type { Context } from 'hono'
 
 /** The launcher itself waits a few seconds for nodes that get a fault rule. */

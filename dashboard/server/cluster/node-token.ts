@@ -1,5 +1,5 @@
 /** The admin token that the dashboard sends to the nodes. */
-import { type DashboardSettings, tokenOf } from '@synod/cluster/edge'
+import { type DashboardSettings, tokenOf } from '@synod/cli/edge'
 
 /** Called for each request, because an application without a secret has a new token after each restart. */
 export type NodeToken = () => string

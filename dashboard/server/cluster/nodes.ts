@@ -1,7 +1,7 @@
 /** The cluster as its nodes tell it, if they have no common launcher because they run on several machines. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { addRoutes, advertisedNodes, type ClusterView, type NodeStatus } from '@synod/cluster/edge'
+import { addRoutes, advertisedNodes, type ClusterView, type NodeStatus } from '@synod/cli/edge'
 import { askNode } from './ask-node.ts'
 import type { NodeToken } from './node-token.ts'
 

@@ -1,4 +1,4 @@
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import { expect, test } from 'vitest'
 import { overview } from './overview.view.ts'
 

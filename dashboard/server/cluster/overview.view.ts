@@ -1,5 +1,5 @@
 /** The state of the cluster in one value, now or at a past moment: every page shows a part of it. */
-import { linesAfterMs, linesBeforeMs, type Overview, overviewAt } from '@synod/cluster/overview'
+import { linesAfterMs, linesBeforeMs, type Overview, overviewAt } from '@synod/cli/overview'
 import { z } from 'zod'
 import { availabilityOf } from '../availability/availability.ts'
 import { gatherEvidence } from '../availability/evidence.ts'

@@ -1,6 +1,6 @@
 /** The recordings of the cluster's nodes, as the command line reads them. */
-import { RecordedCluster } from '@synod/cluster/cli'
-import type { RecordingEntry } from '@synod/cluster/edge'
+import { RecordedCluster } from '@synod/cli'
+import type { RecordingEntry } from '@synod/cli/edge'
 import { entriesOf } from '@synod/cluster/recording'
 import type { Cluster } from './cluster.ts'
 

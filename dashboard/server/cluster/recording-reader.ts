@@ -1,6 +1,6 @@
 /** Reads a recording of one node, or the launcher's tape: each record once. */
 
-import { type BlockReader, readBlocks, sendRequest } from '@synod/cluster/edge'
+import { type BlockReader, readBlocks, sendRequest } from '@synod/cli/edge'
 import type { NodeToken } from './node-token.ts'
 
 /** A node that is starting or overloaded is asked again in the next round. */

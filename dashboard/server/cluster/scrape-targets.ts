@@ -1,6 +1,6 @@
 /** `GET /metrics/targets`: the current members, in the format of Prometheus's HTTP service discovery. */
-import { advertisedNodes } from '@synod/cluster/edge'
-import type { NodeStatusReport } from '@synod/cluster/overview'
+import { advertisedNodes } from '@synod/cli/edge'
+import type { NodeStatusReport } from '@synod/cli/overview'
 import { Hono } from 'hono'
 import type { Cluster } from './cluster.ts'
 

@@ -1,5 +1,5 @@
 /** Selects among the archived requests. Each node archives a bounded number per second, but there may be many nodes. */
-import type { Requested } from '@synod/cluster/edge'
+import type { Requested } from '@synod/cli/edge'
 import { endOf } from './trace-budget.ts'
 
 /** The others went well, and nobody asked for them. They are there for comparison. */

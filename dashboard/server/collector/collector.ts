@@ -3,7 +3,7 @@
  * and done in short slices, because the same process serves the pages.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { logToStderr, type RecordingEntry, type Requested } from '@synod/cluster/edge'
+import { logToStderr, type RecordingEntry, type Requested } from '@synod/cli/edge'
 import { isDashboardPoll, type Span } from '@synod/cluster/recording'
 import type { NodeToken } from '../cluster/node-token.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'

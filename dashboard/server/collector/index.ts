@@ -1,7 +1,7 @@
 /** The collector of a process: from the nodes to the store, and to another store of traces if there is one. */
 
 import { join } from 'node:path'
-import { type DashboardSettings, dashboardFiles, logToStderr, type Requested } from '@synod/cluster/edge'
+import { type DashboardSettings, dashboardFiles, logToStderr, type Requested } from '@synod/cli/edge'
 import type { NodeToken } from '../cluster/node-token.ts'
 import type { TraceStore } from '../traces/index.ts'
 import { exportBatch } from './backend.ts'

@@ -1,6 +1,6 @@
 /** Reads the recordings of one node for the collector. While the node is down, its launcher serves the files. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { BlockReader, Requested } from '@synod/cluster/edge'
+import type { BlockReader, Requested } from '@synod/cli/edge'
 import type { NodeToken } from '../cluster/node-token.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 

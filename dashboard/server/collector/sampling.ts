@@ -8,7 +8,7 @@ import {
   SamplingDecision,
   TraceIdRatioBasedSampler,
 } from '@opentelemetry/sdk-trace'
-import type { Requested } from '@synod/cluster/edge'
+import type { Requested } from '@synod/cli/edge'
 import type { Environment } from './endpoint.ts'
 
 export type ExportFilter = (

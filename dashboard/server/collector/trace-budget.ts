@@ -1,5 +1,5 @@
 /** [CT4] Decides which requests get a complete trace. It depends only on the requests, and not on when they are read. */
-import type { Requested } from '@synod/cluster/edge'
+import type { Requested } from '@synod/cli/edge'
 import { isServerError } from '@synod/cluster/recording'
 
 export interface RateLimit {

@@ -1,5 +1,5 @@
 /** Fetches the records around a batch of requests from all nodes, and builds their traces. */
-import { type BlockReader, type RecordingEntry, type Requested, selectTraces } from '@synod/cluster/edge'
+import { type BlockReader, type RecordingEntry, type Requested, selectTraces } from '@synod/cli/edge'
 import { type Clocks, Recording, requestSpan, type Span, spansOf } from '@synod/cluster/recording'
 import { createYielder } from '../traces/yield.ts'
 import type { NodeRecordings, TimeRange } from './node-recordings.ts'

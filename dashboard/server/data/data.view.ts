@@ -14,7 +14,7 @@ import {
   listIndexes,
   readActor,
   shellWord,
-} from '@synod/cluster/cli'
+} from '@synod/cli'
 import { z } from 'zod'
 import { runSummaryIn } from '../actors/saga.ts'
 import { unreadable } from '../actors/sagas.view.ts'

@@ -1,6 +1,6 @@
 /** Masks the credentials in the rows of Better Auth, so that they do not reach a browser. */
-import { Failure, type FoundCluster, listIndexes } from '@synod/cluster/cli'
-import { actorIn, actorKeyspace } from '@synod/cluster/edge'
+import { Failure, type FoundCluster, listIndexes } from '@synod/cli'
+import { actorIn, actorKeyspace } from '@synod/cli/edge'
 import { isObject } from './fields.ts'
 
 export const redacted = '[redacted]'

@@ -1,5 +1,5 @@
 /** One view with one query, read for everybody who watches it, as long as somebody does. */
-import { errorMessage, logToStderr } from '@synod/cluster/edge'
+import { errorMessage, logToStderr } from '@synod/cli/edge'
 import { difference, type Value } from '../../shared/merge-patch.ts'
 import type { Sources, View } from '../views/view.ts'
 import { Unreadable } from '../views/view.ts'

@@ -5,7 +5,7 @@ import {
   FunctionTable,
   functionsQuery,
   percentile,
-} from '@synod/cluster/edge'
+} from '@synod/cli/edge'
 import type { AnswerOrProblem } from '../cluster/ask-node.ts'
 import { Unreadable, view } from '../views/view.ts'
 

@@ -1,5 +1,5 @@
 /** The processes that run the work of an application. */
-import { listWorkers, type WorkerStatus, workerName, workerTypes } from '@synod/cluster/cli'
+import { listWorkers, type WorkerStatus, workerName, workerTypes } from '@synod/cli'
 import { z } from 'zod'
 import { unreadable } from '../actors/sagas.view.ts'
 import { view } from '../views/view.ts'

@@ -1,5 +1,5 @@
 /** Which parts of its keys a group changes most: by shard, over the last minutes. */
-import { askAny, Failure, type FoundCluster } from '@synod/cluster/cli'
+import { askAny, Failure, type FoundCluster } from '@synod/cli'
 import { z } from 'zod'
 import { Unreadable, view } from '../views/view.ts'
 import { type Heat, heatOf, heatSteps } from './heat.ts'

@@ -1,4 +1,4 @@
-import type { RecordingEntry } from '@synod/cluster/edge'
+import type { RecordingEntry } from '@synod/cli/edge'
 import { expect, test } from 'vitest'
 import { gridOf } from './cells.ts'
 import { pastLogs } from './past-log.ts'

@@ -2,7 +2,7 @@
  * What the members of a group had of its log at a past moment, from the messages that their acceptors had handled in the
  * second before. Heartbeats come several times in that time, and name the last slot that was chosen.
  */
-import type { RecordingEntry } from '@synod/cluster/edge'
+import type { RecordingEntry } from '@synod/cli/edge'
 import { groupOf, nodeOf } from '@synod/cluster/recording'
 import type { MemberLog } from './cells.ts'
 

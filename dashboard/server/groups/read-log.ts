@@ -1,5 +1,5 @@
 /** Reads the log of a group from all its members, without their values being chosen by all. */
-import { answered, askAll, type FoundCluster, type GroupRow } from '@synod/cluster/cli'
+import { answered, askAll, type FoundCluster, type GroupRow } from '@synod/cli'
 import type { LogSlot, MemberLog } from './cells.ts'
 import type { Command } from './command-lines.ts'
 

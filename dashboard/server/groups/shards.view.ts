@@ -1,5 +1,5 @@
 /** Where all keys are now: each shard with its group, its size and its changes. */
-import { askAny, type Balance, Failure } from '@synod/cluster/cli'
+import { askAny, type Balance, Failure } from '@synod/cli'
 import { z } from 'zod'
 import { Unreadable, view } from '../views/view.ts'
 

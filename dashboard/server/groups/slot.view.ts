@@ -1,5 +1,5 @@
 /** One slot of a log in full: its commands, and the request that the first one serves. */
-import { answered, askAll, type FoundCluster, type FoundRequests } from '@synod/cluster/cli'
+import { answered, askAll, type FoundCluster, type FoundRequests } from '@synod/cli'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import { Unreadable, view } from '../views/view.ts'

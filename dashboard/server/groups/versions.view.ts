@@ -1,5 +1,5 @@
 /** Which version of each key the replicas of a set have, for keys without a log. */
-import { answered, askAll } from '@synod/cluster/cli'
+import { answered, askAll } from '@synod/cli'
 import { z } from 'zod'
 import { Unreadable, view } from '../views/view.ts'
 

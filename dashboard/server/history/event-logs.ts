@@ -1,6 +1,6 @@
 /** Follows the event logs of all nodes and of the launcher. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { FoundCluster } from '@synod/cluster/cli'
+import type { FoundCluster } from '@synod/cli'
 import {
   type ClusterHistory,
   clusterHistoryOf,

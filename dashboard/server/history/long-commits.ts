@@ -1,5 +1,5 @@
 /** Finds the commits that overlap a time range, but began or ended far outside it (SPEC.md, DB16). */
-import type { RecordingEntry } from '@synod/cluster/edge'
+import type { RecordingEntry } from '@synod/cli/edge'
 import { type EventLogNote, entriesOf } from '@synod/cluster/recording'
 
 interface Range {

@@ -2,7 +2,7 @@
  * The view `past`: the history of leadership, downtime, faults, metrics and events, from the event logs. A live page
  * passes its window width (`win`), others a range. All times are Unix milliseconds.
  */
-import { mapValues } from '@synod/cluster/overview'
+import { mapValues } from '@synod/cli/overview'
 import { type Downtime, type Fault, isView, type Leadership } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { availabilityOf } from '../availability/availability.ts'

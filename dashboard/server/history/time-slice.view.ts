@@ -1,6 +1,6 @@
 /** The view `closeup`: the messages and commits of a time slice, from the flight recorders. */
-import { type RecordingEntry, subjectOf } from '@synod/cluster/edge'
-import type { ReplicaSetView } from '@synod/cluster/overview'
+import { type RecordingEntry, subjectOf } from '@synod/cli/edge'
+import type { ReplicaSetView } from '@synod/cli/overview'
 import {
   entriesOf,
   groupOf,

@@ -1,4 +1,4 @@
-import type { RecordingEntry } from '@synod/cluster/edge'
+import type { RecordingEntry } from '@synod/cli/edge'
 import { expect, test } from 'vitest'
 import { Tape } from '../../../cluster/src/recording/recording.fixture.ts'
 import { interruptedIn } from './interrupted.ts'

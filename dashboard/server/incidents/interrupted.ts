@@ -1,5 +1,5 @@
 /** Counts the requests that were in flight on a node when it crashed. No sample has them, because they never ended. */
-import type { BlockReader } from '@synod/cluster/edge'
+import type { BlockReader } from '@synod/cli/edge'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recordedBy } from '../cluster/recorded.ts'
 import { createYielder } from '../traces/yield.ts'

@@ -1,7 +1,7 @@
 /** Polls the nodes' event logs and updates the incident history, whether or not a browser is open (SPEC.md, IC5). */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { outcomeOf } from '@synod/cluster/cli'
-import { ClusterObserver, type DashboardSettings } from '@synod/cluster/edge'
+import { outcomeOf } from '@synod/cli'
+import { ClusterObserver, type DashboardSettings } from '@synod/cli/edge'
 import { isServerError } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import { type Evidence, gatherEvidence } from '../availability/evidence.ts'

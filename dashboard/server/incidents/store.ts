@@ -1,6 +1,6 @@
 /** The incident history in memory, backed by one file that is replaced atomically (SPEC.md, IC8). */
 import { existsSync, readFileSync, renameSync } from 'node:fs'
-import { writeDurably } from '@synod/cluster/edge'
+import { writeDurably } from '@synod/cli/edge'
 import { type Incident, incidentSchema } from './incident.ts'
 
 export class IncidentStore {

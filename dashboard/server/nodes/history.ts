@@ -1,5 +1,5 @@
 /** The resource history of each node, built from its event log. */
-import type { ResourceUsage } from '@synod/cluster/edge'
+import type { ResourceUsage } from '@synod/cli/edge'
 import type { EventLogNote } from '@synod/cluster/recording'
 
 export type Metric = Exclude<keyof ResourceUsage, 'release'> | 'requests' | 'commitMs'

@@ -1,7 +1,7 @@
 /** Reads the nodes' logs, and keeps what cannot be read any more once a node is down. */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type LogLine, logToStderr, nodeLog, readLogTail, recentLines } from '@synod/cluster/edge'
+import { type LogLine, logToStderr, nodeLog, readLogTail, recentLines } from '@synod/cli/edge'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { EventLogs } from '../history/event-logs.ts'
 

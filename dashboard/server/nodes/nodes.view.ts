@@ -1,6 +1,6 @@
 /** The process, resource history and log of a node. Its replicas and links are part of the overview. */
-import type { ResourceUsage } from '@synod/cluster/edge'
-import type { NodeView } from '@synod/cluster/overview'
+import type { ResourceUsage } from '@synod/cli/edge'
+import type { NodeView } from '@synod/cli/overview'
 import { z } from 'zod'
 import { type Sources, Unreadable, view } from '../views/view.ts'
 import { maxSamples, type Sample, sampleMs } from './history.ts'

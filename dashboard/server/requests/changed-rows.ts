@@ -1,5 +1,5 @@
 /** Maps the changes of a request to the rows that the Data page shows. */
-import { actorIn, actorKeyspace } from '@synod/cluster/edge'
+import { actorIn, actorKeyspace } from '@synod/cli/edge'
 import type { Change } from '@synod/cluster/recording'
 import type { ShownChange } from '../../shared/request-trace/request-trace.ts'
 import type { RowMask } from '../data/masks.ts'

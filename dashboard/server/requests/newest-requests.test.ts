@@ -1,4 +1,4 @@
-import type { Requested } from '@synod/cluster/edge'
+import type { Requested } from '@synod/cli/edge'
 import { expect, test } from 'vitest'
 import { NewestRequests } from './newest-requests.ts'
 

@@ -1,6 +1,6 @@
 /** The newest requests of all nodes, in a bounded amount of memory. */
-import type { FoundRequests } from '@synod/cluster/cli'
-import type { Requested } from '@synod/cluster/edge'
+import type { FoundRequests } from '@synod/cli'
+import type { Requested } from '@synod/cli/edge'
 import { RequestFinder, type RequestQuery } from '@synod/cluster/recording'
 
 /** The oldest are forgotten. */

@@ -1,5 +1,5 @@
 /** The view `story`: a request trace, by trace ID, transaction ID, or a key in the path, such as an order ID. */
-import { Failure, follow, recordedName } from '@synod/cluster/cli'
+import { Failure, follow, recordedName } from '@synod/cli'
 import { z } from 'zod'
 import { type RequestTrace, requestTraceOf } from '../../shared/request-trace/request-trace.ts'
 import { around, mostDetail, recordedBy } from '../cluster/recorded.ts'

@@ -2,8 +2,8 @@
  * The requests of the last minutes, followed in the recordings of all nodes while somebody looks. Nodes send only what is
  * new, and search nothing.
  */
-import type { FoundRequests } from '@synod/cluster/cli'
-import type { Requested } from '@synod/cluster/edge'
+import type { FoundRequests } from '@synod/cli'
+import type { Requested } from '@synod/cli/edge'
 import type { RequestQuery } from '@synod/cluster/recording'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recordedBy } from '../cluster/recorded.ts'

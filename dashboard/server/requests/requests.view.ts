@@ -1,5 +1,5 @@
 /** The requests of some time, the longest or the newest first. */
-import { outcomeOf } from '@synod/cluster/cli'
+import { outcomeOf } from '@synod/cli'
 import { idOfRequest, isServerError, type Origin, type RequestQuery } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'

@@ -1,4 +1,4 @@
-import type { FoundRequest } from '@synod/cluster/cli'
+import type { FoundRequest } from '@synod/cli'
 import type { Span } from '@synod/cluster/recording'
 import { expect, test } from 'vitest'
 import { waterfallOf } from './run-trace.view.ts'

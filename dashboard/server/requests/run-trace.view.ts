@@ -1,5 +1,5 @@
 /** [DB22] The trace of a run. Each of its steps is a separate request, and the view `trace` shows only one request. */
-import { type FoundRequest, linesOf, outcomeOf } from '@synod/cluster/cli'
+import { type FoundRequest, linesOf, outcomeOf } from '@synod/cli'
 import type { Span } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'

@@ -1,20 +1,12 @@
 /** One trace as a waterfall: from the recordings of the nodes, or from the store when they no longer have it. */
-import {
-  Failure,
-  follow,
-  linesOf,
-  outcomeOf,
-  recordedName,
-  type TraceLine,
-  titleOf,
-} from '@synod/cluster/cli'
+import { Failure, follow, linesOf, outcomeOf, recordedName, type TraceLine, titleOf } from '@synod/cli'
 import { z } from 'zod'
 import { around, recordedBy } from '../cluster/recorded.ts'
 import type { ExportFilter } from '../collector/sampling.ts'
 import { type Sources, Unreadable, view } from '../views/view.ts'
 import { spansOf } from './stored-trace.ts'
 
-export type { TraceLine } from '@synod/cluster/cli'
+export type { TraceLine } from '@synod/cli'
 
 export interface TraceView {
   readonly trace: string

@@ -4,9 +4,9 @@
  */
 import { basename } from 'node:path'
 import { serve } from '@hono/node-server'
-import { savedBlocks } from '@synod/cluster/cli'
-import { type BlockReader, findRequests, sendRecording } from '@synod/cluster/edge'
-import type { NodeStatusReport } from '@synod/cluster/overview'
+import { savedBlocks } from '@synod/cli'
+import { type BlockReader, findRequests, sendRecording } from '@synod/cli/edge'
+import type { NodeStatusReport } from '@synod/cli/overview'
 import { type EventLogNote, eventLogNotes, groupOf, isAsker } from '@synod/cluster/recording'
 import { Hono } from 'hono'
 

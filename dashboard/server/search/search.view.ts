@@ -1,8 +1,8 @@
 /** What a reader may mean by a few letters: requests by their title, events by their words, actors by type and key. */
 
-import { isRead, listActors, listActorTypes } from '@synod/cluster/cli'
-import { rowKey } from '@synod/cluster/edge'
-import { isApplication } from '@synod/cluster/overview'
+import { isRead, listActors, listActorTypes } from '@synod/cli'
+import { rowKey } from '@synod/cli/edge'
+import { isApplication } from '@synod/cli/overview'
 import { z } from 'zod'
 import { nameOfRequest, titleOfRequest } from '../../shared/request-names.ts'
 import { unreadable } from '../actors/sagas.view.ts'

@@ -1,5 +1,5 @@
 /** Sorts the spans of an OTLP message by trace, and takes over only fields that are known, within the limits. */
-import { getOrCreate } from '@synod/cluster/edge'
+import { getOrCreate } from '@synod/cli/edge'
 import { attributesOf, countOf, fieldsOf, idOf, int64Of, listOf, textOf } from './clean-value.ts'
 import { limits } from './limits.ts'
 import {

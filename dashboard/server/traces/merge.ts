@@ -1,5 +1,5 @@
 /** Makes one trace of the parts that arrived in different requests. */
-import { getOrCreate } from '@synod/cluster/edge'
+import { getOrCreate } from '@synod/cli/edge'
 import type { OtlpSpan, ResourceSpans, ScopeSpans } from './otlp/otlp.ts'
 
 interface MergedResource {

@@ -1,5 +1,5 @@
 /** The trace store: takes OTLP, keeps it in a bounded file, finds it again. Rules: SPEC.md. */
-import { logToStderr } from '@synod/cluster/edge'
+import { logToStderr } from '@synod/cli/edge'
 import Database from 'better-sqlite3'
 import { callsBetween, type ServiceDependency } from './calls.ts'
 import { clean, countDrop, type Drops, dropReasons, type Parts, sumOfDrops } from './clean.ts'

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { restrictToOwner } from '@synod/cluster/edge'
+import { restrictToOwner } from '@synod/cli/edge'
 import Database from 'better-sqlite3'
 
 /** 'SYNT', at a fixed place in the file's header. */

@@ -1,5 +1,5 @@
 /** The groups and the attempts of transactions that ended lately, from the newest slots of the logs. */
-import { answered, askAll, type FoundCluster } from '@synod/cluster/cli'
+import { answered, askAll, type FoundCluster } from '@synod/cli'
 
 export interface Logged {
   /** The coordinator first. */

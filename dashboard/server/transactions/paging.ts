@@ -1,5 +1,5 @@
 /** Keyset pagination of completed requests, by start time and then span ID. */
-import type { FoundRequest } from '@synod/cluster/cli'
+import type { FoundRequest } from '@synod/cli'
 import type { Requests } from '../requests/requests.ts'
 
 export const pageSize = 12

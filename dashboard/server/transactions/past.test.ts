@@ -1,4 +1,4 @@
-import type { FoundRequest } from '@synod/cluster/cli'
+import type { FoundRequest } from '@synod/cli'
 import type { EventLogNote } from '@synod/cluster/recording'
 import { expect, test } from 'vitest'
 import { linesAt, rowsAt } from './past.ts'

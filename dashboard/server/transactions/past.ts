@@ -2,7 +2,7 @@
  * The transactions of a past moment: the requests that ran then, and the lines that the tapes of the leaders have of that
  * second.
  */
-import { type FoundRequest, isRead } from '@synod/cluster/cli'
+import { type FoundRequest, isRead } from '@synod/cli'
 import { type EventLogNote, preciseDuration } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import type { Sources } from '../views/view.ts'

@@ -7,7 +7,7 @@ import {
   isRead,
   type Led,
   transactionsOf,
-} from '@synod/cluster/cli'
+} from '@synod/cli'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Requests } from '../requests/requests.ts'
 import type { Sources } from '../views/view.ts'

@@ -1,4 +1,4 @@
-import type { FoundRequest, GroupTransactions } from '@synod/cluster/cli'
+import type { FoundRequest, GroupTransactions } from '@synod/cli'
 import { describe, expect, test } from 'vitest'
 import type { Open, TransactionsNow } from './read.ts'
 import { endedRow, openRows } from './rows.ts'

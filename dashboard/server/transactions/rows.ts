@@ -1,5 +1,5 @@
 /** From what the nodes tell to the rows of a table: each transaction once, with its groups, its age and its reason. */
-import type { FoundRequest, GroupTransactions } from '@synod/cluster/cli'
+import type { FoundRequest, GroupTransactions } from '@synod/cli'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import { nameOfKeys } from './names.ts'
 import type { Open, TransactionsNow } from './read.ts'

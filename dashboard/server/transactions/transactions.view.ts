@@ -1,5 +1,5 @@
 /** The transactions that run, wait or are in doubt, and the last that ended. */
-import { isRead } from '@synod/cluster/cli'
+import { isRead } from '@synod/cli'
 import { z } from 'zod'
 import { type Sources, Unreadable, view } from '../views/view.ts'
 import { cursorOf, cursorPattern, pageBefore, pageSize } from './paging.ts'

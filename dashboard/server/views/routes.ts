@@ -1,5 +1,5 @@
 /** `GET /api/views/NAME?…`: each view once, for programs. */
-import { problem } from '@synod/cluster/edge'
+import { problem } from '@synod/cli/edge'
 import { Hono } from 'hono'
 import { views } from './index.ts'
 import { type Sources, Unreadable, type View } from './view.ts'

@@ -1,5 +1,5 @@
 /** [DB18] Derives the throughput of queues from their `admitted` counters. */
-import type { QueueStatus } from '@synod/cluster/cli'
+import type { QueueStatus } from '@synod/cli'
 
 interface Sample {
   readonly atMs: number

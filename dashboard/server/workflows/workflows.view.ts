@@ -10,7 +10,7 @@ import {
   readHistory,
   readSaga,
   runStateFilters,
-} from '@synod/cluster/cli'
+} from '@synod/cli'
 import { z } from 'zod'
 import { type SagaStep, type SagaView, sagaView, stepView } from '../actors/saga.ts'
 import { sagaIdSchema, unreadable } from '../actors/sagas.view.ts'

@@ -1,6 +1,6 @@
 /** Summarizes a request and its outcome for readers who do not know the API. */
 
-import type { Followed as Found } from '@synod/cluster/cli'
+import type { Followed as Found } from '@synod/cli'
 import { isFailedStep } from '@synod/cluster/recording'
 import { titleOfRequest } from '../request-names.ts'
 

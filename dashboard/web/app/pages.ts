@@ -1,4 +1,4 @@
-import { isApplication, type Overview } from '@synod/cluster/overview'
+import { isApplication, type Overview } from '@synod/cli/overview'
 
 /** The pages, in the order of a cluster's navigation. `key`: after `g`, the key that opens the page. */
 export const pages = [

@@ -1,5 +1,5 @@
 /** [DB15] A line on every live page while runs are parked or stuck. */
-import { displayedState, isApplication } from '@synod/cluster/overview'
+import { displayedState, isApplication } from '@synod/cli/overview'
 import { printable } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'

@@ -1,5 +1,5 @@
 /** [NP6] A warning above the page while one of its data sources is unreachable. */
-import { isAside } from '@synod/cluster/overview'
+import { isAside } from '@synod/cli/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { Sign } from '../components/sign.tsx'

@@ -1,5 +1,5 @@
 /** At the right of the header: how the cluster is, which faults are active, and the way back. */
-import type { FaultView, Overview } from '@synod/cluster/overview'
+import type { FaultView, Overview } from '@synod/cli/overview'
 import { type ReactNode, useEffect } from 'react'
 import { Button } from '../components/button.tsx'
 import { counted, timeOfDay } from '../components/numbers.ts'

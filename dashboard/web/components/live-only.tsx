@@ -1,6 +1,6 @@
 /** What no recording tells, with the way to the present. */
 
-import { isApplication } from '@synod/cluster/overview'
+import { isApplication } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { useView } from '../feed/index.ts'
 import { useTimeSelection } from '../time-selection/selection.ts'

@@ -1,6 +1,6 @@
 /** Buys something on the cluster. Afterwards, a link to the story of the order stands with the button. */
-import { hasShop } from '@synod/cluster/overview'
-import type { OrderOutcome } from '@synod/cluster/workloads'
+import { hasShop } from '@synod/cli/overview'
+import type { OrderOutcome } from '@synod/cli/workloads'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
 import { useWhyNot } from '../feed/access.ts'

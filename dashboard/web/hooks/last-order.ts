@@ -1,5 +1,5 @@
 /** The last order of this browser, as long as the nodes have its trace. */
-import type { OrderOutcome } from '@synod/cluster/workloads'
+import type { OrderOutcome } from '@synod/cli/workloads'
 import { useEffect, useSyncExternalStore } from 'react'
 import { act, readView } from '../feed/index.ts'
 import { SharedValue } from './shared-value.ts'

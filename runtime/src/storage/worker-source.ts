@@ -1,6 +1,6 @@
 /**
  * The programs of the storage threads, as CommonJS scripts. The package build replaces this file with one that returns the
- * compiled programs (cluster/packages/embedded-worker.ts): a string survives an application's bundler and minifier.
+ * compiled programs (cli/packages/embedded-worker.ts): a string survives an application's bundler and minifier.
  */
 import { fileURLToPath } from 'node:url'
 

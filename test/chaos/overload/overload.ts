@@ -1,7 +1,8 @@
 /** Measures the peak, then several times the peak, then calm, each by checkouts over HTTP. */
+
+import { drive, type Stretch, type Totals } from '../../../cli/src/workloads/drive.ts'
+import { Shop } from '../../../cli/src/workloads/shop.ts'
 import { Failure } from '../../../cluster/src/process/failure.ts'
-import { drive, type Stretch, type Totals } from '../../../cluster/src/workloads/drive.ts'
-import { Shop } from '../../../cluster/src/workloads/shop.ts'
 import type { RealCluster } from '../../processes/cluster.fixture.ts'
 import { apart } from '../apart.ts'
 import { vitals } from '../vitals.ts'

@@ -1,8 +1,8 @@
 /** Transfers money between the same accounts, and measures the nodes at regular intervals. */
 
-import { worst } from '../../../cluster/src/verify/finding.ts'
-import { Bank } from '../../../cluster/src/workloads/bank.ts'
-import { drive } from '../../../cluster/src/workloads/drive.ts'
+import { worst } from '../../../cli/src/verify/finding.ts'
+import { Bank } from '../../../cli/src/workloads/bank.ts'
+import { drive } from '../../../cli/src/workloads/drive.ts'
 import type { RealCluster } from '../../processes/cluster.fixture.ts'
 import { type Holding, holding } from './holding.ts'
 import { growth } from './level.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { actor, DefiniteError, Invalid, Refused, type Schema } from '@synod/cluster/app'
+import { actor, DefiniteError, Invalid, Refused, type Schema } from '@synod/library'
 import { type Feature, inBackend, range, repeat, sorted, type TaskContext } from '../case.ts'
 
 export class Overdrawn extends Error {}

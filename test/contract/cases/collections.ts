@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { actor, collection } from '@synod/cluster/app'
+import { actor, collection } from '@synod/library'
 import { type Feature, range, repeat } from '../case.ts'
 
 export const Ledger = actor({

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { actor, saga } from '@synod/cluster/app'
+import { actor, saga } from '@synod/library'
 import { type Feature, range, until } from '../case.ts'
 
 const storage = new AsyncLocalStorage<string>()

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { actor, counter, OutOfBounds } from '@synod/cluster/app'
+import { actor, counter, OutOfBounds } from '@synod/library'
 import { type Feature, repeat } from '../case.ts'
 import { Account } from './calls.ts'
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { ErasureBlocked, KeyErased } from '@synod/cluster/app'
+import { ErasureBlocked, KeyErased } from '@synod/library'
 import type { Feature } from '../case.ts'
 import { Account } from './calls.ts'
 import { Ledger } from './collections.ts'

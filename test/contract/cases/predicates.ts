@@ -1,9 +1,9 @@
 /** Queries in transactions. The first four cases are the predicate tests of Kleppmann's Hermitage, for optimistic transactions. */
 
 import assert from 'node:assert/strict'
-import { type Application, actor, job, mutation, saga, serve } from '@synod/cluster/app'
-import type { Transaction } from '../../../cluster/src/app/index.ts'
-import { range as indexRange } from '../../../cluster/src/app/model/indexes/range.ts'
+import { type Application, actor, job, mutation, saga, serve } from '@synod/library'
+import { range as indexRange } from '../../../library/src/data/model/indexes/range.ts'
+import type { Transaction } from '../../../library/src/index.ts'
 import { type Feature, range, sorted } from '../case.ts'
 import { deadlineMs } from '../timeouts.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { AccessDenied, type Application, actor } from '@synod/cluster/app'
-import { range as indexRange } from '../../../cluster/src/app/model/indexes/range.ts'
+import { AccessDenied, type Application, actor } from '@synod/library'
+import { range as indexRange } from '../../../library/src/data/model/indexes/range.ts'
 import { type Feature, inBackend, range, repeat, type TaskContext } from '../case.ts'
 import { Account } from './calls.ts'
 

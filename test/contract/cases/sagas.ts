@@ -9,7 +9,7 @@ import {
   type SagaStatus,
   saga,
   Undone,
-} from '@synod/cluster/app'
+} from '@synod/library'
 import { callService, type Feature, provideService, range, sorted, until } from '../case.ts'
 import { Account } from './calls.ts'
 

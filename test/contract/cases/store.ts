@@ -1,6 +1,6 @@
 /** `synod/client`. An application's cluster has only the keyspace `app`. */
 import assert from 'node:assert/strict'
-import { Refused } from '@synod/cluster/app'
+import { Refused } from '@synod/library'
 import { type Feature, inBackend, range, repeat, sorted, type TaskContext } from '../case.ts'
 
 function incrementKeys({ db }: TaskContext, keys: readonly string[]): Promise<number[]> {

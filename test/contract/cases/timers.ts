@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type Application, actor } from '@synod/cluster/app'
+import { type Application, actor } from '@synod/library'
 import { type Feature, until } from '../case.ts'
 import { Account } from './calls.ts'
 import { Deposit } from './sagas.ts'

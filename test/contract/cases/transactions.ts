@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { Application, Transaction } from '@synod/cluster/app'
+import type { Application, Transaction } from '@synod/library'
 import { type Feature, inBackend, range, repeat, sorted, type TaskContext } from '../case.ts'
 import { Account, Overdrawn } from './calls.ts'
 

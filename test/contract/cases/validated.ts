@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { actor, counter } from '@synod/cluster/app'
+import { actor, counter } from '@synod/library'
 import { type Feature, range, sorted } from '../case.ts'
 
 const Driver = actor({

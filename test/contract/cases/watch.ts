@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { actor, type Update } from '@synod/cluster/app'
+import { actor, type Update } from '@synod/library'
 import { type Feature, range } from '../case.ts'
 import { Account } from './calls.ts'
 

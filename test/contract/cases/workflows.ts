@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { Impossible, queue, saga, Undone, workflow } from '@synod/cluster/app'
+import { Impossible, queue, saga, Undone, workflow } from '@synod/library'
 import { callService, type Feature, provideService, range, until } from '../case.ts'
 import { Account } from './calls.ts'
 import { Deposit } from './sagas.ts'

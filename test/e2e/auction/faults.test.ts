@@ -48,7 +48,7 @@ test.beforeEach(async () => {
   links = indexes
     .flatMap(from => indexes.filter(to => to !== from).map(to => ({ from, to })))
     .map((link, at) => ({ ...link, port: linkBase + at, relay: new Relay(linkBase + at, portOf(link.to)) }))
-  nginx = new LoadBalancer(await ensureServer('nginx'), base, 'cluster/examples/auction/nginx.conf')
+  nginx = new LoadBalancer(await ensureServer('nginx'), base, 'library/examples/auction/nginx.conf')
   await project.build()
   processes = await Promise.all(indexes.map(start))
   await nginx.ready()

@@ -1,9 +1,9 @@
 /** The auction's payments, as an operator sees them. */
 import { expect, test } from '@playwright/test'
-import { Lot, Payment } from '../../../cluster/examples/auction/actors.ts'
-import { mockCharges } from '../../../cluster/examples/auction/mock-payments.ts'
-import { startOrders } from '../../../cluster/src/app/join/admin.fixture.ts'
 import { loginLink } from '../../../cluster/src/node/http/auth/signed-sessions.ts'
+import { Lot, Payment } from '../../../library/examples/auction/actors.ts'
+import { mockCharges } from '../../../library/examples/auction/mock-payments.ts'
+import { startOrders } from '../../../library/src/hosts/join/admin.fixture.ts'
 import { withDashboard } from '../standalone.ts'
 
 test('the Workflows page shows a declined payment with its cause, and the retries of the others', async ({

@@ -14,7 +14,7 @@ export class Project {
   readonly #children: ChildProcess[] = []
 
   constructor() {
-    cpSync(join(root, 'cluster/examples/auction'), this.folder, { recursive: true })
+    cpSync(join(root, 'library/examples/auction'), this.folder, { recursive: true })
     writeFileSync(join(this.folder, 'package.json'), '{ "type": "module" }')
     const modules = join(this.folder, 'node_modules')
     mkdirSync(modules)

@@ -19,7 +19,7 @@ interface Render {
 }
 
 const indexes = [0, 1, 2]
-const current = join(root, 'cluster/src/app/index.ts')
+const current = join(root, 'library/src/index.ts')
 const processes: ChildProcess[] = []
 let folder: string
 let base: number

@@ -1,8 +1,8 @@
 /** The page of `server.ts`. It records every render, for the test to inspect. */
 import { createElement as element } from 'react'
 import { createRoot } from 'react-dom/client'
-import { createClient, withOptimisticUpdate } from '../../../cluster/src/browser/index.ts'
-import { useConnection, useQuery } from '../../../cluster/src/browser/react.ts'
+import { createClient, withOptimisticUpdate } from '../../../library/src/browser/index.ts'
+import { useConnection, useQuery } from '../../../library/src/browser/react.ts'
 
 globalThis.renders = []
 globalThis.tokens = 0

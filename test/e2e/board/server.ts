@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 
 const { LIBRARY = '', PORT, JOIN = '', PAGE = '' } = process.env
-const { actor, counter, join, mutation, query, serve }: typeof import('../../../cluster/src/app/index.ts') =
+const { actor, counter, join, mutation, query, serve }: typeof import('../../../library/src/index.ts') =
   await import(LIBRARY)
 
 const text = {

@@ -5,7 +5,6 @@
 import { createHash } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { Duplex } from 'node:stream'
-import { mount } from '../../../cluster/src/app/join/mount.ts'
 import type { AccessSettings } from '../../../cluster/src/node/http/auth/access.ts'
 import { TokenVerifier } from '../../../cluster/src/node/http/auth/token-verifier.ts'
 import { createNodeServer, meshPath } from '../../../cluster/src/node/http/server.ts'
@@ -13,6 +12,7 @@ import { Cluster } from '../../../dashboard/server/cluster/cluster.ts'
 import { Pages } from '../../../dashboard/server/pages/pages.ts'
 import { dashboardServer, otlpServer } from '../../../dashboard/server/server.ts'
 import { sourcesOf } from '../../../dashboard/server/sources.ts'
+import { mount } from '../../../library/src/hosts/join/mount.ts'
 
 interface Start {
   readonly base: number

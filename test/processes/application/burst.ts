@@ -1,5 +1,5 @@
 /** Usage: burst.ts FOLDER KIND COUNT. Starts all calls at once, and prints how they ended and what was stored. */
-import { actor, join, saga, Unavailable } from '../../../cluster/src/app/index.ts'
+import { actor, join, saga, Unavailable } from '../../../library/src/index.ts'
 
 const [data = '', kind = '', count] = process.argv.slice(2)
 const Counter = actor({

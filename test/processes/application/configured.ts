@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { resolve } from 'node:path'
-import { join } from '../../../cluster/src/app/index.ts'
 import { splitEndpoint } from '../../../cluster/src/config/endpoint.ts'
+import { join } from '../../../library/src/index.ts'
 
 const file = process.argv[2] ?? ''
 const { node: name, members, later, data, secretFile } = JSON.parse(readFileSync(file, 'utf8'))

@@ -1,5 +1,5 @@
 /** Stores more text than fits in the heap, then fills the heap with its own objects, and frees them. Prints its findings. */
-import { actor, join, Refused } from '@synod/cluster/app'
+import { actor, join, Refused } from '@synod/library'
 
 const length = 1_000_000
 const Text = actor({

@@ -51,7 +51,7 @@ async function check(step: string, expected: readonly string[] = []): Promise<vo
   }
 }
 
-const { actor, join, simulate } = await import('@synod/cluster/app')
+const { actor, join, simulate } = await import('@synod/library')
 await check('import')
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })

@@ -4,7 +4,7 @@
  */
 import { createServer } from 'node:http'
 import { setTimeout } from 'node:timers/promises'
-import { join, Unavailable } from '@synod/cluster/app'
+import { join, Unavailable } from '@synod/library'
 import { NextSheet, Sheet, sheets } from './sheet.ts'
 
 export interface Start {

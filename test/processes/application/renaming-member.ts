@@ -1,7 +1,7 @@
 /** A member that runs one release of the guide's field rename. Its code comes from the table and the script in the guide. */
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { actor, join } from '../../../cluster/src/app/index.ts'
+import { actor, join } from '../../../library/src/index.ts'
 
 const { release, ...settings } = JSON.parse(process.argv[2] as string)
 const guide = readFileSync(new URL('../../../docs/how-to/changing-code.md', import.meta.url), 'utf8')

@@ -1,5 +1,5 @@
 /** Lists of names, in two versions. Each can read the names of the other. */
-import { actor } from '@synod/cluster/app'
+import { actor } from '@synod/library'
 
 export const sheets = ['a', 'b', 'c', 'd'].map(name => `sheets/${name}`)
 /** The last names only, so that the rows stay short. More than are added at once. */

@@ -1,6 +1,6 @@
 /** A member that executes the commands of `full-disk.test.ts`. Its argument is JSON with options of `join`. */
 import { createServer } from 'node:http'
-import { actor, join } from '@synod/cluster/app'
+import { actor, join } from '@synod/library'
 
 const Text = actor({
   type: 'texts',

@@ -1,5 +1,5 @@
 /** The actor of the application in `disaster-recovery.test.ts`. */
-import { actor, collection } from '../../../cluster/src/app/index.ts'
+import { actor, collection } from '../../../library/src/index.ts'
 
 export const Wallet = actor({
   type: 'wallets',

@@ -1,7 +1,7 @@
 /** A member or a `connect` worker for jobs that continue in the same turn of the event loop, and each block it for a second. */
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { actor, connect, type JoinOptions, job, join, queue } from '@synod/cluster/app'
+import { actor, connect, type JoinOptions, job, join, queue } from '@synod/library'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const isMemberWorker = process.argv[2] === 'members'

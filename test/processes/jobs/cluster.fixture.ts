@@ -1,7 +1,7 @@
 /** A cluster that runs jobs, and a client that starts them. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import * as library from '@synod/cluster/app'
+import * as library from '@synod/library'
 import { onTestFinished } from 'vitest'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
 import { pollTimeoutMs } from '../../timeouts.ts'

@@ -1,13 +1,13 @@
 /** A member or a `connect` worker that runs jobs. Its optional argument is the path of a released library. */
 import { createServer } from 'node:http'
-import type * as Synod from '@synod/cluster/app'
+import type * as Synod from '@synod/library'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 import { heal, isolate } from './isolation.fixture.ts'
 import { type Definition, define, jobTypes, kinds, type Role, sagaTypes } from './model.fixture.ts'
 
 const released = process.argv[2]
 if (released !== undefined) await import('../../releases/without-lease-hook.ts')
-const library: typeof Synod = await import(released ?? '@synod/cluster/app')
+const library: typeof Synod = await import(released ?? '@synod/library')
 
 function optionsOf(role: Role): { actors: []; runs: Definition[]; worker: true; leaseMs: number } {
   const runs = [...sagaTypes, ...jobTypes]

@@ -1,7 +1,7 @@
 /** Keeps the queues full, and checks the outcomes against the calls that the service has received. */
-import { type Connected, IndefiniteError, Unavailable, Undone } from '@synod/cluster/app'
+import { type Connected, IndefiniteError, Unavailable, Undone } from '@synod/library'
 import { expect, onTestFinished } from 'vitest'
-import { placeOf } from '../../../cluster/src/app/model/jobs/chunks.ts'
+import { placeOf } from '../../../library/src/runs/jobs/model/chunks.ts'
 import { until } from '../cluster.fixture.ts'
 import { definitions, type JobCluster, Starts } from './cluster.fixture.ts'
 import { type JobArgs, type JobType, kinds, limits } from './model.fixture.ts'

@@ -1,5 +1,5 @@
 /** Jobs, and sagas with one queued step, for the current library and for a released one. */
-import type * as Synod from '@synod/cluster/app'
+import type * as Synod from '@synod/library'
 import type { Request } from '../../contract/channel.ts'
 
 export const limits = {

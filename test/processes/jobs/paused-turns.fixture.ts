@@ -1,7 +1,7 @@
 /** A member that runs a job, and pauses within the turns of its kernel, as garbage collection or a busy machine would make it. */
 import { createServer } from 'node:http'
 import { promiseHooks } from 'node:v8'
-import { actor, type JoinOptions, job, join, queue } from '@synod/cluster/app'
+import { actor, type JoinOptions, job, join, queue } from '@synod/library'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const leaseMs = 1_000

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { Undone } from '@synod/cluster/app'
+import { Undone } from '@synod/library'
 import { expect, test } from 'vitest'
 import { connectCaller, definitions, startJobCluster } from './cluster.fixture.ts'
 import type { JobType } from './model.fixture.ts'

@@ -13,7 +13,7 @@ import {
   join,
   type QueueDefinition,
   queue,
-} from '@synod/cluster/app'
+} from '@synod/library'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 import { pollTimeoutMs } from '../../timeouts.ts'
 

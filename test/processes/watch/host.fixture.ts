@@ -1,10 +1,10 @@
 /** A member that raises a price and subscribes to it. Its optional argument is the path of a released library. */
 import { createServer } from 'node:http'
-import type * as Synod from '@synod/cluster/app'
+import type * as Synod from '@synod/library'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 import { heal, isolate } from '../jobs/isolation.fixture.ts'
 
-const library: typeof Synod = await import(process.argv[2] ?? '@synod/cluster/app')
+const library: typeof Synod = await import(process.argv[2] ?? '@synod/library')
 const Lot = library.actor({ type: 'lots', state: () => ({ price: 0 }), on: { raise: lot => ++lot.price } })
 const Filler = library.actor({
   type: 'fillers',

@@ -2,9 +2,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { onTestFinished } from 'vitest'
-import { job, join } from '../../../cluster/src/app/index.ts'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
 import { adminToken } from '../../../cluster/src/node/http/auth/access.ts'
+import { job, join } from '../../../library/src/index.ts'
 
 /** Without a definition, the member would park a run that waits for a slow build. */
 const runs = [job({ type: 'receipts', run: () => Promise.reject(new Error('the member is no worker')) })]

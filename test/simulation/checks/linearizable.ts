@@ -1,7 +1,7 @@
 /** Checks that each register of a history is linearizable, with the checker that `cluster verify` uses. */
 import { assert } from '@synod/runtime/protocol'
-import type { RegisterOperation } from '../../../cluster/src/verify/checkers/history.ts'
-import { checkLinearizability } from '../../../cluster/src/verify/checkers/linearizability.ts'
+import type { RegisterOperation } from '../../../cli/src/verify/checkers/history.ts'
+import { checkLinearizability } from '../../../cli/src/verify/checkers/linearizability.ts'
 
 /** How many operations are shown of a history that is not linearizable. */
 const shownOperations = 20

@@ -1,6 +1,6 @@
 /** Checks that list transactions are strictly serializable, with the checker that `cluster verify` uses. */
 import { assert } from '@synod/runtime/protocol'
-import { checkSerializability } from '../../../cluster/src/verify/checkers/serializability.ts'
+import { checkSerializability } from '../../../cli/src/verify/checkers/serializability.ts'
 import type { ListTransaction } from '../workloads/lists.ts'
 
 export function serializable(history: readonly ListTransaction[]): void {

@@ -11,7 +11,7 @@ import type {
   SagaEvent,
   SagaTimer,
   TaskOutcome,
-} from '../../../cluster/src/app/model/sagas/events.ts'
+} from '../../../library/src/runs/journal/events.ts'
 import {
   isFinished,
   isTerminal,
@@ -21,9 +21,9 @@ import {
   sagaLimits,
   stepNamed,
   type Task,
-} from '../../../cluster/src/app/model/sagas/journal.ts'
-import { ticketsOf } from '../../../cluster/src/app/model/sagas/lanes.ts'
-import { startSaga } from '../../../cluster/src/app/model/sagas/transitions.ts'
+} from '../../../library/src/runs/journal/journal.ts'
+import { ticketsOf } from '../../../library/src/runs/journal/lanes.ts'
+import { startSaga } from '../../../library/src/runs/journal/transitions.ts'
 import type { Implementation } from './saga-bugs.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** The code that the saga models check, and planted bugs that wrap it. */
-import type { SagaEffects, SagaEvent } from '../../../cluster/src/app/model/sagas/events.ts'
-import { isTerminal, type Journal, outstanding } from '../../../cluster/src/app/model/sagas/journal.ts'
-import { journalActor } from '../../../cluster/src/app/model/sagas/journal-actor.ts'
-import { decodeJournal } from '../../../cluster/src/app/model/sagas/journal-format.ts'
-import { transition } from '../../../cluster/src/app/model/sagas/transitions.ts'
+import type { SagaEffects, SagaEvent } from '../../../library/src/runs/journal/events.ts'
+import { isTerminal, type Journal, outstanding } from '../../../library/src/runs/journal/journal.ts'
+import { journalActor } from '../../../library/src/runs/journal/journal-actor.ts'
+import { decodeJournal } from '../../../library/src/runs/journal/journal-format.ts'
+import { transition } from '../../../library/src/runs/journal/transitions.ts'
 
 export interface Implementation {
   readonly transition: typeof transition

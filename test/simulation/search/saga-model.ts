@@ -14,8 +14,8 @@ import {
   sagaState,
   supports,
   usesQueue,
-} from '../../../cluster/src/app/model/sagas/journal.ts'
-import { ticketsOf } from '../../../cluster/src/app/model/sagas/lanes.ts'
+} from '../../../library/src/runs/journal/journal.ts'
+import { ticketsOf } from '../../../library/src/runs/journal/lanes.ts'
 import {
   type Account,
   type Message,

@@ -4,7 +4,7 @@
  */
 import type { Operation, ReadAnswer, ScanAnswer } from '@synod/actors'
 import { address, assert, type Json, type NodeId } from '@synod/runtime/protocol'
-import type { RegisterOperation } from '../../../cluster/src/verify/checkers/history.ts'
+import type { RegisterOperation } from '../../../cli/src/verify/checkers/history.ts'
 import { assertLinearizable } from '../checks/linearizable.ts'
 import type { Workload, WorkloadPorts } from '../workload.ts'
 import type { Transactor } from './transactor.ts'

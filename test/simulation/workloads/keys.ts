@@ -4,7 +4,7 @@
  */
 import type { Operation, ReadAnswer } from '@synod/actors'
 import { address } from '@synod/runtime/protocol'
-import type { RegisterOperation } from '../../../cluster/src/verify/checkers/history.ts'
+import type { RegisterOperation } from '../../../cli/src/verify/checkers/history.ts'
 import { assertLinearizable } from '../checks/linearizable.ts'
 import type { Workload, WorkloadPorts } from '../workload.ts'
 import type { Final, Transactor } from './transactor.ts'

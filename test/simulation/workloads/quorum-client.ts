@@ -2,7 +2,7 @@
 import type { SessionAnswer, SessionRequest } from '@synod/actors'
 import { address } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
-import type { RegisterOperation } from '../../../cluster/src/verify/checkers/history.ts'
+import type { RegisterOperation } from '../../../cli/src/verify/checkers/history.ts'
 
 export interface QuorumClientPorts {
   readonly sim: Simulation

@@ -1,4 +1,4 @@
-/** The statistics of an application's functions, in a form that can be added up across time and processes (app/calls/SPEC.md, FC1 to FC8). */
+/** The statistics of an application's functions, in a form that can be added up across time and processes (library/src/data/calls/SPEC.md, FC1 to FC8). */
 import { z } from 'zod'
 
 const functionKinds = [

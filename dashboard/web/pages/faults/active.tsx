@@ -1,5 +1,5 @@
 /** What is broken now, since when, and what ends it. */
-import { type FaultView, faultText, type Overview } from '@synod/cluster/overview'
+import { type FaultView, faultText, type Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
 import { useCommandLine } from '../../components/command.tsx'

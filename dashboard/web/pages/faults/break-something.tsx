@@ -1,6 +1,6 @@
 /** One sentence that breaks something, and the command that does the same. */
 import { Tabs } from '@base-ui/react/tabs'
-import { faultLine, type Overview } from '@synod/cluster/overview'
+import { faultLine, type Overview } from '@synod/cli/overview'
 import { type ReactNode, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { Command } from '../../components/command.tsx'

@@ -1,5 +1,5 @@
 /** From the choices in the sentence to the fault that they order. Pure. */
-import type { FaultOrderInput } from '@synod/cluster/overview'
+import type { FaultOrderInput } from '@synod/cli/overview'
 
 /** In the order of the page. */
 export const kinds = {

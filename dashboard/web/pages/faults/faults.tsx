@@ -1,5 +1,5 @@
 /** Breaks something on purpose, and shows what is broken. */
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { showsApplication } from '../../app/pages.ts'
 import { Head, Loading, Unavailable } from '../../components/panel.tsx'

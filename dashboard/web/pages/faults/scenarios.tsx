@@ -1,5 +1,5 @@
 /** Fault scenarios, with their expected and observed behaviour. */
-import { hasShop, type Overview } from '@synod/cluster/overview'
+import { hasShop, type Overview } from '@synod/cli/overview'
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { lookUp } from '../../app/parameters.ts'

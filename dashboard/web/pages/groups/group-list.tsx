@@ -1,4 +1,4 @@
-import { type GroupView, type Overview, sumOfVotes } from '@synod/cluster/overview'
+import { type GroupView, type Overview, sumOfVotes } from '@synod/cli/overview'
 import { useNavigate } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { GroupDot } from '../../components/groups.tsx'

@@ -1,5 +1,5 @@
 /** The groups, and one of them in full: its log, one slot, its leaders, and the parts of its keys that change most. */
-import type { GroupView, Overview } from '@synod/cluster/overview'
+import type { GroupView, Overview } from '@synod/cli/overview'
 import { termLabel } from '@synod/cluster/recording'
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'

@@ -1,4 +1,4 @@
-import type { GroupView, Overview } from '@synod/cluster/overview'
+import type { GroupView, Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
 import { useCommandLine } from '../../components/command.tsx'

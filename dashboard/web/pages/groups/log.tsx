@@ -1,5 +1,5 @@
 /** The log of a group: a row for each replica, a column for each slot; a chosen slot in full below. */
-import type { GroupView } from '@synod/cluster/overview'
+import type { GroupView } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'

@@ -1,5 +1,5 @@
 /** All keys, a band for each keyspace, in the colours of their groups. A move is a wave from one colour to another. */
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import type { CSSProperties, ReactNode } from 'react'
 import type { ShardsView } from '../../../server/groups/shards.view.ts'
 import { lookOf } from '../../components/groups.tsx'

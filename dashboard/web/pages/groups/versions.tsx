@@ -1,6 +1,6 @@
 /** Keys without a log: who votes for them, and which version of each key the replicas have. */
-import type { Overview, ReplicaSetView, ReplicaView } from '@synod/cluster/overview'
-import { canRead, canWrite, sumOfVotes, takesPart } from '@synod/cluster/overview'
+import type { Overview, ReplicaSetView, ReplicaView } from '@synod/cli/overview'
+import { canRead, canWrite, sumOfVotes, takesPart } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import type { VersionsView } from '../../../server/groups/versions.view.ts'
 import { lookOf } from '../../components/groups.tsx'

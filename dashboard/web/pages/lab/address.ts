@@ -1,5 +1,5 @@
 /** The part of the address after `#`: lesson and version, protocol, trouble, and the choices so far. */
-import { type Lesson, lessons } from '@synod/cluster/lab'
+import { type Lesson, lessons } from '@synod/cli/lab'
 import { useSyncExternalStore } from 'react'
 
 export type Place =

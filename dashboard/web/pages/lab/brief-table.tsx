@@ -1,5 +1,5 @@
 /** The table of a lesson with many troubles: each cell is a mark, and the way in. */
-import { capitalized, type Lesson, stepsText } from '@synod/cluster/lab'
+import { capitalized, type Lesson, stepsText } from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 import { hashOf } from './address.ts'
 import type { Findings } from './findings.ts'

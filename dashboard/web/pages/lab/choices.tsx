@@ -1,5 +1,5 @@
 /** All that can happen next, each beside the machine that it happens to. */
-import { type Choice, capitalized, machineText, nameOf as messageName } from '@synod/cluster/lab'
+import { type Choice, capitalized, machineText, nameOf as messageName } from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 import { barHeight, type Geometry, rowY } from './diagram/geometry.ts'
 import { isOpen, type Message, type Scene } from './diagram/scene.ts'

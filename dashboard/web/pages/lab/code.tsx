@@ -1,5 +1,5 @@
 /** The protocol itself: the lines that ran in this step, and one line for each other case. */
-import { type Move, nameOf, type Protocol } from '@synod/cluster/lab'
+import { type Move, nameOf, type Protocol } from '@synod/cli/lab'
 import { type ReactNode, useMemo } from 'react'
 import { Head } from '../../components/panel.tsx'
 import { linesOf, type Shown, sectionsOf } from './source.ts'

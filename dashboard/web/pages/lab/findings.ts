@@ -1,5 +1,5 @@
 /** What the search has found so far. It runs in a worker, once for each lesson. */
-import type { Lesson, Trial, Verdict } from '@synod/cluster/lab'
+import type { Lesson, Trial, Verdict } from '@synod/cli/lab'
 import { createContext, useContext, useSyncExternalStore } from 'react'
 import { search } from './searches.ts'
 

@@ -1,4 +1,4 @@
-import type { Lesson } from '@synod/cluster/lab'
+import type { Lesson } from '@synod/cli/lab'
 import { type ReactNode, useContext } from 'react'
 import { Copy } from './copy.tsx'
 import { HostContext } from './findings.ts'

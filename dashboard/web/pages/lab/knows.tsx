@@ -1,5 +1,5 @@
 /** What each machine has on its disk, and what it would forget in a crash. */
-import { knowledgeOf, type Lesson, type Protocol, type World } from '@synod/cluster/lab'
+import { knowledgeOf, type Lesson, type Protocol, type World } from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 import { Head } from '../../components/panel.tsx'
 

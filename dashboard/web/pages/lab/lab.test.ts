@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { lessons, Play } from '@synod/cluster/lab'
+import { lessons, Play } from '@synod/cli/lab'
 import { expect, test } from 'vitest'
 import { hashOf, placeIn } from './address.ts'
 import { rowsOf, sceneOf } from './diagram/scene.ts'

@@ -1,5 +1,5 @@
 /** The narrative of a run's steps. It is also the diagram's text alternative. */
-import { capitalized, type Move, nameOf, sentenceOf } from '@synod/cluster/lab'
+import { capitalized, type Move, nameOf, sentenceOf } from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 
 interface Props {

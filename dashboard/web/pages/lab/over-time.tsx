@@ -1,5 +1,5 @@
 /** The same 100 purchases under each protocol: each is a mark, as long as something is held back for it. */
-import type { Lesson, Purchase, Trial } from '@synod/cluster/lab'
+import type { Lesson, Purchase, Trial } from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 import { useSize } from '../../hooks/size.ts'
 import { useFindings } from './findings.ts'

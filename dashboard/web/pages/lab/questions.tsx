@@ -10,7 +10,7 @@ import {
   Play,
   type Protocol,
   stepsText,
-} from '@synod/cluster/lab'
+} from '@synod/cli/lab'
 import { type ReactNode, useContext, useMemo } from 'react'
 import { lookOf } from '../../components/groups.tsx'
 import { goTo, hashOf } from './address.ts'

@@ -1,5 +1,5 @@
 /** In how few steps this reader has broken each protocol. It stays in this browser. */
-import type { Lesson } from '@synod/cluster/lab'
+import type { Lesson } from '@synod/cli/lab'
 
 function keyOf({ name, version }: Lesson, protocol: string, trouble: string): string {
   return `synod.lab.${name}@${version}/${protocol}/${trouble}`

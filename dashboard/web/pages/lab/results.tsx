@@ -7,7 +7,7 @@ import {
   type Protocol,
   type Rescue,
   stepsText,
-} from '@synod/cluster/lab'
+} from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 import { Head } from '../../components/panel.tsx'
 import { Copy } from './copy.tsx'

@@ -1,5 +1,5 @@
 /** Searches lessons, one cell of a table after the other. What has an answer soon comes first. */
-import { judge, type Lesson, lessons, Play } from '@synod/cluster/lab'
+import { judge, type Lesson, lessons, Play } from '@synod/cli/lab'
 import type { Finding } from './findings.ts'
 
 type Tell = (finding: Finding) => void

@@ -1,4 +1,4 @@
-import type { Verdict } from '@synod/cluster/lab'
+import type { Verdict } from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 
 /** The sign of a search without a violation. Only a complete search gets a plain check mark. */

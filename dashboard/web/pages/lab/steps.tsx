@@ -11,7 +11,7 @@ import {
   rescues,
   stepOn,
   stepsText,
-} from '@synod/cluster/lab'
+} from '@synod/cli/lab'
 import { type ReactNode, useMemo, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { Choice } from '../../components/sentence.tsx'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { node, overviewWith, proved } from '../../../../cluster/src/overview/overview.fixture.ts'
+import { node, overviewWith, proved } from '../../../../cli/src/overview/overview.fixture.ts'
 import { doneWith, durabilityText } from './first-visit.ts'
 
 const killed = node('n1', { state: 'killed' })

@@ -1,5 +1,5 @@
 /** The first visit in five steps. */
-import type { HealthInput, Overview } from '@synod/cluster/overview'
+import type { HealthInput, Overview } from '@synod/cli/overview'
 import { useEffect, useState } from 'react'
 import { type Taken, type TourStep, useVisited, visited } from '../../hooks/visited.ts'
 

@@ -1,6 +1,6 @@
 /** How the cluster is, at a glance: the verdict, the map, and what happened. The tall score stands below. */
-import { hasShop, type Overview } from '@synod/cluster/overview'
-import type { OrderOutcome } from '@synod/cluster/workloads'
+import { hasShop, type Overview } from '@synod/cli/overview'
+import type { OrderOutcome } from '@synod/cli/workloads'
 import { type ReactNode, useState } from 'react'
 import { Loading } from '../../components/panel.tsx'
 import { useSilence, useView } from '../../feed/index.ts'

@@ -1,4 +1,4 @@
-import { checks, hasShop, type Overview } from '@synod/cluster/overview'
+import { checks, hasShop, type Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { counted, digits, durationText } from '../../components/numbers.ts'
 import { Sign } from '../../components/sign.tsx'

@@ -1,4 +1,4 @@
-import type { HealthStatus, Remedy } from '@synod/cluster/overview'
+import type { HealthStatus, Remedy } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
 import { Command } from '../../components/command.tsx'

@@ -1,7 +1,7 @@
 /** At the lower left of the map: what a visitor can do. */
 
-import type { Overview } from '@synod/cluster/overview'
-import type { OrderOutcome } from '@synod/cluster/workloads'
+import type { Overview } from '@synod/cli/overview'
+import type { OrderOutcome } from '@synod/cli/workloads'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'

@@ -1,4 +1,4 @@
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { Explained } from '../../components/explained.tsx'
 import { timeOfDay } from '../../components/numbers.ts'

@@ -1,4 +1,4 @@
-import { longWaitMs } from '@synod/cluster/overview'
+import { longWaitMs } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import type { ActorRow } from '../../../server/actors/actors.view.ts'
 import { GroupDot } from '../../components/groups.tsx'

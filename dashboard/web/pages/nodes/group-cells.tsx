@@ -1,5 +1,5 @@
 /** Table cells for a group and its shards. Both have names like `kv.1`, so a shard is always labelled as one. */
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { useView } from '../../feed/index.ts'

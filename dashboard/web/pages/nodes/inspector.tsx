@@ -1,5 +1,5 @@
 /** One actor in full, at the right of the table. */
-import { longWaitMs } from '@synod/cluster/overview'
+import { longWaitMs } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import type { ActorDetail, Message } from '../../../server/actors/actor.view.ts'
 import { Explained } from '../../components/explained.tsx'

@@ -1,5 +1,5 @@
 /** The page of one node: its process, history, replicas, links, log and fault injection, and its runtime actors. */
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import type { NodeLog } from '../../../server/nodes/monitor.ts'
 import type { NodeProcess } from '../../../server/nodes/nodes.view.ts'

@@ -1,5 +1,5 @@
 /** The list of nodes, or the page of the node that the URL names. */
-import { type NodeView, type Overview, readReplicaText } from '@synod/cluster/overview'
+import { type NodeView, type Overview, readReplicaText } from '@synod/cli/overview'
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { NodeProcess } from '../../../server/nodes/nodes.view.ts'

@@ -1,5 +1,5 @@
 /** The replicas of a node, and its links to the other nodes. */
-import type { LinkView, NodeView, Overview } from '@synod/cluster/overview'
+import type { LinkView, NodeView, Overview } from '@synod/cli/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { GroupDot } from '../../components/groups.tsx'

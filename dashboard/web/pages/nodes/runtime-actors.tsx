@@ -1,5 +1,5 @@
 /** The runtime's actors on one node or on all, the longest wait first, and the selected one in full. */
-import { isSlow, longWaitMs } from '@synod/cluster/overview'
+import { isSlow, longWaitMs } from '@synod/cli/overview'
 import { type ReactNode, useMemo, useState } from 'react'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { counted } from '../../components/numbers.ts'

@@ -1,5 +1,5 @@
 /** The filters of the run list, which the URL holds, and the counts by state. */
-import { matchesState } from '@synod/cluster/overview'
+import { matchesState } from '@synod/cli/overview'
 import { type ReactNode, useId } from 'react'
 import { Button } from '../../components/button.tsx'
 import { digits } from '../../components/numbers.ts'

@@ -1,5 +1,5 @@
 /** One page of runs as a table, with its filters and bulk commands. */
-import { displayedState } from '@synod/cluster/overview'
+import { displayedState } from '@synod/cli/overview'
 import { printable } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'

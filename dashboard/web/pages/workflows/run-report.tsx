@@ -1,5 +1,5 @@
 /** One run: its state, commands, time chart and stored values. */
-import { displayedState } from '@synod/cluster/overview'
+import { displayedState } from '@synod/cli/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { RunView } from '../../../server/workflows/workflows.view.ts'

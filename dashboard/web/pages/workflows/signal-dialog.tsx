@@ -1,5 +1,5 @@
 /** Sends a signal to a run. After an error, it stays open with its input. */
-import type { SignalResult } from '@synod/cluster/cli'
+import type { SignalResult } from '@synod/cli'
 import { type ReactNode, useId, useState } from 'react'
 import type { SagaView } from '../../../server/actors/saga.ts'
 import { Button } from '../../components/button.tsx'

@@ -1,5 +1,5 @@
 /** The diagram of a run up to the current step. Messages in flight end at the cursor, where they become choices. */
-import type { Choice, Lesson } from '@synod/cluster/lab'
+import type { Choice, Lesson } from '@synod/cli/lab'
 import { type ReactNode, useLayoutEffect, useRef } from 'react'
 import { useSize } from '../../../hooks/size.ts'
 import { Cross } from '../../../marks/arrow.tsx'

@@ -8,7 +8,7 @@ import {
   type Protocol,
   stepOn,
   type World,
-} from '@synod/cluster/lab'
+} from '@synod/cli/lab'
 
 /** Where lanes begin. */
 const firstColumn = 0

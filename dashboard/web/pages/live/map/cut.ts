@@ -1,5 +1,5 @@
 /** From links that were cut on the map to the faults that cut them. */
-import type { FaultOrderInput } from '@synod/cluster/overview'
+import type { FaultOrderInput } from '@synod/cli/overview'
 
 type Link = readonly [string, string]
 

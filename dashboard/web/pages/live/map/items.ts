@@ -1,5 +1,5 @@
 /** What can be done to a node or a link: the items of their menus. */
-import { blocks, type FaultOrderInput, isDown, type LinkView, type Overview } from '@synod/cluster/overview'
+import { blocks, type FaultOrderInput, isDown, type LinkView, type Overview } from '@synod/cli/overview'
 import { useNavigate } from '@tanstack/react-router'
 import type { Item } from '../../../components/menu.tsx'
 import { act } from '../../../feed/index.ts'

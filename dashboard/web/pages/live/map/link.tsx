@@ -1,5 +1,5 @@
 /** A link between two nodes: a strand for each group that uses it, its round trip and rate, and its faults. */
-import type { LinkView, Overview } from '@synod/cluster/overview'
+import type { LinkView, Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { lookOf } from '../../../components/groups.tsx'
 import { Menu } from '../../../components/menu.tsx'

@@ -1,6 +1,6 @@
 /** The nodes and their links. Whoever draws a line across a link cuts it. */
-import { isAside, type LinkView, type Overview } from '@synod/cluster/overview'
-import type { OrderOutcome } from '@synod/cluster/workloads'
+import { isAside, type LinkView, type Overview } from '@synod/cli/overview'
+import type { OrderOutcome } from '@synod/cli/workloads'
 import { type ReactNode, useRef, useState } from 'react'
 import { useReport } from '../../../components/report.tsx'
 import { useWhyNoFault } from '../../../feed/access.ts'

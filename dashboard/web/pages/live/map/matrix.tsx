@@ -1,5 +1,5 @@
 /** The same as the map, as a table: for many nodes, and for screen readers. */
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { Menu } from '../../../components/menu.tsx'
 import { durationText } from '../../../components/numbers.ts'

@@ -1,5 +1,5 @@
 /** A node: its state, and the groups that it leads or follows. Its menu opens its page, or injects a fault. */
-import { isAside, isDown, type NodeView, type Overview } from '@synod/cluster/overview'
+import { isAside, isDown, type NodeView, type Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { GroupDot, type Role } from '../../../components/groups.tsx'
 import { Menu } from '../../../components/menu.tsx'

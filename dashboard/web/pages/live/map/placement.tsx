@@ -1,5 +1,5 @@
 /** Which nodes replicate each group, and which shards the group stores. A compact map has no room for this. */
-import { isDown, type Overview } from '@synod/cluster/overview'
+import { isDown, type Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { GroupDot } from '../../../components/groups.tsx'
 import { GroupLink, ShardsOf } from '../../nodes/group-cells.tsx'

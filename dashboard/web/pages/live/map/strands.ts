@@ -2,7 +2,7 @@
  * A group has a strand on a link if its leader is at one end and a member at the other. Keys without a leader have one on
  * each link between their replicas.
  */
-import type { GroupView, Overview } from '@synod/cluster/overview'
+import type { GroupView, Overview } from '@synod/cli/overview'
 
 export interface Strand {
   readonly group: string

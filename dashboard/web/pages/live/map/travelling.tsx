@@ -2,8 +2,8 @@
  * Replays an order on the map, in slow motion: each of its messages travels between two nodes as a dot, while a sentence
  * says what it is for.
  */
-import type { Overview } from '@synod/cluster/overview'
-import type { OrderOutcome } from '@synod/cluster/workloads'
+import type { Overview } from '@synod/cli/overview'
+import type { OrderOutcome } from '@synod/cli/workloads'
 import { type CSSProperties, type ReactNode, useLayoutEffect, useRef, useState } from 'react'
 import { lookOf } from '../../../components/groups.tsx'
 import { isCalm } from '../../../components/motion.ts'

@@ -1,5 +1,5 @@
 /** What became of a dead leader's groups, to look at from close, and to show to others. */
-import { hasShop } from '@synod/cluster/overview'
+import { hasShop } from '@synod/cli/overview'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
 import type { PastView } from '../../../../server/history/past.view.ts'

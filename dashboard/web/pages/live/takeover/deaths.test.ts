@@ -1,4 +1,4 @@
-import type { ChecksView } from '@synod/cluster/overview'
+import type { ChecksView } from '@synod/cli/overview'
 import { expect, test } from 'vitest'
 import { closeTo, costWords, deathsIn, deathWords } from './deaths.ts'
 

@@ -1,5 +1,5 @@
 /** What became of the groups of each leader that died. */
-import type { Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cli/overview'
 import type { PastView } from '../../../../server/history/past.view.ts'
 import type { IncidentSummary } from '../../../../server/incidents/incidents.view.ts'
 import { durationText } from '../../../components/numbers.ts'

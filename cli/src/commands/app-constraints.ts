@@ -1,0 +1,85 @@
+/** `synod app constraints`, `enforce` and `drop-constraint` (library/src/data/transactions/SPEC.md, UQ2 to UQ5). */
+
+import { SynodError } from '@synod/cluster/client/errors.ts'
+import { suggestion } from '@synod/cluster/config/suggestions.ts'
+import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import type { Actor } from '@synod/library/data/model/actors/definition.ts'
+import { uniqueIndexesOf } from '@synod/library/data/model/indexes/markers.ts'
+import type { ConstraintControl, Enforcement } from '@synod/library/data/transactions/constraint-control.ts'
+import { scanLimits } from '@synod/library/data/transactions/duplicate-scan.ts'
+import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
+import { print, printable, printJson, table } from '../program/output.ts'
+import { loadActorModule } from './actor-module.ts'
+import { connectCommand } from './app-client.ts'
+
+export interface ConstraintOptions extends WhereOptions {
+  readonly json?: true
+}
+
+/** Of one step. The first page of a check waits for the index to be built. */
+const deadlineMs = 60_000
+
+async function withConstraints<Result>(
+  options: ConstraintOptions,
+  actors: readonly Actor[],
+  use: (constraints: ConstraintControl) => Promise<Result>,
+): Promise<Result> {
+  try {
+    const app = await connectCommand(await findCluster(options, { isDataOnly: true }), { actors, deadlineMs })
+    return await use(app.constraints).finally(app.close)
+  } catch (error) {
+    throw error instanceof SynodError ? new Failure(printable(error.message)) : error
+  }
+}
+
+export async function listConstraints(options: ConstraintOptions): Promise<void> {
+  const constraints = await withConstraints(options, [], control => control.list())
+  if (options.json) return printJson({ constraints })
+  if (constraints.length === 0) return print('no unique constraints')
+  print(
+    table(constraints, [
+      { title: 'type', value: one => printable(one.type) },
+      { title: 'index', value: one => printable(one.index) },
+      { title: 'state', value: one => one.state },
+      { title: 'other writers', value: one => (one.rejectsOtherWriters ? 'rejected' : 'allowed') },
+    ]),
+  )
+}
+
+export async function enforceConstraints(
+  type: string,
+  index: string | undefined,
+  options: ConstraintOptions & { readonly module: string },
+): Promise<void> {
+  const { actor } = await loadActorModule(options.module, type)
+  const declared = uniqueIndexesOf(actor)
+  if (declared.length === 0) throw new Failure(`${type} has no unique index`, exitCode.usage)
+  if (index !== undefined && !declared.includes(index))
+    throw new Failure(`${type} has no unique index ${index}; ${suggestion(index, declared)}`, exitCode.usage)
+  const constraints: Enforcement[] = []
+  await withConstraints(options, [actor], async control => {
+    for (const name of index === undefined ? declared : [index])
+      constraints.push(await control.enforce(actor, name as never))
+  })
+  if (options.json) printJson({ constraints })
+  else print(constraints.flatMap(enforcementLines).map(printable).join('\n'))
+  if (constraints.some(({ state }) => state === 'pending'))
+    throw new Failure('duplicates exist: change or delete those actors, and run the command again')
+}
+
+function enforcementLines({ type, index, state, duplicates }: Enforcement): string[] {
+  if (state === 'enforced') return [`${type} ${index}: enforced`]
+  return [
+    `${type} ${index}: pending; the actors in each line have the same value`,
+    ...duplicates.map(keys => `  ${keys.map(key => JSON.stringify(key)).join(', ')}`),
+    ...(duplicates.length === scanLimits.values
+      ? [`  the check stopped after ${duplicates.length} values`]
+      : []),
+  ]
+}
+
+export async function dropConstraint(type: string, index: string, options: ConstraintOptions): Promise<void> {
+  const dropped = await withConstraints(options, [], control => control.drop({ type }, index))
+  if (options.json) printJson({ type, index, dropped })
+  else print(printable(dropped ? `${type} ${index}: dropped` : `${type} has no constraint ${index}`))
+}

@@ -1,0 +1,214 @@
+/** `cluster fault`: deliberately breaks a cluster that was started with `--faults`. */
+
+import { handledTypeNames, messageTypeNames, unfitType } from '@synod/cluster/node/admin/message-type.ts'
+import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import type { CrashStep } from '@synod/runtime/host'
+import { type Command, Option } from 'commander'
+import { fraction, wholeNumber, within } from '../program/arguments.ts'
+import type { CommandDefinition } from '../program/command.ts'
+import { addFault as add, addOther, noWaitOption, type Options } from './fault-command.ts'
+
+interface MessageOptions extends Options {
+  readonly from?: string
+  readonly to?: string
+  readonly type?: string
+  readonly probability?: number
+  readonly seconds?: number
+  readonly jitter?: number
+  readonly seed?: number
+}
+
+export const fault: CommandDefinition = {
+  examples: [
+    'fault kill n2',
+    'fault restart n2',
+    "fault partition 'n1,n2|n3'",
+    'fault heal',
+    'fault delay 50 --jitter 20 --to n3',
+    'fault drop --type accept --probability 0.2 --seconds 10',
+    'fault slow-disk n3 40 --jitter 10 --seconds 30',
+    'fault crash n1 --at vote --when committed',
+    'fault list',
+    'fault reset',
+  ],
+  define(command) {
+    for (const [kind, summary] of processFaults) {
+      const own = add(command, `${kind} <node>`, summary, ([node = '']) => ({ kind, node }))
+      if (kind === 'resume' || kind === 'restart') own.option(...noWaitOption)
+    }
+    add<Options & { oneWay?: true; seconds?: number }>(
+      command,
+      'partition <sides>',
+      "partition the network, for example 'n1,n2|n3'",
+      ([sides = ''], { oneWay, seconds }) => ({
+        kind: 'partition',
+        sides: sidesOf(sides),
+        ...(oneWay === true ? { oneWay } : {}),
+        ...lasting(seconds),
+      }),
+    )
+      .option('--one-way', 'block only messages from the first side to the others')
+      .option('--seconds <n>', 'heal automatically after this time', within(1, mostSeconds))
+    add(command, 'heal', 'heal all partitions', () => ({ kind: 'heal' })).option(...noWaitOption)
+    addMessageFaults(command)
+    addSlowDisk(command)
+    addCrash(command)
+    add(command, 'end <fault>', 'clear one fault, by its ID in `fault list`', ([fault = '']) => ({
+      kind: 'end',
+      fault,
+    })).option(...noWaitOption)
+    addOther(command, 'list', 'list the injected faults', 'GET')
+    addOther(
+      command,
+      'reset',
+      'clear all faults, resume paused nodes and start killed nodes',
+      'DELETE',
+      'all faults cleared',
+    ).option(...noWaitOption)
+  },
+}
+
+/** The limits of the launcher (fault-requests.ts). */
+const mostMs = 600_000
+const mostDiskMs = 60_000
+const mostSeconds = 86_400
+
+const processFaults = [
+  ['kill', 'kill a node (SIGKILL); it stays down until `fault restart`'],
+  ['pause', 'pause a node (SIGSTOP); its peers will suspect that it has failed'],
+  ['resume', 'resume a paused node'],
+  ['restart', 'restart a running node, or start a killed node'],
+] as const
+
+function addMessageFaults(command: Command): void {
+  const drop = add<MessageOptions>(command, 'drop', 'drop messages', (_args, options) => ({
+    kind: 'drop',
+    ...messageOf(options),
+  }))
+  const delay = add<MessageOptions>(command, 'delay', 'delay messages', ([ms], options) => ({
+    kind: 'delay',
+    delayMs: Number(ms),
+    ...(options.jitter === undefined ? {} : { jitterMs: options.jitter }),
+    ...messageOf(options),
+  }))
+    .argument('<ms>', 'delay in milliseconds', within(0, mostMs))
+    .option('--jitter <ms>', 'maximum additional random delay', within(0, mostMs))
+  const duplicate = add<MessageOptions>(command, 'duplicate', 'duplicate messages', (_args, options) => ({
+    kind: 'duplicate',
+    ...messageOf(options),
+  }))
+  const reorder = add<MessageOptions>(command, 'reorder', 'reorder messages', (_args, options) => ({
+    kind: 'reorder',
+    ...messageOf(options),
+  }))
+  for (const one of [drop, delay, duplicate, reorder]) {
+    one
+      .option('--from <node>', 'only messages from this node')
+      .option('--to <node>', 'only messages to this node')
+      .option('--type <type>', `only messages of this type: ${messageTypeNames.join(', ')}`)
+      .option('--probability <p>', 'probability per message, from 0 to 1 (default: 1)', fraction)
+      .option('--seconds <n>', 'clear the fault automatically after this time', within(1, mostSeconds))
+      .option('--seed <n>', 'random seed', wholeNumber)
+  }
+}
+
+function addSlowDisk(command: Command): void {
+  add<Options & Pick<MessageOptions, 'jitter' | 'seconds' | 'seed'>>(
+    command,
+    'slow-disk',
+    'add latency to every disk commit of a node',
+    ([node = '', ms], { jitter, seconds, seed }) => ({
+      kind: 'slow-disk',
+      node,
+      delayMs: Number(ms),
+      ...(jitter === undefined ? {} : { jitterMs: jitter }),
+      ...(seed === undefined ? {} : { seed }),
+      ...lasting(seconds),
+    }),
+  )
+    .argument('<node>', 'node to slow down')
+    .argument('<ms>', 'added latency in milliseconds', within(0, mostDiskMs))
+    .option('--jitter <ms>', 'maximum additional random delay', within(0, mostDiskMs))
+    .option('--seconds <n>', 'clear the fault automatically after this time', within(1, mostSeconds))
+    .option('--seed <n>', 'random seed', wholeNumber)
+}
+
+interface CrashOptions extends Options {
+  readonly at: string
+  readonly count?: number
+  readonly when?: CrashStep
+  readonly group?: string
+  readonly restart?: true
+}
+
+function addCrash(command: Command): void {
+  add<CrashOptions>(
+    command,
+    'crash <node>',
+    'kill a node at a crash point; it stays down until `fault restart`',
+    ([node = ''], { at, count, when, group, restart }) => {
+      mustFit('--at', at, handledTypeNames)
+      return {
+        kind: 'crash',
+        node,
+        messageType: at,
+        ...(count === undefined ? {} : { count }),
+        ...(when === undefined ? {} : { when }),
+        ...(group === undefined ? {} : { group }),
+        ...(restart === undefined ? {} : { restart }),
+      }
+    },
+  )
+    .requiredOption('--at <type>', `message type that triggers the crash: ${handledTypeNames.join(', ')}`)
+    .option(
+      '--count <n>',
+      'crash at the nth matching message (default: 1)',
+      within(1, Number.MAX_SAFE_INTEGER),
+    )
+    .addOption(
+      new Option(
+        '--when <step>',
+        'crash before handling the message (before), after handling it but before anything is written or sent (handled), or after the disk commit but before dependent messages are sent (committed)',
+      )
+        .choices(crashSteps)
+        .default(undefined, 'before'),
+    )
+    .option('--group <group>', 'count only messages to this group, such as orders.0')
+    .option('--restart', 'restart the node immediately')
+}
+
+const crashSteps: readonly CrashStep[] = ['before', 'handled', 'committed']
+
+export function sidesOf(text: string): string[][] {
+  const sides = text.split('|').map(side => side.split(',').map(node => node.trim()))
+  const named = sides.flat()
+  if (sides.length < 2 || named.includes('')) {
+    throw new Failure(`${text} is not a partition; write it as 'n1,n2|n3'`, exitCode.usage)
+  }
+  const twice = named.find((node, at) => named.indexOf(node) < at)
+  if (twice !== undefined) {
+    throw new Failure(`${text} names ${twice} twice: a node can be on one side only`, exitCode.usage)
+  }
+  return sides
+}
+
+function lasting(seconds: number | undefined): { durationMs?: number } {
+  return seconds === undefined ? {} : { durationMs: seconds * 1000 }
+}
+
+function mustFit(option: string, type: string, valid: readonly string[]): void {
+  const problem = unfitType(type, valid)
+  if (problem !== undefined) throw new Failure(`${option}: ${problem}`, exitCode.usage)
+}
+
+function messageOf({ from, to, type, probability, seconds, seed }: MessageOptions) {
+  if (type !== undefined) mustFit('--type', type, messageTypeNames)
+  return {
+    ...(from === undefined ? {} : { from }),
+    ...(to === undefined ? {} : { to }),
+    ...(type === undefined ? {} : { messageType: type }),
+    ...(probability === undefined ? {} : { probability }),
+    ...(seed === undefined ? {} : { seed }),
+    ...lasting(seconds),
+  }
+}

@@ -1,0 +1,334 @@
+/** [IM2] Stages the lines of an export (docs/reference/data-formats.md), and joins the rows of each actor into one record. */
+
+import { shopKeyspaces } from '@synod/actors'
+import { isShopValue } from '@synod/cluster/node/socket/shop-import.ts'
+import { socketLimits } from '@synod/cluster/node/socket/socket-codes.ts'
+import { counted } from '@synod/cluster/text/format.ts'
+import { type EntryName, parseEntryKey } from '@synod/library/data/collections/model/format.ts'
+import { carried } from '@synod/library/data/groups/layout.ts'
+import { shownDefaults, type VersionDefaults } from '@synod/library/data/model/actors/earlier-defaults.ts'
+import { actorIn, keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
+import { isFields, isRow, type Row, withDefaults } from '@synod/library/data/model/actors/row.ts'
+import {
+  decodeRow,
+  encodeRow,
+  isTaggedRow,
+  stateVersionOf,
+} from '@synod/library/data/model/actors/row-encoding.ts'
+import { valuesEqual } from '@synod/library/data/model/values/value.ts'
+import { isMessage } from '@synod/library/data/timers/model/timers.ts'
+import type { Json } from '@synod/runtime/protocol'
+import { z } from 'zod'
+import { emptyReading, readRow } from '../verify/shop-data.ts'
+import { isCheckpointKey } from './checkpoint.ts'
+import { type Fields, invalidInput } from './input.ts'
+import {
+  actorRowOf,
+  checkStoreKey,
+  checkValue,
+  describeRecord,
+  entryPlaces,
+  excerpt,
+  type ImportRecord,
+  InvalidRow,
+  type Reporter,
+  tenantOf,
+  untagInput,
+} from './record.ts'
+import type { Staging } from './staging.ts'
+import { type Cluster, requireKeyspace } from './target.ts'
+
+export interface ExportSelection {
+  readonly keyspaces?: readonly string[] | undefined
+  readonly type?: string | undefined
+  readonly excludedTenants?: ReadonlySet<string> | undefined
+  /** The clock of the source, for an export that lacks it. */
+  readonly sourceUptimeMs?: number | undefined
+}
+
+const headerSchema = z.object({
+  format: z.literal(1),
+  keyspaces: z.array(z.string()),
+  warnings: z.array(z.string()).default([]),
+  defaults: z.unknown().optional(),
+})
+const defaultsSchema = z.record(
+  z.string(),
+  z.array(
+    z.object({
+      version: z.int(),
+      fields: z.custom<VersionDefaults['fields']>(isFields),
+      excluded: z.array(z.string()),
+      coversEarlier: z.boolean(),
+      unmigrated: z.array(z.string()).default([]),
+      retired: z.array(z.string()).default([]),
+      steps: z
+        .array(z.object({ version: z.int(), from: z.array(z.string()), to: z.array(z.string()) }))
+        .default([]),
+    }),
+  ),
+)
+const count = z.int().min(0)
+const headsSchema = z.record(
+  z.string(),
+  z.object({ generation: z.string(), length: count, packed: count.optional() }),
+)
+
+/** Also true for an export that has lost its header, so that it is not taken for plain rows. */
+export function isExportLine(fields: Fields): boolean {
+  if (fields.type === 'header') return 'format' in fields && 'keyspaces' in fields
+  return fields.type === 'row' && 'keyspace' in fields && 'value' in fields
+}
+
+interface TypeDefaults {
+  readonly source: readonly VersionDefaults[]
+  target: readonly VersionDefaults[]
+  targetVersion?: number | undefined
+}
+
+export class ExportRows {
+  /** The rows that the selection omits. */
+  excluded = 0
+  /** The highest state version of each actor type. */
+  readonly stateVersions = new Map<string, number>()
+  readonly #staging: Staging
+  readonly #cluster: Cluster
+  readonly #selection: ExportSelection
+  readonly #reporter: Reporter
+  /** By actor type. */
+  readonly #defaults = new Map<string, TypeDefaults>()
+  #expected: 'header' | 'row' | 'nothing' = 'header'
+  #rows = 0
+  #declaredRows: unknown
+  #entryRows = 0
+  #withoutClock = 0
+  #foreignValues = 0
+  #pendingSagas = 0
+  #pendingMessages = 0
+
+  constructor(staging: Staging, cluster: Cluster, selection: ExportSelection, reporter: Reporter) {
+    this.#staging = staging
+    this.#cluster = cluster
+    this.#selection = selection
+    this.#reporter = reporter
+  }
+
+  /** Pauses after the header, to ask the target for the versions of its types. */
+  async *withTargetVersions<Line>(chunks: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
+    for await (const lines of chunks) {
+      if (this.#expected === 'header') {
+        yield lines.splice(0, 1)
+        for (const [type, entry] of this.#defaults) {
+          entry.targetVersion = (await this.#cluster.initialState(type))?.version
+          entry.target = await this.#cluster.defaults(type)
+        }
+      }
+      yield lines
+    }
+  }
+
+  /** Throws `InvalidRow` or `Failure`. */
+  add(fields: Fields, line: number): void {
+    if (this.#expected === 'nothing')
+      throw invalidInput(`line ${line} follows the end of the export: import one export at a time`)
+    if (this.#expected === 'header') this.#readHeader(fields, line)
+    else if (fields.type === 'row') this.#addRow(fields, line)
+    else if (fields.type === 'end') {
+      this.#expected = 'nothing'
+      this.#declaredRows = fields.rows
+    } else throw new InvalidRow(`expected the type "row" or "end", but found ${excerpt(fields.type)}`)
+  }
+
+  #readHeader(fields: Fields, line: number): void {
+    if (fields.type !== 'header')
+      throw invalidInput(
+        `line ${line}: the export lacks its header; keep its first and last lines, or add --format ndjson for plain rows`,
+      )
+    const { data: header } = headerSchema.safeParse(fields)
+    if (header === undefined)
+      throw invalidInput(
+        `line ${line}: this release cannot read the header (export format ${excerpt(fields.format)})`,
+      )
+    const unknown = this.#selection.keyspaces?.find(name => !header.keyspaces.includes(name))
+    if (unknown !== undefined)
+      throw invalidInput(
+        `the export has no keyspace ${excerpt(unknown)}: --keyspace selects from ${header.keyspaces.join(', ')}`,
+      )
+    const { data: defaults } = defaultsSchema.safeParse(untagInput(header.defaults ?? {}))
+    if (defaults === undefined) throw invalidInput(`line ${line}: "defaults" in the header is invalid`)
+    if (this.#cluster.isApplication)
+      for (const [type, versions] of Object.entries(defaults))
+        this.#defaults.set(type, { source: versions, target: [] })
+    for (const warning of header.warnings) this.#reporter.warning(`the export reports: ${warning}`)
+    this.#expected = 'row'
+  }
+
+  #addRow({ keyspace, key, value, actor, clockMs }: Fields, line: number): void {
+    this.#rows += 1
+    if (typeof keyspace !== 'string' || typeof key !== 'string')
+      throw new InvalidRow('"keyspace" and "key" must be strings')
+    if (!this.#isSelected(keyspace, key)) {
+      this.excluded += 1
+      return
+    }
+    const { isApplication } = this.#cluster
+    if (actor !== undefined && !isApplication)
+      throw invalidInput(
+        `line ${line} holds an actor, but the target is a standalone cluster: use the --url of an application`,
+      )
+    requireKeyspace(this.#cluster, keyspace)
+    checkStoreKey(key, isApplication)
+    checkValue(value, isApplication ? socketLimits.rowLevels : undefined)
+    if (shopKeyspaces.includes(keyspace)) checkShopRow(keyspace, key, value)
+    const entry = isApplication ? parseEntryKey(key) : undefined
+    if (entry !== undefined) this.#addEntry(entry, value)
+    else
+      this.#merge(
+        (isApplication && this.#actorPart(key, value, clockMs, line)) || { keyspace, key, line, value },
+      )
+  }
+
+  #isSelected(keyspace: string, key: string): boolean {
+    const { keyspaces, type, excludedTenants } = this.#selection
+    if (
+      keyspaces?.includes(keyspace) === false ||
+      excludedTenants?.has(tenantOf(key)) ||
+      isCheckpointKey(key)
+    )
+      return false
+    return type === undefined || actorIn(key)?.type.split('#')[0] === type
+  }
+
+  #addEntry({ type, key, collection: field, generation, index }: EntryName, value: Json): void {
+    if (!isFields(value) || !Array.isArray(value.entries))
+      throw new InvalidRow('"value.entries" must be an array')
+    if (value.isTagged === true) untagInput(value.entries)
+    if (!this.#staging.addEntry(rowKey(type, key), { field, generation, index }, value))
+      throw new InvalidRow(`entry ${index} of ${excerpt(field)} appears twice`)
+    this.#entryRows += 1
+  }
+
+  /** Undefined for a value that was written as a plain key (AP37). */
+  #actorPart(key: string, value: Json, clockMs: unknown, line: number): ImportRecord | undefined {
+    const name = actorIn(key)
+    const [, type, counter] = /^([^#]+)(?:#(.+))?$/s.exec(name?.type ?? '') ?? []
+    if (name === undefined || type === undefined) return undefined
+    const owner = { keyspace: actorKeyspace, key: rowKey(type, name.key), line }
+    if (counter !== undefined) {
+      if (!Number.isSafeInteger(value))
+        throw new InvalidRow(`the counter ${excerpt(counter)} must be an integer, not ${excerpt(value)}`)
+      this.#noteType(type, 1).add(counter)
+      return { ...owner, value: undefined, actor: { counters: { [counter]: value as number } } }
+    }
+    if (!isRow(value)) {
+      if (this.#foreignValues++ === 0)
+        this.#reporter.warning(`line ${line} holds no actor state; such rows are imported as plain keys`)
+      return undefined
+    }
+    if (value.collections !== undefined && !headsSchema.safeParse(value.collections).success)
+      throw new InvalidRow('each of "value.collections" must have a generation and a length')
+    this.#noteType(type, stateVersionOf(value))
+    const row = this.#withDefaults(type, value)
+    if (row !== value) checkValue(row, socketLimits.rowLevels)
+    if (isTaggedRow(value)) untagInput([value.state, value.outbox])
+    for (const request of value.outbox ?? []) {
+      if (isMessage(request)) this.#pendingMessages += 1
+      else this.#pendingSagas += 1
+    }
+    const sourceMs = typeof clockMs === 'number' ? clockMs : this.#selection.sourceUptimeMs
+    if (value.timers !== undefined && sourceMs === undefined) this.#withoutClock += 1
+    return { ...owner, value: carried(row, -(sourceMs ?? 0)), actor: {} }
+  }
+
+  /** [XP16] A default that the target has recorded too is left out, so that an import into the source finds identical rows. */
+  #withDefaults(type: string, stored: Json & Row): Json & Row {
+    const { source = [], target = [], targetVersion } = this.#defaults.get(type) ?? {}
+    const version = stateVersionOf(stored)
+    if (source.length === 0) return stored
+    const [shown, known] = [source, target].map(all => shownDefaults(all, version))
+    // No step will read a row of the target's version, so it needs only the fields that the target declares.
+    const needed = Object.entries(shown ?? {}).filter(
+      ([name, value]) =>
+        !valuesEqual(value, known?.[name]) && (version !== targetVersion || known?.[name] !== undefined),
+    )
+    const row = decodeRow<Row>(stored)
+    const state = withDefaults(row.state as object, row, Object.fromEntries(needed))
+    return state === row.state ? stored : (encodeRow({ ...row, state: state as Json }) as Json & Row)
+  }
+
+  /** Returns the counter names of the type. */
+  #noteType(type: string, version: number): Set<string> {
+    this.stateVersions.set(type, Math.max(version, this.stateVersions.get(type) ?? 1))
+    const names = this.#staging.counterNames.get(type) ?? new Set<string>()
+    this.#staging.counterNames.set(type, names)
+    return names
+  }
+
+  #merge(part: ImportRecord): void {
+    const earlier = this.#staging.add(part)
+    if (earlier === undefined) return
+    const known = earlier.actor?.counters ?? {}
+    const [counter] = Object.keys(part.actor?.counters ?? {})
+    const isRepeated = counter === undefined ? earlier.value !== undefined : Object.hasOwn(known, counter)
+    if (isRepeated || part.actor === undefined || earlier.actor === undefined)
+      throw new InvalidRow(`${describeRecord(part)} is also on line ${earlier.line}`)
+    const own = counter === undefined ? part : earlier
+    this.#staging.replace({ ...own, actor: { counters: { ...known, ...part.actor.counters } } })
+  }
+
+  /** Throws `Failure` if the export has no last line. */
+  requireEnd(lastLine: number): void {
+    if (this.#expected !== 'nothing')
+      throw invalidInput(
+        `the export is truncated: it stops at line ${lastLine}, without a line of the type "end"`,
+      )
+  }
+
+  /** Throws `Failure` if rows are missing. */
+  finish(lastLine: number): void {
+    if (this.#declaredRows !== this.#rows)
+      throw invalidInput(
+        `line ${lastLine}: the export should have ${excerpt(this.#declaredRows)} rows, but has ${this.#rows}; if you edited it, correct "rows"`,
+      )
+    const { type } = this.#selection
+    if (type !== undefined && !this.stateVersions.has(type))
+      throw invalidInput(`the export has no actors of the type ${excerpt(type)}`)
+    this.#checkCollections()
+    if (this.#pendingSagas > 0)
+      this.#reporter.warning(
+        `the export has ${counted(this.#pendingSagas, 'pending run request')} ("outbox"), which the target starts even if the source cluster has done so since`,
+      )
+    if (this.#pendingMessages > 0)
+      this.#reporter.warning(
+        `the export has ${counted(this.#pendingMessages, 'pending message')}, which the target delivers after the import, even if the source cluster has done so since`,
+      )
+    if (this.#withoutClock === 0) return
+    this.#reporter.warning(
+      `this old export lacks the remaining time of the timers of ${counted(this.#withoutClock, 'actor')}, so they ` +
+        'fire late by the total uptime of the source cluster. Export again with this release, or add --source-uptime',
+    )
+  }
+
+  #checkCollections(): void {
+    let unused = this.#entryRows
+    for (const record of this.#staging.withEntries()) {
+      for (const place of entryPlaces(actorRowOf(record)?.collections ?? {})) {
+        if (this.#staging.entry(record.key, place) === undefined)
+          throw invalidInput(
+            `line ${record.line}: the export lacks entry ${place.index} of ${excerpt(place.field)} of ${describeRecord(record)}`,
+          )
+        unused -= 1
+      }
+    }
+    if (unused > 0)
+      this.#reporter.warning(`omitting ${counted(unused, 'row')} of cleared or deleted collections`)
+  }
+}
+
+function checkShopRow(keyspace: string, key: string, value: Json): void {
+  if (!isShopValue(keyspace, value))
+    throw new InvalidRow(`${excerpt(value)} is not a value of the shop's keyspace ${keyspace}`)
+  const reading = emptyReading(keyspace)
+  readRow(reading, { key, value })
+  if (reading.problems.length > 0) throw new InvalidRow(reading.problems[0])
+}

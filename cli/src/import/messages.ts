@@ -1,0 +1,51 @@
+/** [OB11] Finds the pending messages that an import could deliver a second time. */
+import { keyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
+import { describeRequest, isMessage } from '@synod/library/data/timers/model/timers.ts'
+import { compare, type ExistingRows, readExisting, relevantKeys, storedRowOf } from './existing.ts'
+import { actorRowOf, type ImportRecord } from './record.ts'
+import type { Staging } from './staging.ts'
+import type { Target } from './target.ts'
+
+/** `senders` are the records to write. `maySkip` tells whether a record of the input is skipped if it differs. */
+export async function repeatedMessages(
+  senders: readonly ImportRecord[],
+  existing: ExistingRows,
+  staging: Staging,
+  target: Target,
+  maySkip: (record: ImportRecord) => boolean,
+): Promise<{ line: number; problem: string }[]> {
+  const messages = senders.flatMap(sender =>
+    (actorRowOf(sender)?.outbox ?? []).filter(isMessage).map(message => {
+      const key = rowKey(message.type, message.key)
+      const given = staging.get(keyspace, key)
+      const absent: ImportRecord = { keyspace, key, line: 0, value: undefined, actor: {} }
+      const stored = storedRowOf(sender, existing)?.outbox?.find(({ id }) => id === message.id)
+      return { line: sender.line, message, stored, kept: given && !maySkip(given) ? [] : [given ?? absent] }
+    }),
+  )
+  if (messages.length === 0) return []
+  const keys = messages.flatMap(({ kept, stored }) =>
+    relevantKeys(kept, staging, undefined).concat(stored?.importRow ?? []),
+  )
+  const found = await readExisting(target, keyspace, [...new Set(keys)])
+  const problems = []
+  for (const {
+    line,
+    message,
+    stored,
+    kept: [receiver],
+  } of messages) {
+    const twice = `${describeRequest(message)} could be delivered twice`
+    if (stored !== undefined && !found.has(stored.importRow ?? ''))
+      problems.push({
+        line,
+        problem: `${twice}, because it is pending in the cluster too: wait for it, or use synod app drop-message`,
+      })
+    else if (receiver !== undefined && (await compare(receiver, found, staging, target)) === 'different')
+      problems.push({
+        line,
+        problem: `${twice}, because its receiver has other data in the cluster: import the receiver with --on-conflict replace, or remove the message from "outbox"`,
+      })
+  }
+  return problems
+}

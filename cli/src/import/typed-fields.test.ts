@@ -1,0 +1,214 @@
+import { withDefinition } from '@synod/library/data/calls/version-record.ts'
+import { collection } from '@synod/library/data/collections/model/collection.ts'
+import { counter } from '@synod/library/data/model/actors/counter.ts'
+import { type Actor, actor } from '@synod/library/data/model/actors/definition.ts'
+import { initialStateOf } from '@synod/library/data/model/actors/initial-state.ts'
+import type { Row } from '@synod/library/data/model/actors/row.ts'
+import { decodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
+import { declaredBy } from '@synod/library/data/model/actors/shapes.ts'
+import { expect, test } from 'vitest'
+import { z } from 'zod'
+import { clusterWith, ndjson, staged } from './import.fixture.ts'
+import type { StageOptions } from './stage.ts'
+
+const initial = { note: '', paidAt: null, shipping: { dueAt: new Date(0), cents: 0n }, items: [] }
+const Order = actor({
+  type: 'orders',
+  version: 2,
+  migrations: {
+    2: {
+      from: ['isBroken'],
+      to: Object.keys(initial),
+      defaults: { isBroken: false },
+      run({ isBroken }) {
+        if (isBroken) throw new Error('no note')
+        return initial
+      },
+    },
+  },
+  state: () => ({ ...initial, views: counter(0), log: collection<unknown>() }),
+  on: {},
+}) as unknown as Actor
+
+const text = '2027-01-31T12:00:00.000Z'
+const date = new Date(text)
+const utc = { timeZone: 'UTC' }
+const json = (fields: object): string => ndjson([{ id: 'a', ...fields }])
+const printed = (fields: object): string =>
+  ndjson([{ type: 'orders', key: 'a', version: 3, timers: [], collections: [], pendingSagas: [], ...fields }])
+
+async function load(input: string, options?: StageOptions) {
+  const result = await staged(input, { type: 'orders', actor: Order, ...options }, clusterWith('app'))
+  return { ...result, row: decodeRow(result.values['a/orders'] as Row | undefined) }
+}
+
+/** The input, the fields that differ from the initial state, and the only warning. */
+type Case = [input: string, state: object, warning?: RegExp | undefined, options?: StageOptions]
+
+async function check([input, state, warning, options]: Case): Promise<void> {
+  const { row, messages } = await load(input, options)
+  expect(messages).toEqual(warning ? [expect.stringMatching(warning)] : [])
+  expect(row?.state).toEqual({ ...initial, ...state })
+}
+
+test.for<Case>([
+  [
+    'id\tpaidAt\na\t2027-01-31 12:00:00\nb\tNULL\n',
+    { paidAt: date },
+    undefined,
+    { ...utc, format: 'mysql', dates: ['paidAt'] },
+  ],
+  ['id,paidAt\na,0000-00-00 00:00:00\nb,0000-00-00', {}, /zero date/, { dates: ['paidAt'] }],
+  [json({ shipping: { dueAt: '0000-00-00', cents: 0 } }), {}, /"shipping.dueAt" has MySQL's zero date/],
+  [
+    'id,paidAt\na,2027-01-31 12:00:00.000400+00',
+    { paidAt: date },
+    /only the milliseconds/,
+    { dates: ['paidAt'] },
+  ],
+])('[IM18] the times in %j', check)
+
+test.for<Case>([
+  [
+    json({ note: text, shipping: { dueAt: text, cents: '9007199254740993' } }),
+    { note: text, shipping: { dueAt: date, cents: 9007199254740993n } },
+  ],
+  [`id,shipping\na,"{""dueAt"":""${text}"",""cents"":7}"`, { shipping: { dueAt: date, cents: 7n } }],
+  [
+    json({ items: [{ at: text, n: 7 }, { at: null }, {}] }),
+    { items: [{ at: date, n: 7n }, { at: null }, {}] },
+    undefined,
+    { dates: ['items.at'], bigints: ['items.n'] },
+  ],
+  [`id,items\na,"[""${text}""]"`, { items: [date] }, undefined, { dates: ['items'] }],
+  [`id,paidAt\na,"{""x"":""${text}""}"`, { paidAt: { x: date } }, undefined, { dates: ['paidAt.*'] }],
+  [`id,paidAt\na,${text}`, { paidAt: date }, undefined, { columns: new Map([['paidAt', 'date']]) }],
+  ['id,paidAt\na,46023', { paidAt: 46023n }, undefined, { columns: new Map([['paidAt', 'bigint']]) }],
+  [`id,paidAt\na,${text}`, { paidAt: text }, undefined, { columns: new Map([['paidAt', 'string']]) }],
+  [`id,paidAt\na,${text}`, { paidAt: text }, /stays text.*--dates paidAt$/],
+  [
+    json({ items: [{ at: text }, { at: text }] }),
+    { items: [{ at: text }, { at: text }] },
+    /--dates items.at$/,
+  ],
+  [
+    json({ items: [{ at: 1 }] }),
+    { items: [{ at: 1 }] },
+    /no row has the field "items.att"/,
+    { dates: ['items.att'] },
+  ],
+])('[IM19] the types in %j', check)
+
+test('[IM19] the entries of a collection are converted, and columns report their types', async () => {
+  const input = `id,paidAt,log\na,,"[{""at"":""${text}""}]"`
+  const { staging, row, result } = await load(input, { dates: ['paidAt', 'log.at'] })
+  const place = { field: 'log', generation: row?.collections?.log?.generation ?? '', index: 0 }
+  expect(staging.entry('a/orders', place)).toEqual({ entries: [{ at: { $date: text } }], isTagged: true })
+  expect(result?.table?.columns.map(({ type }) => type)).toEqual(['string', 'date', 'json'])
+})
+
+test.for<Case>([
+  [
+    json({ shipping: { dueAt: { $date: text }, cents: { $bigint: '7' } } }),
+    { shipping: { dueAt: date, cents: 7n } },
+  ],
+  [json({ paidAt: { $date: text } }), { paidAt: date }, undefined, { dates: ['paidAt'] }],
+  [json({ paidAt: { $date: text } }), { paidAt: { $date: text } }, /stays an object.*--tagged/],
+  [
+    json({ paidAt: { $date: text }, items: [text, { $$date: text }] }),
+    { paidAt: date, items: [text, { $date: text }] },
+    undefined,
+    { tagged: true },
+  ],
+])('[IM20] the tags in %j', check)
+
+const release = (fields: object) => actor({ type: 'orders', state: () => fields }) as Actor
+
+function clusterAfter(deployed: Actor) {
+  const versions = withDefinition([], deployed, declaredBy(deployed, initialStateOf(deployed)))
+  return { ...clusterWith('app'), defaults: async () => versions }
+}
+
+test('[SC9] a new actor gets the current value of a counter that its row omits', async () => {
+  const cluster = clusterAfter(release({ views: counter(0), credit: counter(0) }))
+  const options = { type: 'orders', actor: release({ views: counter(0), credit: counter(100) }) }
+  const { staging } = await staged(json({}), options, cluster)
+  expect(staging.first(1)[0]?.actor?.counters).toEqual({ credit: 100 })
+})
+
+test('[IM22] a module must fit the recorded definition', async () => {
+  const loadWith = (fields: object) =>
+    staged(json(fields), { type: 'orders', actor: release(fields) }, clusterAfter(release({ total: 0 })))
+  expect((await loadWith({ total: '5' })).messages).toEqual([
+    expect.stringContaining('total has changed from number to string'),
+  ])
+  expect((await loadWith({ total: 5, note: '' })).values).toEqual({
+    'a/orders': { state: { total: 5, note: '' } },
+  })
+})
+
+test('[IM20] a printed actor keeps its state version and its counters', async () => {
+  const { row, staging, messages } = await load(
+    printed({ state: { old: { $bigint: '7' } }, counters: [{ name: 'views', value: 4 }], timers: [{}] }),
+  )
+  expect(row).toEqual({ state: { old: 7n } })
+  expect(staging.first(1)[0]?.actor?.counters).toEqual({ views: 4 })
+  expect(messages).toEqual([expect.stringContaining('lacks collection entries, timers')])
+})
+
+test.for<[RegExp, string, StageOptions?]>([
+  [
+    /^line 1: "shipping.dueAt" is "2027-01-31 12:00".*--time-zone/,
+    json({ shipping: { dueAt: '2027-01-31 12:00' } }),
+  ],
+  [/^line 1: "shipping.cents" is 1.5, but must be an integer/, json({ shipping: { cents: 1.5 } })],
+  [/^line 2: .*--null 'NULL'/, 'id,paidAt\na,NULL', { dates: ['paidAt'] }],
+  [/^line 1: .*not a valid tag/, json({ paidAt: { $date: 'soon' } }), { tagged: true }],
+  [/^line 1: "note" is {"\$bigint":"7"}, but a string/, json({ note: { $bigint: '7' } }), { tagged: true }],
+  [/^line 1: .*version 3/, printed({ state: {}, stateVersion: 3 })],
+  [/^line 1: the state cannot be read: no note/, printed({ state: { isBroken: true } })],
+  [/^line 1: .*"users", but --type is orders/, printed({ type: 'users' })],
+  [/add --json/, 'orders a  (row version 3)\n{}\n'],
+])('[IM19, IM20] a row is rejected with %s', async ([message, input, options]) => {
+  const { result, messages } = await load(input, options)
+  expect([result, messages[0]]).toEqual([undefined, expect.stringMatching(message)])
+})
+
+test('[IM19] a keyspace has no dates', async () => {
+  const { messages } = await staged(`id,at\na,${text}`, { columns: new Map([['at', 'date']]) })
+  expect(messages).toEqual([expect.stringContaining('stores only JSON')])
+})
+
+test('[IM4, IM18] the same text in another zone is another import', async () => {
+  const results = await Promise.all([{}, utc, { timeZone: '+01:00' }].map(zone => load(json({}), zone)))
+  expect(new Set(results.map(({ result }) => result?.id)).size).toBe(3)
+})
+
+const item = { cents: 0, size: { width: 0 }, tags: [], note: null }
+const itemWith = (state?: z.ZodType) =>
+  actor({
+    type: 'orders',
+    state: () => item,
+    ...(state && { schema: { state } }),
+    on: {},
+  } as never) as unknown as Actor
+
+test.for<[string, string, z.ZodType?]>([
+  ['"cents" is null, but a number', json({ cents: null })],
+  ['"cents" is null, but a number', 'id,cents\na,none\n'],
+  ['"size.width" is "7", but a number', json({ size: { width: '7' } })],
+  ['"tags" is {}, but an array', json({ tags: {} })],
+  ['"size" is null, but an object', printed({ state: { ...item, size: null } })],
+  ['"cents" is null, but a number', json({ cents: null }), z.object({ tags: z.array(z.string()) })],
+  ['"cents" is null, but a number', json({ cents: null }), z.object({ cents: z.coerce.number() })],
+])('[IM21] a row is rejected because %s: %s', async ([message, input, schema]) => {
+  const nullText = input.startsWith('id') ? { nullText: 'none' } : {}
+  const { result, messages } = await load(input, { actor: itemWith(schema), ...nullText })
+  expect([result, messages[0]]).toEqual([undefined, expect.stringContaining(message)])
+})
+
+test('[IM21] a schema, or an initial null, allows another type', async () => {
+  const fields = { cents: null, note: 7, size: { width: 1, unit: null } }
+  const { row } = await load(json(fields), { actor: itemWith(z.object({ cents: z.number().nullable() })) })
+  expect(row?.state).toEqual({ ...item, ...fields })
+})

@@ -1,0 +1,55 @@
+/** Options that are not plain text. An invalid value is refused as wrong usage. */
+
+import { expectedTime, parseTimestamp } from '@synod/cluster/backup/time-format.ts'
+import { clusterLine } from '@synod/cluster/config/command.ts'
+import { type Command, InvalidArgumentError } from 'commander'
+
+export function wholeNumber(text: string): number {
+  const value = Number(text)
+  if (text.trim() === '' || !Number.isSafeInteger(value))
+    throw new InvalidArgumentError('It must be a whole number.')
+  return value
+}
+
+export function within(least: number, most: number): (text: string) => number {
+  return text => {
+    const value = wholeNumber(text)
+    if (value >= least && value <= most) return value
+    const bounds = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `from ${least} to ${most}`
+    throw new InvalidArgumentError(`It must be ${bounds}.`)
+  }
+}
+
+export function fraction(text: string): number {
+  const value = Number(text)
+  if (text.trim() === '' || !(value >= 0 && value <= 1)) {
+    throw new InvalidArgumentError('It must be a number from 0 to 1.')
+  }
+  return value
+}
+
+const units: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+
+/** `30s`, `5m`, `2h` or `1d`, in milliseconds. */
+export function past(text: string): number {
+  const [, count, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text) ?? []
+  if (count === undefined) throw new InvalidArgumentError('It must be a duration such as 30s, 5m or 2h.')
+  return Number(count) * (units[unit] ?? 0)
+}
+
+/** In Unix milliseconds. */
+export function moment(text: string): number {
+  const ms = parseTimestamp(text, Date.now())
+  if (ms === undefined) throw new InvalidArgumentError(`It must be ${expectedTime(text, Date.now())}.`)
+  return ms
+}
+
+/** A time, or a duration before now, in Unix milliseconds. */
+export function timeOrAge(text: string): number {
+  return Math.max(0, /^\d+[a-z]*$/.test(text) ? Date.now() - past(text) : moment(text))
+}
+
+/** The command line as the user typed it, with an access token. */
+export function withToken({ parent }: Command): string {
+  return clusterLine(...(parent?.args ?? []), '--token-file', 'token')
+}

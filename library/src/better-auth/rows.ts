@@ -1,0 +1,129 @@
+/** The actors that store one row of a Better Auth model, record its deletion, and issue serial IDs. */
+import { type Actor, actor, type Context, type IndexElement } from '../data/model/actors/definition.ts'
+import { hashIfLong, hashSuffix } from '../data/model/indexes/field-values.ts'
+import { unique } from '../data/model/indexes/markers.ts'
+import { isTagKey } from '../data/model/values/tags.ts'
+import { isDate } from '../data/model/values/value.ts'
+import { adapterIndexId } from '../upgrade/adapter-indexes.ts'
+
+/** By column name. Better Auth passes arrays and JSON as strings. */
+export type Row = Readonly<Record<string, unknown>>
+
+export interface Index {
+  readonly name: string
+  readonly columns: readonly string[]
+  readonly isUnique: boolean
+}
+
+export interface RowLayout {
+  readonly type: string
+  readonly indexes: readonly Index[]
+  /** The column with the date at which a row expires. */
+  readonly expiryColumn: string | undefined
+  /** [BA11] The values of the columns that a stored row lacks. */
+  readonly defaults: Row
+  /** The columns that hold no credentials. */
+  readonly publicFields: readonly string[]
+}
+
+type RowMethods = {
+  get(state: object): Row | undefined
+  /** Replaces the row, or deletes it. */
+  put(state: object, row: Row | undefined): void
+}
+
+export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => readonly IndexElement[]>>
+
+/** [BA8] Better Auth reads expired rows, to report that a code has expired. */
+const keepExpiredMs = 3_600_000
+
+export function rowActor({ type, indexes, expiryColumn, defaults, publicFields }: RowLayout): RowActor {
+  const declarations = indexes.map(({ name, columns, isUnique }) => {
+    const declaration = isFieldList(columns)
+      ? columns.map(column => `${column}.${hashSuffix}`)
+      : (row: Row): IndexElement[] | undefined => indexValue(columns.map(column => row[column]))
+    return [name, isUnique ? unique(declaration as never) : declaration] as const
+  })
+  const defined = actor({
+    type,
+    // The initial state is recorded (AP82), so its fields must not change.
+    state: (): Record<string, unknown> => ({ id: null, ...defaults }),
+    index: Object.fromEntries(declarations) as never,
+    // A bundler must not change the identity of a function.
+    indexIds: Object.fromEntries(
+      indexes
+        .filter(({ columns }) => !isFieldList(columns))
+        .map(({ name, columns }) => [name, adapterIndexId(columns.map(column => [column, hashSuffix]))]),
+    ) as never,
+    timers: {
+      expire(_row, { deleteActor }) {
+        // The timer may have been set before expiry was turned off.
+        if (expiryColumn !== undefined) deleteActor()
+      },
+    },
+    on: {
+      get: (row, _: undefined, { exists }) => (exists() ? row : undefined),
+      put(state, row: Row | undefined, { timer, cancelTimer, deleteActor }: Context<'expire'>) {
+        if (row === undefined) return deleteActor()
+        Object.assign(state, row)
+        const expiresAt = expiryColumn === undefined ? undefined : row[expiryColumn]
+        if (isDate(expiresAt)) timer('expire', { at: deletionTime(expiresAt) })
+        else cancelTimer('expire')
+      },
+    },
+  })
+  return external({ ...defined, publicFields })
+}
+
+/** [BA18] Each adapter, and each copy of this module, has its own definitions. They refer to those of `authActors`. */
+function external<Type extends Actor>(defined: object): Type {
+  return { ...defined, hasExternalSchema: true } as Type
+}
+
+/** A list of fields would take a dot in a column's name for a path, and rejects the other names. */
+function isFieldList(columns: readonly string[]): boolean {
+  return columns.every(column => /^[^.,]+$/.test(column) && !isTagKey(column))
+}
+
+/** A timer accepts only the dates from 1970 to the latest that a `Date` can hold. */
+function deletionTime(expiresAt: Date): number {
+  return Math.min(Math.max(expiresAt.getTime() + keepExpiredMs, 0), 8.64e15)
+}
+
+/** [BA1] The value under which an index has these values of its columns. Undefined if one is null. */
+export function indexValue(values: readonly unknown[]): IndexElement[] | undefined {
+  if (values.some(value => value === undefined || value === null)) return undefined
+  return (values as readonly IndexElement[]).map(hashIfLong)
+}
+
+/** Serial IDs are padded, so that keys have their order. */
+export function keyOf(id: unknown): string {
+  return typeof id === 'number' ? String(id).padStart(16, '0') : String(id)
+}
+
+/** [BA12] This is far longer than a request that has read a row can take to write a reference to it. */
+const keepTombstoneMs = 3_600_000
+
+type TombstoneMethods = { mark(state: object): void; isMarked(state: object): boolean }
+
+/** [BA12] Its key is that of the deleted row, a slash, and the row's actor type. */
+export const Tombstone: Actor<TombstoneMethods> = external(
+  actor({
+    type: 'auth-tombstones',
+    state: () => ({}),
+    timers: { expire: (_state, { deleteActor }) => deleteActor() },
+    on: {
+      mark: (_state, _: undefined, { timer }: Context<'expire'>) => timer('expire', keepTombstoneMs),
+      isMarked: (_state, _: undefined, { exists }) => exists(),
+    },
+  }),
+)
+
+/** Its key is the actor type of a model. */
+export const Sequence: Actor<{ next(state: object): number }> = external(
+  actor({
+    type: 'auth-sequences',
+    state: () => ({ last: 0 }),
+    on: { next: sequence => ++sequence.last },
+  }),
+)

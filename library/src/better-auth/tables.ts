@@ -1,0 +1,218 @@
+/** [BA1] Derives actor types and their indexes from the schema of Better Auth. */
+import type { BetterAuthOptions } from 'better-auth'
+import { getAuthTables } from 'better-auth/db'
+import { isDate } from '../data/model/values/value.ts'
+import { type Index, type Row, type RowActor, rowActor } from './rows.ts'
+
+type Schema = ReturnType<typeof getAuthTables>
+type Model = Schema[string]
+
+/** A column of `model` that refers to the column `target` of `targetModel`. */
+interface Reference {
+  readonly model: string
+  readonly column: string
+  readonly targetModel: string
+  readonly target: string
+  readonly onDelete: string
+  /** [BA20] Set if the schema lacks the reference. The column then holds the ID of a row of any of these models, as a string. */
+  readonly owners?: readonly string[]
+}
+
+export interface Table {
+  /** The name of the model in Better Auth's own code, which `modelName` does not change. */
+  readonly name: string
+  readonly actor: RowActor
+  /** Without `id`. */
+  readonly columns: readonly string[]
+  /** The most selective first. */
+  readonly indexes: readonly Index[]
+  readonly referencedBy: readonly Reference[]
+  /** The columns that hold the ID of another row, with the actor of that row. */
+  readonly parents: readonly { readonly column: string; readonly actor: RowActor }[]
+  columnOf(field: string): string
+  /** [BA11] Adds the defaults that are functions or dates. The actor's state supplies the others. */
+  withComputedDefaults(row: Row): Row
+}
+
+/** [BA2] Better Auth and its plugins search by these fields, but their schemas declare no index for them. */
+const undeclaredIndexes: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  user: [['createdAt'], ['role']],
+  account: [['providerId', 'accountId']],
+  verification: [['expiresAt']],
+  rateLimit: [['lastRequest']],
+  member: [
+    ['organizationId', 'userId'],
+    ['organizationId', 'role'],
+    ['organizationId', 'createdAt'],
+  ],
+  invitation: [
+    ['organizationId', 'email'],
+    ['organizationId', 'status'],
+  ],
+  teamMember: [['teamId', 'userId']],
+  organizationRole: [['organizationId', 'role']],
+  apikey: [['expiresAt']],
+  deviceCode: [['userId']],
+}
+
+/** [BA20] These credentials would outlive their owners, because their schemas declare no reference. */
+const undeclaredReferences = [
+  { name: 'apikey', field: 'referenceId', ownerNames: ['user', 'organization'] },
+  { name: 'deviceCode', field: 'userId', ownerNames: ['user'] },
+] as const
+
+/** These fields hold credentials, but their schemas lack `returned: false`. */
+const undeclaredSecrets: Readonly<Record<string, readonly string[]>> = {
+  session: ['token'],
+  // The identifier contains the token of a magic link or a password reset.
+  verification: ['identifier', 'value'],
+  // It contains the path of a request, such as `/reset-password/TOKEN`.
+  rateLimit: ['key'],
+  apikey: ['key'],
+  jwks: ['privateKey'],
+  deviceCode: ['deviceCode', 'userCode'],
+}
+
+export function hasSerialIds(options: BetterAuthOptions): boolean {
+  return options.advanced?.database?.generateId === 'serial'
+}
+
+/** By the configured name of each model. */
+export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table> {
+  const schema = getAuthTables(options)
+  const references = [
+    ...Object.values(schema).flatMap(model => referencesOf(model, schema)),
+    ...credentialsIn(schema),
+  ]
+  const tables = Object.entries(schema).map(([name, model]) => {
+    const indexes = indexesOf(model, undeclaredIndexes[name])
+    const expiryColumn = expires(name, options) ? columnOf(model, 'expiresAt') : undefined
+    const layout = {
+      type: `auth.${model.modelName}`,
+      indexes,
+      expiryColumn,
+      defaults: constantDefaults(model),
+      publicFields: publicColumns(model, undeclaredSecrets[name]),
+    }
+    return { name, model, indexes, actor: rowActor(layout) }
+  })
+  return new Map(
+    tables.map(({ model, ...table }): [string, Table] => [
+      model.modelName,
+      {
+        ...table,
+        columns: Object.keys(model.fields).map(field => columnOf(model, field)),
+        referencedBy: references.filter(({ targetModel }) => targetModel === model.modelName),
+        parents: references
+          .filter(reference => reference.model === model.modelName && reference.target === 'id')
+          .flatMap(({ column, targetModel }) =>
+            tables
+              .filter(other => other.model.modelName === targetModel)
+              .map(({ actor }) => ({ column, actor })),
+          ),
+        columnOf: field => columnOf(model, field),
+        withComputedDefaults: row => withComputedDefaults(model, row),
+      },
+    ]),
+  )
+}
+
+/** The secret columns are not listed instead, because a row keeps a column that the schema has renamed or removed. */
+function publicColumns(model: Model, secrets: readonly string[] = []): string[] {
+  const fields = Object.keys(model.fields).filter(
+    field => model.fields[field]?.returned !== false && !secrets.includes(field),
+  )
+  return ['id', ...fields.map(field => columnOf(model, field))]
+}
+
+/** [BA11] A unique column has no default for existing rows, because all of them would get the same value. */
+function constantDefaults(model: Model): Row {
+  return Object.fromEntries(
+    Object.entries(model.fields).flatMap(([field, { defaultValue = null, unique }]) =>
+      field === 'id' || unique || defaultValue === null || isComputed(defaultValue)
+        ? []
+        : [[columnOf(model, field), storedForm(defaultValue)]],
+    ),
+  )
+}
+
+function withComputedDefaults(model: Model, row: Row): Row {
+  const added = Object.entries(model.fields).flatMap(([field, { defaultValue, required, unique }]) =>
+    !isComputed(defaultValue) || required === false || unique || columnOf(model, field) in row
+      ? []
+      : [
+          [
+            columnOf(model, field),
+            storedForm(typeof defaultValue === 'function' ? defaultValue() : defaultValue),
+          ],
+        ],
+  )
+  return added.length === 0 ? row : { ...row, ...Object.fromEntries(added) }
+}
+
+/** `new Date()` differs at each start. In the actor's state, it would be a changed default every time. */
+function isComputed(defaultValue: unknown): boolean {
+  return typeof defaultValue === 'function' || isDate(defaultValue)
+}
+
+function storedForm(value: unknown): unknown {
+  return typeof value === 'object' && value !== null && !isDate(value) ? JSON.stringify(value) : value
+}
+
+function columnOf(model: Model, field: string): string {
+  return model.fields[field]?.fieldName || field
+}
+
+/** [BA8] Better Auth can be configured to keep expired rows, and a timer must not delete those. */
+function expires(model: string, { session, verification }: BetterAuthOptions): boolean {
+  if (model === 'session') return session?.preserveSessionInDatabase !== true
+  return model === 'verification' && verification?.disableCleanup !== true
+}
+
+function indexesOf(model: Model, undeclared: readonly (readonly string[])[] = []): Index[] {
+  const wanted: readonly { readonly fields: readonly string[]; readonly unique?: boolean | undefined }[] = [
+    ...Object.entries(model.fields)
+      .filter(([field, { unique, index, references }]) => field !== 'id' && (unique || index || references))
+      .map(([field, { unique }]) => ({ fields: [field], unique })),
+    ...(model.indexes ?? []),
+    ...undeclared.filter(fields => fields.every(field => field in model.fields)).map(fields => ({ fields })),
+  ]
+  const byName = new Map<string, Index>()
+  for (const { fields, unique = false } of wanted) {
+    const columns = fields.map(field => columnOf(model, field))
+    // A constraint is recorded by its name, so a renamed column replaces it instead of leaving one behind.
+    const name = fields.join('+')
+    byName.set(name, { name, columns, isUnique: unique || byName.get(name)?.isUnique === true })
+  }
+  return [...byName.values()].sort(
+    (a, b) => Number(b.isUnique) - Number(a.isUnique) || b.columns.length - a.columns.length,
+  )
+}
+
+function referencesOf(model: Model, schema: Schema): Reference[] {
+  return Object.entries(model.fields).flatMap(([field, { references }]) => {
+    if (references === undefined) return []
+    const target =
+      schema[references.model] ??
+      Object.values(schema).find(({ modelName }) => modelName === references.model)
+    if (target === undefined) return []
+    return {
+      model: model.modelName,
+      column: columnOf(model, field),
+      targetModel: target.modelName,
+      target: columnOf(target, references.field),
+      // Better Auth's migrations have the same default.
+      onDelete: references.onDelete ?? 'cascade',
+    }
+  })
+}
+
+function credentialsIn(schema: Schema): Reference[] {
+  return undeclaredReferences.flatMap(({ name, field, ownerNames }) => {
+    const model = schema[name]
+    if (model?.fields[field] === undefined || model.fields[field].references !== undefined) return []
+    const owners = ownerNames.flatMap(owner => schema[owner]?.modelName ?? [])
+    const source = { model: model.modelName, column: columnOf(model, field) }
+    return owners.map(targetModel => ({ ...source, targetModel, target: 'id', onDelete: 'cascade', owners }))
+  })
+}

@@ -1,0 +1,237 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { KeyClaimPolicy } from '@synod/cluster/client/claim-policy.ts'
+import { mark, registerSdk, request } from '@synod/cluster/client/tracing.fixture.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { Application } from '../../application/application.ts'
+import { applicationMetrics } from '../../hosts/join/metrics.ts'
+import { immortal, type Process } from '../../hosts/simulation/process.ts'
+import { saga } from '../../runs/journal/definition.ts'
+import { collection } from '../collections/model/collection.ts'
+import { actor } from '../model/actors/definition.ts'
+import { rowKey } from '../model/actors/keys.ts'
+import { play } from '../timers/cluster.fixture.ts'
+import { day } from '../timers/plans.fixture.ts'
+
+const user = new AsyncLocalStorage<string>()
+const Mail = saga({ type: 'mails', steps: { send: { call: async ({ to }: { to: string }) => mark(to) } } })
+
+type Kind = 'count' | 'append' | 'mail' | 'grow'
+
+const Rental = actor({
+  type: 'rentals',
+  state: () => ({ kind: 'count', runs: 0, text: '', lines: collection<string>() }),
+  timers: {
+    bill(rental, { run }) {
+      rental.runs += 1
+      rental.text += rental.kind === 'grow' ? 'x'.repeat(10_000) : (user.getStore() ?? '')
+      if (rental.kind === 'append') rental.lines.append('x'.repeat(10_000))
+      if (rental.kind === 'mail') run(Mail, `${rental.runs}`, { to: 'tenant' })
+    },
+  },
+  on: {
+    start(rental, { kind = 'count', missed = 'all' }: { kind?: Kind; missed?: 'all' | 'once' }, { timer }) {
+      rental.kind = kind
+      timer('bill', { cron: '@daily', missed })
+    },
+    stop({ runs }, _, { deleteActor }) {
+      deleteActor()
+      return runs
+    },
+    mail: (_rental, to: string, { run }) => run(Mail, to, { to }),
+    text: ({ text }) => text,
+  },
+})
+
+const code = { actors: [Rental], runs: [Mail] }
+const onClients = { actors: [], sagas: [], clients: 1 }
+const stops = {
+  call: (app: Application) => app.get(Rental, 'a').stop(),
+  transaction: (app: Application) =>
+    app.transaction(tx =>
+      tx
+        .get(Rental, 'a')
+        .stop()
+        .catch(() => -1),
+    ),
+}
+
+function droppedIn(processes: readonly Process[]) {
+  return processes
+    .flatMap(({ application }) => applicationMetrics(application.wiring))
+    .flatMap(({ name, samples }) => (name === 'synod_app_timer_runs_dropped_total' ? samples : []))
+}
+
+test.each([
+  ['call', 'count', 600],
+  ['transaction', 'count', 600],
+  ['transaction', 'append', 300],
+  ['call', 'mail', 110],
+] as const)('[WT18] a %s waits for a backlog of runs that %s', (how, kind, days) =>
+  play(async ({ app, jump, log }) => {
+    await app.get(Rental, 'a').start({ kind })
+    await jump(days * day, 0)
+    expect([await stops[how](app), log]).toEqual([days, []])
+  }, code),
+)
+
+test('[WT8, WT18] with several groups, a backlog starts every saga although the leader crashes', () =>
+  play(
+    async ({ sim, app, processes, jump }) => {
+      await app.get(Rental, 'a').start({ kind: 'mail' })
+      const groupOf = ({ application }: Process) => application.wiring.groups.of(rowKey('rentals', 'a'))
+      const remote = (processes.find(one => !groupOf(one).isHere) as Process).application
+      await jump(60 * day, 0)
+      const stopped = stops.transaction(remote)
+      await jump(0, 20)
+      sim.crash(processes.find(one => groupOf(one).replica.leads)?.node as string)
+      expect(await stopped).toBe(60)
+      await jump(0, 5_000)
+      for (let run = 1; run <= 60; run++)
+        await expect(remote.run(Mail, `${run}`, { to: 'other' })).rejects.toThrow('other arguments')
+    },
+    { ...code, replicas: 3, deadlineMs: 60_000 },
+  ))
+
+test('[WT18] calls keep their order, and a short deadline loses no run, through a client without a worker', () =>
+  play(async ({ connect, jump }) => {
+    const [client, hasty] = [10_000, 20].map(deadlineMs =>
+      connect({ ...code, worker: false, deadlineMs }),
+    ) as [Application, Application]
+    await client.get(Rental, 'a').start({})
+    await jump(3_000 * day)
+    expect(await hasty.get(Rental, 'a').text()).toBe('')
+    expect((await client.read(Rental, 'a')).state.runs).toBeLessThan(3_000)
+    expect(await Promise.all([stops.call(client), stops.call(client)])).toEqual([3_000, 0])
+  }, onClients))
+
+test.each([
+  ['call', 'grow'],
+  ['transaction', 'mail'],
+] as const)('[WT18, WT19] a %s can end a stalled backlog of runs that %s', (how, kind) =>
+  play(
+    async ({ app, processes, jump }) => {
+      await app.get(Rental, 'a').start({ kind })
+      await jump(300 * day)
+      const runs = await stops[how](app)
+      expect(droppedIn(processes)).toEqual([
+        { labels: { type: 'rentals', reason: 'cancelled' }, value: 300 - runs },
+      ])
+    },
+    { ...code, runs: [], deadlineMs: 2_000 },
+  ),
+)
+
+test.each(['mail', 'append'] as const)(
+  '[WT21] calls run between missed runs that %s, and only the first one waits',
+  kind =>
+    play(async ({ connect, jump, wallMs }) => {
+      const app = connect({ ...code, worker: false, deadlineMs: kind === 'mail' ? 400 : 40 })
+      // The first election takes longer than that deadline.
+      await jump(0)
+      await app.get(Rental, 'a').start({ kind })
+      await jump(30_000 * day, 0)
+      await app.get(Rental, 'a').text()
+      const sinceMs = wallMs()
+      // Each call would add a request to the outbox if it fired a run.
+      const calls = kind === 'mail' ? 60 : 3
+      for (let call = 0; call < calls; call++) await app.get(Rental, 'a').text()
+      expect((wallMs() - sinceMs) / calls).toBeLessThan(50)
+      await app.transaction(tx => tx.get(Rental, 'a').mail('owner'))
+      expect(await stops.transaction(app)).toSatisfy((runs: number) => runs > 0 && runs < 30_000)
+    }, onClients),
+)
+
+test('[WT24] the scheduler claims an actor for each further commit of its backlog', () => {
+  // On a slow machine, commits are too far apart for the policy to request a claim.
+  const policy = vi.spyOn(KeyClaimPolicy.prototype, 'mustClaim').mockReturnValue(false)
+  const claims = vi.spyOn(KeyClaimPolicy.prototype, 'hadTurn')
+  onTestFinished(() => {
+    policy.mockRestore()
+    claims.mockRestore()
+  })
+  return play(async ({ app, jump }) => {
+    await app.get(Rental, 'a').start({})
+    // These runs take three commits.
+    await jump(600 * day)
+    expect(await stops.call(app)).toBe(600)
+    expect(claims).toHaveBeenCalledTimes(2)
+  }, code)
+})
+
+test('[WT21] a call waits again for the next backlog of its actor', () =>
+  play(async ({ app, jump }) => {
+    await app.get(Rental, 'a').start({})
+    await jump(600 * day, 0)
+    await app.get(Rental, 'a').text()
+    await jump(0, 10_000)
+    await jump(600 * day, 0)
+    expect(await stops.call(app)).toBe(1_200)
+  }, code))
+
+test.each(['members', 'clients'])('[WT19] dropped runs count once, with racing calls on %s', where =>
+  play(
+    async ({ processes, connect, jump, log }) => {
+      const apps = processes.map(({ application }) => (where === 'members' ? application : connect(code)))
+      const first = apps[0] as Application
+      await first.get(Rental, 'a').start({ missed: 'once' })
+      await jump(10 * day, 0)
+      await Promise.all(
+        apps.flatMap(app => [app.transaction(tx => tx.get(Rental, 'a').text()), app.get(Rental, 'a').text()]),
+      )
+      await jump(0, 3_000)
+      expect(log).toEqual([expect.stringContaining('timer bill of rentals a dropped 9 missed runs')])
+      expect(droppedIn(processes)).toEqual([{ labels: { type: 'rentals', reason: 'coalesced' }, value: 9 }])
+    },
+    where === 'members' ? code : onClients,
+  ),
+)
+
+test.each([{}, undefined])(
+  '[WT20] a saga stays in the trace of its request (spans of the outbox: %o)',
+  async spanAttributes => {
+    const sdk = registerSdk()
+    await play(async ({ processes, connect, jump }) => {
+      const client = connect({ ...code, worker: false, spanAttributes: {} })
+      await Promise.all(
+        ['a', 'b', 'c'].map(to => request(`POST ${to}`, () => client.get(Rental, 'a').mail(to))),
+      )
+      await request('POST d', () => client.transaction(tx => tx.get(Rental, 'a').mail('d')))
+      for (const one of processes) one.startApplication(immortal, { ...code, worker: false, spanAttributes })
+      connect({ runs: [Mail], spanAttributes: {} })
+      await jump(0, 3_000)
+    }, onClients)
+    const outbox = spanAttributes === undefined ? '' : ' > rentals outbox'
+    for (const to of 'abcd')
+      expect(sdk.paths()).toContain(
+        `POST ${to} > ${to === 'd' ? 'transaction' : 'rentals.mail'}${outbox} > mails.send > ${to}`,
+      )
+  },
+)
+
+test('[WT20, AP102] a saga of a timer is in the trace of that timer, never in that of a passing call', async () => {
+  const sdk = registerSdk()
+  await play(
+    async ({ app, jump }) => {
+      await app.get(Rental, 'a').start({ kind: 'mail' })
+      await jump(day)
+      await jump(day, 0)
+      await request('GET', () => app.get(Rental, 'a').text())
+      await jump(0)
+    },
+    { ...code, spanAttributes: {} },
+  )
+  expect(sdk.paths().filter(path => path.endsWith('tenant'))).toEqual([
+    'rentals outbox > mails.send > tenant',
+    'rentals timer > rentals outbox > mails.send > tenant',
+  ])
+})
+
+test('[AP102, WT19] a transaction fires timers outside its async context, and reports their dropped runs', () =>
+  play(async ({ processes, connect, jump }) => {
+    const client = connect({ ...code, worker: false })
+    await client.get(Rental, 'a').start({ missed: 'once' })
+    await jump(3 * day)
+    expect(await user.run('ann', () => client.transaction(tx => tx.get(Rental, 'a').text()))).toBe('')
+    await client.wiring.end()
+    expect(droppedIn(processes)).toMatchObject([{ value: 2 }])
+  }, onClients))

@@ -1,0 +1,13 @@
+import { test } from 'vitest'
+import { range } from '../../runs/workflows/workflows.fixture.ts'
+import { playDeployments, playFaults } from './random.fixture.ts'
+
+const seeds = range(10).map(at => at + 3)
+
+test.each(seeds)('[CF1] the destination equals the model after rolling deployments, seed %i', seed =>
+  playDeployments(seed, 60),
+)
+
+test.each(seeds)('[CF1] the destination equals the model after faults of the nodes, seed %i', seed =>
+  playFaults(seed),
+)

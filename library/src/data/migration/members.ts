@@ -1,0 +1,59 @@
+/** [MG9] Compares the definitions of the members with those of a migration. Clients cannot be asked. */
+import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
+import { type DefinitionSummary, summaryOf } from '../groups/remote/protocol.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import type { Caller } from '../model/environment.ts'
+import type { ListPorts } from '../queries/sources.ts'
+
+/** By member. Undefined for one that has not responded. */
+export type MemberDefinitions = ReadonlyMap<string, readonly DefinitionSummary[] | undefined>
+
+export async function memberDefinitions(
+  { groups, members }: ListPorts,
+  { dueAt }: Caller,
+): Promise<MemberDefinitions> {
+  const groupOf = new Map(
+    groups.all.flatMap(group => group.replica.members.map(one => [one, group] as const)),
+  )
+  const responses = Array.from(groupOf, async ([member, group]) => {
+    const response = await members.round(group, { type: 'definitions', point: 0 }, { prefer: member, dueAt })
+    // Another member responds in place of one that is silent.
+    return [member, response?.member === member ? response.items : undefined] as const
+  })
+  return new Map(await Promise.all(responses))
+}
+
+/** Throws `DefiniteError` if a member has other code, and otherwise `Unavailable` if one has not responded. */
+export function requireSameDefinitions(members: MemberDefinitions, actors: readonly Actor[]): void {
+  for (const [member, definitions = []] of members) {
+    for (const own of actors.map(summaryOf)) {
+      const other = definitions.find(({ type }) => type === own.type)
+      const difference = other && differenceOf(other, own)
+      if (difference !== undefined)
+        throw new DefiniteError(
+          `member ${member} defines ${own.type} ${difference}: deploy the same code everywhere first, or override this check with the option force (--force)`,
+        )
+    }
+  }
+  const silent = [...members.keys()].filter(member => members.get(member) === undefined)
+  if (silent.length > 0)
+    throw new Unavailable(
+      `cannot tell which code runs on ${silent.join(', ')}: start every member, or override this check with the option force (--force)`,
+    )
+}
+
+function differenceOf(other: DefinitionSummary, own: DefinitionSummary): string | undefined {
+  if (other.version !== own.version) return `with version ${other.version} instead of ${own.version}`
+  const collection = own.collections.find(name => !other.collections.includes(name))
+  if (collection !== undefined) return `without the collection ${collection}`
+  const index = own.uniqueIndexes.find(name => !other.uniqueIndexes.includes(name))
+  return index && `without the unique index ${index}`
+}
+
+/** The lowest version with which a member may write the type. Infinity if none defines it. */
+export function oldestMemberVersion(members: MemberDefinitions, type: string): number {
+  const versions = Array.from(members.values(), definitions =>
+    definitions === undefined ? 1 : (definitions.find(one => one.type === type)?.version ?? []),
+  )
+  return Math.min(...versions.flat())
+}

@@ -1,0 +1,141 @@
+/** [AG1] Validates the options of `aggregate`, and builds its result. It is a count (count.ts) that also folds the entries. */
+import { inspect } from 'node:util'
+import { Unavailable } from '@synod/cluster/client/errors.ts'
+import { suggestion } from '@synod/cluster/config/suggestions.ts'
+import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import type { Change } from '../model/actors/row.ts'
+import type { AggregateOptions, Period } from '../model/aggregates.ts'
+import { decodeElements } from '../model/indexes/encoding.ts'
+import { type FieldTotals, Fold, type FoldSpec, foldLimits } from '../model/indexes/fold.ts'
+import { keyOf, requirePositions } from '../model/indexes/index-values.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
+import { isTimeZone } from '../model/values/time-zone.ts'
+import { contains, type Skip } from '../replica/seek.ts'
+import type { Query } from './query.ts'
+import type { Item, Selection } from './selection.ts'
+
+export class Aggregation {
+  readonly #query: Query
+  readonly #options: AggregateOptions
+  readonly #fields: readonly string[]
+  #spec: FoldSpec
+  #fold: Fold
+
+  /** Throws a `TypeError` for invalid options. */
+  constructor(query: Query, options: AggregateOptions = {}) {
+    const { fields } = declaredIndex(query.actor, query.index as string)
+    this.#query = query
+    this.#options = options
+    if (fields === undefined)
+      throw usageError(`${this.#subject}: the index is a function: declare it as a list of fields`)
+    this.#fields = fields
+    this.#spec = this.#specOf(options)
+    this.#fold = new Fold(this.#spec)
+  }
+
+  get #subject(): string {
+    return `aggregate of ${this.#query.actor.type}, index ${this.#query.index}`
+  }
+
+  #specOf(options: AggregateOptions): FoldSpec {
+    requireKnownOptions('aggregate', options, ['by', 'of'])
+    const { by = [], of = [] } = options
+    if (!Array.isArray(by) || !Array.isArray(of))
+      throw usageError(
+        `${this.#subject}: \`by\` and \`of\` must be arrays, like { by: ['${this.#fields[0]}'] }`,
+      )
+    const used = new Set(['count'])
+    const positionOf = (field: string): number => {
+      if (!this.#fields.includes(field))
+        throw usageError(
+          `${this.#subject}: the index has no field ${inspect(field)}; ${suggestion(String(field), this.#fields)}`,
+        )
+      if (used.has(field))
+        throw usageError(
+          `${this.#subject}: the result would have ${field} twice: use each field once, and none named count`,
+        )
+      used.add(field)
+      return this.#fields.indexOf(field)
+    }
+    const groupingOf = (one: string | Period): FoldSpec['by'][number] => {
+      if (typeof one !== 'object' || one === null) return { at: positionOf(one) }
+      requireKnownOptions('aggregate, by', one, ['field', 'unit', 'timeZone'])
+      const { field, unit, timeZone } = one
+      if (unit !== 'day' && unit !== 'month')
+        throw usageError(`${this.#subject}: unit is ${inspect(unit)}: use 'day' or 'month'`)
+      if (typeof timeZone !== 'string' || !isTimeZone(timeZone))
+        throw usageError(
+          `${this.#subject}: timeZone is ${inspect(timeZone)}: use an IANA name such as 'Europe/Berlin', or 'UTC'`,
+        )
+      return { at: positionOf(field), unit, timeZone }
+    }
+    return { by: by.map(groupingOf), of: of.map(positionOf) }
+  }
+
+  /** A replica that finds more entries than the limit does not scan them. */
+  get skip(): Skip {
+    return { entries: foldLimits.entries + 1, limit: 1, fold: this.#spec }
+  }
+
+  /** [AG3] Replaces the stored entries of these actors. Call it first. */
+  useOwnWrites(changes: readonly Change[]): void {
+    const { actor, index, interval } = this.#query
+    this.#spec = { ...this.#spec, omit: changes.map(({ row }) => keyOf(row)) }
+    this.#fold = new Fold(this.#spec)
+    for (const change of changes)
+      for (const position of requirePositions(actor, index as string, change))
+        if (contains(interval, position)) this.#fold.add(position)
+  }
+
+  requireSize(entries: number): void {
+    if (entries <= foldLimits.entries) return
+    throw rangeError(
+      `${this.#subject}: the range has more than ${foldLimits.entries} entries: aggregate smaller ranges, or copy the actors to a warehouse with a feed`,
+    )
+  }
+
+  /** `selections`: those whose skipped entries count. */
+  async add(selections: readonly Selection[], items: readonly Item[]): Promise<void> {
+    for (const { position } of items) this.#fold.addStored(position)
+    for (const { skipped, folded } of selections) {
+      if (skipped === undefined) continue
+      const groups = await folded
+      if (groups === undefined)
+        throw new Unavailable(`${this.#subject}: the replica was replaced during the scan: retry`)
+      this.#fold.merge('problem' in groups ? { problem: `${this.#subject}: ${groups.problem}` } : groups)
+    }
+  }
+
+  /** [TQ7] For a read that is repeated. */
+  copy(): Aggregation {
+    return new Aggregation(this.#query, this.#options)
+  }
+
+  equals(other: Aggregation): boolean {
+    return JSON.stringify(this.#fold.groups) === JSON.stringify(other.#fold.groups)
+  }
+
+  get bytes(): number {
+    return this.#fold.bytes
+  }
+
+  get result(): object[] {
+    const { by, of } = this.#spec
+    return this.#fold.groups.map(({ key, count, fields }) =>
+      Object.fromEntries([
+        ...decodeElements(key).map((value, n) => [this.#fields[by[n]?.at as number], value]),
+        ['count', count],
+        ...fields.map((totals, n) => [this.#fields[of[n] as number], decodedTotals(totals)]),
+      ]),
+    )
+  }
+}
+
+function decodedTotals(totals: FieldTotals): object | null {
+  const { count, sum } = totals
+  if (count === 0) return null
+  if (typeof totals.min === 'number') return { ...totals }
+  const [min, max] = decodeElements(`${totals.min}${totals.max}`)
+  return typeof min === 'bigint' ? { count, sum: BigInt(sum), min, max } : { count, min, max }
+}

@@ -1,0 +1,220 @@
+/** Lists actors page by page. Without `maxAgeMs`, a list includes every acknowledged change. */
+
+import { inspect } from 'node:util'
+import { ageBoundOf } from '@synod/cluster/client/read-options.ts'
+import { optionCheck, requireBooleans } from '@synod/cluster/config/unknown-options.ts'
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
+import { addRowsRead, type Caller } from '../model/environment.ts'
+import type {
+  FilterOptions,
+  Listed,
+  Listing,
+  ListOptions,
+  ListOptionsWith,
+  LiveListOptions,
+  Unreadable,
+} from '../model/reads.ts'
+import { withNext } from '../model/values/pages.ts'
+import { intersect, maxPageBytes } from '../replica/seek.ts'
+import { type OffsetPorts, selectAtOffset } from './offset.ts'
+import { findQuery, listQuery, type Query } from './query.ts'
+import { addCounters } from './read.ts'
+import { causedBy } from './readable.ts'
+import { type Item, longestList, type Merged } from './selection.ts'
+import { type ListPorts, select } from './sources.ts'
+
+const checkNames = optionCheck<ListOptionsWith<boolean> & FilterOptions<object>>(
+  'list',
+  {
+    maxAgeMs: true,
+    reverse: true,
+    after: true,
+    until: true,
+    offset: true,
+    limit: true,
+    counters: true,
+    allowIncomplete: true,
+    filter: true,
+    maxExamined: true,
+  },
+  {
+    cursor: 'after',
+    next: 'after',
+    skip: 'offset',
+    descending: 'reverse',
+    pageSize: 'limit',
+    where: 'filter',
+  },
+)
+
+/** Throws a `RangeError` if there are too many actors for a list without a `limit`, or if their states are too large. */
+export async function list<On extends Methods, State extends object>(
+  ports: ListPorts,
+  actor: Actor<On, State>,
+  prefix: string,
+  options: ListOptions,
+  caller: Caller,
+): Promise<Listing<State>> {
+  checkNames(options)
+  return run(
+    ports,
+    bounded(paging => listQuery(actor, prefix, paging), options),
+    options,
+    caller,
+  )
+}
+
+/** The same for the actors that match a value or a range of an index. */
+export async function find<Type extends Actor>(
+  ports: ListPorts,
+  actor: Type,
+  name: string,
+  match: unknown,
+  options: ListOptions,
+  caller: Caller,
+): Promise<Listing<StateOf<Type>>> {
+  checkNames(options, 'find')
+  return run(
+    ports,
+    bounded(paging => findQuery(actor, name, match, paging, ports.clusterVersion()), options),
+    options,
+    caller,
+  )
+}
+
+/**
+ * [QF6] The options with which `app.list` or `app.find` runs as a query, or undefined if it has no filter.
+ */
+export function filteredOptions<State>(
+  method: 'list' | 'find',
+  options: ListOptionsWith<boolean> & FilterOptions<State>,
+): (LiveListOptions<boolean> & FilterOptions<State>) | undefined {
+  if (options?.filter === undefined) return undefined
+  if (typeof options.filter !== 'function')
+    throw usageError(`the filter of ${method} must be a function, like note => note.owner === 'ann'`)
+  checkNames(options, method)
+  const { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined } = options
+  return { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined }
+}
+
+/** Turns the page of a query into a result of the application. It is linearizable, so it meets any `maxAgeMs`. */
+export function resultOf(page: Listing<object>, options: ListOptions): Listing<object> {
+  return listing([...page], page.unreadable, ageBoundOf(options) && 0, page.next)
+}
+
+async function run<State extends object>(
+  ports: ListPorts,
+  query: Query,
+  options: ListOptionsWith<boolean>,
+  caller: Caller,
+): Promise<Listing<State>> {
+  const page = await readPage<State>(ports, query, options, caller)
+  addRowsRead(caller.usage, page.length)
+  ports.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
+  if (options.counters === true)
+    await addCounters(ports.store, query.actor, page, ageBoundOf(options), caller)
+  return page
+}
+
+async function readPage<State extends object>(
+  ports: ListPorts,
+  query: Query,
+  options: ListOptions,
+  caller: Caller,
+): Promise<Listing<State>> {
+  checkListOptions(options)
+  const { limit = longestList + 1 } = options
+  const bound = ageBoundOf(options)
+  let ageMs = 0
+  const read: OffsetPorts['read'] = async (rest, size, skip) => {
+    const selected = await select(ports, { query: rest, limit: size, skip, bound, caller })
+    ageMs = Math.max(ageMs, selected.ageMs)
+    return selected.selections
+  }
+  const canSkip = query.prefix !== '' || ports.groups.all.length === 1
+  const merged = await selectAtOffset(
+    { environment: ports.store.environment, read },
+    { query, limit, offset: options.offset ?? 0, canSkip, dueAt: caller.dueAt, usage: caller.usage },
+  )
+  return pageOf(query, merged, limit, bound && ageMs)
+}
+
+/** [OQ40] With `until`, the page ends where the following one starts. */
+export function bounded(queryFor: (options: ListOptions) => Query, options: ListOptions): Query {
+  const query = queryFor(options)
+  if (options.until === undefined) return query
+  const { from, to = '', reverse } = queryFor({ ...options, after: options.until }).interval
+  return { ...query, interval: reverse ? intersect(query.interval, to) : intersect(query.interval, '', from) }
+}
+
+/**
+ * The first page of the merged rows. `onItem` sees each row that the page, or its error, depends on. With `mayBeShort`, the page
+ * ends at the limit on its size instead of throwing.
+ */
+export function pageOf<State extends object>(
+  query: Query,
+  { items, unknown }: Merged,
+  limit: number,
+  ageMs: number | undefined,
+  onItem?: (item: Item) => void,
+  mayBeShort = false,
+): Listing<State> {
+  const { type } = query.actor
+  const states: Listed<State>[] = []
+  const unreadable = [...unknown]
+  let bytes = 0
+  // A selection that omits rows reaches one of these limits on its own.
+  for (const item of items) {
+    const { position, result, size } = item
+    onItem?.(item)
+    if ('state' in result) states.push(result as Listed<State>)
+    else unreadable.push(result)
+    bytes += size
+    if (unreadable.length > longestList) throw causedBy(tooManyUnreadable(type, unreadable), unreadable)
+    if (states.length > longestList) throw tooMany(type, query.prefix)
+    if (bytes > maxPageBytes && !mayBeShort) throw tooLarge(states.length - 1)
+    if (bytes > maxPageBytes || states.length >= limit)
+      return listing(states, unreadable, ageMs, query.cursorAt(position))
+  }
+  return listing(states, unreadable, ageMs)
+}
+
+/** Programs compare and print lists, so the additional properties are not enumerable. */
+export function listing<State extends object>(
+  states: readonly Listed<State>[],
+  unreadable: readonly Unreadable[],
+  ageMs: number | undefined,
+  next?: string,
+): Listing<State> {
+  if (ageMs !== undefined) Object.defineProperty(states, 'ageMs', { value: ageMs, writable: true })
+  return Object.defineProperty(withNext(states, next), 'unreadable', { value: unreadable }) as never
+}
+
+export function checkListOptions(options: ListOptionsWith<boolean>): void {
+  const { limit = longestList, offset = 0, reverse, counters, allowIncomplete } = options
+  requireBooleans('a list', { reverse, counters, allowIncomplete })
+  if (!(Number.isSafeInteger(offset) && offset >= 0))
+    throw rangeError(`the offset of a list is ${inspect(offset)}: use an integer of 0 or more`)
+  if (!(Number.isInteger(limit) && limit >= 1 && limit <= longestList)) {
+    throw rangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)
+  }
+}
+
+function tooMany(type: string, prefix: string): RangeError {
+  return rangeError(
+    `there are more than ${longestList} ${type}${prefix && ` with the prefix ${prefix}`}: paginate with the options limit and after`,
+  )
+}
+
+function tooLarge(count: number): RangeError {
+  return rangeError(
+    `the list exceeds ${maxPageBytes >> 20} MB after ${count} states: use a smaller limit, and paginate with the option after`,
+  )
+}
+
+function tooManyUnreadable(type: string, [first]: readonly Unreadable[]): RangeError {
+  return rangeError(
+    `more than ${longestList} ${type} cannot be read, such as ${first?.key}: ${first?.reason}`,
+  )
+}

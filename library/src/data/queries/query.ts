@@ -1,0 +1,188 @@
+/** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
+
+import { rejectOptions } from '@synod/cluster/config/unknown-options.ts'
+import { newestClusterVersion, usageError } from '@synod/runtime/protocol'
+import type { Actor, IndexElement } from '../model/actors/definition.ts'
+import { actorIn, checkKey } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import type { Change } from '../model/actors/row.ts'
+import {
+  afterElements,
+  encode,
+  encodeElements,
+  endOfValue,
+  type IndexedValue,
+  invalidValue,
+  isCompound,
+  keyAt,
+} from '../model/indexes/encoding.ts'
+import { checkIndexName, matchedValue, positionIn, positionsIn } from '../model/indexes/index-values.ts'
+import { resolveNulls } from '../model/indexes/is-null.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
+import { type IndexRange, isExplicitRange, isObject } from '../model/indexes/range.ts'
+import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
+import { checkKeyCursor, positionInCursor, rangeCursor } from './cursors.ts'
+
+export interface Query {
+  readonly actor: Actor
+  /** Of the keys. */
+  readonly prefix: string
+  /** Undefined for a list. */
+  readonly index?: string
+  /** Undefined for a list or a range. */
+  readonly value?: IndexedValue
+  readonly interval: Interval
+  /** The `after` option that continues behind a position. */
+  cursorAt(position: string): string
+}
+
+interface Paging {
+  readonly after?: string | undefined
+  readonly reverse?: boolean | undefined
+}
+
+export function listQuery(actor: Actor, prefix: string, { after, reverse = false }: Paging): Query {
+  const { type } = actor
+  if (prefix !== '') checkKey(type, prefix)
+  if (prefix !== '' && !prefix.endsWith('/')) {
+    throw usageError(`the prefix of a list must end with a slash, like ${prefix}/, or be '' for all ${type}`)
+  }
+  if (after !== undefined) checkKeyCursor(type, after)
+  const all = keysWithPrefix(prefix, reverse)
+  return { actor, prefix, interval: after === undefined ? all : beyond(all, after), cursorAt: key => key }
+}
+
+/** A caller that hands out cursors must pass the cluster version, which decides their form. */
+export function findQuery(
+  actor: Actor,
+  index: string,
+  match: unknown,
+  paging: Paging,
+  clusterVersion: number = newestClusterVersion,
+): Query {
+  if (isObject(match)) {
+    return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging, clusterVersion)
+  }
+  const { after, reverse = false } = paging
+  const value = matchedValue(actor, index, match)
+  if (after !== undefined) checkKeyCursor(actor.type, after)
+  const exact = encode(value)
+  const all = { from: exact, to: `${encodeElements(value)}\x01`, reverse, exact }
+  const interval = after === undefined ? all : beyond(all, exact + after)
+  return { actor, prefix: '', index, value, interval, cursorAt: keyAt }
+}
+
+function rangeQuery(
+  actor: Actor,
+  index: string,
+  range: IndexRange<IndexedValue>,
+  { after, reverse = false }: Paging,
+  clusterVersion: number,
+): Query {
+  checkIndexName(actor, index)
+  const subject = `${actor.type}, index ${index}`
+  requireExplicitRange(subject, range)
+  const conditions = conditionsOf(subject, range, declaredIndex(actor, index).fields !== undefined)
+  const cursorAt = (position: string): string => rangeCursor(actor, index, position, clusterVersion)
+  const query = { actor, prefix: '', index, interval: intervalOf(conditions, reverse), cursorAt }
+  if (after === undefined) return query
+  return { ...query, interval: beyond(query.interval, positionInCursor(actor, index, after)) }
+}
+
+const bounds = ['gt', 'gte', 'lt', 'lte'] as const
+
+/** [OQ32] An object in a request, or a missing parameter, must not match the whole index. */
+function requireExplicitRange(subject: string, range: IndexRange<IndexedValue>): void {
+  if (!isExplicitRange(range)) {
+    throw usageError(
+      `${subject}: the value is an object: pass a string, a finite number, a Date, a bigint, true or false, or use range({ … }) for a range`,
+    )
+  }
+  const missing = bounds.find(name => name in range && range[name] === undefined)
+  if (missing !== undefined)
+    throw usageError(`${subject}: ${missing} is undefined: omit it for a range without that bound`)
+}
+
+/** The validated conditions, with null in place of `isNull`. */
+function conditionsOf(subject: string, range: object, allowsNull: boolean): IndexRange<IndexedValue> {
+  const conditions: Record<string, unknown> = {}
+  for (const [name, given] of Object.entries(range)) {
+    if (name !== 'prefix' && !bounds.some(bound => bound === name)) {
+      throw usageError(`${subject}: a range has no condition ${name}: use prefix, gt, gte, lt or lte`)
+    }
+    if (name === 'prefix' && !Array.isArray(given)) {
+      throw usageError(`${subject}: prefix must be an array of leading elements, like ['acme']`)
+    }
+    conditions[name] = allowsNull ? resolveNulls(given, `${subject}: ${name}`) : given
+    const invalid = invalidValue(conditions[name], allowsNull)
+    if (invalid !== undefined) {
+      throw usageError(
+        `${subject}: ${name} must consist of strings, finite numbers, dates, bigints or booleans, but is ${invalid}`,
+      )
+    }
+  }
+  return conditions
+}
+
+/** [OQ3] */
+function intervalOf(range: IndexRange<IndexedValue>, reverse: boolean): Interval {
+  const prefix = encodeElements(range.prefix ?? [])
+  let interval = { from: prefix, to: prefix + afterElements, reverse }
+  for (const name of bounds) {
+    const bound = range[name]
+    if (bound === undefined) continue
+    const isScalar = !isCompound(bound)
+    // Null has no type, so `gt: isNull` matches every other value.
+    if (isScalar && bound !== null) interval = intersect(interval, ...sameType(prefix, bound))
+    const start = (isScalar ? prefix : '') + encodeElements(bound)
+    const edge = name === 'gt' || name === 'lte' ? start + afterElements : start
+    interval = name === 'gt' || name === 'gte' ? intersect(interval, edge) : intersect(interval, '', edge)
+  }
+  return interval
+}
+
+function sameType(prefix: string, bound: IndexElement): [from: string, to: string] {
+  const tag = encodeElements(bound).charCodeAt(0)
+  return [prefix + String.fromCharCode(tag), prefix + String.fromCharCode(tag + 1)]
+}
+
+/**
+ * The position of a row by the code of this process. Undefined if the index omits it, and null if it is unknown. For a
+ * multi-entry index, use `positionsOf`.
+ */
+export function positionOf({ actor, index, interval }: Query, change: Change): string | null | undefined {
+  const key = actorIn(change.row)?.key ?? ''
+  const position = index === undefined ? key : positionIn(actor, index, change)
+  return position === null && interval.exact !== undefined ? interval.exact + key : position
+}
+
+/** Whether a row can have several positions in the query's index. */
+export function isMultiEntry({ actor, index }: Query): boolean {
+  return index !== undefined && declaredIndex(actor, index).isMultiEntry
+}
+
+/** Like `positionOf`, for any query. The positions are distinct, and may lie outside the interval. */
+export function positionsOf({ actor, index, interval }: Query, change: Change): readonly string[] | null {
+  const key = actorIn(change.row)?.key ?? ''
+  const positions = index === undefined ? [key] : positionsIn(actor, index, change)
+  return positions === null && interval.exact !== undefined ? [interval.exact + key] : positions
+}
+
+/** The query of `count`, whose arguments are a prefix, or an index and a match. */
+export function countQuery(
+  registry: Registry,
+  actor: Actor,
+  scope: string,
+  match: readonly unknown[],
+): Query {
+  rejectOptions('count', match[1])
+  return match.length === 0
+    ? listQuery(registry.prefer(actor), scope, {})
+    : findQuery(registry.require(actor), scope, match[0], {})
+}
+
+/** `value` is encoded. */
+export function valueQuery(actor: Actor, index: string, value: string): Query {
+  const interval = { from: value, to: endOfValue(value), reverse: false, exact: value }
+  return { actor, prefix: '', index, interval, cursorAt: keyAt }
+}

@@ -1,0 +1,100 @@
+/** [OQ20] Selects a page: it gets a read point of each group, and reads a replica that has reached it. */
+
+import type { AgeBound } from '@synod/cluster/client/read-options.ts'
+import { loadDefaults, loadNewerVersions } from '../calls/version-record.ts'
+import type { Barriers } from '../groups/barriers.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { BarrierTarget, ReadTarget } from '../groups/pages.ts'
+import type { ReadPoints } from '../groups/read-points.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import { rowKey } from '../model/actors/keys.ts'
+import { needsOfList } from '../replica/indexes.ts'
+import { isSkipPending } from '../replica/seek.ts'
+import type { Store } from '../store/store.ts'
+import type { Omissions } from './omissions.ts'
+import { type PageRequest, selectRemotely } from './remote-selection.ts'
+import { Selection } from './selection.ts'
+
+export interface ListPorts {
+  readonly store: Store
+  readonly groups: Groups
+  /** Also where every process has all actors. */
+  readonly members: RemoteClient
+  readonly barriers: Barriers
+  readonly readPoints: ReadPoints
+  readonly omissions: Omissions
+  clusterVersion(): number
+}
+
+interface Request extends PageRequest {
+  readonly bound: AgeBound | undefined
+}
+
+export interface Selected {
+  /** [OQ19] The rows of a group are in one selection, and of one point in its log. */
+  readonly selections: readonly Selection[]
+  readonly ageMs: number
+}
+
+export async function select(ports: ListPorts, request: Request): Promise<Selected> {
+  const selected = await selectInGroups(ports, request)
+  const { query, caller, bound } = request
+  const versions = selected.selections.flatMap(selection => [...selection.versions])
+  const loading = loadNewerVersions(ports.store, query.actor, versions, caller, bound !== undefined)
+  if (loading !== undefined) await loading
+  return selected
+}
+
+async function selectInGroups(ports: ListPorts, request: Request): Promise<Selected> {
+  const { store, groups, members, barriers, readPoints } = ports
+  const { query, bound, caller } = request
+  const loading = loadDefaults(store, query.actor, caller)
+  if (loading !== undefined) await loading
+  const scope = { prefix: rowPrefixOf(request), bound }
+  let targets: readonly (ReadTarget & { readonly ageMs: number })[] = readPoints.barriers(scope)
+  if (groups.remoteClient === undefined) {
+    // This process has all actors, so it reads them without the checks that a member's response needs.
+    const { group, barrier } = targets[0] as BarrierTarget
+    const ageMs = await barriers.pass(group, barrier, caller.dueAt)
+    if (ageMs !== undefined) return { selections: [await selectLocally(group, request)], ageMs }
+    // The local replica has just failed to catch up.
+    const { node, members: nodes } = groups.all[0].replica
+    targets = await readPoints.targets(
+      scope,
+      caller,
+      nodes.find(member => member !== node),
+    )
+  }
+  const selections = await Promise.all(targets.map(target => selectRemotely(members, target, request)))
+  return { selections, ageMs: Math.max(...targets.map(({ ageMs }) => ageMs)) }
+}
+
+function rowPrefixOf({ query: { actor, prefix } }: Request): string {
+  return prefix === '' ? '' : rowKey(actor.type, prefix)
+}
+
+export function selectLocally(
+  { indexes }: Group,
+  { query, limit, skip, caller }: PageRequest,
+  mayPause = true,
+): Selection | Promise<Selection> {
+  const { actor, index, interval } = query
+  return indexes.whenReady(
+    index === undefined ? needsOfList(interval) : { actor, index },
+    caller.dueAt,
+    () => {
+      const selection = new Selection(query, limit, 0, skip)
+      do {
+        const seek = selection.nextSeek()
+        selection.addPage(
+          index === undefined
+            ? indexes.seekKeys(actor.type, seek)
+            : indexes.seek(actor, index, seek, mayPause),
+        )
+      } while (!selection.isSufficient)
+      return selection
+    },
+    isSkipPending,
+    mayPause,
+  )
+}

@@ -1,0 +1,61 @@
+/** Reads the searched fields of actors. */
+
+import { suggestion } from '@synod/cluster/config/suggestions.ts'
+import { usageError } from '@synod/runtime/protocol'
+import type { Actor } from '../../model/actors/definition.ts'
+import { type Change, holdsActor, isFields, type Row, stateOf } from '../../model/actors/row.ts'
+
+/** One text for each field of an index. Undefined if the actor is not stored, and null if it is unreadable. */
+export type Texts = readonly string[] | undefined | null
+
+/** The weights by field. Throws a `TypeError` if the type lacks the index. */
+export function searchFieldsOf({ type, definition }: Actor, index: string): Readonly<Record<string, number>> {
+  const { search = {} } = definition
+  if (typeof index === 'string' && Object.hasOwn(search, index))
+    return search[index] as Record<string, number>
+  const names = Object.keys(search)
+  const name = String(index).slice(0, 100)
+  const remedy = names.length > 0 ? suggestion(name, names) : 'add the option search to its definition'
+  throw usageError(`actor type ${type} has no search index ${name}: ${remedy}`)
+}
+
+/** A value that is no string has no words. */
+export function textsIn(actor: Actor, index: string, state: object): readonly string[] {
+  return Object.keys(searchFieldsOf(actor, index)).map(field =>
+    [textAt(state, field)]
+      .flat()
+      .filter(value => typeof value === 'string')
+      .join(' '),
+  )
+}
+
+function textAt(state: object, field: string): unknown {
+  return field
+    .split('.')
+    .reduce<unknown>(
+      (parent, name) => (isFields(parent) && Object.hasOwn(parent, name) ? parent[name] : undefined),
+      state,
+    )
+}
+
+function textsOf(actor: Actor, index: string, { row, kept }: Change): Texts {
+  try {
+    return holdsActor(kept) ? textsIn(actor, index, stateOf(actor, row, kept)) : undefined
+  } catch {
+    // [WD6] A search reads such a row again, and reports its error.
+    return null
+  }
+}
+
+/** The new texts of an actor, or false if the write is known to have left them unchanged. */
+export function changedTexts(
+  actor: Actor,
+  index: string,
+  change: Change & { readonly previous?: Row | null },
+): Texts | false {
+  const after = textsOf(actor, index, change)
+  if (change.previous === undefined) return after
+  const before = textsOf(actor, index, { row: change.row, kept: change.previous ?? undefined })
+  const isSame = before && after ? before.every((text, at) => text === after[at]) : before === after
+  return isSame ? false : after
+}

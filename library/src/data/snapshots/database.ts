@@ -1,0 +1,227 @@
+/** The `db` of a query. It reduces its reads to three: rows by key, pages of a range, and counts. */
+
+import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
+import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { usageError } from '@synod/runtime/protocol'
+import type { Pacing } from '../budget/time-slices.ts'
+import { loadDefaults } from '../calls/version-record.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import { checkKey } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import { rowsOf, stateWithCounters, storedActorOf } from '../model/actors/stored-actor.ts'
+import type { AggregateOptions } from '../model/aggregates.ts'
+import { addRowsRead, type CallUsage } from '../model/environment.ts'
+import type { EntriesOptions, FilterOptions, Listed, LiveListOptions, QueryDatabase } from '../model/reads.ts'
+import { copyValue } from '../model/values/value.ts'
+import { Aggregation } from '../queries/aggregate.ts'
+import { readEmitted } from '../queries/emitted.ts'
+import { readEntries } from '../queries/entries.ts'
+import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
+import { bounded, checkListOptions, listing } from '../queries/list.ts'
+import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
+import { addCounters, exists } from '../queries/read.ts'
+import { readRunStatus } from '../queries/run-status.ts'
+import { longestList } from '../queries/selection.ts'
+import type { ListPorts } from '../queries/sources.ts'
+import { type Rank, rejectSearch, search, searchScope } from './search.ts'
+
+export interface Reader {
+  rows(keys: readonly OnKey[]): Promise<readonly Found[]>
+  /** [QF4] With `mayBeShort`, a page that is too large may end early, with `next`. */
+  page(
+    query: Query,
+    limit: number,
+    offset: number,
+    usage?: CallUsage,
+    mayBeShort?: boolean,
+  ): Promise<PositionedPage>
+  count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number>
+  /** [WD7] Only a pass has it, and records what the search depends on. */
+  rank?: Rank
+  /** The number of further rows that it can return, if it has such a limit. */
+  readonly remainingRows?: number
+  /** [QF5] Shared by the passes of a query. */
+  readonly firstPageRows?: Map<string, number>
+  expiresAtMs: number
+  /** In Unix milliseconds. */
+  readonly startedAtMs: number
+}
+
+type Options = LiveListOptions<boolean> & FilterOptions<never>
+
+/** The reader has its own timeout. */
+const caller = { dueAt: Number.POSITIVE_INFINITY }
+
+export interface DatabasePorts {
+  readonly registry: Registry
+  readonly lists: Pick<ListPorts, 'store' | 'omissions' | 'clusterVersion'>
+  /** [SN7] For a query whose reader cannot rank. A transaction has neither. */
+  readonly rank?: Rank
+}
+
+const loadTimeoutMs = 5_000
+
+export function databaseOf(
+  reader: Reader,
+  { registry, lists, rank: otherRank = rejectSearch }: DatabasePorts,
+  pacing: Pacing,
+  usage?: CallUsage,
+): QueryDatabase {
+  /** Calls `read` synchronously if it can, so that a read sees exactly the writes that its transaction has made before it. */
+  function withDefaults<Result>(actor: Actor, read: (actor: Actor) => Promise<Result>): Promise<Result> {
+    const dueAt = lists.store.environment.nowMs() + loadTimeoutMs
+    return loadDefaults(lists.store, actor, { dueAt })?.then(() => read(actor)) ?? read(actor)
+  }
+
+  const rows = (keys: readonly OnKey[]): Promise<readonly Found[]> => reader.rows(keys)
+  const store = {
+    read: rows,
+    readRows: rows,
+    readRowsWithin: async (keys: readonly OnKey[]) => ({ values: await rows(keys), ageMs: 0 }),
+  }
+
+  async function readPage(
+    query: Query,
+    limit: number,
+    offset: number,
+    mayBeShort = false,
+  ): Promise<PositionedPage> {
+    const page = await reader.page(query, limit, offset, usage, mayBeShort)
+    addRowsRead(usage, page.length)
+    return page
+  }
+
+  async function select(
+    method: string,
+    queryFor: (options: Options) => Query,
+    options: Options = {},
+  ): Promise<never> {
+    requireKnownOptions(method, options, [
+      'limit',
+      'after',
+      'offset',
+      'until',
+      'reverse',
+      'counters',
+      'allowIncomplete',
+      'filter',
+      'maxExamined',
+    ])
+    checkListOptions(options)
+    const { offset = 0 } = options
+    checkFilterOptions(options as FilterOptions<object>, offset)
+    const query = bounded(queryFor, options)
+    const { filter, maxExamined } = options as FilterOptions<object>
+    const { limit } = options
+    const page = await withDefaults(query.actor, () =>
+      filter === undefined
+        ? readPage(query, limit ?? longestList + 1, offset)
+        : filteredPage(
+            {
+              page: (rest, rows) => readPage(rest, rows, 0, true),
+              remainingRows: () => reader.remainingRows,
+              firstPageRows: reader.firstPageRows,
+            },
+            { query, filter, limit, offset, maxExamined },
+          ),
+    )
+    lists.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
+    // The function may change its states, and a later pass reads the same page.
+    const copy = (filter === undefined ? copyValue(page) : [...page]) as Listed<object>[]
+    if (options.counters === true) await addCounters(store, query.actor, copy, undefined, caller)
+    return listing(copy, page.unreadable, undefined, page.next) as never
+  }
+
+  async function read(actor: Actor, key: string): Promise<never> {
+    checkKey(actor.type, key)
+    addRowsRead(usage, 1)
+    const stored = storedActorOf(actor, await withDefaults(actor, () => rows(rowsOf(actor, key))))
+    return { state: stateWithCounters(actor, key, stored) } as never
+  }
+
+  async function count(actor: Actor, scope: string, match: readonly unknown[]): Promise<number> {
+    const query = countQuery(registry, actor, scope, match)
+    return withDefaults(query.actor, () => reader.count(query, usage))
+  }
+
+  async function aggregate(
+    actor: Actor,
+    index: string,
+    match: unknown,
+    options?: AggregateOptions,
+  ): Promise<object[]> {
+    const query = findQuery(registry.require(actor), index, match, {})
+    const aggregation = new Aggregation(query, options)
+    await withDefaults(query.actor, () => reader.count(query, usage, aggregation))
+    return aggregation.result
+  }
+
+  async function entries(actor: Actor, key: string, field: string, options: EntriesOptions): Promise<object> {
+    const page = await readEntries(store, { actor, key, field }, options, caller)
+    addRowsRead(usage, page.entries.length)
+    return page
+  }
+
+  async function searchIn(
+    ...[given, index, prefix, text, options]: Parameters<QueryDatabase['search']>
+  ): Promise<unknown> {
+    const scope = searchScope(registry.require(given), index, prefix)
+    const ports = {
+      rank: reader.rank?.bind(reader) ?? otherRank,
+      rows,
+      omissions: lists.omissions,
+      pacing,
+      usage,
+    }
+    return withDefaults(scope.actor, () => search(ports, scope, text, options))
+  }
+
+  async function paced(result: Promise<unknown>): Promise<unknown> {
+    try {
+      return await result
+    } finally {
+      const pause = pacing.pause()
+      if (pause !== undefined) await pause
+    }
+  }
+
+  return {
+    now: reader.startedAtMs,
+    read: (actor, key) => handled(paced(read(registry.prefer(actor), key))),
+    list: (actor, prefix, options) =>
+      handled(paced(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options))),
+    find: (actor, index, value, options) =>
+      handled(
+        paced(
+          select(
+            'find',
+            paging => findQuery(registry.require(actor), index, value, paging, lists.clusterVersion()),
+            options,
+          ),
+        ),
+      ),
+    entries: (actor, key, field, options = {}) =>
+      handled(paced(withDefaults(registry.prefer(actor), own => entries(own, key, field, options)))),
+    count: (actor: Actor, scope: string = '', ...match: unknown[]) =>
+      handled(paced(count(actor, scope, match))),
+    aggregate: (actor, index, match, options) => handled(paced(aggregate(actor, index, match, options))),
+    exists(actor, key) {
+      addRowsRead(usage, 1)
+      return handled(paced(exists(store, registry.prefer(actor), key, caller)))
+    },
+    runStatus: (type, key) => handled(paced(readRunStatus(rows, type, key))),
+    emitted: (type, key) => handled(paced(readEmitted(lists.store, rows, type, key))),
+    search: (...args) => handled(paced(searchIn(...args))),
+    expiresAt(time) {
+      if (Number.isNaN(Number(time)))
+        throw usageError('expiresAt needs a date, or a time in Unix milliseconds')
+      if (Number(time) >= reader.startedAtMs) reader.expiresAtMs = Math.min(reader.expiresAtMs, Number(time))
+    },
+  }
+}
+
+/** A read can fail while the function awaits another one. The function gets the error when it awaits this one. */
+function handled(read: Promise<unknown>): Promise<never> {
+  read.catch(() => undefined)
+  return read as Promise<never>
+}

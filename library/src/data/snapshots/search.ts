@@ -1,0 +1,153 @@
+/** `db.search`: a table ranks the keys, and the reader of the query supplies their states (../search/SPEC.md, WD6 and WD7). */
+import { inspect } from 'node:util'
+import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
+import { optionCheck, requireBooleans } from '@synod/cluster/config/unknown-options.ts'
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import type { Pacing } from '../budget/time-slices.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import { keyspace, rowKey } from '../model/actors/keys.ts'
+import { type Row, stateOf } from '../model/actors/row.ts'
+import { isStoredPart } from '../model/actors/stored-actor.ts'
+import { addRowsRead, type CallUsage } from '../model/environment.ts'
+import type { Unreadable } from '../model/reads.ts'
+import { listing } from '../queries/list.ts'
+import type { Omissions } from '../queries/omissions.ts'
+import { listQuery } from '../queries/query.ts'
+import { unreadable } from '../queries/readable.ts'
+import type { SearchHit, SearchOptions } from '../search/model/definition.ts'
+import { searchFieldsOf, textsIn } from '../search/model/texts.ts'
+import { piecesOf, queryWordsOf, wordsOf } from '../search/model/words.ts'
+
+export interface SearchScope {
+  readonly actor: Actor
+  readonly index: string
+  readonly prefix: string
+}
+
+export interface RankRequest {
+  readonly scope: SearchScope
+  /** At least one. The last is a prefix. */
+  readonly words: readonly string[]
+  readonly limit: number
+}
+
+export interface Ranked {
+  readonly key: string
+  readonly score: number
+}
+
+export interface Ranking {
+  readonly best: readonly Ranked[]
+  /** The keys of unreadable actors, also up to the limit. */
+  readonly unreadable: readonly string[]
+  /** The number of index entries that were read. */
+  readonly entries: number
+}
+
+export interface Ranker {
+  /** Includes every write that was acknowledged before the call. Throws `Unavailable` if a build lasts until `dueAt`. */
+  rank(request: RankRequest, dueAt: number): Promise<Ranking>
+  /** Undefined unless the table is being built. */
+  progressOf(scope: SearchScope): string | undefined
+}
+
+export type Rank = (request: RankRequest) => Promise<Ranking>
+
+interface SearchPorts {
+  readonly rank: Rank
+  rows(keys: readonly OnKey[]): Promise<readonly Found[]>
+  readonly omissions: Omissions
+  readonly pacing: Pacing
+  readonly usage: CallUsage | undefined
+}
+
+const hitLimits = { default: 20, max: 1_000 } as const
+const maxTextLength = 10_000
+const checkOptions = optionCheck<SearchOptions>('search', { limit: true, allowIncomplete: true })
+
+/** Throws a `TypeError` for an unknown index or an invalid prefix. */
+export function searchScope(actor: Actor, index: string, prefix: string): SearchScope {
+  searchFieldsOf(actor, index)
+  if (typeof prefix !== 'string' || (prefix !== '' && !prefix.endsWith('/')))
+    throw usageError(
+      `the prefix of a search must end with a slash, like acme/, or be '' for all ${actor.type}`,
+    )
+  listQuery(actor, prefix, {})
+  return { actor, index, prefix }
+}
+
+export function rejectSearch(): never {
+  throw usageError(
+    'a transaction cannot search, because its commit could not check the result: call app.search before it, and read the hits again in it',
+  )
+}
+
+export async function search(
+  ports: SearchPorts,
+  scope: SearchScope,
+  text: string,
+  options: SearchOptions = {},
+): Promise<readonly object[]> {
+  checkOptions(options)
+  const { limit = hitLimits.default, allowIncomplete } = options
+  requireBooleans('search', { allowIncomplete })
+  if (!Number.isInteger(limit) || limit < 1 || limit > hitLimits.max)
+    throw rangeError(`the limit of a search is ${inspect(limit)}: use 1 to ${hitLimits.max}`)
+  if (typeof text !== 'string') throw usageError('the text of a search must be a string')
+  if (text.length > maxTextLength)
+    throw rangeError(`the text of a search has ${text.length} characters: shorten it to ${maxTextLength}`)
+  const words = queryWordsOf(text)
+  if (words.length === 0) return listing([], [], undefined)
+  // Concurrent writes may have removed candidates, which further ones then replace.
+  for (let size = limit; ; size *= 2) {
+    const request = { scope, words, limit: size }
+    const ranking = await ports.rank(request)
+    addRowsRead(ports.usage, ranking.entries)
+    const { hits, omitted } = await readHits(ports, request, ranking)
+    const lacksHits = hits.length < limit && ranking.best.length === size
+    if (lacksHits || (omitted.length === 0 && ranking.unreadable.length === size)) continue
+    ports.omissions.check(scope.actor, omitted, allowIncomplete)
+    return listing(hits.slice(0, limit), omitted, undefined)
+  }
+}
+
+async function readHits(
+  { rows, pacing }: SearchPorts,
+  { scope: { actor, index }, words }: RankRequest,
+  ranking: Ranking,
+): Promise<{ hits: SearchHit<object>[]; omitted: Unreadable[] }> {
+  const candidates = [...ranking.best, ...ranking.unreadable.map(key => ({ key, score: 0 }))]
+  const found = await rows(candidates.map(({ key }) => ({ keyspace, key: rowKey(actor.type, key) })))
+  const hits: SearchHit<object>[] = []
+  const omitted: Unreadable[] = []
+  for (const [at, { key, score }] of candidates.entries()) {
+    const [row, stored] = [rowKey(actor.type, key), found[at] as Found]
+    if (!isStoredPart(stored)) continue
+    const kept = stored.value as unknown as Row
+    try {
+      const state = stateOf(actor, row, kept)
+      if (await containsAll(textsIn(actor, index, state), words, pacing)) hits.push({ key, state, score })
+    } catch (error) {
+      omitted.push(unreadable({ row, kept }, error))
+    }
+    await pacing.pause()
+  }
+  return { hits, omitted }
+}
+
+export async function containsAll(
+  texts: readonly string[],
+  query: readonly string[],
+  pacing: Pacing,
+): Promise<boolean> {
+  const [missing, last] = [new Set(query.slice(0, -1)), query.at(-1) ?? '']
+  let hasLast = false
+  for (const piece of texts.flatMap(piecesOf)) {
+    const words = wordsOf(piece)
+    hasLast ||= words.some(word => word.startsWith(last))
+    if (missing.size > 0) for (const word of words) missing.delete(word)
+    if (hasLast && missing.size === 0) return true
+    await pacing.pause()
+  }
+  return false
+}

@@ -1,0 +1,496 @@
+/** One attempt of a transaction: the drafts of the actors that its body uses, and the checks of what it has read. */
+
+import { defaultSessionLimits, type Operation } from '@synod/actors'
+import { Refused } from '@synod/cluster/client/errors.ts'
+import {
+  type Found,
+  isUnderHold,
+  type OnKey,
+  type PrefetchedRows,
+} from '@synod/cluster/client/optimistic-retry.ts'
+import type { CallSpan } from '@synod/cluster/client/tracing.ts'
+import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
+import { usageError } from '@synod/runtime/protocol'
+import type { StartInput, StartOptions } from '../../runs/jobs/model/definition.ts'
+import type {
+  RescheduleOptions,
+  RunInput,
+  RunOptions,
+  Saga,
+  SignalOptions,
+  Steps,
+} from '../../runs/journal/definition.ts'
+import type { SignalOutcome } from '../../runs/journal/waits.ts'
+import type { Pace } from '../budget/time-slices.ts'
+import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
+import { loadDefaults } from '../calls/version-record.ts'
+import { foldTombstoneChecks, needsLeaderRead } from '../erasure/model/tombstones.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../model/actors/definition.ts'
+import { Draft, type Method } from '../model/actors/draft.ts'
+import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
+import { refTo } from '../model/actors/ref.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import type { Row, StoredActor } from '../model/actors/row.ts'
+import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
+import type { Caller } from '../model/environment.ts'
+import type { IndexedValue } from '../model/indexes/encoding.ts'
+import type { Obligations } from '../model/indexes/entry-changes.ts'
+import { matchedValue } from '../model/indexes/index-values.ts'
+import { TimerUniqueness, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
+import type { Database } from '../model/reads.ts'
+import type { TakeOptions, Transaction } from '../model/transaction.ts'
+import { findQuery, type Query } from '../queries/query.ts'
+import { rejectSearch } from '../snapshots/search.ts'
+import { type QueryPorts, TransactionQueries } from './queries.ts'
+import type { Taking } from './take.ts'
+
+const checkTakeOptions = optionCheck<TakeOptions>('take', { validate: true }, { serializable: 'validate' })
+
+/** Far below the number of rows that `checks` can validate. */
+const maxGuessedRows = 500
+/** Far above the number of rows that can commit. It bounds the memory of a body that never ends. */
+const maxDrafts = 10 * defaultSessionLimits.operations
+/** Branches of a body that has ended get an error for this many calls. Only a loop that catches it makes more (CY2). */
+const maxLateCalls = 10_000
+
+/** `mayBeStale`: as for `guess`. */
+type ReadRows = (rows: readonly OnKey[], mayBeStale?: boolean) => Promise<readonly Found[]>
+
+interface WriteBuffer {
+  /** It must call its methods before it awaits anything. */
+  flush(): Promise<unknown>
+}
+
+export interface SagaTarget {
+  readonly tx: Transaction
+  readonly saga: Saga
+  readonly key: string
+  /** Registers work that starts if `tx` commits. */
+  afterCommit(work: () => void): void
+  /** Registers writes that are buffered until the body has returned. Throws if it has. */
+  beforeEnd(buffer: WriteBuffer): void
+}
+
+/** The saga engine implements the saga methods of `Transaction`. */
+export interface SagaCommands {
+  start(target: SagaTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void>
+  enqueue(
+    target: Omit<SagaTarget, 'key'>,
+    args?: object,
+    options?: StartOptions,
+    span?: CallSpan,
+  ): Promise<string>
+  signal(target: SagaTarget, name: string, value: unknown, options?: SignalOptions): Promise<SignalOutcome>
+  reschedule(target: SagaTarget, options: RescheduleOptions): Promise<void>
+}
+
+export interface DraftPorts {
+  readonly pace: Pace
+  readonly read: ReadRows
+  /** [TB13] `Group.timeFor`, counted as a read. */
+  readonly timeFor: (group: Group, row: Row | undefined) => Promise<void> | undefined
+  /** [TB2] The row of an actor without a request. It may be stale, so the commit must validate it. */
+  readonly guess: ((row: string, mayBeLocal: boolean) => Found | undefined) | undefined
+  /** [CQ6] Returns a promise if the transaction must wait for memory, without holding the row. */
+  readonly reserve: (row: string, found: Found | undefined) => Promise<void> | undefined
+  readonly ahead: PrefetchedRows
+  readonly groups: Groups
+  readonly lists: QueryPorts['lists']
+  readonly taking: Taking
+  readonly registry: Registry
+  readonly sagas: SagaCommands
+  readonly caller: Caller
+  readonly backlogs: TransactionBacklogs
+  /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
+  readonly obligationsOf: (actor: Actor) => Obligations | undefined
+}
+
+/** The actors that the body of a transaction has used. */
+export class Drafts implements Transaction {
+  readonly #ports: DraftPorts
+  readonly #drafts = new Map<string, Promise<Draft>>()
+  readonly #taken = new Set<string>()
+  readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
+  readonly #withCounters: Draft[] = []
+  readonly afterCommit: (() => void)[] = []
+  /** The drafts that are open, which `#queries` needs when it is created. */
+  readonly #opened: Draft[] = []
+  #queries: TransactionQueries | undefined
+  #buffer: WriteBuffer | undefined
+  #hasEnded = false
+  #usesTake = false
+  /** [VD5] Whether the commit checks a `take` only because the transaction writes. `end` sets it. */
+  checksEmptyTake = false
+
+  constructor(ports: DraftPorts) {
+    this.#ports = ports
+  }
+
+  get pace(): Pace {
+    return this.#ports.pace
+  }
+
+  get usage(): Caller['usage'] {
+    return this.#ports.caller.usage
+  }
+
+  get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
+    const actor = this.#ports.registry.prefer(given)
+    checkKey(actor.type, key)
+    return refTo(given, method => this.call(actor, key, method))
+  }
+
+  /** `actor` must be the copy that this process uses. */
+  async call(actor: Actor, key: string, method: Method): Promise<unknown> {
+    const { backlogs, caller, pace } = this.#ports
+    try {
+      this.#requireOpen()
+      const draft = await this.#draftOf(actor, key)
+      this.#queries?.onRun(draft)
+      return backlogs.run(draft, method, caller.spans?.[0])
+    } finally {
+      // The pause follows the method, so methods still run in the order of their calls.
+      const pause = pace.pause()
+      if (pause !== undefined) await pause
+    }
+  }
+
+  get read(): Database['read'] {
+    return this.#database.read
+  }
+
+  get list(): Database['list'] {
+    return this.#database.list
+  }
+
+  get find(): Database['find'] {
+    return this.#database.find
+  }
+
+  get count(): Database['count'] {
+    return this.#database.count
+  }
+
+  get aggregate(): Database['aggregate'] {
+    return this.#database.aggregate
+  }
+
+  get entries(): Database['entries'] {
+    return this.#database.entries
+  }
+
+  get exists(): Database['exists'] {
+    return this.#database.exists
+  }
+
+  /** [WD9] For programs that no compiler checks. */
+  search(): never {
+    return rejectSearch()
+  }
+
+  get #database(): Database {
+    return this.#requireQueries().database
+  }
+
+  /** Most transactions make no query, and do not pay for them. */
+  #requireQueries(): TransactionQueries {
+    const { lists, caller, registry, pace, guess, ahead, read } = this.#ports
+    this.#queries ??= new TransactionQueries(
+      {
+        lists,
+        caller,
+        registry,
+        pace,
+        mayBeStale: guess !== undefined,
+        isHeld: isUnderHold(ahead),
+        read: async row => {
+          const rows = [{ keyspace, key: row }]
+          return guess?.(row, true) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
+        },
+        requireOpen: () => this.#requireOpen(),
+      },
+      this.#opened,
+    )
+    return this.#queries
+  }
+
+  take<Type extends Actor, Name extends IndexOf<Type>>(
+    given: Type,
+    index: Name,
+    value: ValueOf<Type, Name>,
+    options?: TakeOptions,
+  ): Promise<Taken<Type> | undefined> {
+    return this.#paced(this.#take(given, index, value, options))
+  }
+
+  /** These calls can fail, or find nothing, without calling a method. */
+  async #paced<Result>(call: Promise<Result>): Promise<Result> {
+    try {
+      return await call
+    } finally {
+      await this.#ports.pace.pause()
+    }
+  }
+
+  async #take<Type extends Actor, Name extends IndexOf<Type>>(
+    given: Type,
+    index: Name,
+    match: ValueOf<Type, Name>,
+    options?: TakeOptions,
+  ): Promise<Taken<Type> | undefined> {
+    this.#requireOpen()
+    const actor = this.#ports.registry.prefer(given)
+    this.#usesTake = true
+    const value = matchedValue(actor, index, match)
+    const query = findQuery(actor, index, match, {})
+    checkTakeOptions(options)
+    // An attempt with a hold cannot search, and only the commit makes the result of its query current.
+    const validate = options?.validate ?? (isUnderHold(this.#ports.ahead) || undefined)
+    if (validate !== undefined && typeof validate !== 'boolean')
+      throw usageError('take: validate must be true or false')
+    const loading = loadDefaults(this.#ports.lists.store, actor, this.#ports.caller)
+    if (loading !== undefined) await loading
+    let row = validate ? undefined : await this.#search(actor, index, value)
+    if (row === undefined && validate !== false)
+      row = await this.#searchValidated(query, index, value, validate === undefined)
+    if (row === undefined) return undefined
+    const key = actorIn(row)?.key ?? ''
+    return { ...this.get(given, key), key } as unknown as Taken<Type>
+  }
+
+  #search(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
+    return this.#ports.taking.take({
+      actor,
+      index,
+      value,
+      ahead: this.#ports.ahead,
+      opened: this.#drafts,
+      open: (one, found) => this.#openWith(actor, one, found, index, value),
+      read: one => this.#ports.read(rowsOf(actor, actorIn(one)?.key ?? '')),
+      own: () => this.#ownWith(actor, index, value),
+    })
+  }
+
+  /** [VD3] The query decides whether there is a match. The search only chooses one that other transactions have not chosen. */
+  async #searchValidated(
+    query: Query,
+    index: string,
+    value: IndexedValue,
+    isForWrites: boolean,
+  ): Promise<string | undefined> {
+    const { actor } = query
+    const passed = new Set<string>()
+    for (;;) {
+      const match = await this.#requireQueries().firstExcept(
+        query,
+        new Set([...this.#taken, ...passed]),
+        isForWrites,
+      )
+      if (match === undefined) return undefined
+      // [TQ10] A search waits for prepared transactions, which may be waiting for this attempt's hold.
+      const maySearch = passed.size === 0 && !isUnderHold(this.#ports.ahead)
+      const chosen = maySearch ? await this.#search(actor, index, value) : undefined
+      if (chosen !== undefined) return chosen
+      const draft = this.#ports.backlogs.requireCurrent(await this.#draftOf(actor, actorIn(match)?.key ?? ''))
+      passed.add(match)
+      if (this.#taken.has(match) || !draft.hasValue(index, value)) continue
+      this.#taken.add(match)
+      return match
+    }
+  }
+
+  /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
+  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexedValue): boolean {
+    const { ahead, backlogs } = this.#ports
+    const key = actorIn(row)?.key ?? ''
+    const rows = rowsOf(actor, key)
+    const claimed = foundIn(ahead, rows)
+    const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
+    const found = isNewer && claimed !== undefined ? claimed : known
+    const draft = backlogs.requireCurrent(this.#createDraft(actor, key, storedActorOf(actor, found)))
+    if (!draft.hasValue(index, value)) return false
+    this.#check(rows, found)
+    if (rows.length > 1) this.#withCounters.push(draft)
+    this.#drafts.set(row, Promise.resolve(this.#onOpened(draft)))
+    this.#taken.add(row)
+    return true
+  }
+
+  /** An actor with the value among those that this transaction has already read or changed. */
+  async #ownWith(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
+    for (const [row, opened] of this.#drafts) {
+      const draft = this.#ports.backlogs.requireCurrent(await opened)
+      if (this.#taken.has(row) || draft.actor !== actor || !draft.hasValue(index, value)) continue
+      this.#taken.add(row)
+      return row
+    }
+    return undefined
+  }
+
+  #requireOpen(): void {
+    // A call that is not awaited would otherwise be lost silently.
+    if (this.#hasEnded) throw usageError('this transaction has ended: await everything in its body')
+  }
+
+  async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
+    const [args, options] = input as [args?: object, options?: RunOptions]
+    const { sagas, caller } = this.#ports
+    await this.#paced(sagas.start(this.target(saga, key), args, options, caller.spans?.[0]))
+  }
+
+  start<Of extends Steps>(saga: Saga<Of>, ...[args, options]: StartInput<Of>): Promise<string> {
+    const { sagas, caller } = this.#ports
+    return this.#paced(
+      sagas.enqueue(this.target(saga, ''), args as object | undefined, options, caller.spans?.[0]),
+    )
+  }
+
+  signal(saga: Saga, key: string, name: string, ...[value, options]: unknown[]): Promise<SignalOutcome> {
+    return this.#paced(
+      this.#ports.sagas.signal(this.target(saga, key), name, value, options as SignalOptions | undefined),
+    )
+  }
+
+  reschedule(saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
+    return this.#paced(this.#ports.sagas.reschedule(this.target(saga, key), options))
+  }
+
+  target(saga: Saga, key: string): SagaTarget {
+    const beforeEnd = (buffer: WriteBuffer): void => {
+      this.#requireOpen()
+      this.#buffer = buffer
+    }
+    return { tx: this, saga, key, beforeEnd, afterCommit: work => void this.afterCommit.push(work) }
+  }
+
+  /** [TB4] Counters and the search of `take` do not reflect the uncommitted writes of a batch. */
+  get isShareable(): boolean {
+    const { own, counters } = this.#checks
+    return !this.#usesTake && counters.length === 0 && own.length <= maxGuessedRows
+  }
+
+  /** The operations of the drafts, preceded by the checks of the queries. */
+  withQueryChecks(operations: readonly Operation[]): readonly Operation[] {
+    return this.#queries?.withChecks(operations) ?? operations
+  }
+
+  /** [TQ7] For the result of `withQueryChecks`. */
+  async refreshed(operations: readonly Operation[]): Promise<readonly Operation[]> {
+    return (await this.#queries?.refreshed(operations)) ?? operations
+  }
+
+  /** The error of a query that has timed out. */
+  get failure(): Error | undefined {
+    return this.#queries?.failure
+  }
+
+  close(): void {
+    this.#hasEnded = true
+    this.#ports.pace.close(maxLateCalls)
+  }
+
+  /** [UQ1] Unique indexes are checked only now, so that two actors can swap their values. */
+  async end(): Promise<readonly Draft[]> {
+    const flushed = this.#buffer?.flush()
+    this.close()
+    if (flushed !== undefined) await flushed
+    const drafts = await Promise.all(this.#drafts.values())
+    if (this.#queries !== undefined && drafts.some(draft => draft.isChanged))
+      this.checksEmptyTake = this.#queries.validateEmptyTakes()
+    const added = drafts.flatMap(uniqueEntriesAddedBy)
+    if (added.length > 0) await this.#requireQueries().requireUnique(added)
+    return drafts
+  }
+
+  /** Validates the rows that were read. Above the operation limit, the last unvalidated counters are omitted. */
+  checks(least: number): readonly Operation[] {
+    const { own, counters } = this.#checks
+    const validated = this.#withCounters.flatMap(draft => draft.counterChecks)
+    if (validated.length > 0) {
+      const keys = new Set(validated.map(({ key }) => key))
+      const { required = [], optional = [] } = Object.groupBy(counters, ({ key }) =>
+        keys.has(key) ? 'required' : 'optional',
+      )
+      const checks = foldTombstoneChecks([...own, ...required])
+      return [...checks, ...optional].slice(0, Math.max(checks.length, defaultSessionLimits.operations))
+    }
+    const checks = foldTombstoneChecks([...own, ...counters])
+    const folded = own.length + counters.length - checks.length
+    return checks.slice(0, Math.max(least - folded, defaultSessionLimits.operations))
+  }
+
+  #draftOf(actor: Actor, key: string): Promise<Draft> {
+    const row = rowKey(actor.type, key)
+    const known = this.#drafts.get(row)
+    if (known !== undefined) return known
+    if (this.#drafts.size >= maxDrafts)
+      throw new Refused(
+        'tooLarge',
+        0,
+        `a transaction can use at most ${defaultSessionLimits.operations} actors`,
+      )
+    const draft = this.#open(actor, key)
+    this.#drafts.set(row, draft)
+    return draft
+  }
+
+  async #open(actor: Actor, key: string, isReserved = false): Promise<Draft> {
+    const rows = rowsOf(actor, key)
+    const { ahead, guess, read, reserve, lists, caller } = this.#ports
+    const loading = loadDefaults(lists.store, actor, caller)
+    if (loading !== undefined) await loading
+    const { key: row } = rows[0] as OnKey
+    const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
+    const mayBeStale = canGuess && !needsLeaderRead(actor)
+    const queried = rows.length === 1 ? this.#queries?.known(row) : undefined
+    const guessed = queried ?? (canGuess ? guess?.(row, mayBeStale) : undefined)
+    const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows, mayBeStale))) : [guessed]
+    const reserved = isReserved ? undefined : reserve(row, found[0])
+    if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
+    this.#check(rows, found)
+    const stored = storedActorOf(actor, found)
+    const group = this.#ports.groups.of(rowKey(actor.type, key))
+    // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
+    await this.#ports.timeFor(group, stored.row)
+    const obligations = this.#ports.obligationsOf(actor)
+    const timers = TimerUniqueness.of(actor, obligations)
+    let draft = this.#createDraft(actor, key, stored, timers, obligations)
+    while (timers && (await timers.hasNewDuplicates(added => this.#requireQueries().duplicatesAmong(added))))
+      draft = this.#createDraft(actor, key, stored, timers, obligations)
+    if (rows.length > 1) this.#withCounters.push(draft)
+    return this.#onOpened(draft)
+  }
+
+  #onOpened(draft: Draft): Draft {
+    this.#opened.push(draft)
+    this.#queries?.onRun(draft)
+    return draft
+  }
+
+  #createDraft(
+    actor: Actor,
+    key: string,
+    stored: StoredActor,
+    timers?: TimerUniqueness,
+    obligations = this.#ports.obligationsOf(actor),
+  ): Draft {
+    const row = rowKey(actor.type, key)
+    const { groups, registry, backlogs } = this.#ports
+    const capacity = backlogs.outboxCapacity(stored.row)
+    return backlogs.open(row, stored.row, shared =>
+      new Draft(actor, key, stored, groups.of(row), registry, obligations, capacity).fireTimers(
+        shared,
+        timers,
+      ),
+    )
+  }
+
+  #check(rows: readonly OnKey[], found: readonly Found[]): void {
+    const [own, ...counters] = rows.map((row, at): Operation => {
+      return { op: 'check', ...row, version: found[at]?.version ?? 0 }
+    })
+    if (own !== undefined) this.#checks.own.push(own)
+    this.#checks.counters.push(...counters)
+  }
+}

@@ -1,0 +1,140 @@
+/** Runs one attempt of a mutation under its idempotency key (SPEC.md, LQ6, LQ7 and LQ23). */
+
+import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
+import { errorMessage } from '@synod/runtime/protocol'
+import { z } from 'zod'
+import type { Application } from '../application/application.ts'
+import { encode, type Failure, type MutateRequest } from '../browser/protocol.ts'
+import { decodeOnce, runOnce } from '../data/idempotency/model/once.ts'
+import { mutationKeyInfix, ResultExpired } from '../data/idempotency/model/records.ts'
+import type { Caller } from '../data/model/environment.ts'
+import type { FunctionName } from '../data/model/function-names.ts'
+import { needsNewerCode } from '../data/queries/readable.ts'
+import type { Drafts } from '../data/transactions/drafts.ts'
+import { type AnyFunction, type LiveCaller, query } from './definition.ts'
+import type { EndpointLog } from './endpoint-log.ts'
+import { type Api, functionOf, invoke, RequestError, subjectOf } from './outcomes.ts'
+import type { Lane } from './scheduler.ts'
+import { telemetryOf } from './telemetry.ts'
+import type { Validations } from './validations.ts'
+
+/** The encoded `Outcome`, or a request to send the mutation again. */
+export type Verdict = string | { readonly isInDoubt: boolean }
+
+/** With the retention of other keys, one busy connection could use up the keys that jobs and `once` need too. */
+export function keyRetentionMs({ wiring }: Application): number {
+  return Math.min(wiring.retention.retentionMs, 3_600_000)
+}
+
+export interface MutationHost {
+  readonly app: Application
+  readonly api: Api
+  readonly log: EndpointLog
+  readonly validations: Validations
+}
+
+export function isOrdered({ functions }: Api, request: MutateRequest): boolean {
+  return request.isOrdered || functions.get(request.name)?.ordered === true
+}
+
+/** The sequence number is the result in a record of `once`, so it expires and is erased with the keys of the mutations. */
+function sequenceKey({ user }: LiveCaller, client: string): string {
+  return `${user}${mutationKeyInfix}~${client}`
+}
+
+/** [LQ24] */
+export function sequenceQueryOf({ wiring }: Application): AnyFunction {
+  return query({
+    args: z.string().regex(/^[\w-]{8,64}$/),
+    run: async (db, caller, client) =>
+      decodeOnce((await db.read(wiring.once, sequenceKey(caller, client))).state)?.result ?? 0,
+  })
+}
+
+/** Never rejects. */
+export async function runMutation(
+  host: MutationHost,
+  caller: LiveCaller,
+  request: MutateRequest,
+  lane: Lane,
+): Promise<Verdict> {
+  const { app, api, log, validations } = host
+  const { name, key, expiresAt, isInDoubt, client, sequence } = request
+  const subject = subjectOf(api, 'mutation', name)
+  // The key starts with the user, so that `erase` deletes the stored results with the tenant.
+  const scopedKey = caller.user + mutationKeyInfix + key
+  let failure: Failure | undefined
+  // The trace ends with the call, so the failure for the browser is determined before that.
+  const onError = (error: unknown, { open }: Caller): never => {
+    if (verdictOf(error, name) !== undefined) throw error
+    failure ??= log.failureOf(error, subject)
+    const { code, message } = failure
+    if (open !== undefined) open.describeError = () => `${code}: ${message}`
+    throw error
+  }
+  // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
+  const once = async (body: (tx: Drafts) => Promise<string>, named?: FunctionName): Promise<string> => {
+    const { wiring } = app
+    const inTime = (tx: Drafts): Promise<string> => {
+      if (Date.now() <= expiresAt) return body(tx)
+      throw new RequestError('UNAVAILABLE', `${name} arrived too late to be run safely`, {
+        mayHaveTakenEffect: isInDoubt,
+      })
+    }
+    const attempt = wiring.transact(tx =>
+      runOnce(tx, wiring.once, scopedKey, () => inTime(tx), keyRetentionMs(app)),
+    )
+    return wiring.calls.run('once', scopedKey, of => attempt(of).catch(error => onError(error, of)), {
+      kind: 'transaction',
+      function: named,
+      label: subject,
+    })
+  }
+  const call = async (tx: Drafts): Promise<string> => {
+    const running = invoke(
+      api,
+      'mutation',
+      request,
+      tx,
+      caller,
+      args => validations.admit(args, { lane, pace: tx.pace }),
+      tx.usage,
+    )
+    if (!isOrdered(api, request)) return running
+    const record = tx.get(app.wiring.once, sequenceKey(caller, client))
+    // The function runs first, so that a retry reports the same error as the attempt whose response was lost.
+    const [outcome, last] = await Promise.all([running, record.read()])
+    if (Number(last?.result) > sequence)
+      throw new RequestError('UNAVAILABLE', `${name} cannot commit after a later mutation of its client`)
+    await record.record(sequence)
+    await record.expireIn(keyRetentionMs(app))
+    return outcome
+  }
+  try {
+    return await telemetryOf(app.wiring).measure(subject, () => once(call, functionOf(api, 'mutation', name)))
+  } catch (error) {
+    const verdict = verdictOf(error, name)
+    if (typeof verdict === 'object')
+      log.warn('a mutation has failed, and its client will retry it', `${name}: ${errorMessage(error)}`)
+    if (verdict !== undefined) return verdict
+    failure ??= log.failureOf(error, subject)
+    if (!isInDoubt) return encode({ error: failure })
+    const uncertain = {
+      ...failure,
+      message: `${failure.message}; it may have taken effect`,
+      mayHaveTakenEffect: true,
+    }
+    return once(async () => encode({ error: failure })).catch(
+      (notRecorded: unknown) => verdictOf(notRecorded, name) ?? encode({ error: uncertain }),
+    )
+  }
+}
+
+/** Undefined if the mutation itself has failed. */
+function verdictOf(error: unknown, name: string): Verdict | undefined {
+  if (error instanceof IndefiniteError) return { isInDoubt: true }
+  if (error instanceof Unavailable || needsNewerCode(error)) return { isInDoubt: false }
+  if (!(error instanceof ResultExpired)) return undefined
+  const message = `${name} has already run, but its result is no longer stored`
+  return encode({ error: { code: 'RESULT_EXPIRED', message, mayHaveTakenEffect: true } })
+}

@@ -1,0 +1,188 @@
+/** Calls a query function until its reads form a snapshot (SPEC.md, LQ1), and reports when it reads its caller (LQ4). */
+
+import { Unavailable } from '@synod/cluster/client/errors.ts'
+import type { Wiring } from '../application/wiring.ts'
+import { Pace } from '../data/budget/time-slices.ts'
+import type { CallMeter } from '../data/calls/function-stats.ts'
+import { asBody } from '../data/calls/nested-calls.ts'
+import type { Database } from '../data/model/reads.ts'
+import { needsNewerCode } from '../data/queries/readable.ts'
+import { databaseOf } from '../data/snapshots/database.ts'
+import { Pass, type PassPorts } from '../data/snapshots/pass.ts'
+import type { Ticket } from '../data/watch/freshness.ts'
+import type { LiveCaller } from './definition.ts'
+import { type Api, type Call, invoke } from './outcomes.ts'
+import type { Lane } from './scheduler.ts'
+import type { Validations } from './validations.ts'
+
+/** The encoded `Outcome`, or what the function has thrown. */
+export type Returned = string | { readonly error: unknown }
+
+export interface RunOwner {
+  readonly lane: Lane
+  readonly validations: Validations
+  /** [LQ3] The result must include every change that was acknowledged before this. */
+  readonly since: Ticket
+  /** The number of commits that the endpoint has received. */
+  position(): number
+  /** [LQ20] Undefined unless the run must wait for other ones. */
+  meet(): Promise<void> | undefined
+  onReadCaller(): void
+  /** The run waits for its next time slice, or for its validation. */
+  onWait(): void
+}
+
+const maxPasses = 6
+/** The remaining passes serve only the query's own snapshot. */
+const maxMeetingPasses = 3
+const timeoutTicks = 10
+const validationTimeoutMs = 5_000
+
+export class Run {
+  pass: Pass
+  /** When the last pass started. */
+  startPosition: number
+  hasTimedOut = false
+  hasReadExpiry = false
+  /** [SN7] Set if the leaders have validated the result. It may then be newer than the sources. */
+  validatedAt: Ticket | undefined
+  /** Set before `execute`, if the application counts its functions. */
+  usage: CallMeter | undefined
+  readonly #owner: RunOwner
+  readonly #wiring: Wiring
+  readonly #aborted = Promise.withResolvers<Returned>()
+  #ticks = 0
+
+  constructor(wiring: Wiring, ports: PassPorts, owner: RunOwner) {
+    this.#owner = owner
+    this.#wiring = wiring
+    this.pass = new Pass(ports)
+    this.startPosition = owner.position()
+  }
+
+  abort(reason: string): void {
+    this.pass.failure ??= new Unavailable(reason)
+    this.#aborted.resolve('')
+  }
+
+  abandon(): void {
+    if (this.usage) this.usage.isAbandoned = true
+    this.abort('it has no subscribers')
+  }
+
+  onTick(): void {
+    if (++this.#ticks <= timeoutTicks) return
+    this.hasTimedOut = true
+    this.abort(`it has not returned within ${timeoutTicks} seconds`)
+  }
+
+  /** Calls `publish` directly after the check, so that no change can fall between them. Throws if there is no result. */
+  async execute(
+    api: Api,
+    call: Call,
+    caller: LiveCaller,
+    publish: (returned: Returned, snapshotAt: 'now' | Ticket) => void,
+  ): Promise<void> {
+    const { registry, listPorts: lists, freshness, store } = this.#wiring
+    const { since } = this.#owner
+    for (let count = 0, hasMet = false; count < maxPasses; count++) {
+      if (count > 0) {
+        if (this.usage) this.usage.retries += 1
+        this.pass = this.pass.next()
+        this.startPosition = this.#owner.position()
+      }
+      const { pass } = this
+      const pace = this.#newPace()
+      const returned = await this.#invoke(
+        api,
+        call,
+        caller,
+        databaseOf(pass, { registry, lists }, pace, this.usage),
+        pace,
+      )
+      pass.close()
+      if (pass.failure === undefined) await pass.verify(since)
+      const mayMeet: boolean =
+        count < maxMeetingPasses && pass.sources.size === 1 && !(hasMet && pass.isAsOfStart)
+      const meeting: Promise<void> | undefined =
+        mayMeet && pass.failure === undefined ? this.#owner.meet() : undefined
+      hasMet = meeting !== undefined
+      if (hasMet) await meeting
+      this.#requireResult(returned)
+      const snapshotAt = pass.snapshotAt()
+      if (snapshotAt === 'now' || (!hasMet && snapshotAt !== undefined && snapshotAt >= since))
+        return publish(returned, snapshotAt)
+    }
+    const pace = this.#newPace()
+    const reads = this.#wiring.validatedReads(pace, {
+      dueAt: store.environment.nowMs() + validationTimeoutMs,
+      usage: this.usage,
+    })
+    const startedAt = freshness.now()
+    const returned = await this.#invoke(api, call, caller, reads.database, pace)
+    const isValid = this.pass.failure === undefined && (await reads.areValid())
+    this.#requireResult(returned)
+    this.validatedAt = freshness.now()
+    if (isValid) return publish(returned, startedAt)
+    throw new Unavailable(
+      `it has read other changing rows in each of ${maxPasses} attempts: if a range depends on the time, use db.now. If the rows lie in several replication groups, give their keys one prefix. Give each count or aggregate of 1,000 or more entries a query of its own`,
+    )
+  }
+
+  #newPace(): Pace {
+    return new Pace(this.#wiring.pacer.functions, { onPause: this.#owner.onWait })
+  }
+
+  async #invoke(api: Api, call: Call, caller: LiveCaller, db: Database, pace: Pace): Promise<Returned> {
+    const { lane, validations, onWait } = this.#owner
+    const running = asBody(
+      this.#wiring.cluster,
+      pace,
+      () =>
+        invoke(
+          api,
+          'query',
+          call,
+          db,
+          this.#observe(caller),
+          args => validations.admit(args, { lane, pace, onWait }),
+          this.usage,
+        ),
+      true,
+    )
+    const returned = await Promise.race([
+      running.catch((error: unknown) => ({ error })),
+      this.#aborted.promise,
+    ])
+    pace.close(0)
+    return returned
+  }
+
+  #requireResult(returned: Returned): void {
+    if (this.pass.failure !== undefined) throw this.pass.failure
+    // During a deployment, the page keeps its result until it reaches a process with the new code.
+    if (typeof returned !== 'string' && needsNewerCode(returned.error)) throw returned.error
+  }
+
+  /** The target is empty, because `util.inspect` bypasses the traps. */
+  #observe(caller: LiveCaller): LiveCaller {
+    const read = (): LiveCaller => {
+      this.#owner.onReadCaller()
+      return caller
+    }
+    return new Proxy({} as LiveCaller, {
+      get: (_, name) => {
+        this.hasReadExpiry ||= name === 'expiresAt'
+        const value: unknown = Reflect.get(read(), name)
+        return typeof value === 'function' ? value.bind(caller) : value
+      },
+      has: (_, name) => name in read(),
+      ownKeys: () => Reflect.ownKeys(read()),
+      getPrototypeOf: () => Reflect.getPrototypeOf(read()),
+      getOwnPropertyDescriptor(_, name) {
+        const descriptor = Reflect.getOwnPropertyDescriptor(read(), name)
+        return descriptor && { ...descriptor, configurable: true }
+      },
+    })
+  }
+}

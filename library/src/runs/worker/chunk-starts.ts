@@ -1,0 +1,108 @@
+/** Starts jobs in chunks. The starts of a transaction share them, and so do the single starts of one turn of the event loop (JB70). */
+import { supports } from '@synod/runtime/protocol'
+import { copyOf } from '../../data/model/actors/copy.ts'
+import { type Caller, callerOf, type Defer, shareTransactionId } from '../../data/model/environment.ts'
+import type { Transaction } from '../../data/model/transaction.ts'
+import { batchesOf } from '../../data/store/commit-batcher.ts'
+import type { SagaTarget } from '../../data/transactions/drafts.ts'
+import { chunkLimits, placeOf } from '../jobs/model/chunks.ts'
+import type { StartOptions } from '../jobs/model/definition.ts'
+import type { Saga } from '../journal/definition.ts'
+import { ChunkWriter, type ChunkWriterPorts, mayShareChunk, type NewJob } from './chunk-writer.ts'
+import { inCallOrder } from './start-order.ts'
+
+export interface ChunkStartPorts extends ChunkWriterPorts {
+  readonly defer: Defer
+  clusterVersion(): number
+  /** Resolves once the queue of a job has its limits, and the clock of its group is known. */
+  prepare(saga: Saga): Promise<void>
+  transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
+}
+
+/** A transaction of the library awaits all of its calls, and needs no `beforeEnd`. */
+export type StartTarget = Pick<SagaTarget, 'tx'> & Partial<Pick<SagaTarget, 'beforeEnd'>>
+
+interface SingleStart extends PromiseWithResolvers<string[]> {
+  readonly job: NewJob
+  readonly caller: Caller
+}
+
+export class ChunkStarts {
+  readonly #ports: ChunkStartPorts
+  readonly #writers = new WeakMap<Transaction, ChunkWriter>()
+  readonly #singles = new Map<Saga, SingleStart[]>()
+
+  constructor(ports: ChunkStartPorts) {
+    this.#ports = ports
+  }
+
+  accepts(saga: Saga, options: StartOptions): boolean {
+    return mayShareChunk(saga, options) && supports(this.#ports.clusterVersion(), 'chunks')
+  }
+
+  /** Resolves to the key of the job. */
+  startIn(target: Pick<SagaTarget, 'tx' | 'beforeEnd'>, job: NewJob): Promise<string> {
+    return inCallOrder(target.tx, {
+      name: '',
+      prepared: this.#ports.prepare(job.saga),
+      prefetch: async () => undefined,
+      write: async () => this.#writerOf(target).add([job])[0] as string,
+    })
+  }
+
+  /** Throws if the transaction has ended. */
+  #writerOf({ tx, beforeEnd }: StartTarget): ChunkWriter {
+    const writer = this.#writers.get(tx) ?? new ChunkWriter(tx, this.#ports)
+    this.#writers.set(tx, writer)
+    beforeEnd?.(writer)
+    return writer
+  }
+
+  /** Starts all of these jobs of one type, or none. Resolves to their keys. */
+  start(saga: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
+    const [job] = jobs
+    if (job === undefined || jobs.length > 1) return this.#commit(saga, jobs, caller)
+    const { promise, resolve, reject } = Promise.withResolvers<string[]>()
+    const single = { promise, resolve, reject, job, caller }
+    if (this.#singles.get(saga)?.push(single) === undefined) {
+      this.#singles.set(saga, [single])
+      this.#ports.defer(() => this.#flush(saga))
+    }
+    return promise
+  }
+
+  #flush(saga: Saga): void {
+    const singles = this.#singles.get(saga) ?? []
+    this.#singles.delete(saga)
+    for (const batch of batchesOf(singles, chunkLimits.jobs)) {
+      const caller = callerOf(batch)
+      this.#commit(
+        saga,
+        batch.map(({ job }) => job),
+        caller,
+      )
+        .finally(() => shareTransactionId(batch, caller))
+        .then(
+          keys => batch.forEach(({ resolve }, at) => void resolve(keys.slice(at, at + 1))),
+          (error: unknown) =>
+            batch.forEach(({ reject }) => void reject(batch.length > 1 ? copyOf(error) : error)),
+        )
+    }
+  }
+
+  async #commit(saga: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
+    await this.#ports.prepare(saga)
+    return this.#ports.transact(async tx => {
+      const writer = new ChunkWriter(tx, this.#ports)
+      const keys = writer.add(jobs)
+      await writer.flush()
+      return keys
+    }, caller)
+  }
+
+  /** [JB75] A transaction that uses the key of a job as that of a journal must promote the job first. */
+  async promoteIn(target: StartTarget, key: string): Promise<void> {
+    const place = placeOf(key)
+    if (place !== undefined) await this.#writerOf(target).promote(key, place)
+  }
+}

@@ -1,0 +1,550 @@
+/** Gives a worker to the sagas that this process has started, or whose timer it fires. */
+
+import type { Attributes } from '@opentelemetry/api'
+import { type CallSpan, inSpan, isTracing } from '@synod/cluster/client/tracing.ts'
+import type { Log } from '@synod/cluster/node/logging/log.ts'
+import { originAttributes } from '@synod/cluster/recording/origin.ts'
+import type { ApplicationBudget } from '../../data/budget/application-budget.ts'
+import type { CallPacer } from '../../data/calls/call-pacer.ts'
+import type { FunctionStats } from '../../data/calls/function-stats.ts'
+import type { LaneCapacity } from '../../data/groups/remote/client-protocol.ts'
+import { rowKey } from '../../data/model/actors/keys.ts'
+import type { Registry } from '../../data/model/actors/registry.ts'
+import type { Row } from '../../data/model/actors/row.ts'
+import type { Environment } from '../../data/model/environment.ts'
+import { labelOf, runName } from '../../data/model/function-names.ts'
+import type { Transaction } from '../../data/model/transaction.ts'
+import { overdueMs as timerOverdueMs } from '../../data/timers/model/timers.ts'
+import { chunkType } from '../jobs/model/chunks.ts'
+import type { Saga } from '../journal/definition.ts'
+import { messageOf } from '../journal/errors.ts'
+import type { Claim } from '../journal/events.ts'
+import { awaitsReporter, hasIncident, nounOf, sagaLimits, type Task } from '../journal/journal.ts'
+import { bufferedSignals, type StoredJournal, timerNames } from '../journal/journal-format.ts'
+import { readinessOf } from '../journal/lanes.ts'
+import { statusOf } from '../journal/status.ts'
+import { type StepOrigin, startStepSpan } from '../journal/step-spans.ts'
+import { preview } from '../journal/transitions.ts'
+import type { Grant } from '../queues/model/grants.ts'
+import type { QueueStore } from '../queues/queue-store.ts'
+import { CallerContexts } from './caller-contexts.ts'
+import { notifyParent } from './children.ts'
+import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
+import type { DeferredStart } from './deferred-start.ts'
+import { JournalClient, renewIntervalOf } from './journal-client.ts'
+import type { JournalStore, SagaName } from './journal-store.ts'
+import { type ChunkGrant, LeasedChunk } from './leased-chunk.ts'
+import { Outcomes } from './outcomes.ts'
+import { OverdueLeases, type RenewalSender } from './overdue-leases.ts'
+import { type Planner, stepListPlanner } from './planner.ts'
+import { Quarantine } from './quarantine.ts'
+import type { RunPause } from './run-pause.ts'
+import { RunStats } from './run-stats.ts'
+import type { CallPorts } from './running-call.ts'
+import { firstTask, queuesOf } from './start-request.ts'
+import type { StepTransactions } from './step-transactions.ts'
+import { type AdoptedCall, Worker } from './worker.ts'
+import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-options.ts'
+
+export interface SagaEnginePorts extends WorkerOptions {
+  readonly store: JournalStore
+  readonly transactions: StepTransactions
+  readonly stats?: FunctionStats | undefined
+  readonly pacer: Pick<CallPacer, 'pause'>
+  readonly renewalSender: RenewalSender | undefined
+  readonly environment: Environment
+  readonly queues: Pick<QueueStore, 'publish' | 'hasRate'>
+  throttle(queue: string, delayMs: number): Promise<void>
+  workflowPlanner(workflow: Saga, key: string, client: JournalClient): Planner
+  readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
+  readonly log: Log
+  isNodeFenced?(): boolean
+  readonly runPause: Pick<RunPause, 'isActive'>
+  /** In a client: whether its member has announced a handover. */
+  readonly expectsHandover?: (() => boolean) | undefined
+  /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
+  readonly isWorker?: boolean | undefined
+  /** Undefined if the application creates no spans. */
+  readonly spanAttributes: Attributes | undefined
+  /** `name`: for the trace, like `orders.charge`. */
+  traced<Result>(
+    name: string,
+    key: string,
+    run: () => Promise<Result>,
+    span?: CallSpan,
+    label?: string,
+  ): Promise<Result>
+  transaction<Result>(
+    name: string,
+    key: string,
+    body: (tx: Transaction) => Promise<Result>,
+    span?: CallSpan,
+    label?: string,
+  ): Promise<Result>
+}
+
+/** A saga that may need a worker. */
+export interface Assignment extends StepOrigin {
+  readonly saga: Saga
+  readonly key: string
+  readonly journal: StoredJournal
+  readonly owner: string
+  /** No lease of this owner started earlier, by the clock of this process. */
+  readonly sinceMs: number
+  /** [SG36] Set if `journal` is only a preview. */
+  readonly deferred?: DeferredStart
+  /** [JB75] Whether the job may have no journal yet. */
+  readonly isInChunk?: boolean
+  readonly adopted?: AdoptedCall
+  /** [SG41] The leader has sent it. */
+  readonly isPulled?: boolean
+}
+
+interface WorkerEntry {
+  readonly name: SagaName
+  readonly worker: Worker
+  readonly ended: Promise<void>
+  next?: Assignment
+}
+
+/** What the workers of this process have seen since it started. */
+export type SagaCounters = Record<'completed' | 'failed' | 'parked' | 'failedAttempt', number>
+
+/** [SG10] For sagas to finish, as part of `drainMs`; after that, for the last outcomes to commit. */
+const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
+
+/** It covers the restore of the successor, and the time until clients can reach it (CN35). */
+const handoverLeaseMs = 120_000
+const publishCheckMs = 5_000
+
+export class SagaEngine {
+  readonly outcomes: Outcomes
+  readonly callers = new CallerContexts()
+  /** By saga type. */
+  readonly counters = new Map<string, SagaCounters>()
+  readonly #ports: SagaEnginePorts
+  readonly #registry: Registry
+  readonly limiter: ConcurrencyLimiter
+  readonly #quarantine: Quarantine
+  readonly overdueLeases: OverdueLeases
+  readonly #settings: Record<keyof WorkerOptions, number>
+  /** By row. One worker per saga, so that a process never takes over its own running call. */
+  readonly #workers = new Map<string, WorkerEntry>()
+  /** The leases whose jobs run without a worker. */
+  readonly #chunks = new Set<LeasedChunk>()
+  #shutdownMs = Number.POSITIVE_INFINITY
+  #publishAtMs = Number.NEGATIVE_INFINITY
+  #isLeaving = false
+  #hasStopped = false
+
+  constructor(registry: Registry, ports: SagaEnginePorts) {
+    this.#registry = registry
+    this.#ports = ports
+    this.#settings = workerSettings(ports)
+    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
+    this.#quarantine = new Quarantine(ports.environment)
+    this.overdueLeases = new OverdueLeases({
+      environment: ports.environment,
+      log: ports.log,
+      leaseMs: this.#settings.leaseMs,
+      workers: () => this.#allWorkers().map(({ name, worker }) => ({ name, client: worker.client })),
+      sender: ports.renewalSender,
+    })
+    this.outcomes = new Outcomes(ports.store, ports.environment)
+    for (const type of registry.sagas.keys()) this.#countersOf(type)
+  }
+
+  /** The sagas that have a worker in this process. */
+  get activeCount(): number {
+    return this.#workers.size
+  }
+
+  get #isNodeFenced(): boolean {
+    return this.#ports.isNodeFenced?.() === true
+  }
+
+  get #handoverLeaseMs(): number | undefined {
+    return this.#ports.expectsHandover?.() ? Math.max(handoverLeaseMs, this.#settings.leaseMs) : undefined
+  }
+
+  /** The duration of a lease that starts now. */
+  get leaseMs(): number {
+    return this.#handoverLeaseMs ?? this.#settings.leaseMs
+  }
+
+  hasWorker(row: string): boolean {
+    return this.#workers.has(row)
+  }
+
+  workerEnded(row: string): Promise<void> | undefined {
+    return this.#workers.get(row)?.ended
+  }
+
+  /** [QU6] For a worker that polls, so that a deployment changes the limits of a backlog. */
+  publishQueues(): void {
+    const { queues, log, environment } = this.#ports
+    // Polls follow each other quickly, also while the cluster is unavailable.
+    if (environment.nowMs() < this.#publishAtMs) return
+    this.#publishAtMs = environment.nowMs() + publishCheckMs
+    for (const queue of new Set([...this.#registry.sagas.values()].flatMap(queuesOf))) {
+      queues.publish(queue)?.catch((error: unknown) => {
+        if (!this.#hasStopped)
+          log('warn', `the limits of queue ${queue.name} will be stored later: ${messageOf(error)}`)
+      })
+    }
+  }
+
+  /** [SG41] */
+  lanes(): LaneCapacity[] {
+    if (this.#ports.isWorker === false || this.#shutdownMs !== Number.POSITIVE_INFINITY) return []
+    return [...this.#registry.sagas.values()].flatMap(saga =>
+      lanesOf(saga).map(pool => ({
+        name: pool.name,
+        version: saga.workflow?.version ?? 0,
+        // The leader subtracts the ready steps from this, but waiting suspects use no capacity.
+        free: this.limiter.freeSlots(pool) + this.#quarantine.waitingIn(pool.name),
+      })),
+    )
+  }
+
+  claimFor({ specs, onFailure }: Saga, owner: string, isLastResort = false): Claim {
+    const leaseMs = this.#handoverLeaseMs ?? this.#ports.leaseMs
+    return {
+      type: 'claim',
+      owner,
+      definition: specs,
+      hasOnFailure: onFailure !== undefined,
+      isLastResort,
+      leaseMs,
+    }
+  }
+
+  /** [SG42] Whether the due wake timer of a journal only moves it to its lane or queue, which needs no worker. */
+  wakesWithoutWorker(type: string, stored: StoredJournal | undefined): boolean {
+    const journal = stored && preview(stored, { type: 'wake' })
+    return journal !== undefined && (!journal.isDue || readinessOf(type, journal) !== undefined)
+  }
+
+  canRunFirstStep(saga: Saga): boolean {
+    const task = firstTask(saga)
+    return task !== undefined && this.canRun(saga, task)
+  }
+
+  canRun(saga: Saga, task: Task): boolean {
+    return (
+      this.#ports.isWorker !== false &&
+      !this.#ports.runPause.isActive &&
+      this.#shutdownMs === Number.POSITIVE_INFINITY &&
+      this.limiter.hasFreeSlot(poolOf(saga, task))
+    )
+  }
+
+  /** Handles the due timers of a row. Returns false if it is not a journal. */
+  async onTimer(name: SagaName, offered?: Row): Promise<boolean> {
+    const { store, environment } = this.#ports
+    const { row, group } = store.locate(name)
+    const kept = offered ?? group.changeStream.kept(row)?.row
+    if (!group.journals.isJournal(row, kept)) return false
+    const overdueMs = (timer: keyof typeof timerNames): number =>
+      timerOverdueMs(kept, timerNames[timer], group.now())
+    const needsCommit = overdueMs('deadline') >= 0 || overdueMs('expire') >= 0 || overdueMs('wait') >= 0
+    // The wake timer fires with the claim. If this process does not claim, it stays due, and others will try (AP20).
+    const stored = group.journals.decode(row, kept)
+    const isPulled =
+      offered !== undefined && stored !== undefined && readinessOf(name.type, stored) !== undefined
+    if (!needsCommit && !isPulled && (this.#workers.has(row) || overdueMs('wake') < 0)) return true
+    const journal = stored && preview(stored, { type: 'wake' })
+    if (needsCommit || journal === undefined || (!isPulled && this.wakesWithoutWorker(name.type, stored))) {
+      await store.apply(name, { id: '', events: [] })
+      await this.#logExpiredSignals(name, kept)
+      return true
+    }
+    const isLastResort = overdueMs('wake') > sagaLimits.definitionWaitMs
+    const saga =
+      this.#registry.sagas.get(name.type) ??
+      (isLastResort && !awaitsReporter(journal) ? { type: name.type, steps: {}, specs: [] } : undefined)
+    if (saga !== undefined) {
+      this.assign(
+        {
+          saga,
+          key: name.key,
+          journal,
+          owner: environment.unique(),
+          sinceMs: environment.nowMs(),
+          isPulled: isPulled && kept.timers?.[timerNames.wake] === undefined,
+        },
+        isLastResort,
+      )
+    }
+    return true
+  }
+
+  /** [SG24] */
+  async #logExpiredSignals({ type, key }: SagaName, before: Row): Promise<void> {
+    const { store, log } = this.#ports
+    const signals = bufferedSignals(before.state as object)
+    if (signals === undefined || (await store.read({ type, key })) !== undefined) return
+    for (const { name } of signals) {
+      log('warn', `signal ${name} expired, because run ${type} ${key} did not start`, { saga: type, key })
+    }
+  }
+
+  /** [JB76] Undefined while the leases of this process permit no new calls. */
+  leaseChunk(
+    granted: Omit<ChunkGrant, 'renewalDueMs'>,
+    { sinceMs, durationMs }: Grant,
+    onOutcome: (leased: LeasedChunk) => void,
+  ): LeasedChunk | undefined {
+    if (this.#isNodeFenced) return undefined
+    const { saga, chunkKey, fence } = granted
+    const renewalDueMs = sinceMs + renewIntervalOf(Math.min(durationMs, this.#settings.leaseMs))
+    return new LeasedChunk(
+      { ...granted, renewalDueMs },
+      {
+        ...this.#callPorts(saga),
+        limiter: this.limiter,
+        replica: this.#ports.store.locate({ type: chunkType, key: chunkKey }).group.journals,
+        active: this.#chunks,
+        startSpan: (journal, task) => this.#startSpan(saga, journal, task, {}),
+        handOver: (journal, adopted) =>
+          this.#startWorker({
+            saga,
+            key: journal.id,
+            journal,
+            owner: fence.owner,
+            sinceMs,
+            isInChunk: true,
+            adopted,
+          }),
+        onOutcome,
+        onCompleted: count => {
+          this.#countersOf(saga.type).completed += count
+        },
+      },
+    )
+  }
+
+  #callPorts(saga: Saga): CallPorts {
+    const { environment, transactions, pacer, traced } = this.#ports
+    const label = labelOf(runName(saga))
+    return {
+      environment,
+      transactions,
+      pacer,
+      overdueLeases: this.overdueLeases,
+      stats: this.#statsOf(saga),
+      traced: (step, key, span, run) => inSpan(span, () => traced(step, key, run, span, label)),
+    }
+  }
+
+  #startSpan(saga: Saga, journal: StoredJournal, task: Task, origin: StepOrigin): CallSpan | undefined {
+    const { spanAttributes } = this.#ports
+    if (spanAttributes === undefined || !isTracing()) return undefined
+    return startStepSpan(saga.type, journal, task, origin, {
+      ...spanAttributes,
+      ...originAttributes(runName(saga)),
+    })
+  }
+
+  assign(assignment: Assignment, isLastResort = false): void {
+    const { saga, key, journal, owner, isPulled = false } = assignment
+    if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
+    if (this.#ports.runPause.isActive && journal.lease?.owner !== owner) return
+    const current = this.#workers.get(rowKey(saga.type, key))
+    if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
+      if (current === undefined || !isPulled || current.worker.client.isAheadOf(journal)) return
+      // The hint must not be lost, because the leader would wait before it sends the row again.
+      if (!current.worker.takeHint(journal)) current.next = assignment
+      return
+    }
+    this.#startWorker(assignment, isLastResort)
+  }
+
+  #startWorker(assignment: Assignment, isLastResort = false): JournalClient {
+    const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred, adopted } = assignment
+    const { store, environment, log, transaction } = this.#ports
+    const name = { type: saga.type, key }
+    const { row, group } = store.locate(name)
+    const onError = (error: unknown): void => {
+      const text = `its journal could not be updated, and another worker will retry: ${messageOf(error)}`
+      log('warn', `${nounOf(client.journal)} ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
+    }
+    const label = labelOf(runName(saga))
+    const client = new JournalClient(
+      {
+        environment,
+        apply: (batch, tx) => store.apply(name, batch, tx),
+        promote: () => store.promote(name),
+        readWithArgs: () => store.readWithArgs(name),
+        transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span, label)),
+        onCommitted: committed => group.journals.publish(row, committed),
+        leaseMs: this.#settings.leaseMs,
+        handoverLeaseMs: () => this.#handoverLeaseMs,
+        storage: this.#ports.budget.storage,
+        isPaused: () => this.#isNodeFenced,
+        // A fenced node commits nothing, so a shutdown does not wait for that.
+        hasStopped: () => this.#hasStopped || (Number.isFinite(this.#shutdownMs) && this.#isNodeFenced),
+        onError,
+      },
+      journal,
+      owner,
+      sinceMs,
+      deferred,
+    )
+    client.isInChunk = assignment.isInChunk === true
+    const worker = new Worker(saga, key, client, {
+      ...this.#callPorts(saga),
+      log,
+      limiter: this.limiter,
+      quarantine: this.#quarantine,
+      isExclusive: saga.exclusiveAttempts === true,
+      planner:
+        saga.workflow === undefined
+          ? stepListPlanner(saga, key)
+          : this.#ports.workflowPlanner(saga, key, client),
+      claim: isOverdue => this.claimFor(saga, owner, isOverdue),
+      throttle: this.#ports.throttle,
+      hasRate: queue => this.#ports.queues.hasRate(queue),
+      storage: this.#ports.budget.storage,
+      notify: (tx, child) => notifyParent(store, tx, key, child),
+      shutdownMs: () => this.#shutdownMs,
+      startSpan: task => this.#startSpan(saga, client.journal, task, { context, isAwaited }),
+      report: (failed, span) => this.#report(saga, key, failed, span),
+      count: event => void this.#countersOf(saga.type)[event]++,
+      onError,
+    })
+    const unsubscribe = store.subscribe(name, newer => client.observe(newer))
+    const unpin = store.pin(name)
+    const running = this.callers.runWorker(journal.id, () => {
+      const adoption =
+        adopted && worker.adopt(adopted, journal.lease?.task as Task, { owner, attempt: journal.attempt })
+      return worker.run(isLastResort, assignment.isPulled === true, adoption)
+    })
+    const ended = running.then(() => {
+      unsubscribe()
+      unpin()
+      // The caller needs an outcome, even if the worker has stopped before its first commit.
+      void deferred?.commit()
+      const entry = this.#workers.get(row)
+      if (entry?.worker !== worker) return
+      this.#workers.delete(row)
+      if (entry.next !== undefined && !client.isAheadOf(entry.next.journal)) this.assign(entry.next)
+    })
+    this.#workers.set(row, { name, worker, ended })
+    return client
+  }
+
+  /** Lets running calls end as at a shutdown, so that a handover does not repeat them. Returns a function that resumes. */
+  async suspend(): Promise<() => void> {
+    const { drainMs } = this.#settings
+    this.#shutdownMs = Math.min(this.#shutdownMs, this.#ports.environment.nowMs() + drainMs)
+    this.#wakeWorkers()
+    await this.#waitAtMost(
+      drainMs + shutdown.commitMs,
+      this.#allWorkers().map(({ ended }) => ended),
+    )
+    return () => {
+      if (!this.#isLeaving) this.#shutdownMs = Number.POSITIVE_INFINITY
+    }
+  }
+
+  /** [SG10] The part of `drainMs` during which the rest of the application keeps running. Undefined if there is none. */
+  drain(): Promise<void> | undefined {
+    this.#isLeaving = true
+    const { drainMs } = this.#settings
+    if (drainMs <= defaultDrainMs) return undefined
+    this.#shutdownMs = this.#ports.environment.nowMs() + drainMs
+    this.#wakeWorkers()
+    return this.#waitAtMost(
+      drainMs - defaultDrainMs,
+      this.#allWorkers().map(({ ended }) => ended),
+    )
+  }
+
+  /** [SG10] How long running calls may continue after the first second of `leave`. */
+  get leavingCallsMs(): number {
+    return Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
+  }
+
+  /** [SG10] */
+  async leave(): Promise<void> {
+    const workers = (): Promise<void>[] => this.#allWorkers().map(({ ended }) => ended)
+    await this.#waitAtMost(shutdown.finishMs, [...workers(), ...this.outcomes.pending])
+    this.outcomes.close()
+    const callsMs = this.leavingCallsMs
+    this.#shutdownMs = this.#ports.environment.nowMs() + callsMs
+    this.#wakeWorkers()
+    await this.#waitAtMost(callsMs + shutdown.commitMs, workers())
+    this.#hasStopped = true
+    this.#wakeWorkers()
+  }
+
+  /** It first gives a worker to each job of a chunk, because only a worker can renew a lease or abort a call. */
+  #allWorkers(): WorkerEntry[] {
+    for (const leased of this.#chunks) leased.handOverAll()
+    return [...this.#workers.values()]
+  }
+
+  #wakeWorkers(): void {
+    for (const { worker } of this.#allWorkers()) worker.client.wake()
+  }
+
+  async #waitAtMost(timeoutMs: number, all: readonly Promise<unknown>[]): Promise<void> {
+    if (all.length === 0) return
+    const timeout = Promise.withResolvers<void>()
+    const cancel = this.#ports.environment.schedule(timeoutMs, timeout.resolve)
+    await Promise.race([Promise.allSettled(all), timeout.promise])
+    cancel()
+  }
+
+  /** [SG14] */
+  async #report(saga: Saga, key: string, journal: StoredJournal, span?: CallSpan): Promise<void> {
+    const { type, onFailure } = saga
+    const { log } = this.#ports
+    const status = statusOf(type, key, journal)
+    const { state, failure, waitingFor } = status
+    const isParked = status.steps.some(step => step.isParked)
+    // It completed with a wait, or was retried before its parking was reported.
+    if (!hasIncident(journal)) return
+    const isCounted = journal.isReportDeferred === true
+    if (failure !== undefined && !isCounted) this.#countersOf(type).failed += 1
+    if (isParked && !isCounted) this.#countersOf(type).parked += 1
+    if (isParked && !isCounted) this.#statsOf(saga)?.onError(`parked at ${waitingFor}`)
+    else if (!isCounted) this.#statsOf(saga)?.onOutcome(journal)
+    const fields = { saga: type, key, state, ...(status.stack && { stack: status.stack }) }
+    const texts = [
+      ...(failure === undefined ? [] : [`failed at step ${failure.step}: ${failure.message}`]),
+      ...(isParked ? [`is parked at ${waitingFor}`] : []),
+      ...(journal.lease?.isProvisional && journal.hasOnFailure
+        ? ['waits for a process that defines its onFailure']
+        : []),
+    ]
+    // A drain cancels a whole backlog, and its result has the count.
+    const [first] = journal.steps
+    const isDequeued =
+      failure?.cause === 'cancelled' && first?.queuedAt !== undefined && first.state === 'pending'
+    log(
+      isParked ? 'error' : isDequeued ? 'debug' : 'warn',
+      `${nounOf(journal)} ${type} ${key} ${texts.join('; it ')}`,
+      fields,
+    )
+    try {
+      await onFailure?.(status)
+    } catch (error) {
+      span?.fail(error)
+      log('error', `${nounOf(journal)} ${type} ${key}: onFailure threw: ${messageOf(error)}`, fields)
+    }
+  }
+
+  #statsOf(saga: Saga): RunStats | undefined {
+    const { stats } = this.#ports
+    // A feed counts the calls of its own function.
+    return stats && saga.feed === undefined ? new RunStats(stats, runName(saga)) : undefined
+  }
+
+  #countersOf(type: string): SagaCounters {
+    const counters = this.counters.get(type) ?? { completed: 0, failed: 0, parked: 0, failedAttempt: 0 }
+    this.counters.set(type, counters)
+    return counters
+  }
+}

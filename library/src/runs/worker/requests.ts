@@ -1,0 +1,399 @@
+/** Starts, signals and reschedules sagas, and passes those that need a worker to the engine. */
+
+import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
+import type { CallSpan } from '@synod/cluster/client/tracing.ts'
+import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { milliseconds, usageError } from '@synod/runtime/protocol'
+import { KeyErased } from '../../data/erasure/model/errors.ts'
+import { requireNotErased, requireSagaNotErased } from '../../data/erasure/model/tombstones.ts'
+import type { OnceActor } from '../../data/idempotency/model/once.ts'
+import { checkKey } from '../../data/model/actors/keys.ts'
+import type { Registry } from '../../data/model/actors/registry.ts'
+import type { Caller } from '../../data/model/environment.ts'
+import type { SagaCommands, SagaTarget } from '../../data/transactions/drafts.ts'
+import { storedRequest } from '../jobs/model/arguments.ts'
+import { placeOf } from '../jobs/model/chunks.ts'
+import { type StartOptions, startOptionNames, typeOf } from '../jobs/model/definition.ts'
+import { dedupeActor } from '../jobs/model/rows.ts'
+import {
+  type RescheduleOptions,
+  type RunOptions,
+  type Saga,
+  type SignalOptions,
+  workOf,
+} from '../journal/definition.ts'
+import { SagaCommandRejected } from '../journal/errors.ts'
+import type { Start } from '../journal/events.ts'
+import type { Parent, Task } from '../journal/journal.ts'
+import { newJournal } from '../journal/journal-actor.ts'
+import type { StoredJournal } from '../journal/journal-format.ts'
+import { readinessOf } from '../journal/lanes.ts'
+import { spanContextOf, storedTraceOf } from '../journal/step-spans.ts'
+import { noEffects } from '../journal/transitions.ts'
+import type { SignalOutcome } from '../journal/waits.ts'
+import { slotsRow } from '../queues/model/queue-actor.ts'
+import type { QueueStore } from '../queues/queue-store.ts'
+import type { AwaitingCaller } from './caller-contexts.ts'
+import { type ChunkStartPorts, ChunkStarts, type StartTarget } from './chunk-starts.ts'
+import { type NewJob, newJob } from './chunk-writer.ts'
+import { dedupeKey, follow, latestRunOf, maxDedupeIdLength } from './dedupe.ts'
+import { DeferredStart, type StartPorts } from './deferred-start.ts'
+import type { Assignment, SagaEngine } from './engine.ts'
+import { maxDeferralMs } from './journal-client.ts'
+import type { SagaName } from './journal-store.ts'
+import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
+import { inCallOrder } from './start-order.ts'
+import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
+
+export interface SagaRequestPorts
+  extends StartPorts,
+    Pick<ChunkStartPorts, 'settings' | 'defer' | 'clusterVersion'> {
+  /** Undefined if this process knows the clock of the row's group. */
+  syncClock(row: string): Promise<void> | undefined
+  readonly once: OnceActor
+  readonly queues: Pick<QueueStore, 'publish'>
+}
+
+/** Whether a start may claim its first step, must leave it waiting, or replaces a waiting run. */
+type StartMode = 'claim' | 'wait' | 'replace'
+
+/** [SG39] */
+const maxFollowDelayMs = 500
+/** Leaves space in a key for the suffix of a parked request, and in a message for the remedy. */
+const maxStemLength = 700
+
+export class SagaRequests implements SagaCommands {
+  readonly #registry: Registry
+  readonly #engine: SagaEngine
+  readonly #ports: SagaRequestPorts
+  readonly #chunks: ChunkStarts
+
+  constructor(registry: Registry, engine: SagaEngine, ports: SagaRequestPorts) {
+    this.#registry = registry
+    this.#engine = engine
+    this.#ports = ports
+    const prepare = async (saga: Saga): Promise<void> => {
+      await this.#publishQueues(saga)
+      for (const { name } of queuesOf(saga)) await ports.syncClock(slotsRow(name))
+    }
+    this.#chunks = new ChunkStarts({ ...ports, prepare })
+  }
+
+  /** Starts a saga, or finds the one with this key, and resolves to the results of its steps. */
+  async run(
+    caller: Caller,
+    requested: Saga,
+    key: string,
+    args?: object,
+    options?: RunOptions,
+  ): Promise<unknown> {
+    const { store } = this.#ports
+    const saga = this.#registry.require(requested)
+    const start = { ...checkedStart(saga, key, args, options), isAwaited: !saga.specs[0]?.isJob }
+    checkKey(saga.type, key)
+    if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
+    const name = { type: saga.type, key }
+    const { row } = store.locate(name)
+    const awaiting = this.#engine.callers.register()
+    try {
+      const journal = await this.#startAwaited(caller, awaiting, saga, key, start)
+      const ended = this.#engine.workerEnded(row)
+      const followAfterMs = Math.min(maxFollowDelayMs, start.withinMs ?? maxFollowDelayMs)
+      // No `await`, which would retain the journal.
+      return this.#engine.outcomes.of(name, journal, ended && { ended, followAfterMs }).finally(awaiting.end)
+    } catch (error) {
+      awaiting.end()
+      throw error
+    }
+  }
+
+  async #startAwaited(
+    caller: Caller,
+    awaiting: AwaitingCaller,
+    saga: Saga,
+    key: string,
+    start: Start,
+  ): Promise<StoredJournal> {
+    const { store, transact, environment } = this.#ports
+    const name = { type: saga.type, key }
+    const unpin = store.pin(name)
+    try {
+      const deferUntilMs = environment.nowMs() + maxDeferralMs
+      const isReady = (): boolean =>
+        environment.nowMs() <= deferUntilMs &&
+        this.#engine.canRunFirstStep(saga) &&
+        !this.#engine.hasWorker(store.locate(name).row)
+      // Other sagas may take the last slot during the read.
+      if (isDeferrable(start) && isReady() && (await store.isUnused(name, caller)) && isReady())
+        return await this.#startWithFirstChange(caller, awaiting, saga, key, start)
+      const started = await transact(async tx => {
+        const assignment = await this.#startIn({ tx }, saga, key, start, caller.spans?.[0])
+        awaiting.starts(assignment.owner)
+        return assignment
+      }, caller)
+      this.#engine.assign({ ...started, isAwaited: true })
+      return started.journal
+    } finally {
+      unpin()
+    }
+  }
+
+  /** [SG36] The worker takes its slot before this returns. */
+  #startWithFirstChange(
+    caller: Caller,
+    awaiting: AwaitingCaller,
+    saga: Saga,
+    key: string,
+    start: Start,
+  ): Promise<StoredJournal> {
+    const { environment } = this.#ports
+    const span = caller.spans?.[0]
+    const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
+    const request = {
+      ...start,
+      id: owner,
+      claim: this.#engine.claimFor(saga, owner),
+      trace: span && storedTraceOf(span),
+    }
+    const deferred = new DeferredStart(this.#ports, { type: saga.type, key }, request, caller)
+    const journal = newJournal(request, noEffects)
+    awaiting.starts(owner)
+    this.#engine.assign({
+      saga,
+      key,
+      owner,
+      sinceMs,
+      journal,
+      context: span?.context,
+      isAwaited: true,
+      deferred,
+    })
+    return span === undefined ? deferred.committed : deferred.committed.then(stored => linked(span, stored))
+  }
+
+  /** Starts a saga in a transaction, or finds the one with this key. */
+  async start(
+    target: SagaTarget,
+    args?: object,
+    options?: RunOptions,
+    span?: CallSpan,
+    parent?: Parent,
+  ): Promise<void> {
+    const saga = this.#require('run', target.saga)
+    const start = checkedStart(saga, target.key, args, options)
+    if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
+    const started = await this.#startIn(
+      target,
+      saga,
+      target.key,
+      parent ? { ...start, parent } : start,
+      span,
+    ).catch((error: unknown) => {
+      const isKeyUsed = error instanceof KeyErased || Object(error).code === 'SYNOD_KEY_REUSED'
+      if (options !== storedRequest || !isKeyUsed) throw error
+      return this.#park({ ...target, saga }, start, error instanceof KeyErased, span)
+    })
+    // [SG41] Children go through their lane, so that a fan-out uses all workers.
+    if (parent !== undefined && readinessOf(saga.type, started.journal) !== undefined) return
+    target.afterCommit(() => this.#engine.assign(started))
+  }
+
+  /** [JB60] The new key extends the requested one, so that the run belongs to the same tenant. */
+  #park(
+    { tx, saga, key }: SagaTarget,
+    start: Start,
+    isErased: boolean,
+    span?: CallSpan,
+  ): Promise<Assignment> {
+    const stem = key.slice(0, maxStemLength).toWellFormed()
+    const cause = isErased ? 'before its tenant was erased' : 'with other arguments'
+    const parkReason =
+      `the requested key ${stem} was already used ${cause}, so this run has not begun. ` +
+      'Use retry to run it under its new key, or cancel it'
+    const ownKey = `${stem}/parked-${this.#ports.environment.unique()}`
+    return this.#startIn({ tx }, saga, ownKey, { ...start, parkReason }, span, 'wait')
+  }
+
+  #require(method: string, given: Saga): Saga {
+    typeOf(method, given)
+    return this.#registry.require(given)
+  }
+
+  /** Implements `start` and `startMany`, and resolves to the keys of the runs. */
+  startAll(
+    requested: Saga,
+    inputs: readonly (readonly [args?: object, options?: StartOptions])[],
+    caller: Caller,
+  ): Promise<string[]> {
+    const saga = this.#require('start', requested)
+    const jobs = inputs.every(([, options = {}]) => this.#mayShareChunk(saga, options))
+      ? inputs.map(([args, options]) =>
+          newJob(saga, checkedStart(saga, '', args, undefined, options?.priority), caller.spans?.[0]),
+        )
+      : [undefined]
+    if (!jobs.includes(undefined)) return this.#chunks.start(saga, jobs as NewJob[], caller)
+    return this.#ports.transact(
+      tx => Promise.all(inputs.map(input => tx.start(requested, ...(input as [never])))),
+      caller,
+    )
+  }
+
+  #mayShareChunk(saga: Saga, options: StartOptions): boolean {
+    requireKnownOptions('start', options, startOptionNames)
+    return this.#chunks.accepts(saga, options)
+  }
+
+  /** Implements `tx.start`, and resolves to the key of the run. */
+  async enqueue(
+    { tx, saga: requested, afterCommit, beforeEnd }: Omit<SagaTarget, 'key'>,
+    args?: object,
+    options: StartOptions = {},
+    span?: CallSpan,
+  ): Promise<string> {
+    const { environment, store } = this.#ports
+    const type = typeOf('start', requested)
+    const saga = this.#registry.require(requested)
+    const mayShareChunk = this.#mayShareChunk(saga, options)
+    const { key: given, priority, dedupe, debounce, maxWaitMs, ...timing } = options
+    const names = Object.entries({ key: given, dedupe, debounce }).filter(([, name]) => name !== undefined)
+    if (names.length > 1) throw usageError(`the start of ${type}: use only one of key, dedupe and debounce`)
+    for (const [option, name] of names) checkKey(type, name, `the option ${option} of start`)
+    if (maxWaitMs !== undefined) {
+      milliseconds('maxWaitMs', maxWaitMs, { least: 0 })
+      if (debounce === undefined)
+        throw usageError(`the start of ${type}: maxWaitMs needs the option debounce`)
+    }
+    const startAs = async (key: string, start: Start, mode: StartMode): Promise<string> => {
+      const started = await this.#startIn({ tx, beforeEnd }, saga, key, start, span, mode)
+      afterCommit(() => this.#engine.assign(started))
+      return key
+    }
+    const id = dedupe ?? debounce
+    // The prefix keeps a command line from taking a generated key for an option.
+    const key = given ?? `${id === undefined ? '' : `${id}/`}r${environment.unique()}`
+    const start = { ...checkedStart(saga, key, args, timing, priority), hasGeneratedKey: given === undefined }
+    const job = mayShareChunk ? newJob(saga, start, span) : undefined
+    if (job !== undefined) return this.#chunks.startIn({ tx, beforeEnd }, job)
+    const read = async (one: string): Promise<void> => {
+      await Promise.all([requireNotErased(tx, type, one), tx.get(store.actor(type), one).read()])
+    }
+    if (id === undefined) {
+      return inCallOrder(tx, {
+        name: `${type} ${key}`,
+        prepared: this.#publishQueues(saga),
+        prefetch: () => read(key),
+        write: () => startAs(key, start, 'claim'),
+      })
+    }
+    const option = `the option ${names[0]?.[0]} of start`
+    if (id.length > maxDedupeIdLength)
+      throw usageError(`${option} must have at most ${maxDedupeIdLength} characters, but has ${id.length}`)
+    const name = dedupeKey(type, id)
+    return inCallOrder(tx, {
+      name,
+      prepared: this.#publishQueues(saga),
+      prefetch: async () => read((await latestRunOf(tx, store, name)).joinableKey ?? key),
+      async write() {
+        const latest = await latestRunOf(tx, store, name)
+        const { joinableKey } = latest
+        // A saga or workflow can wait for days, so with `dedupe` its successor does not wait.
+        const isOrdered = debounce !== undefined || saga.specs[0]?.isJob
+        if (joinableKey === undefined) {
+          const waiting = isOrdered
+            ? await follow(tx, store, latest, key, debounce === undefined ? 'dedupe' : 'debounce')
+            : undefined
+          await startAs(key, { ...start, maxWaitMs, predecessor: waiting?.after }, 'wait')
+          await tx.get(dedupeActor, name).set({ run: { type, key }, waiting })
+        } else if (debounce !== undefined) {
+          const replacement = checkedStart(saga, joinableKey, start.args as object, timing, priority)
+          await startAs(joinableKey, { ...replacement, maxWaitMs, hasGeneratedKey: true }, 'replace')
+        }
+        return joinableKey ?? key
+      },
+    })
+  }
+
+  /** Waits for the outcome of a run that any process has started. */
+  async result(name: SagaName): Promise<unknown> {
+    const journal = await this.#ports.store.read(name, false)
+    if (journal !== undefined) return this.#engine.outcomes.of(name, journal)
+    throw new SagaCommandRejected(
+      `there is no run ${name.type} ${name.key}: it has not started, or its key has expired`,
+    )
+  }
+
+  async #startIn(
+    target: StartTarget,
+    saga: Saga,
+    key: string,
+    start: Start,
+    span?: CallSpan,
+    mode: StartMode = 'claim',
+  ): Promise<Assignment> {
+    const [{ environment, store }, { tx }] = [this.#ports, target]
+    const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
+    const claim =
+      mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(saga)
+        ? this.#engine.claimFor(saga, owner)
+        : undefined
+    const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
+    if (placeOf(key) !== undefined) await this.#chunks.promoteIn(target, key)
+    await requireSagaNotErased(tx, store.actor(saga.type), key)
+    const journal = linked(
+      span,
+      await tx.get(store.actor(saga.type), key)[mode === 'replace' ? 'replace' : 'start'](request),
+    )
+    return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
+  }
+
+  /** [SG23] */
+  async signal(
+    target: SagaTarget,
+    name: string,
+    value: unknown,
+    options?: SignalOptions,
+  ): Promise<SignalOutcome> {
+    const { store, environment, once } = this.#ports
+    const { tx, key } = target
+    const saga = this.#require('signal', target.saga)
+    const own = { tx, store, saga, key }
+    const { outcome, journal } = await (saga.workflow && options
+      ? sendSignalOnce(own, once, name, value, options)
+      : sendSignal(own, name, value))
+    if (outcome !== 'accepted' || journal === undefined) return outcome
+    const assignment = { saga, key, journal, owner: environment.unique(), sinceMs: environment.nowMs() }
+    target.afterCommit(() => this.#engine.assign(assignment))
+    return outcome
+  }
+
+  /** [SG27] */
+  async reschedule({ tx, beforeEnd, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
+    await this.#chunks.promoteIn({ tx, beforeEnd }, key)
+    await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
+  }
+
+  /** [QU6] The limits are stored before the run starts, because no worker may have published them yet. */
+  async #publishQueues(saga: Saga): Promise<void> {
+    try {
+      for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)
+    } catch (error) {
+      if (!(error instanceof IndefiniteError)) throw error
+      throw new Unavailable(
+        `the limits of a queue of ${saga.type} could not be stored in time; the run did not start`,
+      )
+    }
+  }
+
+  /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
+  #canStartAtOnce(saga: Saga): boolean {
+    return (
+      this.#engine.canRunFirstStep(saga) && workOf(saga, firstTask(saga) as Task).concurrency === undefined
+    )
+  }
+}
+
+/** [OT5] Links the span of a call to the one that started the saga. */
+function linked(span: CallSpan | undefined, journal: StoredJournal): StoredJournal {
+  if (journal.trace !== undefined) span?.link(spanContextOf(journal.trace), 'saga_start')
+  return journal
+}

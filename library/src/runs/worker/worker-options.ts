@@ -1,0 +1,23 @@
+/** The options of `join` and `connect` for the workers of a process. */
+import { milliseconds } from '@synod/runtime/protocol'
+import { sagaLimits } from '../journal/journal.ts'
+
+export interface WorkerOptions {
+  /** How long a shutdown waits for running steps. It rejects calls only in the last 5 s, and aborts steps in the last second. Default: 5,000; minimum: 2,000. */
+  readonly drainMs?: number | undefined
+  /** How long this process may be unresponsive before another one takes over its steps. Default: 10,000; minimum: 1,000. */
+  readonly leaseMs?: number | undefined
+}
+
+export const defaultDrainMs = 5_000
+
+/** Throws for an invalid value. */
+export function workerSettings({
+  drainMs = defaultDrainMs,
+  leaseMs = sagaLimits.leaseMs,
+}: WorkerOptions): Record<keyof WorkerOptions, number> {
+  return {
+    drainMs: milliseconds('drainMs', drainMs, { least: 2_000 }),
+    leaseMs: milliseconds('leaseMs', leaseMs, { least: 1_000 }),
+  }
+}

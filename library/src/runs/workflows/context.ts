@@ -1,0 +1,357 @@
+/** The `ctx` of a workflow: validates each call, and turns it into a request to the replay. */
+
+import { inspect } from 'node:util'
+import { rejectOptions, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
+import { jsonBytes } from '../../data/collections/model/format.ts'
+import type { Transaction } from '../../data/model/transaction.ts'
+import { storedSizeOf } from '../../data/model/values/tags.ts'
+import { copyValue } from '../../data/model/values/value.ts'
+import { parseArgs } from '../jobs/model/arguments.ts'
+import { checkWork, type RunOptions, type Saga } from '../journal/definition.ts'
+import { Cancelled, Impossible, StepFailed } from '../journal/errors.ts'
+import { unixMsOf } from '../journal/evaluation.ts'
+import type { Ticket } from '../journal/journal.ts'
+import { requireStorable } from '../journal/results.ts'
+import { uniqueKeyOf } from '../journal/step-transactions.ts'
+import { ticketFor } from '../queues/model/definition.ts'
+import type {
+  EffectOptions,
+  OperationOptions,
+  Workflow,
+  WorkflowContext,
+  WorkflowStepContext,
+  WorkflowStepOptions,
+} from './model/definition.ts'
+import {
+  checkedId,
+  childSuffix,
+  idempotencyKeyOf,
+  labelFor,
+  type RunIdentity,
+} from './model/operation-ids.ts'
+import { type HistoryEntry, workflowLimits } from './model/state.ts'
+
+/** An operation that the function has asked for. */
+export type Request = Pick<HistoryEntry, 'id' | 'undoes'> &
+  Pick<EffectOptions, 'cancellable'> &
+  (
+    | {
+        readonly kind: 'call'
+        readonly call: (context: WorkflowStepContext) => unknown
+        readonly options: WorkflowStepOptions<unknown>
+        readonly ticket: Ticket | undefined
+      }
+    | {
+        readonly kind: 'change'
+        readonly body: (tx: Transaction) => unknown
+        readonly undo: ((tx: Transaction, result: unknown) => unknown) | undefined
+      }
+    /** `isNamed`: the result includes the name of the signal. */
+    | {
+        readonly kind: 'wait'
+        readonly accepts?: readonly string[]
+        readonly isNamed?: boolean
+        readonly delayMs?: number
+        readonly atMs?: number
+      }
+    | {
+        readonly kind: 'child'
+        readonly saga: Saga
+        readonly args: object
+        readonly options: RunOptions | undefined
+      }
+  )
+
+export interface ContextPorts {
+  readonly saga: Saga
+  readonly run: RunIdentity
+  readonly version: number
+  /** That of the start replaces those of the steps. */
+  readonly priority?: number | undefined
+  /** [WF4] Throws unless the function itself is running. */
+  enter(method: string): void
+  request(name: string, request: Request): { readonly name: string; readonly promise: Promise<never> }
+  /** The entry of an operation that may have happened, and has not been compensated. */
+  compensable(name: string): HistoryEntry | undefined
+  /** Whether a cancellation has reached the function. */
+  isCancelled(): boolean
+  now(): number
+  uuid(): string
+  race(entrants: readonly unknown[]): Promise<never>
+  /** Lets `ctx.race` accept a promise that `request` has not returned. */
+  onOperation(promise: Promise<unknown>): void
+  continueAs(args: Json): void
+}
+
+const retryOptions = ['timeoutMs', 'maxAttempts', 'backoff']
+const stepOptions = [
+  ...retryOptions,
+  'id',
+  'cancellable',
+  'undo',
+  'undoOptions',
+  'queue',
+  'queueKey',
+  'priority',
+]
+const maxAcceptedLength = 300
+
+export interface Context {
+  readonly ctx: WorkflowContext
+  /** The operations whose `ctx.undo` is in progress. It may still be waiting for their outcome. */
+  readonly undoing: ReadonlySet<string>
+}
+
+export function contextFor(ports: ContextPorts): Context {
+  const { saga, run, version, enter, request, now, uuid, continueAs } = ports
+  const undoables = new WeakMap<Promise<unknown>, () => Promise<void>>()
+  const children = new WeakMap<Promise<unknown>, { readonly name: string; readonly saga: Saga }>()
+  const undoing = new Set<string>()
+  const undoable = (given: string, operation: Undoable): Promise<never> => {
+    const { name, promise } = request(given, operation)
+    let undone: Promise<void> | undefined
+    if ((operation.kind === 'call' ? operation.options : operation).undo === undefined) return promise
+    undoables.set(promise, () => {
+      if (undone === undefined) undoing.add(name)
+      undone ??= compensate(ports, name, operation, promise).finally(() => undoing.delete(name))
+      ports.onOperation(undone)
+      return undone
+    })
+    return promise
+  }
+  const named = (method: string, name: unknown): string => {
+    enter(method)
+    if (
+      typeof name !== 'string' ||
+      name === '' ||
+      name.length > workflowLimits.nameLength ||
+      !name.isWellFormed()
+    )
+      throw usageError(
+        `the name in ctx.${method} is ${inspect(name)}: use 1 to ${workflowLimits.nameLength} characters`,
+      )
+    return `workflow ${saga.type}, ${method} ${name}`
+  }
+  const ctx: Context['ctx'] = {
+    key: run.key,
+    version,
+    step(name, call, options = {}) {
+      const where = named('step', name)
+      requireKnownOptions(where, options, stepOptions)
+      const { undo, undoOptions, queue, queueKey, priority } = options
+      requireFunctions(where, call, undo)
+      checkWork(where, { ...options, call })
+      requireKnownOptions(`${where}, undoOptions`, undoOptions, [...retryOptions, 'byKey'])
+      if (undoOptions !== undefined) checkWork(`${where}, undoOptions`, { ...undoOptions, call })
+      const ticket =
+        (queue ?? queueKey ?? priority) === undefined
+          ? undefined
+          : ticketFor(where, queue as never, queueKey, ports.priority ?? priority)
+      return undoable(name, {
+        kind: 'call',
+        id: checkedId(where, options.id),
+        cancellable: checkedCancellable(where, options),
+        call,
+        options: { ...options } as WorkflowStepOptions<unknown>,
+        ticket,
+      })
+    },
+    transaction(name, body, options = {}) {
+      const where = named('transaction', name)
+      requireKnownOptions(where, options, ['id', 'cancellable', 'undo'])
+      requireFunctions(where, body, options.undo)
+      return undoable(name, {
+        kind: 'change',
+        id: checkedId(where, options.id),
+        cancellable: checkedCancellable(where, options),
+        body,
+        undo: options.undo as never,
+      })
+    },
+    undo(operation) {
+      enter('undo')
+      const start = undoables.get(operation)
+      if (start === undefined)
+        throw usageError(
+          'ctx.undo needs the promise of a ctx.step or ctx.transaction that has the option undo',
+        )
+      return start()
+    },
+    race(entrants, surplus?: unknown) {
+      enter('race')
+      rejectOptions('ctx.race', surplus)
+      return ports.race(entrants)
+    },
+    sleep(until, surplus?: unknown) {
+      enter('sleep')
+      rejectOptions('ctx.sleep', surplus)
+      // A delay that is computed from a date in the past is negative.
+      const due =
+        typeof until === 'object'
+          ? { atMs: unixMsOf('`at` of ctx.sleep', until?.at) }
+          : delayOf('the delay of ctx.sleep', until)
+      return request('sleep', { kind: 'wait', ...due }).promise
+    },
+    receive(
+      names: string | readonly string[],
+      options: OperationOptions & { readonly timeoutMs?: number; readonly at?: Date | number } = {},
+    ) {
+      const accepts = [names].flat()
+      const { signals } = saga.workflow ?? {}
+      for (const name of accepts.length === 0 ? [''] : accepts) {
+        const where = named('receive', name)
+        if (signals !== undefined && !Object.hasOwn(signals, name))
+          throw usageError(`${where}: add it to \`signals\``)
+      }
+      if (accepts.join().length > maxAcceptedLength)
+        throw usageError(`the names in ctx.receive exceed ${maxAcceptedLength} characters together`)
+      requireKnownOptions(
+        'ctx.receive',
+        options,
+        'at' in Object(options) ? ['id', 'at'] : ['id', 'timeoutMs', 'at'],
+      )
+      const { at, timeoutMs } = options
+      const due =
+        at === undefined
+          ? timeoutMs !== undefined && delayOf('timeoutMs of ctx.receive', timeoutMs)
+          : { atMs: unixMsOf('`at` of ctx.receive', at) }
+      const id = checkedId('ctx.receive', options.id)
+      return request(accepts[0] as string, {
+        kind: 'wait',
+        id,
+        accepts,
+        isNamed: Array.isArray(names),
+        ...due,
+      }).promise
+    },
+    child(name: string, child: Saga, ...input: unknown[]) {
+      const where = named('child', name)
+      if (!Array.isArray(child?.specs))
+        throw usageError(`${where}: the second argument must be a workflow or a saga`)
+      const [args = {}, { id, ...options } = {}] = input as [
+        args?: object,
+        options?: RunOptions & OperationOptions,
+      ]
+      const started = request(name, {
+        kind: 'child',
+        id: checkedId(where, id),
+        saga: child,
+        args: requireStorable(args, `the arguments of child ${name}`) as object,
+        options,
+      })
+      children.set(started.promise, { name: started.name, saga: child })
+      return started.promise
+    },
+    signal(promise, name, value = true, options = {}) {
+      const where = named('signal', name)
+      requireKnownOptions(where, options, ['id'])
+      const child = children.get(promise)
+      if (child === undefined)
+        throw usageError(`${where}: the first argument must be the promise of ctx.child`)
+      const copy = requireStorable(value, `the value of signal ${name}`)
+      const body = async (tx: Transaction): Promise<void> => {
+        const outcome = await tx.signal(
+          child.saga as Workflow,
+          run.key + childSuffix(run, child.name),
+          name,
+          copy,
+        )
+        if (!['accepted', 'buffered', 'duplicate'].includes(outcome))
+          throw new Impossible(`child ${child.name} did not accept signal ${name}: ${outcome}`)
+      }
+      // The child is part of the name. As an `id`, it would make a restart treat all signals to that child as the same.
+      const label = labelFor(`signal ${name}`, checkedId(where, child.name))
+      return request(label, { kind: 'change', id: checkedId(where, options.id), body, undo: undefined })
+        .promise
+    },
+    now,
+    uuid() {
+      enter('uuid')
+      return uuid()
+    },
+    continueAs(args = {}) {
+      enter('continueAs')
+      const next = requirePayload(args, 'the argument of ctx.continueAs') as Json
+      parseArgs(saga, next)
+      continueAs(next)
+      return new Promise(() => undefined)
+    },
+  }
+  return { ctx, undoing }
+}
+
+type Undoable = Extract<Request, { readonly kind: 'call' | 'change' }>
+
+/** Waits for the outcome of an operation, and then runs its `undo` as an operation of its own (WF21). */
+async function compensate(
+  { saga, run, request, compensable, isCancelled }: ContextPorts,
+  name: string,
+  operation: Undoable,
+  outcome: Promise<unknown>,
+): Promise<void> {
+  const isCleanup = isCancelled()
+  const error = await outcome.then(
+    () => undefined,
+    (thrown: unknown) => thrown,
+  )
+  // The caller would otherwise continue as if the run had not been cancelled.
+  if (error instanceof Cancelled && !isCleanup) throw error
+  const entry = compensable(name)
+  // A cancelled run compensates all of its steps anyway.
+  if (entry === undefined || isCancelled()) return
+  // Without a result, only a compensation by key is possible.
+  if (entry.state === 'inDoubt' && !entry.byKey) throw error
+  const target = { id: checkedId('ctx.undo', name), undoes: name, cancellable: false }
+  const result = (): Json | undefined => copyValue(entry.result) as Json | undefined
+  if (operation.kind === 'change') {
+    const body = async (tx: Transaction): Promise<void> => void (await operation.undo?.(tx, result()))
+    return request('undo', { ...target, kind: 'change', body, undo: undefined }).promise
+  }
+  const { undo, undoOptions, queue } = operation.options
+  const key = idempotencyKeyOf(saga.type, run, entry)
+  // The keys are those of the step, as when the failure of the run compensates it.
+  const idempotencyKey = uniqueKeyOf(run.id, key)
+  const call = async ({ signal, attempt }: WorkflowStepContext): Promise<void> =>
+    void (await undo?.(result(), { signal, attempt, key, idempotencyKey }))
+  await request('undo', { ...operation, ...target, call, options: { ...undoOptions, queue } }).promise
+  if (entry.abandoned === undefined) return
+  const message = 'it was compensated, but an attempt that ignored its abort signal may still take effect'
+  throw new StepFailed(name, { name: 'Error', message }, true)
+}
+
+function checkedCancellable(where: string, { cancellable = true }: EffectOptions): boolean {
+  if (typeof cancellable !== 'boolean') throw usageError(`${where}: cancellable must be true or false`)
+  return cancellable
+}
+
+function requireFunctions(where: string, run: unknown, undo: unknown = run): void {
+  if (typeof run !== 'function') throw usageError(`${where}: the second argument must be a function`)
+  if (typeof undo !== 'function') throw usageError(`${where}: undo must be a function`)
+}
+
+/** The upper bound keeps the date valid. */
+function delayOf(what: string, ms: number): { readonly delayMs: number } {
+  return {
+    delayMs: Math.min(
+      Math.ceil(milliseconds(what, typeof ms === 'number' ? Math.max(ms, 0) : ms, { least: 0 })),
+      2 ** 50,
+    ),
+  }
+}
+
+/** Returns a copy. Throws a `TypeError` if it cannot be stored, or exceeds `maxBytes`. */
+export function requirePayload(
+  value: unknown,
+  what: string,
+  maxBytes: number = workflowLimits.payloadBytes,
+): Json | undefined {
+  const json = requireStorable(value, what)
+  if (json === undefined || storedBytes(json) <= maxBytes) return json
+  throw usageError(`${what} exceeds ${maxBytes} bytes: use a reference instead`)
+}
+
+/** As a collection counts them (CO9). */
+export function storedBytes(value: Json): number {
+  return Math.max(storedSizeOf(value), jsonBytes(value))
+}

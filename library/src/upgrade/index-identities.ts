@@ -1,0 +1,48 @@
+/** Releases up to 0.7.0 identify an index function by an analysis of its code, and store the result. */
+import { hash32 } from '@synod/actors'
+import type { Actor } from '../data/model/actors/definition.ts'
+import { countersOf } from '../data/model/actors/stored-actor.ts'
+import type { IndexIdentity } from '../data/model/indexes/identity.ts'
+import { declaredIndex, takesKey } from '../data/model/indexes/markers.ts'
+
+/** [OQ9] Whether a replica can keep an index that such a release has stored. From 0.4.0 on, its fingerprint is an identity as JSON. */
+export function isFingerprintOf({ versions, declared }: IndexIdentity, stored: string): boolean {
+  if (!stored.startsWith('{')) return false
+  const other: IndexIdentity = JSON.parse(stored)
+  return other.versions === versions && other.declared === declared
+}
+
+/**
+ * [OQ15] A member of 0.7.0 compares this hash if a request has no `identity`, and then serves a function with the same text.
+ * Otherwise such a query would scan during a rolling upgrade. No later release reads it.
+ */
+export function sourceHash(actor: Actor, name: string): number {
+  const { version = 1, indexVersions, initialStateRevision = 1 } = actor.definition
+  const index = declaredIndex(actor, name)
+  const own = indexVersions?.[name] ?? 1
+  const suffixes = [
+    takesKey(index) ? ' keyed' : '',
+    own === 1 ? '' : ` ${own}`,
+    initialStateRevision === 1 ? '' : ` revision ${initialStateRevision}`,
+    index.isMultiEntry ? ' each' : '',
+  ]
+  return hash32(`${version} ${countersOf(actor)} ${index.fields ?? index.target}${suffixes.join('')}`)
+}
+
+/**
+ * [UQ14] The identity to store in place of a recorded one of the same index. Without its own digests, 0.7.0 would take the
+ * constraint of a function for changed, and return it to pending.
+ */
+export function withRecordedDigests(own: IndexIdentity, recorded: IndexIdentity): IndexIdentity {
+  return own.source === '' ? { ...recorded, declared: own.declared ?? recorded.declared } : own
+}
+
+/**
+ * [UQ14] Whether a list of stored fields was recorded as computed, at the version that the definition still has. Releases up to 0.7.0
+ * did so for every index of a type with `migrate`, and the steps that replace that function name only the fields that it changed.
+ */
+export function wasComputed(recorded: IndexIdentity, own: IndexIdentity, { definition }: Actor): boolean {
+  const { version = 1, initialStateRevision = 1 } = definition
+  const computed = own.versions.replace(/^fields(?=$| each)/, `fields ${version} ${initialStateRevision}`)
+  return computed !== own.versions && recorded.versions === computed && recorded.source === own.source
+}
