@@ -100,9 +100,15 @@ importers:
       '@synod/actors':
         specifier: workspace:*
         version: link:../actors
+      '@synod/cli':
+        specifier: workspace:*
+        version: link:../cli
       '@synod/cluster':
         specifier: workspace:*
         version: link:../cluster
+      '@synod/library':
+        specifier: workspace:*
+        version: link:../library
       '@synod/runtime':
         specifier: workspace:*
         version: link:../runtime
@@ -128,6 +134,76 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+
+  cli:
+    dependencies:
+      '@synod/actors':
+        specifier: workspace:*
+        version: link:../actors
+      '@synod/cluster':
+        specifier: workspace:*
+        version: link:../cluster
+      '@synod/library':
+        specifier: workspace:*
+        version: link:../library
+      '@synod/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+      better-sqlite3:
+        specifier: 13.2.0
+        version: 13.2.0
+      commander:
+        specifier: 15.1.0
+        version: 15.1.0
+      csv-parse:
+        specifier: 7.0.3
+        version: 7.0.3
+      get-tsconfig:
+        specifier: 4.14.3
+        version: 4.14.3
+      jiti:
+        specifier: 2.7.0
+        version: 2.7.0
+      nanoid:
+        specifier: 6.0.2
+        version: 6.0.2
+      picocolors:
+        specifier: 1.1.1
+        version: 1.1.1
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+    devDependencies:
+      '@opentelemetry/api':
+        specifier: 1.10.0
+        version: 1.10.0
+      '@playwright/test':
+        specifier: 1.66.1
+        version: 1.66.1
+      '@types/better-sqlite3':
+        specifier: 9.6.0
+        version: 9.6.0
+      '@types/node':
+        specifier: 24.19.2
+        version: 24.19.2
+      fast-check:
+        specifier: 4.10.2
+        version: 4.10.2
+      hono:
+        specifier: 4.13.19
+        version: 4.13.19
+      rolldown:
+        specifier: 1.5.1
+        version: 1.5.1
+      rolldown-plugin-dts:
+        specifier: 0.31.0
+        version: 0.31.0(rolldown@1.5.1)(typescript@7.0.2)
+      synod:
+        specifier: link:../library/src
+        version: link:../library/src
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
 
   cluster:
     dependencies:
@@ -158,36 +234,15 @@ importers:
       age-encryption:
         specifier: 0.3.1
         version: 0.3.1
-      better-sqlite3:
-        specifier: 13.2.0
-        version: 13.2.0
-      commander:
-        specifier: 15.1.0
-        version: 15.1.0
-      croner:
-        specifier: 11.2.0
-        version: 11.2.0
-      csv-parse:
-        specifier: 7.0.3
-        version: 7.0.3
       fastest-levenshtein:
         specifier: 1.0.16
         version: 1.0.16
-      get-tsconfig:
-        specifier: 4.14.3
-        version: 4.14.3
       hono:
         specifier: 4.13.19
         version: 4.13.19
-      jiti:
-        specifier: 2.7.0
-        version: 2.7.0
       nanoid:
         specifier: 6.0.2
         version: 6.0.2
-      picocolors:
-        specifier: 1.1.1
-        version: 1.1.1
       pino:
         specifier: 10.4.0
         version: 10.4.0
@@ -201,63 +256,21 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
     devDependencies:
-      '@better-auth/api-key':
-        specifier: 1.7.29
-        version: 1.7.29(@better-auth/core@1.7.30(@better-auth/utils@0.5.2)(@better-fetch/fetch@1.3.3)(@opentelemetry/api@1.10.0)(better-call@1.4.6(zod@4.6.7))(jose@6.3.1)(kysely@0.29.10)(nanostores@1.5.5))(@better-auth/utils@0.5.2)(better-auth@1.7.30(@opentelemetry/api@1.10.0)(pg@8.23.1)(react-dom@19.3.1(react@19.3.1))(react@19.3.1)(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))))(better-call@1.4.6(zod@4.6.7))
-      '@better-auth/test-utils':
-        specifier: 1.7.25
-        version: 1.7.25(@better-auth/core@1.7.30(@better-auth/utils@0.5.2)(@better-fetch/fetch@1.3.3)(@opentelemetry/api@1.10.0)(better-call@1.4.6(zod@4.6.7))(jose@6.3.1)(kysely@0.29.10)(nanostores@1.5.5))(better-auth@1.7.30(@opentelemetry/api@1.10.0)(pg@8.23.1)(react-dom@19.3.1(react@19.3.1))(react@19.3.1)(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))))(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1)))
       '@opentelemetry/context-async-hooks':
         specifier: 3.1.2
         version: 3.1.2(@opentelemetry/api@1.10.0)
       '@opentelemetry/sdk-trace':
         specifier: 3.1.2
         version: 3.1.2(@opentelemetry/api@1.10.0)
-      '@playwright/test':
-        specifier: 1.66.1
-        version: 1.66.1
-      '@types/better-sqlite3':
-        specifier: 9.6.0
-        version: 9.6.0
       '@types/node':
         specifier: 24.19.2
         version: 24.19.2
-      '@types/react':
-        specifier: 19.3.4
-        version: 19.3.4
-      '@types/react-dom':
-        specifier: 19.3.0
-        version: 19.3.0(@types/react@19.3.4)
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
-      '@vitejs/plugin-react':
-        specifier: 6.4.0
-        version: 6.4.0(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
-      better-auth:
-        specifier: 1.7.30
-        version: 1.7.30(@opentelemetry/api@1.10.0)(pg@8.23.1)(react-dom@19.3.1(react@19.3.1))(react@19.3.1)(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1)))
       fast-check:
         specifier: 4.10.2
         version: 4.10.2
-      react:
-        specifier: 19.3.1
-        version: 19.3.1
-      react-dom:
-        specifier: 19.3.1
-        version: 19.3.1(react@19.3.1)
-      rolldown:
-        specifier: 1.5.1
-        version: 1.5.1
-      rolldown-plugin-dts:
-        specifier: 0.31.0
-        version: 0.31.0(rolldown@1.5.1)(typescript@7.0.2)
-      synod:
-        specifier: link:src/app
-        version: link:src/app
-      vite:
-        specifier: 8.4.5
-        version: 8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1)
 
   dashboard:
     dependencies:
@@ -294,6 +307,9 @@ importers:
       '@opentelemetry/semantic-conventions':
         specifier: 1.45.0
         version: 1.45.0
+      '@synod/cli':
+        specifier: workspace:*
+        version: link:../cli
       '@synod/cluster':
         specifier: workspace:*
         version: link:../cluster
@@ -350,6 +366,97 @@ importers:
         specifier: 4.10.2
         version: 4.10.2
 
+  library:
+    dependencies:
+      '@opentelemetry/api':
+        specifier: 1.10.0
+        version: 1.10.0
+      '@synod/actors':
+        specifier: workspace:*
+        version: link:../actors
+      '@synod/cluster':
+        specifier: workspace:*
+        version: link:../cluster
+      '@synod/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+      croner:
+        specifier: 11.2.0
+        version: 11.2.0
+      nanoid:
+        specifier: 6.0.2
+        version: 6.0.2
+      ws:
+        specifier: 8.23.0
+        version: 8.23.0
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+    devDependencies:
+      '@better-auth/api-key':
+        specifier: 1.7.29
+        version: 1.7.29(@better-auth/core@1.7.30(@better-auth/utils@0.5.2)(@better-fetch/fetch@1.3.3)(@opentelemetry/api@1.10.0)(better-call@1.4.6(zod@4.6.7))(jose@6.3.1)(kysely@0.29.10)(nanostores@1.5.5))(@better-auth/utils@0.5.2)(better-auth@1.7.30(@opentelemetry/api@1.10.0)(pg@8.23.1)(react-dom@19.3.1(react@19.3.1))(react@19.3.1)(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))))(better-call@1.4.6(zod@4.6.7))
+      '@better-auth/test-utils':
+        specifier: 1.7.25
+        version: 1.7.25(@better-auth/core@1.7.30(@better-auth/utils@0.5.2)(@better-fetch/fetch@1.3.3)(@opentelemetry/api@1.10.0)(better-call@1.4.6(zod@4.6.7))(jose@6.3.1)(kysely@0.29.10)(nanostores@1.5.5))(better-auth@1.7.30(@opentelemetry/api@1.10.0)(pg@8.23.1)(react-dom@19.3.1(react@19.3.1))(react@19.3.1)(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))))(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1)))
+      '@hono/node-server':
+        specifier: 2.1.8
+        version: 2.1.8(hono@4.13.19)
+      '@opentelemetry/context-async-hooks':
+        specifier: 3.1.2
+        version: 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/sdk-trace':
+        specifier: 3.1.2
+        version: 3.1.2(@opentelemetry/api@1.10.0)
+      '@playwright/test':
+        specifier: 1.66.1
+        version: 1.66.1
+      '@types/better-sqlite3':
+        specifier: 9.6.0
+        version: 9.6.0
+      '@types/node':
+        specifier: 24.19.2
+        version: 24.19.2
+      '@types/react':
+        specifier: 19.3.4
+        version: 19.3.4
+      '@types/react-dom':
+        specifier: 19.3.0
+        version: 19.3.0(@types/react@19.3.4)
+      '@types/ws':
+        specifier: 8.18.2
+        version: 8.18.2
+      '@vitejs/plugin-react':
+        specifier: 6.4.0
+        version: 6.4.0(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
+      better-auth:
+        specifier: 1.7.30
+        version: 1.7.30(@opentelemetry/api@1.10.0)(pg@8.23.1)(react-dom@19.3.1(react@19.3.1))(react@19.3.1)(vitest@5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1)))
+      better-sqlite3:
+        specifier: 13.2.0
+        version: 13.2.0
+      fast-check:
+        specifier: 4.10.2
+        version: 4.10.2
+      hono:
+        specifier: 4.13.19
+        version: 4.13.19
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
+      react:
+        specifier: 19.3.1
+        version: 19.3.1
+      react-dom:
+        specifier: 19.3.1
+        version: 19.3.1(react@19.3.1)
+      synod:
+        specifier: link:src
+        version: link:src
+      vite:
+        specifier: 8.4.5
+        version: 8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1)
+
   runtime:
     dependencies:
       better-sqlite3:
@@ -380,12 +487,18 @@ importers:
       '@synod/actors':
         specifier: workspace:*
         version: link:../actors
+      '@synod/cli':
+        specifier: workspace:*
+        version: link:../cli
       '@synod/cluster':
         specifier: workspace:*
         version: link:../cluster
       '@synod/dashboard':
         specifier: workspace:*
         version: link:../dashboard
+      '@synod/library':
+        specifier: workspace:*
+        version: link:../library
       '@synod/runtime':
         specifier: workspace:*
         version: link:../runtime
@@ -3011,7 +3124,7 @@ snapshots:
 
   '@types/better-sqlite3@9.6.0':
     dependencies:
-      '@types/node': 26.6.6
+      '@types/node': 24.19.2
 
   '@types/chai@5.2.3':
     dependencies:

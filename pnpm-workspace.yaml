@@ -1,4 +1,4 @@
-packages: [runtime, actors, cluster, dashboard, bench, test]
+packages: [runtime, actors, cluster, library, cli, dashboard, bench, test]
 # The project runs on its own Node 24 (below), whatever Node runs pnpm: engines are held against that one.
 nodeVersion: 24.21.0
 # Node and pnpm are dev dependencies: their install scripts unpack the binaries for this machine.

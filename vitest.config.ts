@@ -6,7 +6,7 @@ import { LongestFirst } from './test/longest-first.ts'
 import { pollTimeoutMs, testTimeoutMs } from './test/timeouts.ts'
 
 const root = import.meta.dirname
-const include = ['{runtime,actors,cluster,dashboard,bench,test}/**/*.test.ts']
+const include = ['{runtime,actors,cluster,library,cli,dashboard,bench,test}/**/*.test.ts']
 const exclude = [
   '**/node_modules/**',
   'test/{processes,releases}/**',

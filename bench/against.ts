@@ -2,7 +2,7 @@
  * Today's cluster beside that of a released commit, in turns under the same load of today's clients. The processor time of
  * one operation is what counts: small losses add up unseen, and rates depend on who else uses the cores.
  */
-import { join } from 'node:path'
+
 import { clusterProgram } from '../cli/src/cli-program.ts'
 import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import { checkOut } from '../test/releases/released.ts'
@@ -11,6 +11,7 @@ import { atExit } from './harness/cleanup.ts'
 import { checkouts, puts, repeatedCheckouts } from './harness/cluster-loads.ts'
 import { interleave, type Load } from './harness/interleave.ts'
 import type { BenchOptions } from './harness/options.ts'
+import { programsOf } from './harness/programs.ts'
 import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 import { warmUpSeconds } from './put.ts'
 
@@ -68,7 +69,7 @@ async function beside({ what, seconds, warmUp, commit, released, loadOn }: Compa
   }
   try {
     const ours = await start(clusterProgram)
-    const theirs = await start(join(released, 'cluster/src/cli/main.ts'))
+    const theirs = await start(programsOf(released).cli)
     let current = ours
     const load: Load = {
       run: howLong => current.run(howLong),

@@ -1,8 +1,8 @@
 /** Starts the systems of the service benchmark: three web processes each, and the servers behind them. */
+
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { treeCpuSeconds } from '../figures/cpu.ts'
@@ -10,6 +10,7 @@ import { keepScript } from '../harness/children.ts'
 import { scratchFolder } from '../harness/cleanup.ts'
 import type { DelayedNetwork } from '../harness/network.ts'
 import { freePorts } from '../harness/ports.ts'
+import { programsOf } from '../harness/programs.ts'
 import { waitFor } from '../harness/wait.ts'
 import { packageVersion } from '../peers/packages.ts'
 import { type PostgresCluster, startPostgres } from '../peers/postgres.ts'
@@ -88,7 +89,6 @@ async function startWeb<Settings>(
 }
 
 const root = join(import.meta.dirname, '../..')
-const libraryOf = (checkout: string): string => pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href
 
 /** `checkout`: the root folder of the sources. */
 export async function synodSystem(
@@ -106,7 +106,7 @@ export async function synodSystem(
     (at, port, advertisedPort) => {
       addresses = Array.from({ length: processes }, (_, n) => `127.0.0.1:${advertisedPort + n}`)
       return {
-        library: libraryOf(checkout),
+        library: programsOf(checkout).library,
         hasIndexes: setup.hasIndexes,
         name: `n${at + 1}`,
         members: Object.fromEntries(addresses.map((address, n) => [`n${n + 1}`, address])),
@@ -133,7 +133,7 @@ export async function connectSystem(setup: Setup): Promise<System> {
     return ((await response.json()) as { token?: string }).token
   })
   return startWeb<SynodSettings>(setup, 'synod', members, () => ({
-    library: libraryOf(root),
+    library: programsOf(root).library,
     hasIndexes: setup.hasIndexes,
     urls,
     token,

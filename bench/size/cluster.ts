@@ -1,7 +1,7 @@
 /** Three library processes with a limited heap. */
+
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import type { GroupStatus } from '@synod/actors'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import type { CapacityStatus } from '../../cluster/src/node/capacity/monitor.ts'
@@ -12,6 +12,7 @@ import type { Measured } from '../figures/figure.ts'
 import { type ChildHandle, keepScript, run } from '../harness/children.ts'
 import { scratchFolder } from '../harness/cleanup.ts'
 import { freePorts } from '../harness/ports.ts'
+import { programsOf } from '../harness/programs.ts'
 import { waitFor } from '../harness/wait.ts'
 import { meanOf } from '../put.ts'
 import type { Member, MemberLoad, MemberRequest, MemberSettings, Usage, Workload } from './member.ts'
@@ -106,19 +107,15 @@ export class SizeCluster {
     return `http://${host}:${this.#port(name)}/_synod`
   }
 
-  #source(path: string): string {
-    return join(this.options.checkout ?? join(import.meta.dirname, '../..'), path)
-  }
-
   /** Runs `synod` with the sources and the heap limit of the members. */
   cli(...args: readonly string[]): Promise<string> {
-    const program = [`--max-old-space-size=${this.options.heapMb}`, this.#source('cluster/src/cli/main.ts')]
+    const program = [`--max-old-space-size=${this.options.heapMb}`, programsOf(this.options.checkout).cli]
     return run(process.execPath, [...program, ...args], { timeoutMs })
   }
 
   async start(options: StartOptions = {}, started: readonly string[] = names): Promise<void> {
     const { heapMb } = this.options
-    const library = pathToFileURL(this.#source('cluster/src/app/index.ts')).href
+    const { library } = programsOf(this.options.checkout)
     const members = Object.fromEntries(names.map(name => [name, `${host}:${this.#advertisedPort(name)}`]))
     await Promise.all(
       started.map(name => {

@@ -1,10 +1,11 @@
 /** Starts the systems of the table benchmark, each with a full table and built indexes. */
+
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { scratchFolder } from '../harness/cleanup.ts'
 import { startMembers } from '../harness/members.ts'
 import { Processes } from '../harness/processes.ts'
+import { programsOf } from '../harness/programs.ts'
 import { startPostgres } from '../peers/postgres.ts'
 import type { Caller, CallerSettings } from './caller.ts'
 import { postgresSchema } from './sql.ts'
@@ -28,12 +29,12 @@ const script = './table/caller.ts'
 export async function startSynod(
   { rows, processes: count, hasFunctionIndexes }: Setup,
   name = 'Synod',
-  checkout: string = join(import.meta.dirname, '../..'),
+  checkout?: string,
 ): Promise<System> {
   const folder = scratchFolder('table')
   const [template, restore] = [join(folder, 'template.synod'), join(folder, 'seed.synod')]
   const synod = {
-    library: pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href,
+    library: programsOf(checkout).library,
     hasFunctionIndexes,
   }
   const settings = (at: number): object => ({ synod, share: { rows, at, processes: count } })

@@ -1,11 +1,12 @@
 /** The throughput of jobs, sagas and workflows, compared with the baselines in interleaved rounds. */
+
 import { mkdirSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { resolve } from 'node:path'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import type { BenchReport, Figure, Measured } from '../figures/figure.ts'
 import { interleaveRounds } from '../harness/interleave.ts'
 import type { BenchOptions } from '../harness/options.ts'
+import { programsOf } from '../harness/programs.ts'
 import { waitFor } from '../harness/wait.ts'
 import { sharedWorkloads, variants, type Workload } from './job-load.ts'
 import { soak } from './soak.ts'
@@ -135,7 +136,7 @@ async function compare(
       peers.push({ id, system: await startBaseline(id, layout, defer), workloads: baselines[id].workloads })
   }
   if (against !== undefined && checkout !== undefined) {
-    const library = pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href
+    const { library } = programsOf(checkout)
     const system = { ...(await startSynod(layout, defer, library)), name: `Synod ${against}` }
     peers.push({ id: against, system, workloads: namesOf(sharedWorkloads) })
   }

@@ -2,9 +2,11 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { apiReference, referencePage } from './api-reference.ts'
+import { root } from './compile.ts'
 
 const read = (file: string) => readFileSync(file, 'utf8')
-const sources = globSync(join(import.meta.dirname, '../src/{app,client}/**/*.ts'))
+const folders = ['library/src', 'cluster/src/client']
+const sources = globSync(join(root, `{${folders}}/**/*.ts`))
   .filter(file => !/\.(test|fixture)\./.test(file))
   .map(read)
   .join('\n')
@@ -16,8 +18,8 @@ test('the library reference is current', () => {
   expect(page, 'run: node cli/packages/api-reference.ts').toBe(apiReference())
 })
 
-test.each(['app', 'client'])('the library reference covers every export and option of %s', folder => {
-  const index = read(join(import.meta.dirname, '../../cluster/src', folder, 'index.ts'))
+test.each(folders)('the library reference covers every export and option of %s', folder => {
+  const index = read(join(root, folder, 'index.ts'))
   const names = (index.match(/^export (type )?\{[^}]*\}/gm) ?? []).join('').match(/\w+(?=,|\s*\})/g) ?? []
   expect(names).toContain('Transaction')
   for (const name of names) {

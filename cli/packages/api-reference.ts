@@ -1,6 +1,7 @@
 /** Generates the library reference from declarations and docstrings. To update the page, run this file with Node.js. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { type ESTree, parseSync } from 'rolldown/utils'
 
 const root = resolve(import.meta.dirname, '../..')
@@ -27,15 +28,15 @@ export function apiReference(): string {
   const forPages = exportsOf(`${browser}/index.ts`)
   // Users write values of these types without importing them.
   const supporting: Declarations = new Map([
-    ['Method', find(`${app}/model/actors/definition.ts`, 'Method')],
+    ['Method', find(`${app}/data/model/actors/definition.ts`, 'Method')],
     ...['Step', 'Change', 'Call', 'Compensation', 'Wait', 'DateOf', 'RunInput'].map(
-      name => [name, find(`${app}/model/sagas/definition.ts`, name)] as const,
+      name => [name, find(`${app}/runs/journal/definition.ts`, name)] as const,
     ),
     ...['SessionOptions', 'Received'].map(name => [name, find(`${browser}/types.ts`, name)] as const),
   ])
   // The exported interface picks its members from this class.
   const methods = find(`${app}/application/application.ts`, 'Application').flatMap(members)
-  const workerOptions = find(`${app}/sagas/worker-options.ts`, 'WorkerOptions').flatMap(members)
+  const workerOptions = find(`${app}/runs/worker/worker-options.ts`, 'WorkerOptions').flatMap(members)
   const inherited: Record<string, string[]> = {
     Application: methods,
     JoinOptions: workerOptions,
@@ -86,7 +87,7 @@ function clientSections(client: Declarations, library: Declarations): string[] {
   ]
 }
 
-/** Types that are re-exported from another package have no declarations. `only` selects re-exports by their source name. */
+/** Types that are re-exported from the lower packages have no declarations. `only` selects re-exports by their source name. */
 function exportsOf(file: string, only?: RegExp): Declarations {
   const { module } = parseSync(file, readFileSync(file, 'utf8'))
   const found: Declarations = new Map()
@@ -98,6 +99,8 @@ function exportsOf(file: string, only?: RegExp): Declarations {
     if (name === null) throw new Error(`${file} must export by name`)
     const from = moduleRequest?.value ?? file
     if (name === 'SynodError') found.set(name, find(resolve(root, 'runtime/src/errors.ts'), name))
+    else if (from.startsWith('@synod/cluster/'))
+      found.set(name, find(fileURLToPath(import.meta.resolve(from)), importName.name ?? name))
     else
       found.set(name, from.startsWith('@') ? [] : find(resolve(dirname(file), from), importName.name ?? name))
   }

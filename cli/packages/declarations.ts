@@ -1,6 +1,6 @@
 /** Bundles the type declarations of the entry points, with their docstrings. */
 import { execFileSync } from 'node:child_process'
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { type OutputOptions, rolldown } from 'rolldown'
 import { dts } from 'rolldown-plugin-dts'
@@ -50,9 +50,9 @@ function places(types: string) {
     resolveId: {
       order: 'pre' as const,
       handler(id: string, importer = '') {
-        if (id === '@synod/actors') return join(types, 'actors/src/index.d.ts')
-        const [, ofRuntime] = /^@synod\/runtime\/(.+)/.exec(id) ?? []
-        if (ofRuntime !== undefined) return join(types, 'runtime/src', `${ofRuntime}.d.ts`)
+        const [, owner, path = ''] = /^@synod\/(\w+)(.*?)(?:\.ts)?$/.exec(id) ?? []
+        if (owner !== undefined)
+          return ['.d.ts', '/index.d.ts'].map(end => join(types, owner, `src${path}${end}`)).find(existsSync)
         return id.startsWith('.') ? resolve(dirname(importer), declarationOf(id)) : undefined
       },
     },

@@ -32,7 +32,7 @@ test.each(['react', 'better-auth', '@playwright/test'])('the manual names the te
       .split('\n')
       .find(row => row.includes(`| \`${name}\``))
       ?.split('|') ?? []
-  expect(require('./cluster/package.json').devDependencies[name]).toContain(`${tested?.trim()}.`)
+  expect(require('./library/package.json').devDependencies[name]).toContain(`${tested?.trim()}.`)
 })
 
 test("the image's build context has the manual and the deployment files that the package copies", () => {

@@ -22,7 +22,7 @@ export const manifest: Manifest = read('.')
 /** By package: the version that the workspace installs, and that the build bundles. */
 export const testedVersions: Readonly<Record<string, string>> = Object.assign(
   {},
-  ...['runtime', 'actors', 'cluster', 'dashboard'].map(part => read(part).dependencies),
+  ...['runtime', 'actors', 'cluster', 'library', 'cli', 'dashboard'].map(part => read(part).dependencies),
 )
 
 /** The build-time constant of `node-version.ts`. */

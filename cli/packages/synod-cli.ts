@@ -9,14 +9,14 @@ import { root } from './compile.ts'
 
 const start = `#!/usr/bin/env node
 import '../synod/node-version.js'
-await import('./cli/src/program/main.js')
+await import('./cli/src/main.js')
 `
 
 /** `scratch`: a temporary folder for the dashboard's build. */
 export async function writeCliFiles(folder: string, scratch: string): Promise<void> {
   writeFileSync(join(folder, 'synod.js'), start)
   chmodSync(join(folder, 'synod.js'), 0o755)
-  for (const part of ['cluster', 'dashboard']) writeVersion(part, folder)
+  writeVersion('dashboard', folder)
   cpSync(await buildPages(scratch), join(folder, 'dashboard', 'pages'), { recursive: true })
   execFileSync(process.execPath, [
     join(root, 'dashboard/server/pages/save-lab.ts'),
@@ -35,7 +35,7 @@ export function writeLicences(file: string, chunks: readonly OutputChunk[], cli:
   writeFileSync(file, sections.join('\n'))
 }
 
-/** Programs read their version from the `package.json` of their part. */
+/** The dashboard reads its version from the `package.json` of its part. */
 function writeVersion(part: string, folder: string): void {
   const { version, type } = JSON.parse(readFileSync(join(root, part, 'package.json'), 'utf8'))
   writeFileSync(join(folder, part, 'package.json'), `${JSON.stringify({ version, type })}\n`)

@@ -21,7 +21,7 @@ export const entries = {
 
 /** They start each other by path, so they keep their places in the source layout. */
 const programs: readonly string[] = [
-  'cli/src/program/main',
+  'cli/src/main',
   'cluster/src/launcher/main',
   'cluster/src/node/main',
   'cli/src/playwright/supervisor',
@@ -37,9 +37,7 @@ const programs: readonly string[] = [
 const external = /^(better-sqlite3|better-auth|commander|csv-parse|jiti|picocolors|protobufjs)(\/|$)/
 
 function isProgramCode(file: string): boolean {
-  return /^(dashboard|cluster\/src\/(cli|launcher|playwright|admin-client|config\/cli-program\.ts))(\/|$)/.test(
-    sourcePath(file),
-  )
+  return /^(dashboard|cli\/src|cluster\/src\/launcher)\//.test(sourcePath(file))
 }
 
 /** The X.509 library registers its algorithms on import. */

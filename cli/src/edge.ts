@@ -3,7 +3,6 @@
 export {
   clusterCommand,
   clusterLine,
-  clusterProgram,
   isInstalled,
   quoted,
 } from '@synod/cluster/config/command.ts'
@@ -87,6 +86,7 @@ export { restrictFolder, restrictToOwner } from '@synod/runtime/private-files'
 export { sendRequest, tokenOf } from './admin-client/find-cluster.ts'
 export { addRoutes, clientNodes, nextHop, setEntryPoints } from './admin-client/node-routes.ts'
 export { networkFacts } from './admin-client/request-failure.ts'
+export { clusterProgram } from './cli-program.ts'
 export { CheckScheduler } from './overview/check-scheduler.ts'
 export { PollRejected } from './overview/latest.ts'
 export { ClusterObserver } from './overview/observe.ts'

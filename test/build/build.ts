@@ -5,7 +5,7 @@
  * Unlike the package, this build behaves as the clone does. Each module keeps the `import.meta` of its source file, so
  * it prints the same hints and finds the same templates. Only the paths of other programs lead into the build.
  */
-import { symlinkSync } from 'node:fs'
+import { mkdirSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { TestProject } from 'vitest/node'
@@ -37,8 +37,9 @@ const lateOptimization: Patch = {
   replacement: `const compileSoon = ${JSON.stringify(lateOptimizationFlags)}`,
 }
 
-/** Native addons, and a large package that few tests load. */
-const external = /^(better-sqlite3|msgpackr|@aws-sdk)(\/|$)/
+/** Native addons, and a large package that few tests load, each with the package that installs it. */
+const externalOwners = { 'better-sqlite3': 'runtime', msgpackr: 'runtime', '@aws-sdk': 'cluster' }
+const external = new RegExp(`^(${Object.keys(externalOwners).join('|')})(/|$)`)
 
 /** Vitest's global setup. In watch mode, the sources can change between runs. */
 export function setup(project: TestProject): Promise<void> {
@@ -52,7 +53,9 @@ export async function buildPrograms(): Promise<void> {
   const { name, hashed } = buildInputs(root)
   const folder = join(root, 'dist', 'test', name)
   await cachedFolder(folder, async draft => {
-    symlinkSync(join(root, 'cluster', 'node_modules'), join(draft, 'node_modules'))
+    mkdirSync(join(draft, 'node_modules'))
+    for (const [name, owner] of Object.entries(externalOwners))
+      symlinkSync(join(root, owner, 'node_modules', name), join(draft, 'node_modules', name))
     for (const names of bundles) await bundle(names, { draft, folder, hashed })
   })
   process.env.SYNOD_TEST_BUILD = folder

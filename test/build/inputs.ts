@@ -4,7 +4,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const patterns: readonly string[] = [
-  '{runtime,actors,cluster}/src/**/*.{ts,json}',
+  '{runtime,actors,cluster,library,cli}/src/**/*.{ts,json}',
   '{cli/packages,dashboard/server,dashboard/shared,test/build,test/simulation}/**/*.ts',
   'test/contract/patches.ts',
   // The bundler reads the compiler options and the module type from these.

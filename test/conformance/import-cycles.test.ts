@@ -10,7 +10,7 @@ import { expect, test } from 'vitest'
 type Sources = Readonly<Record<string, string>>
 
 const root = join(import.meta.dirname, '..', '..')
-const packages = ['runtime', 'actors', 'cluster', 'dashboard']
+const packages = ['runtime', 'actors', 'cluster', 'library', 'cli', 'dashboard']
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 
 const entryPoints = new Map(
@@ -39,6 +39,7 @@ test.each([
   ['runtime/src/address.ts', './protocol.ts'],
   ['actors/src/shop/keyspaces.ts', './order.ts'],
   ['actors/src/shop/keyspaces.ts', '@synod/cluster'],
+  ['cluster/src/process/failure.ts', '@synod/cli'],
   ['cli/src/edge.ts', '../../dashboard/server/server.ts'],
 ])('a cycle is found if %s imports %s', (path, specifier) => {
   const planted = { ...product, [path]: `import '${specifier}'\n${product[path]}` }
@@ -83,6 +84,6 @@ function runtimeImports(path: string, source: string): string[] {
   return [...statements].flatMap(([, specifier = '']) =>
     specifier.startsWith('.')
       ? posix.join(posix.dirname(path), specifier)
-      : (entryPoints.get(specifier) ?? []),
+      : (entryPoints.get(specifier) ?? specifier.replace(/^@synod\/(\w+)/, '$1/src')),
   )
 }

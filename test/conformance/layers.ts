@@ -7,8 +7,13 @@ import { dirname, join, relative } from 'node:path'
 
 interface Layer {
   readonly holds: string
-  /** Folders, with all inside them, and files. Those inside the folder itself need no mention. */
+  /**
+   * Folders, with all inside them, and files. Those inside the folder itself need no mention. A folder of another package
+   * starts with that package's name.
+   */
   readonly imports: readonly string[]
+  /** Further folders of this layer. They may import one another. */
+  readonly parts?: readonly string[]
   /** Replaces the list in imports.md. */
   readonly summary?: string
 }
@@ -18,6 +23,8 @@ interface SourceTree {
   readonly shared?: readonly string[]
   /** What no layer may import unless it names it, as patterns of the linter. */
   readonly closed: readonly string[]
+  /** The packages of which a layer may import only the folders that it names. */
+  readonly closedPackages?: readonly string[]
   /** From the bottom up: a layer imports only those before it. A folder without a layer imports no other. */
   readonly layers: Readonly<Record<string, Layer>>
 }
@@ -28,71 +35,94 @@ const packages: Readonly<
 > = {
   runtime: { code: 'runtime/src', imports: [] },
   actors: { code: 'actors/src', imports: ['runtime'] },
-  // The package that people install has the pages in it.
-  cluster: { code: 'cluster/src', imports: ['actors', 'runtime'], except: 'cli/packages/synod-cli.ts' },
-  dashboard: { code: 'dashboard', imports: ['cluster'] },
+  cluster: { code: 'cluster/src', imports: ['actors', 'runtime'] },
+  library: { code: 'library/src', imports: ['cluster', 'actors', 'runtime'] },
+  // The installed package contains the dashboard's pages.
+  cli: {
+    code: 'cli/src',
+    imports: ['library', 'cluster', 'actors', 'runtime'],
+    except: 'cli/packages/synod-cli.ts',
+  },
+  dashboard: { code: 'dashboard', imports: ['cli', 'cluster'] },
 }
-/** They measure and test the others. Nobody imports them. */
+/** They measure and test the other packages, which never import them. */
 const outside = ['bench', 'test']
 
-/** The folders of the library, from the bottom up. Each may import all that precede it. */
+function ofCluster(...folders: readonly string[]): string[] {
+  return folders.map(folder => `@synod/cluster/${folder}`)
+}
+
+/** The folders of the library above its data model, from the bottom up. Each may import all that precede it. */
 const library: Readonly<Record<string, string>> = {
-  model: 'the data model: definitions, rows, drafts, journals; no I/O',
   upgrade: 'readers of what earlier releases have stored',
-  budget: 'memory and disk budgets',
-  store: 'reads and commits through a session',
-  replica: 'the local replica of a group: change stream, clock and indexes',
-  groups: 'access to a group, local or remote',
-  calls: 'method calls, and the admission and tracing of all calls',
-  queries: '`read`, `list`, `find` and `entries`',
-  watch: 'subscriptions',
-  snapshots: 'functions whose reads form one snapshot',
-  search: 'the search indexes in the memory of a process',
-  transactions: 'transactions over actors',
-  idempotency: 'retention of idempotency keys and results',
-  timers: 'the timer scheduler and the outbox',
-  collections: 'garbage collection of entries',
-  queues: 'admission of queued steps',
-  sagas: 'the saga engine and its workers',
-  workflows: 'the planner that replays a workflow',
-  workers: 'the list of workers, and the work that has none',
-  jobs: 'handles of runs, schedules, and commands for queues',
-  feeds: 'delivery of the changes of a type to another system',
-  erasure: 'erasure of a tenant',
-  migration: 'checks and migrations of all stored data',
-  inspection: 'reads without definitions, calls by name, and losses of raw writes',
+  'data/budget': 'memory and disk budgets',
+  'data/store': 'reads and commits through a session',
+  'data/replica': 'the local replica of a group: applied changes, clock and indexes',
+  'data/groups': 'access to a group, local or remote',
+  'data/calls': 'method calls, and the admission and tracing of all calls',
+  'data/queries': '`read`, `list`, `find`, `aggregate` and `entries`',
+  'data/watch': 'subscriptions',
+  'data/snapshots': 'functions whose reads form one snapshot',
+  'data/search': 'the search indexes in the memory of a process',
+  'data/transactions': 'transactions over actors',
+  'data/idempotency': 'retention of idempotency keys and results',
+  'data/timers': 'the timer scheduler and the outbox',
+  'data/collections': 'garbage collection of entries',
+  'runs/queues': 'admission of queued steps',
+  'runs/worker': 'the engine of all runs, and its workers',
+  'runs/workflows': 'the planner that replays a workflow',
+  'runs/worker-directory': 'the list of workers, and the work that has none',
+  'runs/jobs': 'handles of runs, schedules, and commands for queues',
+  'data/feeds': 'delivery of the changes of a type to another system',
+  'data/erasure': 'erasure of a tenant',
+  'data/migration': 'checks and migrations of all stored data',
+  'data/inspection': 'reads without definitions, calls by name, and losses of raw writes',
   application: 'the API, and the wiring of the layers',
   live: 'queries and mutations for browsers',
-  join: 'host: a member',
-  connect: 'host: a client',
-  simulation: 'host: `simulate`',
+  'hosts/join': 'a member',
+  'hosts/connect': 'a client',
+  'hosts/simulation': '`simulate`',
   'better-auth': '`synod/better-auth`',
 }
-const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client', 'browser']
+const belowLibrary = ofCluster('process', 'config', 'recording', 'backup', 'node', 'client')
 
-/** The files of `library/src/upgrade/` that the data model itself needs. */
+/** The files of `upgrade/` that the data model itself needs. */
 const upgradesOfModel = [
-  'app/upgrade/adapter-indexes.ts',
-  'app/upgrade/flat-journal.ts',
-  'app/upgrade/journals.ts',
-  'app/upgrade/queue-leases.ts',
-  'app/upgrade/retention.ts',
-  'app/upgrade/step-list.ts',
-  'app/upgrade/workflow-state.ts',
+  'upgrade/adapter-indexes.ts',
+  'upgrade/flat-journal.ts',
+  'upgrade/journals.ts',
+  'upgrade/queue-leases.ts',
+  'upgrade/retention.ts',
+  'upgrade/step-list.ts',
+  'upgrade/workflow-state.ts',
 ]
 
 function libraryLayers(): Record<string, Layer> {
-  const folders = Object.keys(library).map(name => `app/${name}`)
-  return Object.fromEntries(
-    Object.values(library).map((holds, at) => [
-      folders[at],
-      {
-        holds,
-        imports: [...belowLibrary, ...(at === 0 ? upgradesOfModel : folders.slice(0, at))],
-        summary: 'as `app/`, and the `app/` folders listed before it',
-      },
-    ]),
-  )
+  const lowest: Record<string, Layer> = {
+    browser: { holds: '`synod/browser` and `synod/react`', imports: [] },
+    'data/model': {
+      holds: 'the data model, with `runs/journal/` and the `model/` folder of each feature; no I/O',
+      imports: [...belowLibrary, 'browser', ...upgradesOfModel],
+      parts: [
+        'runs/journal',
+        ...['collections', 'erasure', 'feeds', 'idempotency', 'search', 'timers'].map(
+          name => `data/${name}/model`,
+        ),
+        ...['jobs', 'queues', 'workflows'].map(name => `runs/${name}/model`),
+      ],
+      summary: '`browser`, some files of `upgrade`, and all of `@synod/cluster` except its launcher',
+    },
+  }
+  const folders = Object.keys(library)
+  const others = Object.entries(library).map(([folder, holds], at) => [
+    folder,
+    {
+      holds,
+      imports: [...belowLibrary, ...Object.keys(lowest), ...folders.slice(0, at)],
+      summary: 'the same, and the folders listed before it',
+    },
+  ])
+  return { ...lowest, ...Object.fromEntries(others) }
 }
 
 export const trees: Readonly<Record<string, SourceTree>> = {
@@ -310,12 +340,6 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         imports: ['process', 'config', 'backup', 'upgrade/node'],
       },
       client: { holds: '`@synod/cluster/client`: `connect(urls)`', imports: ['config', 'node/socket'] },
-      browser: { holds: '`synod/browser` and `synod/react`', imports: [] },
-      ...libraryLayers(),
-      app: {
-        holds: '`@synod/library`, published as `synod`: actors in the processes of a service',
-        imports: belowLibrary,
-      },
       launcher: {
         holds: 'the parent of the processes of a local cluster; causes their faults',
         imports: [
@@ -330,90 +354,83 @@ export const trees: Readonly<Record<string, SourceTree>> = {
           'node/status',
         ],
       },
+    },
+  },
+  'library/src': {
+    closed: ['../**'],
+    closedPackages: ['@synod/cluster'],
+    shared: ofCluster('text'),
+    layers: libraryLayers(),
+  },
+  'cli/src': {
+    closed: ['../**'],
+    closedPackages: ['@synod/cluster', '@synod/library'],
+    shared: ofCluster('text'),
+    layers: {
       playwright: {
         holds: '`synod/playwright`: a local cluster for each test',
-        imports: ['config/cli-program.ts', 'launcher'],
+        imports: ['cli-program.ts', ...ofCluster('launcher')],
       },
       'verify/checkers': { holds: 'linearizability and serializability checkers', imports: [] },
-      verify: { holds: 'consistency checks', imports: ['process', 'backup', 'node/status'] },
-      import: { holds: 'import of exports, NDJSON and CSV', imports: [...belowLibrary, 'app', 'verify'] },
+      verify: { holds: 'consistency checks', imports: ofCluster('process', 'backup', 'node/status') },
+      import: {
+        holds: 'import of exports, NDJSON and CSV',
+        imports: [...belowLibrary, '@synod/library', 'verify'],
+      },
       export: {
         holds: 'export as NDJSON and SQLite',
-        imports: ['process', 'config', 'backup', 'app', 'import/checkpoint.ts'],
+        imports: [...ofCluster('process', 'config', 'backup'), '@synod/library', 'import/checkpoint.ts'],
       },
       overview: {
         holds: 'cluster overview and health status',
-        imports: ['config', 'recording', 'node/status', 'launcher', 'verify'],
+        imports: [...ofCluster('config', 'recording', 'node/status', 'launcher'), 'verify'],
       },
       'admin-client': {
-        holds: 'finds a running cluster, and asks its nodes',
+        holds: 'finds a running cluster, and queries its nodes',
         imports: [
-          'process',
-          'config',
-          'recording',
-          'backup',
-          'node/http',
-          'node/routes/actor-messages.ts',
-          'node/admin',
-          'node/members',
-          'node/shards',
-          'node/status',
-          'launcher',
+          ...ofCluster('process', 'config', 'recording', 'backup', 'launcher'),
+          ...ofCluster('node/http', 'node/routes/actor-messages.ts', 'node/admin'),
+          ...ofCluster('node/members', 'node/shards', 'node/status'),
           'overview',
         ],
       },
       workloads: {
         holds: 'load on a real cluster',
-        imports: ['process', 'node/gateway', 'client', 'verify'],
+        imports: [...ofCluster('process', 'node/gateway', 'client'), 'verify'],
       },
       'quorum-advisor': {
         holds: 'measures which quorums suit a keyspace',
-        imports: ['process', 'config', 'client', 'launcher', 'verify', 'workloads'],
+        imports: [...ofCluster('process', 'config', 'client', 'launcher'), 'verify', 'workloads'],
       },
       scenarios: {
         holds: 'fault scenarios',
         imports: [
-          'process',
-          'config',
-          'recording',
-          'node/logging',
-          'node/admin',
-          'node/shards',
-          'launcher',
+          ...ofCluster('process', 'config', 'recording', 'launcher'),
+          ...ofCluster('node/logging', 'node/admin', 'node/shards'),
           'verify',
           'overview',
           'admin-client',
           'workloads',
         ],
       },
-      lab: { holds: '`cluster lab`: lessons and their model checking', imports: ['process'] },
-      cli: {
-        holds: 'the CLI: help, output, exit codes',
-        imports: ['process', 'config', 'recording', 'backup', 'node', 'launcher', 'overview', 'admin-client'],
-      },
-      'cli/commands': {
-        holds: 'one file per command',
+      lab: { holds: '`cluster lab`: lessons and their model checking', imports: ofCluster('process') },
+      program: {
+        holds: 'what all commands share: help, output, exit codes. With `format/` and `commands/`',
         imports: [
-          'process',
-          'config',
-          'recording',
-          'backup',
-          'node',
-          'client',
-          'launcher',
+          ...belowLibrary,
+          ...ofCluster('launcher', 'upgrade/node'),
+          '@synod/library',
           'verify',
+          'import',
+          'export',
           'overview',
           'admin-client',
           'workloads',
           'quorum-advisor',
           'scenarios',
-          'import',
-          'export',
-          'app',
           'lab',
-          'cli',
-          'upgrade/node',
         ],
+        parts: ['format', 'commands'],
       },
     },
   },
@@ -442,8 +459,10 @@ export function named(): readonly string[] {
     ...outside,
     ...Object.entries(isolatedFolders).flatMap(([folder, imports]) => [folder, ...imports.filter(isPath)]),
     ...Object.entries(trees).flatMap(([tree, { layers }]) =>
-      Object.entries(layers).flatMap(([folder, { imports }]) =>
-        [folder, ...imports].map(path => join(tree, path)),
+      Object.entries(layers).flatMap(([folder, { imports, parts = [] }]) =>
+        [folder, ...parts, ...imports].map(path =>
+          isPath(path) ? join(tree, path) : path.replace(/^@synod\/(\w+)/, '$1/src'),
+        ),
       ),
     ),
   ]
@@ -458,12 +477,12 @@ export function linterRules(): string {
   const overrides = [
     ...Object.entries(packages).map(([name, { imports, except }]) => {
       const files = [`${name}/**`, ...(except === undefined ? [] : [`!${except}`])]
-      const names = imports.map(other => `@synod/${other}`).join(' and ') || 'none'
+      const names = imports.map(other => `@synod/${other}`).join(', ') || 'none'
       // Tests may share their fixtures.
       const closed = [...forbiddenFor(name), '!**/*.fixture.ts']
       return rule(files, closed, `Of the other packages, ${name} may import ${names}. ${table}`)
     }),
-    ...Object.entries(trees).flatMap(([tree, { closed: own, shared = [], layers }]) => {
+    ...Object.entries(trees).flatMap(([tree, { closed: own, closedPackages = [], shared = [], layers }]) => {
       const closed = [...forbiddenFor(tree.split('/')[0] ?? ''), ...own]
       const folders = foldersOf(tree)
       return [
@@ -471,16 +490,17 @@ export function linterRules(): string {
         ...folders.flatMap(folder => {
           const layer = layerOf(folder, layers)
           if (layer === undefined) return []
-          const siblings = folders.filter(other => other !== folder && layerOf(other, layers) === layer)
+          const foldersIn = (name: string) => folders.filter(other => layerOf(other, layers) === name)
           const paths = [...shared, ...(layers[layer]?.imports ?? [])].flatMap(path =>
-            folder.startsWith(`${path}/`) ? folders.filter(other => layerOf(other, layers) === path) : [path],
+            folder.startsWith(`${path}/`) ? foldersIn(path) : [path, ...(layers[path]?.parts ?? [])],
           )
-          const allowed = [...paths, ...(folder === layer ? [] : siblings)].filter(path => path !== folder)
+          const siblings = foldersIn(layer).filter(other => !other.startsWith(`${folder}/`))
+          const allowed = [...paths, ...siblings].filter(path => path !== folder)
           return [
             folderRule(
               join(tree, folder),
-              closed,
-              allowed.map(path => join(tree, path)),
+              [...closed, ...closedPackages.flatMap(name => [name, `${name}/**`])],
+              allowed.map(path => (isPath(path) ? join(tree, path) : path)),
             ),
           ]
         }),
@@ -510,13 +530,17 @@ export function foldersOf(tree: string): string[] {
 
 /** A subfolder without an entry belongs to the layer of its parent. */
 export function layerOf(folder: string, layers: SourceTree['layers']): string | undefined {
-  return [folder, dirname(folder)].find(path => path in layers)
+  const containing = (path: string) =>
+    Object.keys(layers).find(name => name === path || layers[name]?.parts?.includes(path))
+  return containing(folder) ?? containing(dirname(folder))
 }
 
 const tests = ['!**/*.test.ts', '!**/*.test.tsx', '!**/*.fixture.ts']
 
 function folderRule(folder: string, closed: readonly string[], imports: readonly string[]) {
-  const open = imports.map(path => `!${isPath(path) ? patternFrom(folder, path) : path}`)
+  const open = imports.flatMap(path =>
+    isPath(path) ? `!${patternFrom(folder, path)}` : [`!${path}`, `!${path}/**`],
+  )
   const names = imports.length === 0 ? 'no other folder' : imports.join(', ')
   const message = `${folder} may import ${names}. ${table}`
   return rule([`${folder}/**`, ...tests], [...closed, ...open], message)
@@ -540,7 +564,8 @@ export function importTables(text: string): string {
     const rows = Object.entries(layers).map(([folder, { holds, imports, summary }]) => [
       `\`${folder}/\``,
       holds,
-      summary ?? (imports.map(path => `\`${path}\``).join(' ') || 'none of these'),
+      summary ??
+        (imports.map(path => `\`${path.replace(/^@synod\/(\w+)/, '$1/src')}\``).join(' ') || 'none of these'),
     ])
     const all = [['Folder', 'Contents', 'May import'], ...rows]
     const widths = [0, 1, 2].map(at => Math.max(...all.map(row => row[at]?.length ?? 0)))

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 
 const root = join(import.meta.dirname, '..', '..')
-const own = '{,{actors,bench,cluster,dashboard,deploy,docs,runtime,test}/**/}'
+const own = '{,{actors,bench,cli,cluster,library,dashboard,deploy,docs,runtime,test}/**/}'
 const files = (pattern: string) =>
   globSync(own + pattern, { cwd: root, exclude: ['**/node_modules/**', 'docs/api/**'] })
 const read = (file: string) => readFileSync(join(root, file), 'utf8')
@@ -51,7 +51,7 @@ const readerFiles = new Set(
 function sourceExists(page: string, name: string): boolean {
   const isManual = page.startsWith('docs/')
   if (existsSync(join(root, dirname(page), name)) || (isManual && readerFiles.has(name))) return true
-  const [ownPackage = ''] = /^(actors|bench|cluster|dashboard|runtime)\//.exec(page) ?? []
+  const [ownPackage = ''] = /^(actors|bench|cli|cluster|library|dashboard|runtime)\//.exec(page) ?? []
   const scope = name.includes('/') ? '' : ownPackage
   return sourceFiles.some(file => file.startsWith(scope) && `/${file}`.endsWith(`/${name}`))
 }

@@ -41,9 +41,12 @@ test.each([
 })
 
 test('only upgrade folders and the listed exceptions decide on message text', () => {
-  const files = globSync('{{runtime,actors,cluster}/src,dashboard/{server,shared,web}}/**/*.{ts,tsx}', {
-    cwd: root,
-  }).filter(file => !/\.(test|fixture|contract)\.|\/upgrade\//.test(file))
+  const files = globSync(
+    '{{runtime,actors,cluster,library,cli}/src,dashboard/{server,shared,web}}/**/*.{ts,tsx}',
+    {
+      cwd: root,
+    },
+  ).filter(file => !/\.(test|fixture|contract)\.|\/upgrade\//.test(file))
   expect(files).toEqual(expect.arrayContaining(Object.keys(exceptions)))
   const violations = files.flatMap(file => {
     const source = readFileSync(join(root, file), 'utf8')

@@ -5,7 +5,7 @@ import { clusterVersions } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
 
 const root = join(import.meta.dirname, '..', '..')
-const sources = globSync('{runtime,actors,cluster,dashboard}/**/*.{ts,tsx}', {
+const sources = globSync('{runtime,actors,cluster,library,cli,dashboard}/**/*.{ts,tsx}', {
   cwd: root,
   exclude: ['**/node_modules/**', '**/*.{test,fixture}.*'],
 })

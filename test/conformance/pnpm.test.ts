@@ -34,9 +34,9 @@ test('one version of pnpm is pinned everywhere, and npx runs it without a regist
 })
 
 test('commands are executable as they are committed: an installation that makes them so would change the clone', () => {
-  const { bin } = JSON.parse(readFileSync(join(root, 'cluster', 'package.json'), 'utf8'))
+  const { bin } = JSON.parse(readFileSync(join(root, 'cli', 'package.json'), 'utf8'))
   for (const file of Object.values<string>(bin)) {
-    const path = join(root, 'cluster', file)
+    const path = join(root, 'cli', file)
     expect([file, statSync(path).mode & 0o111]).toEqual([file, 0o111])
     expect(readFileSync(path, 'utf8')).toMatch(/^#!\/usr\/bin\/env node\n/)
   }

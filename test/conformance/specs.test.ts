@@ -35,8 +35,8 @@ function located([id, places]: [string, string[]]): string {
   return `${id} (${places.join(', ')})`
 }
 
-const rules = collect('{runtime,actors,cluster,dashboard,test}/**/SPEC.md', rulesIn)
-const tested = collect('{runtime,actors,cluster,dashboard,test}/**/*.{test,contract}.ts', idsIn)
+const rules = collect('{runtime,actors,cluster,library,cli,dashboard,test}/**/SPEC.md', rulesIn)
+const tested = collect('{runtime,actors,cluster,library,cli,dashboard,test}/**/*.{test,contract}.ts', idsIn)
 
 test('there are rules', () => {
   expect(rules.size).toBeGreaterThan(50)

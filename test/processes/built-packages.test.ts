@@ -198,7 +198,7 @@ test('the CLI runs a cluster that serves synod/client and the dashboard', async 
 test('the library and the programs share one copy of the engine', () => {
   const files = globSync('dist/**/*.js', { cwd: folder, exclude: ['dist/synod/{browser*,playwright}.js'] })
   const code = files.map(file => readFileSync(join(folder, file), 'utf8')).join('\n')
-  const sources: string[] = code.match(/^\/\/ (runtime|actors|cluster)\/src\/\S+\.ts$/gm) ?? []
+  const sources: string[] = code.match(/^\/\/ (runtime|actors|cluster|library)\/src\/\S+\.ts$/gm) ?? []
   expect(sources).toContain('// actors/src/paxos/acceptor.ts')
   expect(sources.filter((source, index) => sources.indexOf(source) !== index)).toEqual([])
 })

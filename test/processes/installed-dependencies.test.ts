@@ -90,8 +90,7 @@ beforeAll(async () => {
   for (const [name, path] of Object.entries(probes)) addProbe(name, path)
   appendFileSync(installed('zod/index.cjs'), ';(process.zodConfigs ??= []).push(exports.config())')
   writeFiles(project, { 'main.mjs': program, 'misspelled.yaml': 'nodse: []' })
-  for (const part of ['cluster', 'dashboard'])
-    cpSync(join(root, part, 'package.json'), installed(`synod/dist/synod-cli/${part}/package.json`))
+  cpSync(join(root, 'dashboard/package.json'), installed('synod/dist/synod-cli/dashboard/package.json'))
 })
 afterAll(() => rmSync(project, { recursive: true }))
 
@@ -164,7 +163,7 @@ test('SECURITY.md lists the bundled packages', () => {
       section.exec(read('SECURITY.md'))?.[0].matchAll(/`(.*?)`/g) ?? [],
       ([, name = '']) => name,
     ).sort()
-  const direct = ['runtime', 'actors', 'cluster', 'dashboard'].flatMap(part =>
+  const direct = ['runtime', 'actors', 'cluster', 'library', 'cli', 'dashboard'].flatMap(part =>
     Object.keys(JSON.parse(read(`${part}/package.json`)).dependencies),
   )
   const packages = chunks

@@ -2,12 +2,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-const sources = join(import.meta.dirname, '..', '..', 'cluster', 'src')
+const sources = join(import.meta.dirname, '..', '..', 'library', 'src')
 
 /** The source file of each entry point. */
 export const libraryPaths = {
-  synod: join(sources, 'app', 'index.ts'),
-  'synod/strict': join(sources, 'app', 'index.ts'),
+  synod: join(sources, 'index.ts'),
+  'synod/strict': join(sources, 'index.ts'),
   'synod/browser': join(sources, 'browser', 'index.ts'),
 } as const
 

@@ -26,7 +26,7 @@ test('the program in docs/reference/client.md runs unchanged', async () => {
   const [, shown = ''] = /```ts\n([\s\S]*?)```/.exec(page) ?? []
   const ours = shown.replace(/http:\/\/127\.0\.0\.1:800\d/g, cluster.url(0))
   const args = ['--input-type=module-typescript', '--eval', ours]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: join(root, 'cluster') })
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: join(root, 'library') })
   expect(stdout).toMatch(/^\{ value: 1, version: \d+ \}\n$/)
 })
 

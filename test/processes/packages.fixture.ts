@@ -17,7 +17,8 @@ const link = /(?:\]\(|^\[[^\]]+\]: )(?!\w+:)([^)\s#]+)/gm
 const pageName =
   /(?<=[\s`'"(]|node_modules\/synod\/)(?:docs\/[\w/-]+|ARCHITECTURE|CHANGELOG|CONTRIBUTING|SECURITY)\.md\b/g
 /** What the index of the manual says that only a clone has. */
-const onlyInClone = /^(docs\/images|actors|bench|cluster\/src|dashboard|runtime|test)\/|^deploy\/Dockerfile$/
+const onlyInClone =
+  /^(docs\/images|actors|bench|cli|cluster|dashboard|library\/src|runtime|test)\/|^(deploy\/Dockerfile|library\/README\.md)$/
 
 /** The references of an installed package that lead nowhere, and the pages of its manual to which its index does not lead. */
 export function brokenReferences(folder: string): string[] {

@@ -3,7 +3,7 @@
  * release's manual. They need none of the upgrade steps in the changelog, so they run unchanged.
  */
 import { execFile } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -22,8 +22,16 @@ beforeAll(async () => {
   const booking = join(folder, 'cluster/examples/booking/booking.test.ts')
   writeFileSync(booking, readFileSync(booking, 'utf8').replace('seeds: 300', 'seeds: 10'))
   symlinkSync(join(source, 'docs'), join(folder, 'docs'))
-  for (const path of ['cluster/src', 'cluster/node_modules', 'cluster/package.json', 'node_modules'])
-    symlinkSync(join(root, path), join(folder, path))
+  // The examples find the current code where their own release has it.
+  mkdirSync(join(folder, 'cluster/src'))
+  const links = {
+    'cluster/src/app': 'library/src',
+    'cluster/src/client': 'cluster/src/client',
+    'cluster/node_modules': 'library/node_modules',
+    'cluster/package.json': 'library/package.json',
+    node_modules: 'node_modules',
+  }
+  for (const [path, target] of Object.entries(links)) symlinkSync(join(root, target), join(folder, path))
 })
 afterAll(() => rmSync(folder, { recursive: true }))
 
@@ -40,7 +48,7 @@ async function node(...args: string[]): Promise<string> {
 
 test('the examples compile with the current types', async () => {
   // The paths lead through the link, because the compiler treats two paths to one file as unrelated types.
-  const { exports } = JSON.parse(readFileSync(join(root, 'cluster/src/app/package.json'), 'utf8'))
+  const { exports } = JSON.parse(readFileSync(join(root, 'library/src/package.json'), 'utf8'))
   const paths = Object.entries<string>(exports).map(([subpath, file]) => [
     join('synod', subpath),
     [`./${join('cluster/src/app', file)}`],

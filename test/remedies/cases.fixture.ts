@@ -431,7 +431,7 @@ export const exemptions: Readonly<Record<string, readonly string[]>> = {
   'needs a bucket; processes/bucket-head.test.ts executes it': [
     'during the restore; nothing was changed: start again',
   ],
-  'needs a drill; app/join/drill.test.ts executes it': ['has data that no drill has restored'],
+  'needs a drill; restore-drill.test.ts executes it': ['has data that no drill has restored'],
   'needs a prefix to be emptied between two requests of one start': ['no longer has a backup'],
   'needs a worker thread to crash': ['the thread that flushes files is not running'],
   'the node continues': ['the write-ahead log was repaired'],

@@ -8,19 +8,25 @@ type Rule = readonly [stages: readonly (VitestStage | 'simulation' | 'browser')[
 /** A file selects the stages of every rule that matches it. The runner and the lockfile deliberately have no rule. */
 const rules: readonly Rule[] = [
   [['unit', 'simulation', 'chaos'], '{actors,runtime}/src/**'],
-  [['unit', 'processes'], 'cluster/src/**', 'dashboard/{server,shared}/**', '{bench,deploy}/**'],
-  [['unit', 'contract'], 'cluster/src/{app,client}/**', 'test/contract/{cases,runs}/**'],
+  [
+    ['unit', 'processes'],
+    '{cluster,library,cli}/src/**',
+    'dashboard/{server,shared}/**',
+    '{bench,deploy}/**',
+  ],
+  [['unit', 'contract'], 'library/src/**', 'cluster/src/client/**', 'test/contract/{cases,runs}/**'],
   [['unit', 'browser'], 'dashboard/{web,shared}/**', 'test/e2e/*.test.ts', 'test/e2e/auction/**'],
   // The simulations use these checkers.
   [['simulation'], 'cli/src/verify/**'],
-  [['chaos'], 'cluster/src/{scenarios,workloads}/**'],
+  [['chaos'], 'cli/src/{scenarios,workloads}/**'],
   // Membership, backup and restore.
   [
     ['operators'],
     'runtime/src/{membership,node}/**',
     'actors/src/{replica,sharding}/**',
     'actors/src/**/*recovery*',
-    'cluster/src/{backup,admin-client}/**',
+    'cluster/src/backup/**',
+    'cli/src/admin-client/**',
     'cluster/src/node/*',
     'cluster/src/node/{members,shards,keyspaces,tokens}/**',
     'cli/src/commands/{backup,drain,join,node,replace}*',
@@ -30,11 +36,13 @@ const rules: readonly Rule[] = [
     ['unit', 'releases'],
     'runtime/src/*',
     'runtime/src/{storage,state-files,mesh}/**',
-    '{runtime,actors,cluster}/src/**/{index,edge,protocol,*messages}.ts',
-    '{runtime,actors,cluster}/src/**/upgrade/**',
-    'cluster/src/{backup,export,node/cluster-version}/**',
-    'library/src/{model,calls,sagas,workflows,queues,jobs}/**',
-    '{runtime,actors,cluster}/package.json',
+    '{runtime,actors,cluster,library,cli}/src/**/{index,edge,protocol,*messages}.ts',
+    '{runtime,actors,cluster,library,cli}/src/**/upgrade/**',
+    'cluster/src/{backup,node/cluster-version}/**',
+    'cli/src/export/**',
+    'library/src/{data/calls,runs}/**',
+    'library/src/data/**/model/**',
+    '{runtime,actors,cluster,library,cli}/package.json',
     'test/formats/**',
     'test/releases/folders/**',
   ],
@@ -50,7 +58,7 @@ const rules: readonly Rule[] = [
   ],
   [
     ['browser'],
-    'cluster/src/{browser,app/live}/**',
+    'library/src/{browser,live}/**',
     'library/examples/auction/**',
     'docs/tutorial/live-application.md',
   ],
@@ -66,7 +74,7 @@ const contributorDocuments: readonly string[] = [
 
 /** The tests of any stage may import these files, or run a build that they produce. */
 const sharedFiles: readonly string[] = [
-  'cluster/src/**/*.fixture.ts',
+  '{cluster,library,cli}/src/**/*.fixture.ts',
   'cli/packages/{compile,embedded-worker,private-modules}.ts',
 ]
 

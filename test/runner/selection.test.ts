@@ -21,7 +21,7 @@ const testFiles = globSync('**/*.{test,spec}.{ts,tsx,js,mjs}', {
 test('[CI4] the full suite runs every test file once', () => {
   // Playwright finds the browser tests, and `packages.test.ts` runs the test of the application template.
   const expected = testFiles.filter(
-    file => !/^(test\/e2e|cluster\/examples\/new-app)\/.*\.test\.ts$/.test(file),
+    file => !/^(test\/e2e|library\/examples\/new-app)\/.*\.test\.ts$/.test(file),
   )
   const files = filesOf('all')
   const parts = Object.keys(files).flatMap(stage => partsOf('all', stage as VitestStage))

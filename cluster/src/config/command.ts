@@ -4,8 +4,6 @@
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-export { clusterProgram } from '../../../cli/src/cli-program.ts'
-
 interface Environment {
   readonly npm_execpath?: string | undefined
   readonly PATH?: string | undefined

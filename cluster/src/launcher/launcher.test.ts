@@ -13,7 +13,6 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { Overview } from '../../../cli/src/overview/overview.ts'
 import { asOwner } from '../../../test/as-owner.fixture.ts'
 import { clusterCommand } from '../config/command.ts'
 import { type ClusterFlags, loadClusterConfig } from '../config/config.ts'
@@ -67,7 +66,8 @@ describe('a local cluster', () => {
     expect(view.nodes).toMatchObject([{ id: 'n1', state: 'ready', pid: id.pid, restarts: 0 }])
     const leaders = async () => {
       const seen = await asOwner(`${running.baseUrl}/api/views/overview`)
-      return Object.values(((await seen.json()) as Overview).groups).map(({ leader }) => leader)
+      const { groups } = (await seen.json()) as { groups: Record<string, { leader: string }> }
+      return Object.values(groups).map(({ leader }) => leader)
     }
     // A node is ready before a leader is elected.
     await expect.poll(leaders).toEqual(['n1', 'n1', 'n1', 'n1'])

@@ -29,7 +29,7 @@ export class Project {
       'vite',
       'zod',
     ])
-      symlinkSync(join(root, 'cluster/node_modules', name), join(modules, name))
+      symlinkSync(join(root, 'library/node_modules', name), join(modules, name))
     symlinkSync(join(root, 'node_modules/vitest'), join(modules, 'vitest'))
   }
 

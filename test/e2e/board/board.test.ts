@@ -44,10 +44,10 @@ test.describe.configure({ timeout: longTestTimeoutMs })
 test.beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-board-'))
   base = await freeBasePort()
-  const { build } = await import(createRequire(join(root, 'cluster/package.json')).resolve('rolldown'))
+  const { build } = await import(createRequire(join(root, 'cli/package.json')).resolve('rolldown'))
   await build({
     input: join(import.meta.dirname, 'page.js'),
-    resolve: { modules: ['node_modules', join(root, 'cluster/node_modules')] },
+    resolve: { modules: ['node_modules', join(root, 'library/node_modules')] },
     output: { file: join(folder, 'page.js') },
   })
   const released = join(await installationOf(previousCommit), 'cluster/src/app/strict.ts')

@@ -32,9 +32,9 @@ writeFileSync('seats.ts', source)
 
 // Second copies of the modules that must recognize the first.
 const library = process.argv[2]
-const { counter } = await vite.ssrLoadModule(`${library}/model/actors/counter.ts`)
-const { ownersOf } = await import(`${pathToFileURL(library)}/join/open-applications.ts?copy`)
-const { join } = await import(`${pathToFileURL(library)}/join/join.ts?copy`)
+const { counter } = await vite.ssrLoadModule(`${library}/data/model/actors/counter.ts`)
+const { ownersOf } = await import(`${pathToFileURL(library)}/hosts/join/open-applications.ts?copy`)
+const { join } = await import(`${pathToFileURL(library)}/hosts/join/join.ts?copy`)
 assert.equal(ownersOf(`${process.cwd()}/data/dev`).length, 1)
 const Stock = actor({ type: 'stock', state: () => ({ left: counter(5) }), on: { look: stock => stock } })
 assert.equal(await join({ actors: [Stock], data: 'data/dev' }), app)

@@ -8,7 +8,7 @@
 import { Session } from 'node:inspector/promises'
 
 const writes = 30
-const source = new URL('../../../../cluster/src/', import.meta.url).href
+const source = new URL('../../../../', import.meta.url).href
 
 let stoppedAtMs: number | undefined
 const realNow = performance.now.bind(performance)
@@ -31,7 +31,7 @@ async function takeFunctions(): Promise<Set<string>> {
   const names = new Set<string>()
   for (const { url, functions } of result) {
     const file = url.replace(source, '')
-    if (url === import.meta.url || !/^(app|client)\//.test(file)) continue
+    if (url === import.meta.url || !/^(library\/src|cluster\/src\/client)\//.test(file)) continue
     for (const { functionName, ranges } of functions)
       if (ranges[0]?.count) names.add(`${file}@${ranges[0].startOffset} ${functionName}`)
   }

@@ -42,7 +42,7 @@ function callSite() {
   const { stack = '' } = new Error()
   Error.stackTraceLimit = limit
   if (stack.includes('kernel/turn.ts')) return ''
-  return (stack.match(/(?<=src\/app\/)[\w/-]+\.ts:\d+/g) ?? []).slice(0, 4).join(' < ')
+  return (stack.match(/(?<=library\/src\/)[\w/-]+\.ts:\d+/g) ?? []).slice(0, 4).join(' < ')
 }
 
 function run(isCorrupt: () => boolean) {

@@ -1,2 +1,0 @@
-/** `synod/react` for the examples in the repository: a package's exports cannot point outside its folder. */
-export * from './browser/react.ts'
