@@ -25,7 +25,7 @@ const users = 64
 const items = 10_000
 /** More than can be paid within a second. */
 const ordersPerSecond = 8_000
-const mostOrders = 100_000
+const maxOrders = 100_000
 const barelyWarm =
   'these clusters are only seconds old: their times include compiling, on each node; `grow` measures warm ones'
 
@@ -87,7 +87,7 @@ function puts(
 }
 
 async function checkouts({ nodes }: SynodCluster, seconds: number): Promise<Measured> {
-  const orders = Math.min(ordersPerSecond * seconds, mostOrders)
+  const orders = Math.min(ordersPerSecond * seconds, maxOrders)
   const load: CheckoutLoad = { nodes, users, warmUpSeconds: 0, seconds, orders, items }
   const { outcomes: _, ...found } = await runScript<CheckoutResult>('./loads/checkout-load.ts', load, 300_000)
   return found

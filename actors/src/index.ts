@@ -86,7 +86,7 @@ export * from './sharding/token-table.ts'
 export { shopKeyspaces } from './shop/keyspaces.ts'
 export { measures } from './shop/measures.ts'
 export type * from './shop/messages.ts'
-export { mostIdLength, mostPrefixLength, mostRows } from './shop/parameters.ts'
+export { maxIdLength, maxPrefixLength, maxRows } from './shop/parameters.ts'
 export { orders, payment, stock } from './shop/shop.ts'
 export type { Audit } from './transactions/audit.ts'
 export {

@@ -17,7 +17,7 @@ import { statusOf } from './replica/queries.ts'
 import { isStalled } from './replica/rebuild.ts'
 import type { ReplicaState } from './replica/state.ts'
 import { majority, replicaType } from './replicated/group.ts'
-import { isKnown, mostAheadMs } from './replicated/group-clock.ts'
+import { isKnown, maxAheadMs } from './replicated/group-clock.ts'
 import type { GroupAudit, GroupStatus } from './replicated/queries.ts'
 import type { ReadonlyStore } from './replicated/state-machine.ts'
 import { type IndexReader, indexesOf } from './replicated/store/index-reader.ts'
@@ -38,7 +38,7 @@ export interface ReplicaData {
   /** Group clock minus local monotonic clock. Unknown before the first command, and until a peer reports it after a start. */
   readonly aheadMs: number | undefined
   /** The upper bound of `aheadMs` over all members' clocks. */
-  readonly mostAheadMs: number
+  readonly maxAheadMs: number
   /** [RM25] The steady clock minus the group's clock. Undefined while the group has none. */
   readonly steadyOffsetMs?: number | undefined
   /** Whether all other members are within reach, and have reported their wall clocks. */
@@ -77,8 +77,8 @@ class ReplicaView implements ReplicaData {
     const { clock } = this.#state
     return isKnown(clock) ? clock.aheadMs : undefined
   }
-  get mostAheadMs(): number {
-    return mostAheadMs(this.#state.clock)
+  get maxAheadMs(): number {
+    return maxAheadMs(this.#state.clock)
   }
   get steadyOffsetMs(): number | undefined {
     return this.#state.clock.steady?.offsetMs

@@ -6,7 +6,7 @@ import {
   retransmissionMs,
 } from './retransmission-timer.ts'
 
-const patience = { firstMs: 100, mostMs: 1_000 }
+const patience = { firstMs: 100, maxMs: 1_000 }
 const waits = (times: ResponseTimes) =>
   [1, 2, 3, 4, 5, 6].map(sends => retransmissionMs(times, 'a', sends, patience))
 const after = (answers: readonly number[]) => {

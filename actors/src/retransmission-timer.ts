@@ -13,9 +13,9 @@ interface Estimate {
 export type ResponseTimes = Map<string, Estimate>
 
 export interface Backoff {
-  /** The minimum delay of the first retry. It doubles with each retry, up to `mostMs`. */
+  /** The minimum delay of the first retry. It doubles with each retry, up to `maxMs`. */
   readonly firstMs: number
-  readonly mostMs: number
+  readonly maxMs: number
 }
 
 /** Even when all responses are slow, a lost message must be retransmitted soon. */
@@ -62,6 +62,6 @@ export function retransmissionMs(
 }
 
 /** [EX17] The timeout for a member that is not known to lead, because a follower rejects at once. */
-export function retryBackoffMs(sends: number, { firstMs, mostMs }: Backoff): number {
-  return Math.min(firstMs * 2 ** Math.min(sends - 1, 10), mostMs)
+export function retryBackoffMs(sends: number, { firstMs, maxMs }: Backoff): number {
+  return Math.min(firstMs * 2 ** Math.min(sends - 1, 10), maxMs)
 }

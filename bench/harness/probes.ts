@@ -4,7 +4,7 @@
  */
 const everyMs = 10
 /** More than are sent within a put's timeout, so that puts lost in one failover do not delay the probes of the next. */
-const mostInFlight = 2_000
+const maxInFlight = 2_000
 
 export class Probes {
   readonly #put: (number: number) => Promise<void>
@@ -48,7 +48,7 @@ export class Probes {
   }
 
   #start(): void {
-    if (this.#inFlight.size >= mostInFlight) return
+    if (this.#inFlight.size >= maxInFlight) return
     const begunAt = performance.now()
     const put = this.#put(this.#next++)
       .then(

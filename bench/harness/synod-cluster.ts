@@ -47,7 +47,7 @@ export interface SynodOptions {
 }
 
 /** For the nodes and the launcher. */
-const mostPorts = 8
+const maxPorts = 8
 
 export async function startSynod(options: SynodOptions = {}): Promise<SynodCluster> {
   const {
@@ -65,7 +65,7 @@ export async function startSynod(options: SynodOptions = {}): Promise<SynodClust
     ...(heapMb && { NODE_OPTIONS: `--max-old-space-size=${heapMb}` }),
   }
   const data = given ?? scratchFolder('synod')
-  const port = String(await freePorts(mostPorts))
+  const port = String(await freePorts(maxPorts))
   const call = (verb: string, ...args: readonly string[]) =>
     run(process.execPath, [program, verb, '--data', data, ...args], { timeoutMs, env })
   // The launcher is detached, so Ctrl-C does not reach it.

@@ -27,10 +27,10 @@ export type ContendedResult = Measured & { readonly gaveUp: number; readonly don
 const keyspace = 'kv'
 const deadlineMs = 10_000
 const pauseMs = { first: 2, most: 100 } as const
-const mostEntries = 20
+const maxEntries = 20
 
 type List = readonly number[]
-const added = (list: List, entry: number): List => [...list, entry].slice(-mostEntries)
+const added = (list: List, entry: number): List => [...list, entry].slice(-maxEntries)
 
 function inTurn(client: Client, keys: readonly string[], entry: number): Promise<void> {
   return client.transaction(async tx => {

@@ -30,7 +30,7 @@ const isPage =
   /^\/(nodes|score|incidents|functions|data|workflows|transactions|groups|actors|faults|traces|lab)?(\/|$)/
 
 /** An order for a fault has some hundred bytes. */
-const mostBytes = 64 * 1024
+const maxBytes = 64 * 1024
 
 interface Env {
   readonly Bindings: { readonly incoming: IncomingMessage }
@@ -42,8 +42,8 @@ export function administration(sources: Sources, pages: Pages, access: Access, a
   if (audit !== undefined) app.use(auditActions(audit))
   app.use(
     bodyLimit({
-      maxSize: mostBytes,
-      onError: c => problem(c, 413, 'too-large', `the request body exceeds the limit of ${mostBytes} bytes`),
+      maxSize: maxBytes,
+      onError: c => problem(c, 413, 'too-large', `the request body exceeds the limit of ${maxBytes} bytes`),
     }),
   )
   const { launcher, adminToken } = cluster

@@ -45,7 +45,7 @@ const tryAgainMs = 5_000
 /** A stopping process exports its last traces for at most this time. A launcher kills it after 5 s. */
 const lastExportMs = 3_000
 
-const kept = { mostBytes: 256 << 20, mostAgeMs: 7 * 86_400_000 }
+const kept = { maxBytes: 256 << 20, maxAgeMs: 7 * 86_400_000 }
 
 /** Runs until the process ends, and never throws. */
 export async function runDashboard(file: string): Promise<void> {
@@ -89,14 +89,14 @@ async function start(settings: DashboardSettings): Promise<void> {
   restrictFolder(settings.data, isDashboardFile)
   const store = openTraceStore({ ...kept, file: join(settings.data, dashboardFiles.traces) })
   process.once('exit', () => store.close())
-  const mostBytes = settings.otlpBodyMiB && settings.otlpBodyMiB << 20
+  const maxBytes = settings.otlpBodyMiB && settings.otlpBodyMiB << 20
   let collecting: Collecting | undefined
   const traces = metricsRoute(
     store,
     () => collecting,
     () => sources.cluster.failedCheck(),
     () => [...tls.metrics(), ...clusterMetrics(sources.cluster.name), ...rejections.metrics()],
-  ).route('/', traceRoutes(store, mostBytes))
+  ).route('/', traceRoutes(store, maxBytes))
   const pages = new Pages()
   const known = {
     store,

@@ -84,7 +84,7 @@ export interface Outbox<Message = unknown> {
   reply(request: Request, result: unknown): void
   /**
    * Writes one of this actor's durable rows. The value is anything that can be structured-cloned, `Uint8Array`
-   * included, of at most `mostRowBytes`: a longer value ends the node.
+   * included, of at most `maxRowBytes`: a longer value ends the node.
    */
   save(key: string, value: unknown, options?: SaveOptions): void
   erase(key: string | KeyRange): void
@@ -131,7 +131,7 @@ export function filesOf({ files }: Rows): StateFiles {
 }
 
 /** The size limit of an encoded row. SQLite, as `better-sqlite3` sets it up, takes 512 MiB including the names. */
-export const mostRowBytes = 511 << 20
+export const maxRowBytes = 511 << 20
 
 /** An actor's own durable rows, as its last committed turn left them. */
 export interface Rows {

@@ -1,7 +1,7 @@
 /** So many deletes, and four for each entry, pay for a new table. */
 const deletesPerTable = 4_096
 /** A larger table takes too long to copy, and its entries live long anyway. */
-const mostCopied = 16_384
+const maxCopied = 16_384
 
 /**
  * A `Map` for entries that come and go. Do not clone or encode it directly, because `structuredClone` and the codec
@@ -40,7 +40,7 @@ export class ChurnMap<K, V> extends Map<K, V> {
   override delete(key: K): boolean {
     const table = this.#table
     if (!table.delete(key)) return false
-    if (table.size <= mostCopied && ++this.#deletes > deletesPerTable + 4 * table.size && this.#walks === 0) {
+    if (table.size <= maxCopied && ++this.#deletes > deletesPerTable + 4 * table.size && this.#walks === 0) {
       this.#table = new Map(table)
       this.#deletes = 0
     }

@@ -139,8 +139,8 @@ class Model {
   async change(count: number): Promise<void> {
     await Promise.all(
       Array.from({ length: count }, async () => {
-        const key = `damage-${Math.floor(random() * mostKeys)}-${this.#writes % count}`
-        const value = `${++this.#writes} ${'x'.repeat(random() * mostBytes)}`
+        const key = `damage-${Math.floor(random() * maxKeys)}-${this.#writes % count}`
+        const value = `${++this.#writes} ${'x'.repeat(random() * maxBytes)}`
         await until(`${key} is written`, async () => (await this.#client.put('kv', key, value)) > 0)
         this.#values.set(key, value)
       }),
@@ -165,5 +165,5 @@ class Model {
   }
 }
 
-const mostKeys = 8
-const mostBytes = 6_000
+const maxKeys = 8
+const maxBytes = 6_000

@@ -120,7 +120,7 @@ test.each([
   ['[PX29] nodes restart in turn', 400, nodes, restartInTurn],
   ['[RP11] [RP19] groups get other members', 280, [...nodes, guest], replaceLeaders],
   ['[SH11] shards move', 200, nodes, moveShards],
-])('%s: no request waits %i ms', (_, mostMs, all, change) => {
+])('%s: no request waits %i ms', (_, maxMs, all, change) => {
   const waits = Array.from({ length: 8 }, (_, seed) => longestWait(seed + 1, all, change))
-  expect(Math.max(...waits), waits.join(', ')).toBeLessThan(mostMs)
+  expect(Math.max(...waits), waits.join(', ')).toBeLessThan(maxMs)
 })

@@ -3,7 +3,7 @@ import { expect, type Request } from '@playwright/test'
 import { test } from './cluster.ts'
 
 /** Compressed, as they are sent. */
-const mostBytes = 250 * 1_024
+const maxBytes = 250 * 1_024
 const loaded: ReadonlySet<string> = new Set(['document', 'script', 'stylesheet', 'font'])
 
 test('the Live page is there after 250 KB of scripts, styles and fonts', { tag: '@ci' }, async ({ page }) => {
@@ -30,5 +30,5 @@ test('the Live page is there after 250 KB of scripts, styles and fonts', { tag: 
   const list = sizes.map(({ path, bytes }) => `${bytes} ${path}`).join('\n')
   expect(sizes.map(({ path }) => path)).toContainEqual(expect.stringMatching(/\/live-.*\.js$/))
   expect(sizes.map(({ path }) => path)).toContainEqual(expect.stringMatching(/\.woff2$/))
-  expect(all, list).toBeLessThanOrEqual(mostBytes)
+  expect(all, list).toBeLessThanOrEqual(maxBytes)
 })

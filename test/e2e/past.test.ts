@@ -21,11 +21,11 @@ async function clickMoment(page: Page, atMs: number): Promise<number> {
 }
 
 /** A pixel is 50 ms. On a busy machine, the score lags and so does the click: it may miss on either side. */
-async function clickBetween(page: Page, leastMs: number, mostMs: number): Promise<number> {
-  const middleMs = (leastMs + mostMs) / 2
+async function clickBetween(page: Page, minMs: number, maxMs: number): Promise<number> {
+  const middleMs = (minMs + maxMs) / 2
   for (let aimMs = middleMs; ; ) {
     const atMs = await clickMoment(page, aimMs)
-    if (atMs >= leastMs && atMs <= mostMs) return atMs
+    if (atMs >= minMs && atMs <= maxMs) return atMs
     aimMs += (middleMs - atMs) / 2
     await page.getByRole('contentinfo').getByRole('button', { name: 'Go live' }).click()
     await expect(page).not.toHaveURL(/[?&]at=/)

@@ -12,7 +12,7 @@ import type { Volume } from './volume.ts'
 
 /** The number of writes before the power is cut. */
 const enough = 150
-const mostMore = 600
+const maxExtra = 600
 /** Long enough for a busy machine. */
 const writesWithinMs = 300_000
 
@@ -22,7 +22,7 @@ const writesWithinMs = 300_000
  */
 export async function losePower(site: Site, who: readonly string[], writers: Writers): Promise<string[]> {
   const { nodes, volumes } = site
-  const wanted = enough + Math.floor(random() * mostMore)
+  const wanted = enough + Math.floor(random() * maxExtra)
   await until(`${wanted} writes`, () => writers.writes >= wanted, writesWithinMs)
   const said = await Promise.all(who.map(id => nodes.standing(id)))
   await Promise.all(who.map(id => volumeOf(volumes, id).losePower()))

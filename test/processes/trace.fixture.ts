@@ -55,7 +55,7 @@ export class OtherStore {
   url = ''
   broken: RequestListener | undefined
   readonly #server: Server
-  readonly #store = openTraceStore({ file: ':memory:', mostBytes: 64 << 20, mostAgeMs: 3_600_000 })
+  readonly #store = openTraceStore({ file: ':memory:', maxBytes: 64 << 20, maxAgeMs: 3_600_000 })
 
   constructor() {
     const own = door(traceRoutes(this.#store).fetch, 'everybody')

@@ -26,7 +26,7 @@ export class MapChanger {
   readonly #random: Random
   readonly #untilMs: number
   readonly #draw: Draw
-  #mostMs = 0
+  #maxMs = 0
 
   constructor(run: Run, map: ShardMap, untilMs: number, draw: Draw) {
     this.#run = run
@@ -37,14 +37,14 @@ export class MapChanger {
     this.everGroups = Object.values(map.groups)
   }
 
-  /** `mostMs`: the longest pause between two changes. */
-  begin(mostMs = 1_000): void {
-    this.#mostMs = mostMs
+  /** `maxMs`: the longest pause between two changes. */
+  begin(maxMs = 1_000): void {
+    this.#maxMs = maxMs
     this.#again()
   }
 
   #again(): void {
-    this.#run.sim.after(this.#random.between(50, this.#mostMs), () => this.#look())
+    this.#run.sim.after(this.#random.between(50, this.#maxMs), () => this.#look())
   }
 
   #look(): void {

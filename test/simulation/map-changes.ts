@@ -15,7 +15,7 @@ import { votes } from './group-status.ts'
 
 export type Order = Omit<Change, 'type' | 'epoch'>
 
-const mostLaterGroups = 3
+const maxLaterGroups = 3
 
 /** A shard moves, whole or in part; or is split, or merged; or a group begins or ends. */
 export function someReshaping(sim: Simulation, map: ShardMap, random: Random): Order | undefined {
@@ -37,7 +37,7 @@ export function someReshaping(sim: Simulation, map: ShardMap, random: Random): O
   const [queued] = map.moves ?? []
   if (queued && random.chance(0.5)) return { piece: { ...queued, upTo: random.integer(0, 2 ** 32 - 1) } }
   if (needless.length > 0 && random.chance(0.3)) return { ends: random.pick(needless) }
-  if (later.length < mostLaterGroups && random.chance(0.2)) return oneMoreGroup(sim, map, random)
+  if (later.length < maxLaterGroups && random.chance(0.2)) return oneMoreGroup(sim, map, random)
   if (random.chance(0.15))
     return {
       keyspaces: { [name]: random.chance(0.5) ? splitAt(name, keyspace, at) : mergeAt(keyspace, from) },

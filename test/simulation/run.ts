@@ -32,7 +32,7 @@ const shown = 3
 
 async function batch(pool: Pool, suite: Suite, wanted: Wanted): Promise<Count> {
   const { from, skip, planted, less, details, suites } = wanted
-  const most = suites.length === 1 ? undefined : suite.mostSeeds
+  const most = suites.length === 1 ? undefined : suite.maxSeeds
   const seeds = Math.min(wanted.seeds, most ?? wanted.seeds)
   if (seeds <= skip) return { passed: 0, failed: 0 }
   const range = `seeds ${from + skip} to ${from + seeds - 1}`

@@ -29,7 +29,7 @@ export interface Suite {
   /** Bugs that can be planted. Each must be caught, which proves that the suite can fail. */
   readonly planted: readonly string[]
   /** The most seeds of this suite in a run of all suites. */
-  readonly mostSeeds?: number
+  readonly maxSeeds?: number
   run(run: Run): void | Promise<void>
 }
 
@@ -37,7 +37,7 @@ export interface Suite {
 export interface Less {
   /** Kinds of faults that are left out. */
   readonly without?: readonly string[]
-  readonly mostClients?: number
+  readonly maxClients?: number
 }
 
 export interface RunOptions extends Less {
@@ -125,7 +125,7 @@ export class Run {
   }
 
   clients(drawn: number): number {
-    return Math.min(drawn, this.#options.mostClients ?? drawn)
+    return Math.min(drawn, this.#options.maxClients ?? drawn)
   }
 
   /** Starts the faults that the seed determines. */

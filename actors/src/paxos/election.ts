@@ -18,7 +18,7 @@ import {
 import { startScout } from './scout.ts'
 
 /** A leader that was heard so recently was not silent when its link broke. */
-const mostMissedBeats = 3
+const maxMissedBeats = 3
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
@@ -148,7 +148,7 @@ export function onVoting(state: ProposerState, out: Outbox): void {
 export function onPeer(state: ProposerState, { node, reachable, now }: PeerEvent, out: Outbox): void {
   const { node: self, preferred, tuning } = state.place
   if (reachable || node !== state.leader || state.phase.name !== 'following') return
-  state.lostLink = now.monotonicMs - state.heardAt < mostMissedBeats * tuning.heartbeatMs
+  state.lostLink = now.monotonicMs - state.heardAt < maxMissedBeats * tuning.heartbeatMs
   const soon = self === preferred ? tuning.heartbeatMs / 4 : tuning.heartbeatMs
   out.setTimer('election', out.random() * soon)
 }

@@ -21,7 +21,7 @@ import { startReadRound } from './reads.ts'
 import { sendToSpares } from './thrifty-quorum.ts'
 
 /** The longest wait, in ticks, before an unanswered slot is sent again. */
-const mostResendTicks = 16
+const maxResendTicks = 16
 /** A leader steps down after this many ticks without a majority's answer. */
 const silenceTicks = 8
 /** How many ticks a leader waits for the member that it handed over to. */
@@ -182,7 +182,7 @@ function resend(state: ProposerState, phase: Leading, out: Outbox): void {
   const { ballot, chosen } = phase
   for (const [slot, commander] of phase.commanders) {
     if (commander.isChosen || phase.ticks < commander.resendTick) continue
-    commander.resendTicks = Math.min(commander.resendTicks * 2, mostResendTicks)
+    commander.resendTicks = Math.min(commander.resendTicks * 2, maxResendTicks)
     commander.resendTick = phase.ticks + commander.resendTicks
     // [PX50] The slot was sent just before the end of its tick, at the latest.
     const waitedMs = (phase.ticks - commander.sentTick - 1) * state.place.tuning.heartbeatMs

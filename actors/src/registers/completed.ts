@@ -9,7 +9,7 @@ import type { ReplicaState } from './replica-state.ts'
 import type { Entry } from './stamp.ts'
 
 /** More coordinators than can start between two rounds of forgetting, unless a replica stays away. */
-const mostCoordinators = 1_000
+const maxCoordinators = 1_000
 
 /** The highest counter up to which no write of this coordinator is open. */
 function completeUpTo({ rounds }: CoordinatorState, place: ReplicaSetQueue): number {
@@ -59,7 +59,7 @@ export function tellAgain({ keyspaces }: CoordinatorState): void {
 export function onCompleted({ completed }: ReplicaState, { by, from, to }: Completed): void {
   completed.delete(by)
   completed.set(by, { from, to })
-  if (completed.size <= mostCoordinators) return
+  if (completed.size <= maxCoordinators) return
   const [oldest] = completed.keys()
   if (oldest !== undefined) completed.delete(oldest)
 }

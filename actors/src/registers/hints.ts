@@ -4,14 +4,14 @@ import type { CoordinatorContext, ReplicaSetQueue } from './coordinator-state.ts
 import { type Entry, isNewer, stampOf } from './stamp.ts'
 
 /** The most hints for one member of a set. The exchange between the replicas brings the rest. */
-const mostHints = 10_000
+const maxHints = 10_000
 
 export function hint(place: ReplicaSetQueue, node: NodeId, entries: readonly Entry[]): void {
   const hints = place.hints.get(node) ?? new Map<string, Entry>()
   place.hints.set(node, hints)
   for (const entry of entries) {
     const before = hints.get(entry[0])
-    if (before === undefined && hints.size >= mostHints) return
+    if (before === undefined && hints.size >= maxHints) return
     if (before === undefined || isNewer(stampOf(entry), stampOf(before))) hints.set(entry[0], entry)
   }
 }

@@ -12,7 +12,7 @@ import type {
 import type { Question, ReplicaAnswer } from './messages.ts'
 import { sumOf } from './quorum.ts'
 
-const patience = { firstMs: 100, mostMs: 1_000 }
+const patience = { firstMs: 100, maxMs: 1_000 }
 
 /** A round serves many requests. The recording gets the identity of each, here and in `openRound`. */
 export function addAsk({ state, out }: CoordinatorContext, ask: Ask): void {
@@ -38,7 +38,7 @@ export function closeRound(state: CoordinatorState, { tag, place }: Round): void
 /** To all members whose answer is missing. */
 export function sendRound({ nowMs, out }: CoordinatorContext, round: Round): void {
   const question = questionOf(round)
-  const waitMs = Math.min(patience.firstMs * 2 ** round.sends, patience.mostMs)
+  const waitMs = Math.min(patience.firstMs * 2 ** round.sends, patience.maxMs)
   round.sends += 1
   round.sentAt = nowMs
   round.retryAt = nowMs + waitMs * (1 + out.random() / 2)

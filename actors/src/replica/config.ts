@@ -1,5 +1,5 @@
 /** The configuration of a replica, and the actors that it talks to. */
-import { type Address, address, mostRowBytes, type NodeId, type Start } from '@synod/runtime/protocol'
+import { type Address, address, maxRowBytes, type NodeId, type Start } from '@synod/runtime/protocol'
 import { type GroupConfig, logName, replicaAddress } from '../replicated/group.ts'
 import type { Replication } from '../replicated/log.ts'
 
@@ -42,7 +42,7 @@ export const defaultReplicaTuning: ReplicaTuning = {
   flushKeys: 32_000,
   flushSlice: 512,
   flushBytes: 4 << 20,
-  rowBytes: mostRowBytes - (1 << 20),
+  rowBytes: maxRowBytes - (1 << 20),
   flushMs: 2_000,
   flushLogBytes: 16 << 20,
   applyReads: 256,

@@ -143,8 +143,8 @@ test('[RM11] a late answer is no more than a bound, and the member asks again', 
   replica.advance(2_500)
   const timeMs = 100 * hourMs
   const again = tell(replica, { type: 'replica.time', timeMs, isRight: true, askedMs }, at('n2', 'learner'))
-  const { aheadMs = 0, mostAheadMs } = replicaData(replica.state)
-  expect([replica.nowMs + aheadMs, replica.nowMs + mostAheadMs]).toEqual([timeMs, timeMs + 2_500])
+  const { aheadMs = 0, maxAheadMs } = replicaData(replica.state)
+  expect([replica.nowMs + aheadMs, replica.nowMs + maxAheadMs]).toEqual([timeMs, timeMs + 2_500])
   expect(sent(again, 'replica.timeAsked')).toMatchObject([{ message: { askedMs: askedMs + 2_500 } }])
 })
 

@@ -77,13 +77,13 @@ export function noteReading(
 }
 
 /** How far the clock of any member is ahead of this node's monotonic clock, at most. */
-export function mostAheadMs({ aheadMs = 0, others }: GroupClock): number {
+export function maxAheadMs({ aheadMs = 0, others }: GroupClock): number {
   let most = aheadMs
   for (const other of others.values()) if (typeof other === 'object') most = Math.max(most, other.aheadMs)
   return most
 }
 
-/** Whether this member can tell the time: it is right, and so is `mostAheadMs`. */
+/** Whether this member can tell the time: it is right, and so is `maxAheadMs`. */
 export function isKnown({ isRight, others }: GroupClock): boolean {
   if (isRight) for (const other of others.values()) if (other === 'asked') return false
   return isRight

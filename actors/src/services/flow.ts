@@ -56,7 +56,7 @@ function lookUp(context: FlowContext, flow: Flow, found: ServiceAnswer | undefin
 }
 
 /** At this number, all are forgotten. */
-const mostSettled = 10_000
+const maxSettled = 10_000
 
 /** A seal stands for the refusal before it, and is no success by itself. */
 const refusalForgotten: ServiceAnswer = {
@@ -149,7 +149,7 @@ function onPlanned(context: FlowContext, flow: Flow, { outcome, id }: TransactAn
 }
 
 function settled({ settled: keys }: ServiceState, key: string): void {
-  if (keys.size === mostSettled) keys.clear()
+  if (keys.size === maxSettled) keys.clear()
   keys.add(key)
 }
 

@@ -25,7 +25,7 @@ import { believedLeader, firstTarget, forgetLeader, learnLeader, nextMember } fr
 import { type CallWork, type SessionCall, type SessionContext, type Trouble, takeNumber } from './state.ts'
 
 const tickMs = 50
-const patience = { firstMs: 100, mostMs: 1_000 }
+const patience = { firstMs: 100, maxMs: 1_000 }
 const maxHops = 4
 const largeSubmitBytes = 16 << 10
 /** If less time than this is left, nothing is sent: the answer could not arrive in time. */
@@ -34,7 +34,7 @@ const lastSendMs = 50
  * When every send is settled, stop earlier, by the group's usual answer time up to this limit, so that the caller gets
  * a definite answer.
  */
-const mostLastSendMs = 1_000
+const maxLastSendMs = 1_000
 
 export function openCall(
   context: SessionContext,
@@ -223,8 +223,8 @@ export function waitAfter(
 ): void {
   call.phase = 'refused'
   call.trouble = { status, detail }
-  const { firstMs, mostMs } = patience
-  const waitMs = status === 'overloaded' ? Math.min(mostMs, firstMs * 2 ** Math.min(call.sends, 4)) : tickMs
+  const { firstMs, maxMs } = patience
+  const waitMs = status === 'overloaded' ? Math.min(maxMs, firstMs * 2 ** Math.min(call.sends, 4)) : tickMs
   call.retryAt = context.nowMs + waitMs * jitter(context)
 }
 
@@ -233,7 +233,7 @@ export function waitAfter(
  */
 function isTooLate({ state, nowMs }: SessionContext, { deadlineAt, group, work }: SessionCall): boolean {
   const isSettled = work.kind === 'submit' && work.unsettled.length === 0
-  const usual = isSettled ? Math.min(expectedResponseMs(state.answerTimes, group), mostLastSendMs) : 0
+  const usual = isSettled ? Math.min(expectedResponseMs(state.answerTimes, group), maxLastSendMs) : 0
   return deadlineAt - nowMs < Math.max(lastSendMs, usual)
 }
 

@@ -4,7 +4,7 @@ import { type GroupConfig, successionOf } from '../replicated/group.ts'
 import { directoryGroup, type ShardMap } from './shard-map.ts'
 
 /** An earlier one that returns with its old disk would not hear of the present members. */
-const mostFormer = 32
+const maxFormerMembers = 32
 
 /**
  * [SH9] `born`: member → its present incarnation. `groups`: those of the map. Throws a `RangeError` if no member stays,
@@ -28,7 +28,7 @@ export function successorOf(
     (best, node) => (leads(node) < leads(best) ? node : best),
   )
   const all = new Set([...(config.former ?? []), ...config.members])
-  const former = [...all].filter(node => !members.includes(node)).slice(-mostFormer)
+  const former = [...all].filter(node => !members.includes(node)).slice(-maxFormerMembers)
   const succession = successionOf(config) + 1
   return {
     group,

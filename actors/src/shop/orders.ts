@@ -19,13 +19,13 @@ import {
   withOrder,
   withoutItem,
 } from './order.ts'
-import { badAmount, badId, badPrefix, mostRows } from './parameters.ts'
+import { badAmount, badId, badPrefix, maxRows } from './parameters.ts'
 import { plans } from './plans.ts'
 import { explain, explainRecorded, refused } from './refusal.ts'
 
 type Request<Type extends OrdersRequest['type']> = Extract<OrdersRequest, { type: Type }>
 /** A transaction has at most 1,000 operations. */
-const mostLines = 900
+const maxLines = 900
 
 export const ordersLogic: Logic<OrdersRequest> = {
   explain,
@@ -82,7 +82,7 @@ function invalid(request: OrdersRequest): string | undefined {
       return badId('order id', request.order) ?? badId('item id', request.item)
     case 'batchInit':
       return (
-        badAmount('n', request.orders, 0, mostRows) ??
+        badAmount('n', request.orders, 0, maxRows) ??
         badAmount('n_items', request.items, 1) ??
         badAmount('n_users', request.users, 1) ??
         badAmount('item_price', request.price, 0, Math.floor(Number.MAX_SAFE_INTEGER / 2)) ??
@@ -142,8 +142,8 @@ function addItem(request: Request<'addItem'>, order: Order, held: readonly Held[
   if (!Number.isSafeInteger(next.total) || !Number.isSafeInteger(units(next))) {
     return refused('badRequest', `order ${id} would grow beyond ${Number.MAX_SAFE_INTEGER}`)
   }
-  if (next.items.length > mostLines)
-    return refused('badRequest', `an order can have at most ${mostLines} lines`)
+  if (next.items.length > maxLines)
+    return refused('badRequest', `an order can have at most ${maxLines} lines`)
   return change(id, held[0], next, undefined)
 }
 

@@ -1,12 +1,12 @@
 /** Checks the parameters of the shop's requests: ids, amounts, numbers of rows. */
 
-export const mostIdLength = 128
+export const maxIdLength = 128
 
 /** Ids become keys and path segments. */
 export function badId(name: string, id: string): string | undefined {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern rejects these characters.
-  if (id.length <= mostIdLength && /^[^/\u0000-\u001f\u007f]+$/.test(id)) return undefined
-  return `${name} ${JSON.stringify(id.slice(0, 80))} is not an id: 1 to ${mostIdLength} characters, no '/'`
+  if (id.length <= maxIdLength && /^[^/\u0000-\u001f\u007f]+$/.test(id)) return undefined
+  return `${name} ${JSON.stringify(id.slice(0, 80))} is not an id: 1 to ${maxIdLength} characters, no '/'`
 }
 
 export function badAmount(
@@ -20,12 +20,12 @@ export function badAmount(
 }
 
 /** The most rows of a `batch_init`. */
-export const mostRows = 1_000_000
+export const maxRows = 1_000_000
 
-/** With a number of `mostRows`, it is still a short id. */
-export const mostPrefixLength = 32
+/** With a number of `maxRows`, it is still a short id. */
+export const maxPrefixLength = 32
 
 export function badPrefix(prefix: string | undefined): string | undefined {
-  if (prefix === undefined || prefix.length <= mostPrefixLength) return prefix && badId('prefix', prefix)
-  return `a prefix has at most ${mostPrefixLength} characters`
+  if (prefix === undefined || prefix.length <= maxPrefixLength) return prefix && badId('prefix', prefix)
+  return `a prefix has at most ${maxPrefixLength} characters`
 }

@@ -2,7 +2,7 @@
 import { type Decision, done, type Held, type Logic, transact } from '../services/logic.ts'
 import type { PaymentRequest } from './messages.ts'
 import { change, creditKey, type Order, orderKey, withOrder } from './order.ts'
-import { badAmount, badId, badPrefix, mostRows } from './parameters.ts'
+import { badAmount, badId, badPrefix, maxRows } from './parameters.ts'
 import { explain, explainRecorded, refused } from './refusal.ts'
 
 type OfOrder = Extract<PaymentRequest, { order: string }>
@@ -96,7 +96,7 @@ function invalid(request: PaymentRequest): string | undefined {
       return undefined
     case 'batchInit':
       return (
-        badAmount('n', request.users, 0, mostRows) ??
+        badAmount('n', request.users, 0, maxRows) ??
         badAmount('starting_money', request.money, 0) ??
         badPrefix(request.prefix)
       )

@@ -4,7 +4,7 @@ import { done, type Held, type Logic, transact } from '../services/logic.ts'
 import type { Operation } from '../transactions/operations.ts'
 import type { StockRequest } from './messages.ts'
 import { countKey, priceKey } from './order.ts'
-import { badAmount, badId, badPrefix, mostRows } from './parameters.ts'
+import { badAmount, badId, badPrefix, maxRows } from './parameters.ts'
 import { explain, explainRecorded, refused } from './refusal.ts'
 
 export const stockLogic: Logic<StockRequest> = {
@@ -71,7 +71,7 @@ function invalid(request: StockRequest): string | undefined {
       return badId('item id', request.item)
     case 'batchInit':
       return (
-        badAmount('n', request.items, 0, mostRows) ??
+        badAmount('n', request.items, 0, maxRows) ??
         badAmount('starting_stock', request.stock, 0) ??
         badAmount('item_price', request.price, 0) ??
         badPrefix(request.prefix)

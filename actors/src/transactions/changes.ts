@@ -94,12 +94,12 @@ export function applyWrites(
 /** A value as recordings show it. */
 function told(value: Json | undefined): Json | undefined {
   if (value === undefined) return null
-  if (sizeOf(value, mostTold) > mostTold) return undefined
+  if (sizeOf(value, maxRecordedBytes) > maxRecordedBytes) return undefined
   // The same command may append more to a list.
   return Array.isArray(value) ? [...value] : value
 }
 /** Room for an order of twenty lines. */
-const mostTold = 400
+const maxRecordedBytes = 400
 
 /**
  * Bounds and types were checked earlier, and the locks have been held since. `grown`: lists that this command created.

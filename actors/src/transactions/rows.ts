@@ -197,7 +197,7 @@ function digitsFrom(text: string, from: number): number {
 let lastSession = ''
 const sessions = new Map<string, string>()
 /** At this number, all sessions are dropped from the cache. */
-const mostSessions = 1_000
+const maxSessions = 1_000
 
 /**
  * Keeps one string for each session. A string read from bytes is a slice of the long text of its batch. Such a slice
@@ -207,7 +207,7 @@ function ownSession(part: string): string {
   const known = sessions.get(part)
   if (known !== undefined) return known
   const own = JSON.parse(JSON.stringify(part)) as string
-  if (sessions.size === mostSessions) sessions.clear()
+  if (sessions.size === maxSessions) sessions.clear()
   sessions.set(own, own)
   return own
 }

@@ -9,7 +9,7 @@ export interface RecordingsRequest {
   readonly fromMs: number
   readonly toMs?: number
   /** A node that has more sends nothing. */
-  readonly mostBytes?: number
+  readonly maxBytes?: number
 }
 
 export interface Fetched extends NodeAt {
@@ -24,12 +24,12 @@ export async function fetchRecordings(
   const stopped = await stoppedNodes(found)
   return Promise.all(
     found.nodes.map(async ({ id, url }) => {
-      const { mostBytes, ...part } = asked(id)
+      const { maxBytes, ...part } = asked(id)
       const query = queryOf(part)
       const own = stopped.has(id)
         ? undefined
-        : await fetchBlocks(found, `${url}/admin/recording?${query}`, mostBytes)
-      const bytes = own ?? (await fromLauncher(found, `${query}&node=${id}`, mostBytes))
+        : await fetchBlocks(found, `${url}/admin/recording?${query}`, maxBytes)
+      const bytes = own ?? (await fromLauncher(found, `${query}&node=${id}`, maxBytes))
       return { id, url, ...(bytes !== undefined && { bytes }) }
     }),
   )
@@ -52,11 +52,11 @@ function queryOf({ file, fromMs, toMs }: RecordingsRequest): string {
 async function fromLauncher(
   found: FoundCluster,
   query: string,
-  mostBytes?: number,
+  maxBytes?: number,
 ): Promise<Uint8Array | undefined> {
   return found.launcher === undefined
     ? undefined
-    : fetchBlocks(found, `${found.launcher}/api/recording?${query}`, mostBytes)
+    : fetchBlocks(found, `${found.launcher}/api/recording?${query}`, maxBytes)
 }
 
 /** Enough for 32 MB over a slow network. A node that has stopped by itself costs as much. */
@@ -66,12 +66,12 @@ const sentWithinMs = 10_000
 async function fetchBlocks(
   { token }: FoundCluster,
   url: string,
-  mostBytes = Number.POSITIVE_INFINITY,
+  maxBytes = Number.POSITIVE_INFINITY,
 ): Promise<Uint8Array | undefined> {
   try {
     const timeoutMs = url.includes('file=tape') ? answerWithinMs : sentWithinMs
     const response = await request(url, { token, timeoutMs })
-    return response.ok ? await bytesOf(response, mostBytes) : undefined
+    return response.ok ? await bytesOf(response, maxBytes) : undefined
   } catch (error) {
     // A node that ends while it sends breaks the connection.
     if (error instanceof Failure || error instanceof TypeError || error instanceof DOMException)
@@ -81,12 +81,12 @@ async function fetchBlocks(
 }
 
 /** Empty if there are more. */
-async function bytesOf({ body }: Response, mostBytes: number): Promise<Uint8Array> {
+async function bytesOf({ body }: Response, maxBytes: number): Promise<Uint8Array> {
   const parts: Uint8Array[] = []
   let size = 0
   for await (const part of body ?? []) {
     size += part.length
-    if (size > mostBytes) return new Uint8Array()
+    if (size > maxBytes) return new Uint8Array()
     parts.push(part)
   }
   return Buffer.concat(parts, size)

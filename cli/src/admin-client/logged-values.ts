@@ -7,7 +7,7 @@ import { answered, askAll } from './ask-nodes.ts'
 import type { FoundCluster } from './find-cluster.ts'
 
 /** The largest number of slots in one answer of a node. */
-const mostSlots = 1_000
+const maxSlots = 1_000
 
 /** A note `slot` for each slot since `fromMs`: at most the newest 1,000 of each group. */
 export async function loggedValues(found: FoundCluster, fromMs: number): Promise<readonly Uint8Array[]> {
@@ -22,7 +22,7 @@ export async function loggedValues(found: FoundCluster, fromMs: number): Promise
 }
 
 async function slotsOf(found: FoundCluster, group: string, fromMs: number): Promise<NoteAt[]> {
-  const path = `/log/${encodeURIComponent(group)}?limit=${mostSlots}`
+  const path = `/log/${encodeURIComponent(group)}?limit=${maxSlots}`
   const logs = answered(await askAll<GroupLog>(found, path)).map(({ answer }) => answer)
   const longest = logs.toSorted((one, other) => other.chosen - one.chosen)[0]
   const slots = longest?.slots.filter(({ chosen, wallMs }) => chosen && wallMs >= fromMs) ?? []

@@ -11,7 +11,7 @@ import {
 } from '@synod/runtime/recording'
 import type { Found, Recorded, Span } from './recorded.ts'
 
-const mostBytes = 1 << 30
+const maxBytes = 1 << 30
 /** The clocks of the nodes may differ. */
 const marginMs = 1_000
 
@@ -47,7 +47,7 @@ export class RecordedFile implements Recorded {
 export function savedBlocks(path: string): readonly BlockReader[] {
   const file = statSync(path)
   if (file.isDirectory()) throw new Failure(`${path}: it is a folder`, exitCode.usage)
-  if (file.size > mostBytes) {
+  if (file.size > maxBytes) {
     throw new Failure(`${path} exceeds 1 GiB: record a shorter period`, exitCode.usage)
   }
   try {

@@ -31,10 +31,13 @@ export interface Recorded {
   readonly endMs: number
   find(query: RequestQuery): Promise<Found>
   /**
-   * What is left of a time. `mostDetail`: also what was not kept on purpose, of nodes that have no more bytes of it than
+   * What is left of a time. `maxDetailBytes`: also what was not kept on purpose, of nodes that have no more bytes of it than
    * this.
    */
-  blocks(span: Span, mostDetail: number): Promise<{ blocks: readonly Block[]; missing: readonly string[] }>
+  blocks(
+    span: Span,
+    maxDetailBytes: number,
+  ): Promise<{ blocks: readonly Block[]; missing: readonly string[] }>
 }
 
 export interface RecordedOptions extends WhereOptions {
@@ -71,18 +74,18 @@ export class RecordedCluster implements Recorded {
     }
   }
 
-  async blocks({ node, fromMs, toMs }: Span, mostDetail: number) {
+  async blocks({ node, fromMs, toMs }: Span, maxDetailBytes: number) {
     const clocks = await this.#clocksOf(node)
-    const asked = (file: RecordingsRequest['file'], mostBytes?: number) => (id: string) => {
+    const asked = (file: RecordingsRequest['file'], maxBytes?: number) => (id: string) => {
       const offsetMs = clocks[id]?.offsetMs ?? 0
       const span = { fromMs: fromMs + offsetMs, toMs: toMs + offsetMs }
-      return { file, ...span, ...(mostBytes !== undefined && { mostBytes }) }
+      return { file, ...span, ...(maxBytes !== undefined && { maxBytes }) }
     }
     const launcher = fetchLauncherEventLog(this.#found, fromMs, toMs)
     const parts = await Promise.all([
       fetchRecordings(this.#found, asked('kept')),
       fetchRecordings(this.#found, asked('values')),
-      mostDetail > 0 ? fetchRecordings(this.#found, asked('detail', mostDetail)) : [],
+      maxDetailBytes > 0 ? fetchRecordings(this.#found, asked('detail', maxDetailBytes)) : [],
     ])
     const { readBlocks } = await import('@synod/runtime/recording')
     const all = parts.flat()

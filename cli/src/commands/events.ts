@@ -30,7 +30,7 @@ const settleMs = 700
 /** What came before an event may explain it. */
 const contextMs = 60_000
 const firstLooks = [600_000, 7_200_000]
-const mostEvents = 1000
+const maxEvents = 1000
 
 export const events: CommandDefinition = {
   examples: [
@@ -45,7 +45,7 @@ export const events: CommandDefinition = {
       .option('--follow', 'stream new events until Ctrl-C')
       .option('--last <time>', 'only events within this duration, such as 30s, 5m or 2h', past)
       .option('--node <node>', 'only events on this node')
-      .option('--limit <n>', 'number of most recent events to show', within(1, mostEvents), 30)
+      .option('--limit <n>', 'number of most recent events to show', within(1, maxEvents), 30)
       .option('--file <file>', 'read a saved recording instead of a cluster')
       .option('--json', 'print one JSON object per line')
       .action((options: Options) => act(options))

@@ -48,7 +48,7 @@ export const fault: CommandDefinition = {
       }),
     )
       .option('--one-way', 'block only messages from the first side to the others')
-      .option('--seconds <n>', 'heal automatically after this time', within(1, mostSeconds))
+      .option('--seconds <n>', 'heal automatically after this time', within(1, maxSeconds))
     add(command, 'heal', 'heal all partitions', () => ({ kind: 'heal' })).option(...noWaitOption)
     addMessageFaults(command)
     addSlowDisk(command)
@@ -69,9 +69,9 @@ export const fault: CommandDefinition = {
 }
 
 /** The limits of the launcher (fault-requests.ts). */
-const mostMs = 600_000
-const mostDiskMs = 60_000
-const mostSeconds = 86_400
+const maxMs = 600_000
+const maxDiskMs = 60_000
+const maxSeconds = 86_400
 
 const processFaults = [
   ['kill', 'kill a node (SIGKILL); it stays down until `fault restart`'],
@@ -91,8 +91,8 @@ function addMessageFaults(command: Command): void {
     ...(options.jitter === undefined ? {} : { jitterMs: options.jitter }),
     ...messageOf(options),
   }))
-    .argument('<ms>', 'delay in milliseconds', within(0, mostMs))
-    .option('--jitter <ms>', 'maximum additional random delay', within(0, mostMs))
+    .argument('<ms>', 'delay in milliseconds', within(0, maxMs))
+    .option('--jitter <ms>', 'maximum additional random delay', within(0, maxMs))
   const duplicate = add<MessageOptions>(command, 'duplicate', 'duplicate messages', (_args, options) => ({
     kind: 'duplicate',
     ...messageOf(options),
@@ -107,7 +107,7 @@ function addMessageFaults(command: Command): void {
       .option('--to <node>', 'only messages to this node')
       .option('--type <type>', `only messages of this type: ${messageTypeNames.join(', ')}`)
       .option('--probability <p>', 'probability per message, from 0 to 1 (default: 1)', fraction)
-      .option('--seconds <n>', 'clear the fault automatically after this time', within(1, mostSeconds))
+      .option('--seconds <n>', 'clear the fault automatically after this time', within(1, maxSeconds))
       .option('--seed <n>', 'random seed', wholeNumber)
   }
 }
@@ -127,9 +127,9 @@ function addSlowDisk(command: Command): void {
     }),
   )
     .argument('<node>', 'node to slow down')
-    .argument('<ms>', 'added latency in milliseconds', within(0, mostDiskMs))
-    .option('--jitter <ms>', 'maximum additional random delay', within(0, mostDiskMs))
-    .option('--seconds <n>', 'clear the fault automatically after this time', within(1, mostSeconds))
+    .argument('<ms>', 'added latency in milliseconds', within(0, maxDiskMs))
+    .option('--jitter <ms>', 'maximum additional random delay', within(0, maxDiskMs))
+    .option('--seconds <n>', 'clear the fault automatically after this time', within(1, maxSeconds))
     .option('--seed <n>', 'random seed', wholeNumber)
 }
 

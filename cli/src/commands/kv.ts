@@ -72,11 +72,11 @@ function add<Own extends Options>(
 }
 
 /** The limit of the nodes (gateway/operations.ts). */
-const mostKeyCharacters = 512
+const maxKeyCharacters = 512
 
 function pathOf({ keyspace }: Options, key = ''): string {
-  if (key.length < 1 || key.length > mostKeyCharacters) {
-    throw new Failure(`a key must have 1 to ${mostKeyCharacters} characters`, exitCode.usage)
+  if (key.length < 1 || key.length > maxKeyCharacters) {
+    throw new Failure(`a key must have 1 to ${maxKeyCharacters} characters`, exitCode.usage)
   }
   if (key === '.' || key === '..') {
     throw new Failure(`a URL cannot hold the key "${key}": use POST /tx, or another key`, exitCode.usage)

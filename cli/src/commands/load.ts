@@ -45,7 +45,7 @@ interface Options extends WhereOptions {
 
 const loadLimits = { users: 10_000, seconds: 86_400, rate: 1_000_000, keys: 1_000_000, orders: 1_000_000 }
 const ordersPerSecond = 5_000
-const mostOrdersByDefault = 100_000
+const maxOrdersByDefault = 100_000
 
 const usual = 'shop'
 
@@ -124,7 +124,7 @@ async function act(name: string, options: Options): Promise<void> {
     nodes: nodes.map(node => ({ ...node, token })),
     users,
     keys: options.keys ?? kind.keys,
-    orders: options.orders ?? Math.min(mostOrdersByDefault, ordersPerSecond * seconds),
+    orders: options.orders ?? Math.min(maxOrdersByDefault, ordersPerSecond * seconds),
     prefix: options.replace === true ? '' : `load-${runName()}-`,
     create: options.create === true,
     history,

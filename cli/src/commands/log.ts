@@ -15,7 +15,7 @@ interface Options extends QueryCommandOptions {
 }
 
 /** The largest number of slots in one answer of a node. */
-const mostSlots = 1000
+const maxSlots = 1000
 
 export const log = queryCommand<Options, GroupLog>({
   examples: ['log kv.0', 'log orders.0 --from 100 --to 120', 'log directory --node n3 --json'],
@@ -24,7 +24,7 @@ export const log = queryCommand<Options, GroupLog>({
       .argument('<group>', 'replication group, as listed by `groups`')
       .option('--from <slot>', 'first slot', within(1, Number.MAX_SAFE_INTEGER))
       .option('--to <slot>', 'last slot', within(1, Number.MAX_SAFE_INTEGER))
-      .option('--limit <n>', 'number of most recent slots to show (default: 20)', within(1, mostSlots))
+      .option('--limit <n>', 'number of most recent slots to show (default: 20)', within(1, maxSlots))
       .option('--node <node>', 'read from the replica on this node'),
   async fetch(found, { from, to, limit, node }, [group = '']) {
     if (from !== undefined && to !== undefined && from > to)

@@ -21,7 +21,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-const mostSeconds = 86_400
+const maxSeconds = 86_400
 
 export const story: CommandDefinition = {
   examples: ['story', 'story leader-dies', 'story all-at-once --seconds 3600', 'story messages --json'],
@@ -31,7 +31,7 @@ export const story: CommandDefinition = {
       .option(
         '--seconds <s>',
         'how long to inject faults, in scenarios without a fixed length',
-        within(1, mostSeconds),
+        within(1, maxSeconds),
       )
       .option('--json', 'print one JSON object per step update')
       .action((name: string | undefined, options: Options) =>

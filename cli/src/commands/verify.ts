@@ -32,7 +32,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-const mostWaitS = 86_400
+const maxWaitS = 86_400
 
 export const verify: CommandDefinition = {
   examples: ['verify', 'verify shop.synod', 'verify /backups --at 10:01', 'verify --history history.jsonl'],
@@ -46,7 +46,7 @@ export const verify: CommandDefinition = {
       .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', 'the timeline or cluster, if the folder has several (see backup --list)')
       .option('--history <file>', 'check a recorded history (load --history) instead of the data')
-      .option('--wait <seconds>', 'how long to wait for the cluster to become idle', within(0, mostWaitS), 20)
+      .option('--wait <seconds>', 'how long to wait for the cluster to become idle', within(0, maxWaitS), 20)
       .option('--no-rows', 'skip reading the rows of the shop through the client API')
       .option('--json', 'print JSON')
       .action((backup: string | undefined, options: Options) => act(backup, options))

@@ -4,11 +4,11 @@ import type { Change } from '@synod/cluster/recording'
 import type { Json } from '@synod/runtime/protocol'
 import { printable } from '../program/output.ts'
 
-const mostLines = 20
+const maxLines = 20
 const longestValue = 60
 
 export function changeLines(changes: readonly Change[]): readonly string[] {
-  const shown = changes.slice(0, mostLines)
+  const shown = changes.slice(0, maxLines)
   const names = shown.map(({ key, field }) => printable(field === undefined ? key : `${key} ${field}`))
   const width = Math.max(0, ...names.map(name => name.length))
   const lines = shown.map(

@@ -5,8 +5,8 @@ import { colour, printable } from '../program/output.ts'
 import { TimeAxis } from './time-axis.ts'
 import { linesOf, type TraceLine } from './trace-lines.ts'
 
-const leastWidth = 60
-const leastBar = 20
+const minWidth = 60
+const minBar = 20
 const critical = '█'
 const other = '░'
 
@@ -15,8 +15,8 @@ export function waterfall({ spans, startMs, endMs }: Trace, width: number): stri
   const widest = (text: (line: TraceLine) => string) => Math.max(0, ...lines.map(line => text(line).length))
   const nodes = widest(({ node }) => node)
   const tooks = widest(({ tookMs }) => preciseDuration(tookMs))
-  const room = Math.max(width, leastWidth) - nodes - tooks - 6
-  const labels = Math.min(widest(labelOf), room - leastBar)
+  const room = Math.max(width, minWidth) - nodes - tooks - 6
+  const labels = Math.min(widest(labelOf), room - minBar)
   const moments = lines.flatMap(line => [line.startMs, line.endMs])
   const axis = new TimeAxis([startMs, endMs, ...moments], room - labels)
   const head = `${' '.repeat(labels + nodes + 4)}${axis.scale(endMs, preciseDuration(endMs - startMs))}`

@@ -16,11 +16,11 @@ import { checkPartitions, FastForward, maxSkippedTimeouts } from './deepening.ts
 import type { Lesson, Trouble } from './lesson.ts'
 
 /** A search that finds nothing ends after this many. */
-export const mostStates = 100_000
-const mostSteps = 100
+export const maxStates = 100_000
+const maxSteps = 100
 const timeLimit = 'time limit reached'
 /** A run that has not ended by then never will. */
-const mostMessages = 1_000
+const maxMessages = 1_000
 
 export interface Verdict {
   /** [LB6] `complete` and `bounded` pass. */
@@ -86,14 +86,14 @@ function explore(model: SearchModel<unknown>, trouble: Trouble, ends: SearchLimi
         .some(({ key }) => (used.timers[key] ?? 0) >= (timers[key] ?? timers['*'] ?? 0))
     }
     // After a violation, only a shorter counterexample is of interest.
-    const depth = (verdict.harm?.way.length ?? mostSteps + 1) - 1
+    const depth = (verdict.harm?.way.length ?? maxSteps + 1) - 1
     const report = searched(
       { ...model, bounds: { ...model.bounds, timers } },
       // The other failure models exclude early timeouts by definition, not by a bound.
-      { depth, states: mostStates, ...(ends && { ends }), ...(trouble.kind === 'late' && { visit }) },
+      { depth, states: maxStates, ...(ends && { ends }), ...(trouble.kind === 'late' && { visit }) },
     )
     // A search that was ended early has seen less than the one before.
-    const states = Math.max(verdict.states, Math.min(report.states, mostStates))
+    const states = Math.max(verdict.states, Math.min(report.states, maxStates))
     if (report.broken !== undefined || verdict.harm === undefined)
       verdict = verdictOf(report, states, isTimerCut ? timeouts : undefined)
   }
@@ -106,13 +106,13 @@ function verdictOf(report: SearchReport<unknown>, states: number, timeouts: numb
   if (broken?.error instanceof RoundLimitError)
     return inconclusive(states, `undecided after ${broken.error.rounds} rounds of timeouts`)
   if (broken !== undefined) return violated(states, broken)
-  if (!exhausted && report.states < mostStates)
-    return inconclusive(states, depth < mostSteps ? timeLimit : `limit of ${mostSteps} steps reached`)
+  if (!exhausted && report.states < maxStates)
+    return inconclusive(states, depth < maxSteps ? timeLimit : `limit of ${maxSteps} steps reached`)
   if (timeouts !== undefined) {
-    const bound = `${timeouts} timeouts${exhausted ? '' : ` and ${count(mostStates)} states`}`
+    const bound = `${timeouts} timeouts${exhausted ? '' : ` and ${count(maxStates)} states`}`
     return { result: 'bounded', bound, states, isComplete: false, harm: undefined }
   }
-  if (!exhausted) return inconclusive(states, `limit of ${count(mostStates)} states reached`)
+  if (!exhausted) return inconclusive(states, `limit of ${count(maxStates)} states reached`)
   return { result: 'complete', bound: undefined, states, isComplete: true, harm: undefined }
 }
 
@@ -120,7 +120,7 @@ function verdictOf(report: SearchReport<unknown>, states: number, timeouts: numb
 function recoveryExceeds(model: SearchModel<unknown>, rounds: number): boolean {
   if (model.settled === undefined) return false
   const limited = { ...model, rules: {}, settled: { ...model.settled, rounds } }
-  return searched(limited, { depth: mostSteps, states: mostStates }).broken?.error instanceof RoundLimitError
+  return searched(limited, { depth: maxSteps, states: maxStates }).broken?.error instanceof RoundLimitError
 }
 
 function inconclusive(states: number, bound: string): Verdict {
@@ -188,7 +188,7 @@ function runWell(lesson: Lesson, type: AnyActorType, isWilling: boolean): Costs 
     let hops: number | undefined
     const open: [Flight, hops: number][] = world.flights.map(flight => [flight, 0])
     for (let next = open.shift(); next !== undefined; next = open.shift()) {
-      if (way.length === mostMessages)
+      if (way.length === maxMessages)
         throw Object.assign(new Error('it never stops sending messages'), { code: 'endlessMessages' })
       const [flight, hop] = next
       const move = moves.deliver(world, flight)

@@ -22,7 +22,7 @@ function reaches(overview: HealthInput, one: string, other: string): boolean {
 }
 
 /** Only these groups have a name in a sentence. */
-const mostGroups = 3
+const maxGroups = 3
 
 /** `n1 serves all groups except stock.0; n2 and n3 serve all requests` */
 export function whatNodesServe(overview: HealthInput): string {
@@ -36,7 +36,7 @@ export function whatNodesServe(overview: HealthInput): string {
       return [id, replicaSets === undefined ? 'no requests' : 'only quorum keyspaces']
     return [
       id,
-      missing.length <= mostGroups
+      missing.length <= maxGroups
         ? `all groups except ${listed(missing)}`
         : `${all - missing.length} of ${all} groups`,
     ]

@@ -29,7 +29,7 @@ export interface Sources {
 /** A node that hangs is asked again then. */
 const answerWithinMs = 4_000
 /** Whoever looks again sooner sees the same overview. */
-const leastMs = 240
+const minMs = 240
 /** What was seen longer ago says nothing about since when something is so. */
 const memoryMs = 5_000
 
@@ -52,7 +52,7 @@ export class ClusterObserver {
   /** `withinMs`: how long to wait for nodes that do not answer at once. */
   look(withinMs = 200): Promise<Overview> {
     const now = performance.now()
-    if (this.#seen !== undefined && now - this.#seenAt < leastMs) return this.#seen
+    if (this.#seen !== undefined && now - this.#seenAt < minMs) return this.#seen
     if (now - this.#seenAt > memoryMs) this.#before = undefined
     this.#seenAt = now
     this.#seen = this.#look(withinMs)

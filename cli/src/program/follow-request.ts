@@ -24,7 +24,7 @@ export interface Followed {
 /** The outcome of a request that has no answer yet. */
 export const running = 'running'
 
-const mostOthers = 5
+const maxOthers = 5
 /** Work after the answer belongs to the story: participants learn the decision. */
 const around = { beforeMs: 200, afterMs: 3_000 }
 /** A story is copied within some seconds. Until then, only the detail is sure to have all of it. */
@@ -36,13 +36,13 @@ export interface FollowOptions {
   /** Looks in this time first, in Unix milliseconds: to look through all recordings takes a busy node seconds. */
   readonly near?: Pick<Span, 'fromMs' | 'toMs'>
   /** The most bytes to read from each node for what was not kept on purpose. */
-  readonly mostDetail?: number
+  readonly maxDetailBytes?: number
 }
 
 export async function follow(
   recorded: Recorded,
   about: string,
-  { near, mostDetail = Number.POSITIVE_INFINITY }: FollowOptions = {},
+  { near, maxDetailBytes = Number.POSITIVE_INFINITY }: FollowOptions = {},
 ): Promise<Followed> {
   const first = near === undefined ? undefined : await findAbout(recorded, about, near)
   // Whoever looks for an order wants its checkout, although the order was read since.
@@ -50,18 +50,18 @@ export async function follow(
   const { requests, found, sinceMs, missing } = isFound ? first : await findAbout(recorded, about)
   const request = longestCall(requests, about) ?? requests.find(one => !isRead(one)) ?? requests[0]
   if (request === undefined) {
-    const found = await followTransaction(recorded, about, mostDetail)
+    const found = await followTransaction(recorded, about, maxDetailBytes)
     if (found !== undefined) return found
     throw new Failure(unknown(about, sinceMs, missing))
   }
   const others = requests.filter(one => one !== request)
-  const { root, trace, missing: silent } = await traceOf(recorded, request, mostDetail)
+  const { root, trace, missing: silent } = await traceOf(recorded, request, maxDetailBytes)
   return {
     request,
     root,
     trace,
     missing: silent,
-    others: others.slice(0, mostOthers),
+    others: others.slice(0, maxOthers),
     more: found - 1,
   }
 }
@@ -93,21 +93,21 @@ function unknown(about: string, sinceMs: number | undefined, missing: readonly s
   return `no recorded request matches ${JSON.stringify(about)}: specify a trace id, a transaction id, or a key in the request path${since}${silent}`
 }
 
-async function traceOf(recorded: Recorded, request: FoundRequest, mostDetail: number) {
+async function traceOf(recorded: Recorded, request: FoundRequest, maxDetailBytes: number) {
   const { node, atMs, tookMs, kept } = request
   const endedMs = atMs + tookMs
   const span = { node, fromMs: atMs - around.beforeMs, toMs: endedMs + around.afterMs }
   const isSettled = kept && Date.now() - endedMs > keptAfterMs
   const settled = isSettled ? await traceIn(recorded, span, request, 0) : undefined
   if (settled?.isWhole === true) return settled
-  const all = await traceIn(recorded, span, request, mostDetail)
+  const all = await traceIn(recorded, span, request, maxDetailBytes)
   if (all === undefined) throw new Failure(await gone(recorded, request))
   return all
 }
 
 /** Undefined if the request is not there. A busy node may have kept only some of it. */
-async function traceIn(recorded: Recorded, span: Span, { spanId }: FoundRequest, mostDetail: number) {
-  const { blocks, missing } = await recorded.blocks(span, mostDetail)
+async function traceIn(recorded: Recorded, span: Span, { spanId }: FoundRequest, maxDetailBytes: number) {
+  const { blocks, missing } = await recorded.blocks(span, maxDetailBytes)
   const recording = recordingOf(blocks)
   const root = recording.requests.find(one => one.spanId === spanId)
   if (root === undefined) return undefined
@@ -120,12 +120,12 @@ async function traceIn(recorded: Recorded, span: Span, { spanId }: FoundRequest,
 async function followTransaction(
   recorded: Recorded,
   transaction: string,
-  mostDetail: number,
+  maxDetailBytes: number,
 ): Promise<Followed | undefined> {
   const [, node] = /^([^.:]+)\..+:\d+$/.exec(transaction) ?? []
   if (node === undefined) return undefined
   const toMs = recorded.endMs
-  const { blocks, missing } = await recorded.blocks({ node, fromMs: toMs - longestMs, toMs }, mostDetail)
+  const { blocks, missing } = await recorded.blocks({ node, fromMs: toMs - longestMs, toMs }, maxDetailBytes)
   const recording = recordingOf(blocks)
   const [first] = recording.keyed.get(transaction) ?? []
   const firstMs = first === undefined ? 0 : recording.at(first)
@@ -136,7 +136,7 @@ async function followTransaction(
   if (root === undefined) return undefined
   if (root.kind === 'request') {
     const atMs = recording.at(root)
-    return follow(recorded, root.traceId, { near: { fromMs: atMs, toMs: atMs + longestMs }, mostDetail })
+    return follow(recorded, root.traceId, { near: { fromMs: atMs, toMs: atMs + longestMs }, maxDetailBytes })
   }
   const trace = assemble(recording, root)
   const { traceId, name: route, startMs: atMs, endMs, spans } = trace

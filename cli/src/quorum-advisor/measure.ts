@@ -51,7 +51,7 @@ export const perSecond = 5
 const answeredWithinMs = 1_000
 /** A node is slow until its code is compiled. */
 const warmUpSeconds = 1
-const mostTries = 30
+const maxTries = 30
 
 /** Throws `Failure`, also if it was stopped. The cluster is gone in any case. */
 export async function measure(plan: Plan, say: (what: string) => void, stop: AbortSignal): Promise<Tried[]> {
@@ -139,7 +139,7 @@ class Measurement {
         return await presence.prepare()
       } catch (error) {
         if (!(error instanceof Unavailable)) throw error
-        if (tries === mostTries) throw new Failure(`the cluster does not respond: ${error.message}`)
+        if (tries === maxTries) throw new Failure(`the cluster does not respond: ${error.message}`)
       }
     }
   }

@@ -6,9 +6,9 @@ import type { Finding } from '../verify/finding.ts'
 import { below, failedStep, historyOutcome, KvClients, keyspace, runName } from './kv-clients.ts'
 import type { Setup, Workload, WorkloadStep } from './workload.ts'
 
-const mostSteps = 4
+const maxSteps = 4
 /** A list of this length is replaced by a new one, because reading long lists costs more than it shows. */
-const mostAppends = 250
+const maxAppends = 250
 
 export class Append implements Workload {
   readonly unit = 'transactions'
@@ -42,7 +42,7 @@ export class Append implements Workload {
 
   async #run(user: number): Promise<WorkloadStep> {
     const { history } = this.#setup
-    const operations = Array.from({ length: 1 + below(mostSteps) }, () => this.#operation())
+    const operations = Array.from({ length: 1 + below(maxSteps) }, () => this.#operation())
     const call = history?.now() ?? 0
     let step: WorkloadStep = { outcome: 'ok', reason: 'committed' }
     let outputs: readonly unknown[] = []
@@ -67,7 +67,7 @@ export class Append implements Workload {
     const at = below(this.#lists.length)
     const list = this.#lists[at]
     if (list === undefined) throw new Error('there must be at least one list')
-    if (list.appends >= mostAppends) {
+    if (list.appends >= maxAppends) {
       list.generation += 1
       list.appends = 0
     }

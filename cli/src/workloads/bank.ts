@@ -8,11 +8,11 @@ import { below, failedStep, KvClients, keyspace, runName } from './kv-clients.ts
 import type { Setup, Workload, WorkloadStep } from './workload.ts'
 
 const openingBalance = 1_000
-const mostTransfer = 100
+const maxTransfer = 100
 /** One step in this many reads all accounts. */
 const stepsPerReading = 200
 /** How many accounts one transaction may read. */
-const mostAccounts = 500
+const maxAccounts = 500
 
 export class Bank implements Workload {
   readonly unit = 'transfers'
@@ -24,7 +24,7 @@ export class Bank implements Workload {
   constructor({ nodes, users, keys }: Setup) {
     this.#clients = new KvClients(nodes, users)
     const run = runName()
-    this.#accounts = Array.from({ length: Math.min(keys, mostAccounts) }, (_, at) => `bank-${run}-${at}`)
+    this.#accounts = Array.from({ length: Math.min(keys, maxAccounts) }, (_, at) => `bank-${run}-${at}`)
   }
 
   async prepare(): Promise<void> {
@@ -55,7 +55,7 @@ export class Bank implements Workload {
   async #transfer(user: number): Promise<WorkloadStep> {
     const from = below(this.#accounts.length)
     const to = (from + 1 + below(this.#accounts.length - 1)) % this.#accounts.length
-    const amount = 1 + below(mostTransfer)
+    const amount = 1 + below(maxTransfer)
     try {
       await this.#clients.of(user).run([
         { op: 'add', keyspace, key: this.#accounts[from] ?? '', amount: -amount, min: 0 },

@@ -3,7 +3,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs'
 
 const chunkBytes = 1024 * 1024
 /** More lines than the checkers can handle. */
-const mostLines = 5_000_000
+const maxLines = 5_000_000
 
 export class HistoryWriter {
   readonly #path: string
@@ -22,7 +22,7 @@ export class HistoryWriter {
     return this.#lines
   }
   get full(): boolean {
-    return this.#lines >= mostLines
+    return this.#lines >= maxLines
   }
 
   now(): number {

@@ -25,7 +25,7 @@ test('reads that missed a write are a violation only where that is promised not 
   const weak = missing(4, 8, 20).staleness(false)
   expect(weak).toMatchObject({
     verdict: 'ok',
-    evidence: { reads: 100, missed: 3, mostMs: expect.closeTo(20, 1), reportedMs: 900 },
+    evidence: { reads: 100, missed: 3, maxMs: expect.closeTo(20, 1), reportedMs: 900 },
   })
   expect(weak.detail).toMatch(/^3 of 100 reads \(3.0%\) missed .* max 20 ms; .* up to 900 ms$/)
   expect(presence.staleness(true).verdict).toBe('violated')

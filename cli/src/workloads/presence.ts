@@ -63,7 +63,7 @@ export class Presence implements Workload {
       missed: missed.count,
       reportedMs,
       p50Ms: missed.percentile(50) / 1_000,
-      mostMs: missed.max / 1_000,
+      maxMs: missed.max / 1_000,
     }
     const check = 'staleness'
     if (missed.count === 0) {
@@ -71,7 +71,7 @@ export class Presence implements Workload {
       return { check, verdict: 'ok', detail, evidence }
     }
     const share = ((100 * missed.count) / begun.read).toPrecision(2)
-    const detail = `${missed.count} of ${begun.read} reads (${share}%) missed a completed write; staleness p50 ${inMilliseconds(evidence.p50Ms)}, max ${inMilliseconds(evidence.mostMs)}${reported(reportedMs)}`
+    const detail = `${missed.count} of ${begun.read} reads (${share}%) missed a completed write; staleness p50 ${inMilliseconds(evidence.p50Ms)}, max ${inMilliseconds(evidence.maxMs)}${reported(reportedMs)}`
     return { check, verdict: strict ? 'violated' : 'ok', detail, evidence }
   }
 

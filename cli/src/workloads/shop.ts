@@ -22,7 +22,7 @@ const unitsPerOrder = 2
 const prepareMs = 130_000
 /** Rows that still change cannot be counted. After a load, they settle within a second or two. */
 const countAgainMs = 500
-const mostCounts = 10
+const maxCounts = 10
 
 export class Shop implements Workload {
   readonly unit = 'newly paid orders'
@@ -128,7 +128,7 @@ export class Shop implements Workload {
       if (tooFew(views) === undefined) {
         return views.reduce((sum, view) => sum + Number(latest(view)?.audit?.held?.orders?.goods ?? 0), 0)
       }
-      if (tries === mostCounts) return undefined
+      if (tries === maxCounts) return undefined
       await sleep(countAgainMs)
     }
   }

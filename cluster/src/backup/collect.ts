@@ -15,7 +15,7 @@ import {
 import { type Activities, address, encode, errorMessage, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, backupFormat } from './format.ts'
-import { type Asking, answerMs, ask, askForData, mostTries, pauseMs } from './requests.ts'
+import { type Asking, answerMs, ask, askForData, maxTries, pauseMs } from './requests.ts'
 import { openSnapshot, type SnapshotOptions, type SnapshotReader } from './snapshot-reader.ts'
 
 export interface About extends Pick<Begin, 'cluster' | 'keyspaces' | 'madeMs'> {
@@ -41,7 +41,7 @@ const keepAliveMs = 5_000
 /** A backup whose consumer takes no frame for this long gives up its snapshots. */
 const maxIdleMs = 300_000
 /** Well below the time for which messages carry the name of a cut. */
-const mostCutMs = 5_000
+const maxCutMs = 5_000
 
 /** Throws `Failure` if a group cannot take part. */
 export async function* collect(
@@ -139,7 +139,7 @@ async function* keysOf(
       after = page.entries.at(-1)?.key
       more = page.more
       tries = 0
-    } else if (++tries === mostTries)
+    } else if (++tries === maxTries)
       throw new Failure(`${keyspace} cannot be read: ${page?.detail ?? 'no response'}`)
   }
 }
@@ -161,7 +161,7 @@ async function begin(asker: Asking, about: About, options: SnapshotOptions): Pro
     try {
       return await tryToBegin(asker, about, options)
     } catch (error) {
-      if (!(error instanceof Failure) || tries === mostTries) throw error
+      if (!(error instanceof Failure) || tries === maxTries) throw error
       await asker.outside.sleep(pauseMs * tries)
     }
   }
@@ -209,7 +209,7 @@ async function cutAtLeaders(asker: Asking, groups: readonly GroupConfig[]): Prom
   const isOne = parts.every(
     (part, at) => part.cut === cut && part.side === first[at]?.side && isDeepStrictEqual(part, last[at]),
   )
-  if (isOne && asker.outside.nowMs() - beganMs < mostCutMs) return parts.map(({ slot }) => slot)
+  if (isOne && asker.outside.nowMs() - beganMs < maxCutMs) return parts.map(({ slot }) => slot)
   throw new Failure('group leadership keeps changing: try again when the cluster is stable')
 }
 
@@ -246,7 +246,7 @@ async function valuesBetween(
   const next = () => first.slot + values.length + 1
   for (let tries = 0, bytes = 0; next() <= to && bytes < maxLogBytes; ) {
     const log = await askForData<GroupLog>(asker, node, group, { type: 'group.log', from: next(), to })
-    if (log === undefined || log.base >= next() || tries === mostTries) break
+    if (log === undefined || log.base >= next() || tries === maxTries) break
     const chosen = log.slots.filter(one => one.chosen && one.slot >= next())
     for (const { timeMs, wallMs, commands, rules } of chosen) {
       const value = encode({ timeMs, wallMs, commands, rules })

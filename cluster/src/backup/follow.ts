@@ -5,7 +5,7 @@ import { encode, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { cutThrough } from './collect.ts'
 import type { Position, Positions } from './format.ts'
-import { type Asking, askForData, mostTries, pauseMs } from './requests.ts'
+import { type Asking, askForData, maxTries, pauseMs } from './requests.ts'
 
 /** Few enough that no request has to wait while a member reads them. */
 const slotsAtOnce = 64
@@ -56,7 +56,7 @@ export async function* chosenAfter(
     }
     if (has && to === undefined) return
     if (log !== undefined && !has) lacking.add(node)
-    if (lacking.size === members.length || ++tries >= mostTries) {
+    if (lacking.size === members.length || ++tries >= maxTries) {
       if (lacking.size > 0) throw new RangeEnded(`${group} no longer retains log slot ${next}`)
       throw new Failure(`${group}: no member returned log slot ${next}`)
     }

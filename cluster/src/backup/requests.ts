@@ -27,7 +27,7 @@ export interface Asking {
 export const answerMs = 3_000
 export const pauseMs = 50
 /** Leaders may change in the middle of a cut. */
-export const mostTries = 10
+export const maxTries = 10
 /** Enough for the largest log entry at 1 Mbit/s. A broken link fails the next probe at once. */
 const silenceTimeoutMs = 180_000
 

@@ -11,7 +11,7 @@ import { freeBuffer, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import type { BackupFrame } from './format.ts'
 import { redactResponses, responseEdits } from './redact.ts'
-import { type Asking, answerMs, ask, askForData, mostTries, pauseMs } from './requests.ts'
+import { type Asking, answerMs, ask, askForData, maxTries, pauseMs } from './requests.ts'
 
 export interface SnapshotOptions {
   /** [BU29] */
@@ -62,7 +62,7 @@ function isReadable(first: SnapshotChunk): boolean {
 
 /** A follower usually lags by one round trip, which is cheaper to wait for than a transfer. */
 async function waitForSlot(asker: Asking, node: NodeId, group: string, slot: number): Promise<void> {
-  for (let tries = 0; tries < mostTries; tries++) {
+  for (let tries = 0; tries < maxTries; tries++) {
     const status = await ask<GroupStatus>(asker, node, group, { type: 'group.status' })
     if (status === undefined || status.applied >= slot) return
     await asker.outside.sleep(pauseMs)

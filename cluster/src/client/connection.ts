@@ -13,7 +13,7 @@ import { socketTo, statusIn, troubleWith } from './dial.ts'
 import { frameBytes, InFlight } from './in-flight.ts'
 import type { ClientTls } from './options.ts'
 import { type Done, Pending, type Waiting } from './pending.ts'
-import { frameOf, mostBytes, type Request, spaceOf } from './request.ts'
+import { frameOf, maxBytes, type Request, spaceOf } from './request.ts'
 import { committed } from './responses.ts'
 import type { Traced } from './trace-hint.ts'
 import { detached, serverAttributes } from './tracing.ts'
@@ -346,7 +346,7 @@ export class Connection {
       const waiting = this.#pending.get(this.#outgoing[taken] as number)
       if (waiting === undefined) continue
       bytes += spaceOf(waiting.request)
-      if (bytes > mostBytes) break
+      if (bytes > maxBytes) break
       next.push(waiting)
     }
     this.#outgoing.splice(0, taken)

@@ -25,7 +25,7 @@ export interface ConnectOptions {
 }
 
 /** The longest deadline that a node accepts. */
-const mostDeadlineMs = 600_000
+const maxDeadlineMs = 600_000
 
 export function checkedOptions(
   urls: readonly string[],
@@ -38,7 +38,7 @@ export function checkedOptions(
   if (typeof token !== 'string' || /[^\x20-\x7e]/.test(token)) {
     throw usageError('the token must be a string of printable ASCII characters, without a newline')
   }
-  return { deadlineMs: milliseconds('deadlineMs', deadlineMs, { most: mostDeadlineMs }), startAt, token }
+  return { deadlineMs: milliseconds('deadlineMs', deadlineMs, { most: maxDeadlineMs }), startAt, token }
 }
 
 /** PEM text, as `node:tls` takes it. */

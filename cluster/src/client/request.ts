@@ -38,7 +38,7 @@ export const toBeFilledIn = 2 ** 32 - 1
 export const floorToBeFilledIn = 0.5
 /** The overhead of a frame, of each request in it (list headers, and the request's number) and of its trace. */
 const headBytes = { frame: 5, request: 6, trace: 2 } as const
-export const mostBytes = socketLimits.frameBytes - headBytes.frame
+export const maxBytes = socketLimits.frameBytes - headBytes.frame
 
 /** Throws a `DefiniteError` that explains why the request cannot be sent. */
 export function requestOf(
@@ -55,7 +55,7 @@ export function requestOf(
     checkFrameLimits(request, operations)
     if (bytes.length > maxUncheckedBytes) checkValueSizes(operations)
   }
-  if (spaceOf(request) <= mostBytes) return request
+  if (spaceOf(request) <= maxBytes) return request
   const limit = `the limit is ${socketLimits.frameBytes}`
   throw new DefiniteError(`invalid: a request of ${bytes.length} bytes; ${limit}`)
 }
@@ -72,7 +72,7 @@ export function releaseOf({ fields }: Request): Request | undefined {
 function checkFrameLimits(request: Request, operations: readonly Operation[]): void {
   try {
     checkOperationCount(operations)
-    if (spaceOf(request) > mostBytes)
+    if (spaceOf(request) > maxBytes)
       throw transactionTooLarge(headBytes.frame + spaceOf(request), socketLimits.frameBytes)
   } catch (error) {
     throw request.session === undefined ? error : new DefiniteError(`invalid: ${(error as Error).message}`)

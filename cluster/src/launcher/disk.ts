@@ -5,12 +5,12 @@ import { makeRoomForStart } from '@synod/runtime/ballast'
 import { codeOf, Failure } from '../process/failure.ts'
 
 /** Less free space than this is not enough for a start. A write that fails for lack of space frees some again. */
-const leastBytes = 1024 * 1024
+const minBytes = 1024 * 1024
 
 /** The error of a start on a full disk, or undefined if there is room. */
 export function noSpaceOn(data: string): Failure | undefined {
   const { bavail, bsize } = statfsSync(data)
-  return bavail * bsize < leastBytes ? noSpace(data) : undefined
+  return bavail * bsize < minBytes ? noSpace(data) : undefined
 }
 
 /** [ST60] The launcher writes its files before any node starts. */

@@ -26,7 +26,7 @@ import type { NodeStatus } from './node-process.ts'
 import type { Secrets } from './secrets.ts'
 
 /** An order for a fault has some hundred bytes. */
-const mostBodyBytes = 64 * 1024
+const maxBodyBytes = 64 * 1024
 
 const rotationSchema = z.strictObject({ step: z.int().min(1).max(3) })
 
@@ -58,8 +58,8 @@ export interface LauncherPort extends WatchedCluster {
 export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
   const app = new Hono()
   if (audit !== undefined) app.use(auditActions(audit))
-  const onError = (c: Context) => problem(c, 413, `the request body must not exceed ${mostBodyBytes} bytes`)
-  app.use(bodyLimit({ maxSize: mostBodyBytes, onError }))
+  const onError = (c: Context) => problem(c, 413, `the request body must not exceed ${maxBodyBytes} bytes`)
+  app.use(bodyLimit({ maxSize: maxBodyBytes, onError }))
   app.get('/api/cluster', c => c.json(launcher.view()))
   app.post('/api/nodes', async c => c.json(await launcher.join(c.req.query('readReplica') === 'true')))
   app.post('/api/nodes/:id/restart', async c => c.json(await launcher.restart?.(c.req.param('id'))))

@@ -49,11 +49,11 @@ export class NodeRecording {
   }
 
   /** A busy node reads a message late, and must not take the story for a later one. */
-  #lateness({ node, wallMs }: Told): { readonly leastMs: number; readonly mostMs: number } {
+  #lateness({ node, wallMs }: Told): { readonly minMs: number; readonly maxMs: number } {
     const clock = this.#running?.links().find(({ peer }) => peer === node)?.clock
     const { offsetMs, errorMs } = clock ?? { offsetMs: wallMs - Date.now(), errorMs: 0 }
     const lateMs = Date.now() + offsetMs - wallMs
-    return { leastMs: Math.max(0, lateMs - errorMs), mostMs: Math.max(0, lateMs + errorMs) }
+    return { minMs: Math.max(0, lateMs - errorMs), maxMs: Math.max(0, lateMs + errorMs) }
   }
 
   begin(running: RunningNode): void {

@@ -13,7 +13,7 @@ export function sumsOf(path: readonly Segment[]): Readonly<Record<Spent, number>
 }
 
 /** Shorter parts would show as 0.0. */
-const leastMs = 0.05
+const minMs = 0.05
 
 /**
  * `10.4 ms: 5.0 network, 3.9 disk, 1.5 code`, or for a request that mostly waited, `2.61 s, of which 2.60 s without a
@@ -23,7 +23,7 @@ export function explain(tookMs: number, path: readonly Segment[]): string {
   const sums = sumsOf(path)
   if (sums.waiting > tookMs / 2) return `${preciseDuration(tookMs)}, of which ${waited(tookMs, path)}`
   const unit = tookMs < 1_000 ? millisecondDigits : preciseDuration
-  const parts = Object.entries(sums).filter(([, ms]) => ms >= leastMs)
+  const parts = Object.entries(sums).filter(([, ms]) => ms >= minMs)
   return `${preciseDuration(tookMs)}: ${parts.map(([spent, ms]) => `${unit(ms)} ${spent}`).join(', ')}`
 }
 

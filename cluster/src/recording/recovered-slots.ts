@@ -8,7 +8,7 @@ import type { Recording } from './recording.ts'
 import type { Slot } from './trace/request-records.ts'
 
 /** A log needs a few events from the proposal to the slot. */
-const mostEvents = 50
+const maxEvents = 50
 
 /** `slots`: those that are known. `hasSucceeded`: the caller was told that everything was done. */
 export function recoveredSlots(
@@ -52,7 +52,7 @@ function proposedBy(recording: Recording, event: Handled): number | undefined {
   const proposal = proposed.get(event.event)
   if (proposal === undefined) return undefined
   const following = new Set([proposal.event])
-  for (let number = proposal.event + 1; number <= proposal.event + mostEvents; number++) {
+  for (let number = proposal.event + 1; number <= proposal.event + maxEvents; number++) {
     const next = events.get(number)
     if (next === undefined || !following.has(next.cause)) continue
     if (next.subject.slot !== undefined) return next.subject.slot

@@ -10,8 +10,8 @@ export interface Stretch {
 }
 
 /** Shorter stretches are never folded. */
-const leastFoldMs = 50
-const mostFolds = 3
+const minFoldMs = 50
+const maxFolds = 3
 
 /**
  * `moments`: the begins and ends of everything on the axis, in any order. They fill the whole width. Without a
@@ -28,9 +28,9 @@ export function stretchesOf(
   const length = ({ fromMs, toMs }: { fromMs: number; toMs: number }) => toMs - fromMs
   const total = gaps.reduce((sum, gap) => sum + length(gap), 0)
   const long = gaps
-    .filter(gap => length(gap) > leastFoldMs && length(gap) > total / 20)
+    .filter(gap => length(gap) > minFoldMs && length(gap) > total / 20)
     .sort((one, other) => length(other) - length(one))
-    .slice(0, mostFolds)
+    .slice(0, maxFolds)
   const silentMs = () => long.reduce((sum, gap) => sum + length(gap), 0)
   // A wide fold must not stretch its time.
   while (foldWidth === undefined && long.some(gap => length(gap) < total - silentMs())) long.pop()
@@ -66,7 +66,7 @@ export function outlineOf(moments: readonly number[]): readonly number[] {
   const kept: number[] = []
   let last = Number.NEGATIVE_INFINITY
   for (const [index, atMs] of sorted.entries()) {
-    if ((sorted[index + 1] ?? Number.POSITIVE_INFINITY) - last <= leastFoldMs) continue
+    if ((sorted[index + 1] ?? Number.POSITIVE_INFINITY) - last <= minFoldMs) continue
     kept.push(atMs)
     last = atMs
   }

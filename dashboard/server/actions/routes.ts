@@ -30,7 +30,7 @@ export const actionPaths: readonly string[] = [
 ]
 
 /** A person clicks now and then. More orders are a load. */
-const mostOrders = 8
+const maxOrders = 8
 
 /** `fault`: as for `POST /api/faults`, caused just before the checkout. */
 const orderSchema = z.strictObject({
@@ -56,7 +56,7 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
   let orders = 0
   return new Hono()
     .post('/api/order', async c => {
-      if (orders >= mostOrders) {
+      if (orders >= maxOrders) {
         const detail = `${orders} orders are in flight; wait for them to complete, or use the load generator`
         throw new HttpProblem(detail, 503, 'overloaded')
       }

@@ -26,7 +26,7 @@ interface Followed {
 type Counted = Map<string, { readonly handled: number; readonly atMs: number }>
 
 /** Whoever looks again sooner sees the same. */
-const leastMs = 1_500
+const minMs = 1_500
 /** A busy node fills a block of its recording within some hundred milliseconds. Only the last blocks are read. */
 const sampledMs = 250
 
@@ -34,7 +34,7 @@ export class Actors {
   readonly #cluster: Cluster
   readonly #followed = new Map<string, Followed>()
   #handled: Counted = new Map()
-  readonly #seen = new SharedPoll(leastMs, () => this.#look())
+  readonly #seen = new SharedPoll(minMs, () => this.#look())
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster

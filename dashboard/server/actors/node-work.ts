@@ -26,7 +26,7 @@ type Handled = Extract<RecordingEntry, { kind: 'handled' }>
 
 const keptMessages = 12
 /** More is forgotten, the oldest first: enough for a second of a busy node. */
-const mostKnown = 100_000
+const maxKnown = 100_000
 
 export class NodeWork {
   /** By address: since the last look. */
@@ -73,7 +73,7 @@ export class NodeWork {
 
   #note(number: number, atMs: number): void {
     this.#ready.set(number, atMs)
-    if (this.#ready.size <= mostKnown) return
+    if (this.#ready.size <= maxKnown) return
     const [oldest] = this.#ready.keys()
     if (oldest !== undefined) this.#ready.delete(oldest)
   }

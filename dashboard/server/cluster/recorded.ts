@@ -26,13 +26,13 @@ export function around({ nowMs }: Cluster, nearMs: number | undefined) {
 }
 
 /** Bytes per node. Above this limit only archived traces are read, because this process has other work. */
-export const mostDetail = 8 << 20
+export const maxDetailBytes = 8 << 20
 
 /** What all nodes recorded in the second before a moment, in the order of time. Empty if nothing is left of it. */
 export async function secondBefore(cluster: Cluster, atMs: number): Promise<readonly RecordingEntry[]> {
   const [node = ''] = Object.keys((await cluster.overview()).nodes)
   const time = { fromMs: atMs - 1_000, toMs: atMs }
-  const { blocks } = await (await recordedBy(cluster)).blocks({ node, ...time }, mostDetail)
+  const { blocks } = await (await recordedBy(cluster)).blocks({ node, ...time }, maxDetailBytes)
   return onceEach(entriesOf(blocks, time).entries).sort((one, other) => one.atMs - other.atMs)
 }
 

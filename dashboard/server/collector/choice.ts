@@ -3,8 +3,8 @@ import type { Requested } from '@synod/cli/edge'
 import { endOf } from './trace-budget.ts'
 
 /** The others went well, and nobody asked for them. They are there for comparison. */
-export const mostPerSecond = { wanted: 200, others: 20 }
-const mostSeconds = 100
+export const maxPerSecond = { wanted: 200, others: 20 }
+const maxSeconds = 100
 
 export class Choice {
   /** Wanted requests that get no trace. */
@@ -19,7 +19,7 @@ export class Choice {
   #hasRoom(request: Requested): boolean {
     const counts = this.#countsOf(Math.floor(endOf(request) / 1_000))
     const kind = request.sampled || request.outcome !== 'ok' ? 'wanted' : 'others'
-    const hasRoom = counts[kind]++ < mostPerSecond[kind]
+    const hasRoom = counts[kind]++ < maxPerSecond[kind]
     if (!hasRoom && kind === 'wanted') this.dropped++
     return hasRoom
   }
@@ -28,7 +28,7 @@ export class Choice {
     const counts = this.#seconds.get(second) ?? { wanted: 0, others: 0 }
     this.#seconds.set(second, counts)
     const [oldest] = this.#seconds.keys()
-    if (this.#seconds.size > mostSeconds && oldest !== undefined) this.#seconds.delete(oldest)
+    if (this.#seconds.size > maxSeconds && oldest !== undefined) this.#seconds.delete(oldest)
     return counts
   }
 }

@@ -26,13 +26,13 @@ export interface CommandView {
   readonly more: number
 }
 
-const mostLines = 8
+const maxLines = 8
 const longestValue = 80
 
 export function commandView(command: Command): CommandView {
   const { type, tx } = command
   const lines = [...operations(command), ...transactions(command)]
-  const shown = lines.slice(0, mostLines)
+  const shown = lines.slice(0, maxLines)
   return { type, ...(tx !== undefined && { tx }), lines: shown, more: lines.length - shown.length }
 }
 

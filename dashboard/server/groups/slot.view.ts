@@ -18,7 +18,7 @@ export interface SlotView {
   readonly request?: { readonly title: string; readonly trace: string }
 }
 
-const mostCommands = 3
+const maxCommands = 3
 
 export const slot = view({
   query: z.strictObject({ group: z.string(), slot: z.coerce.number().int().min(1) }),
@@ -45,20 +45,20 @@ export const slot = view({
       ballot,
       chosen,
       atMs: wallMs,
-      commands: commands.slice(0, mostCommands).map(commandView),
-      more: Math.max(0, commands.length - mostCommands),
+      commands: commands.slice(0, maxCommands).map(commandView),
+      more: Math.max(0, commands.length - maxCommands),
       ...(request !== undefined && { request }),
     }
   },
 })
 
 /** A request ends soon after its slot was proposed. */
-const mostMs = 60_000
+const maxMs = 60_000
 
 async function requestOf(found: FoundCluster, tx: string, atMs: number): Promise<SlotView['request']> {
   const told = await askAll<FoundRequests>(
     found,
-    `/requests?limit=1&from=${atMs - mostMs}&to=${atMs + mostMs}&about=${encodeURIComponent(tx)}`,
+    `/requests?limit=1&from=${atMs - maxMs}&to=${atMs + maxMs}&about=${encodeURIComponent(tx)}`,
   )
   const request = answered(told).flatMap(({ answer }) => answer.requests)[0]
   return request === undefined ? undefined : { title: nameOfRequest(request), trace: request.traceId }

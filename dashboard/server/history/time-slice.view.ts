@@ -12,7 +12,7 @@ import {
   timeSliceOf,
 } from '@synod/cluster/recording'
 import { z } from 'zod'
-import { mostDetail, recordedBy } from '../cluster/recorded.ts'
+import { maxDetailBytes, recordedBy } from '../cluster/recorded.ts'
 import { createYielder } from '../traces/yield.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { longCommits, maxCommitMs } from './long-commits.ts'
@@ -55,14 +55,14 @@ export const closeup = view({
     const recorded = await recordedBy(cluster)
     const around = { fromMs: from - marginMs, toMs: to + marginMs }
     const [node = ''] = Object.keys(nodes)
-    const { blocks } = await recorded.blocks({ node, ...around }, mostDetail)
+    const { blocks } = await recorded.blocks({ node, ...around }, maxDetailBytes)
     const { entries, clocks } = entriesOf(blocks, around)
     const urls = Object.entries(nodes).map(([id, { url }]) => ({ id, url }))
     const commits = await longCommits(
       await eventLogs.notesBetween(urls, from, to + maxCommitMs),
       { fromMs: from, toMs: to },
       marginMs,
-      async second => (await (await recordedBy(cluster, second.node)).blocks(second, mostDetail)).blocks,
+      async second => (await (await recordedBy(cluster, second.node)).blocks(second, maxDetailBytes)).blocks,
     )
     function* all(): Iterable<RecordingEntry> {
       yield* entries

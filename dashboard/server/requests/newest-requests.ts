@@ -4,7 +4,7 @@ import type { Requested } from '@synod/cli/edge'
 import { RequestFinder, type RequestQuery } from '@synod/cluster/recording'
 
 /** The oldest are forgotten. */
-const mostRequests = 40_000
+const maxRequests = 40_000
 
 export class NewestRequests {
   #requests: Requested[] = []
@@ -18,9 +18,9 @@ export class NewestRequests {
   /** All that is new was added. `fromMs`: since when the requests were read the first time. */
   settle(fromMs: number): void {
     if (this.#sinceMs === Number.POSITIVE_INFINITY) this.#sinceMs = fromMs
-    if (this.#requests.length <= mostRequests) return
+    if (this.#requests.length <= maxRequests) return
     this.#requests.sort((one, other) => one.atMs - other.atMs)
-    this.#requests = this.#requests.slice(-mostRequests)
+    this.#requests = this.#requests.slice(-maxRequests)
     this.#sinceMs = this.#requests[0]?.atMs ?? this.#sinceMs
   }
 

@@ -2,7 +2,7 @@
 import { Failure, follow, recordedName } from '@synod/cli'
 import { z } from 'zod'
 import { type RequestTrace, requestTraceOf } from '../../shared/request-trace/request-trace.ts'
-import { around, mostDetail, recordedBy } from '../cluster/recorded.ts'
+import { around, maxDetailBytes, recordedBy } from '../cluster/recorded.ts'
 import { rowMasker } from '../data/masks.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { shownChanges } from './changed-rows.ts'
@@ -18,7 +18,10 @@ export const story = view({
   async read({ id, near }, { cluster }): Promise<RequestTrace> {
     const recorded = await recordedBy(cluster)
     try {
-      const followed = await follow(recorded, recordedName(id), { near: around(cluster, near), mostDetail })
+      const followed = await follow(recorded, recordedName(id), {
+        near: around(cluster, near),
+        maxDetailBytes,
+      })
       const changes = await shownChanges(followed.trace.changes, rowMasker(await cluster.running()))
       return { ...requestTraceOf(followed, Date.now()), changes }
     } catch (error) {

@@ -16,7 +16,7 @@ import { OlderRequests } from './older-requests.ts'
 /** Read when somebody looks for the first time: what pages usually show, and a little more. */
 const followedMs = 315_000
 /** Whoever looks again sooner sees the same. */
-const leastMs = 900
+const minMs = 900
 
 export interface Found extends FoundRequests {
   /** Nodes whose part is missing. */
@@ -31,7 +31,7 @@ export class Requests {
     (await recordedBy(this.#cluster)).find(query),
   )
   /** The nodes that did not answer. */
-  readonly #missing = new SharedPoll(leastMs, () => this.#read())
+  readonly #missing = new SharedPoll(minMs, () => this.#read())
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster

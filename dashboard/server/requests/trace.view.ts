@@ -29,9 +29,9 @@ export interface TraceView {
   readonly isComplete: boolean
 }
 
-const mostLines = 200
+const maxLines = 200
 /** Of each node, for requests that were not kept on purpose. */
-const mostDetail = 4 << 20
+const maxDetailBytes = 4 << 20
 /** By then, all nodes have kept their parts, and the store has the trace if it will. */
 const completeAfterMs = 20_000
 
@@ -60,7 +60,7 @@ export function jaegerLink(
 async function recordedTrace(id: string, near: number | undefined, sources: Sources): Promise<TraceView> {
   try {
     const followed = await follow(await recordedBy(sources.cluster), recordedName(id), {
-      mostDetail,
+      maxDetailBytes,
       near: around(sources.cluster, near),
     })
     const { request, root, trace, missing } = followed
@@ -104,5 +104,5 @@ function storedTrace(id: string, { store }: Sources): TraceView | undefined {
 }
 
 function shown(lines: readonly TraceLine[]): Pick<TraceView, 'lines' | 'more'> {
-  return { lines: lines.slice(0, mostLines), more: Math.max(0, lines.length - mostLines) }
+  return { lines: lines.slice(0, maxLines), more: Math.max(0, lines.length - maxLines) }
 }

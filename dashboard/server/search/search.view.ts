@@ -21,7 +21,7 @@ export interface SearchView {
 
 /** The first time is remembered here; of the second, the nodes search their recordings. */
 const timesMs = [300_000, 3_600_000]
-const mostSearched = 1_000
+const maxSearched = 1_000
 const most = 6
 
 export const search = view({
@@ -44,7 +44,7 @@ async function requestsLike(
 ): Promise<SearchView['requests']> {
   for (const lastMs of timesMs) {
     const time = { fromMs: nowMs - lastMs, toMs: nowMs }
-    const found = await requests.find({ ...time, order: 'newest', limit: mostSearched })
+    const found = await requests.find({ ...time, order: 'newest', limit: maxSearched })
     const alike = found.requests.filter(request => {
       const { traceId, transaction = '', path } = request
       const own = [titleOfRequest(request), nameOfRequest(request), path, traceId, transaction]

@@ -29,7 +29,7 @@ export function noteOperations(
   for (const { service, span } of spans) {
     const key = `${service}\0${span.name}\0${span.kind}`
     if (now_ms - (known.get(key) ?? Number.NEGATIVE_INFINITY) < noteAgain_ms / 2) continue
-    if (known.size >= mostKnown) known.clear()
+    if (known.size >= maxKnown) known.clear()
     known.set(key, now_ms)
     write.run(service, span.name, span.kind, now_ms)
   }
@@ -37,7 +37,7 @@ export function noteOperations(
 
 /** When the names were written last, or found fresh enough: most spans have one of a few names. */
 const written = new WeakMap<Database.Database, Map<string, number>>()
-const mostKnown = 1_000
+const maxKnown = 1_000
 
 /** Removes names that no kept trace has, and the oldest when there are too many. */
 export function forgetOperations(database: Database.Database, oldestTrace_ms: number): void {

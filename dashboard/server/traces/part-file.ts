@@ -4,7 +4,7 @@ import { limits } from './limits.ts'
 import type { ResourceSpans } from './otlp/otlp.ts'
 
 /** A character takes up to three bytes. */
-const mostUnpacked = 3 * limits.traceBytes
+const maxUnpacked = 3 * limits.traceBytes
 
 const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 }
 /** Most parts are packed to less than this. A larger buffer costs more than the work. */
@@ -21,6 +21,6 @@ export function pack(json: string): Buffer | string {
 
 /** Throws if the bytes are damaged. */
 export function unpack(part: Buffer | string): ResourceSpans[] {
-  const json = typeof part === 'string' ? part : zstdDecompressSync(part, { maxOutputLength: mostUnpacked })
+  const json = typeof part === 'string' ? part : zstdDecompressSync(part, { maxOutputLength: maxUnpacked })
   return JSON.parse(json.toString()) as ResourceSpans[]
 }

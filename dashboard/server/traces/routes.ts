@@ -8,14 +8,14 @@ import type { TraceStore } from './store.ts'
 
 /**
  * The OTLP intake, and Jaeger's query API in both generations. Answers every request under `/api`, so routes of others
- * there must be registered before. `mostBytes`: of a request with traces.
+ * there must be registered before. `maxBytes`: of a request with traces.
  *
  * @example
  * app.route('/', traceRoutes(store))
  */
-export function traceRoutes(store: TraceStore, mostBytes: number = limits.requestBytes): Hono {
+export function traceRoutes(store: TraceStore, maxBytes: number = limits.requestBytes): Hono {
   return new Hono()
-    .route('/', intake(store, mostBytes))
+    .route('/', intake(store, maxBytes))
     .route('/api/v3', routesV3(store))
     .route('/api', routesV1(store))
 }

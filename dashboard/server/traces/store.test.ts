@@ -48,16 +48,16 @@ describe('a trace', () => {
 
 describe('bounds', () => {
   it('[TS3] the oldest traces give way when the file is full', () => {
-    const mostBytes = 2 << 20
+    const maxBytes = 2 << 20
     const file = newFile()
-    const store = newStore({ file, mostBytes })
+    const store = newStore({ file, maxBytes })
     const noise = () =>
       attributes({ noise: Buffer.from(crypto.getRandomValues(new Uint8Array(3_000))).toString('hex') })
     for (let trace = 1; trace <= 1_500; trace++)
       store.add([from('orders', span(trace, 1, { attributes: noise() }))])
     const { bytes, removedTraces, traces } = store.figures()
-    expect(bytes).toBeLessThan(1.25 * mostBytes)
-    expect(statSync(file).size).toBeLessThanOrEqual(1.25 * mostBytes)
+    expect(bytes).toBeLessThan(1.25 * maxBytes)
+    expect(statSync(file).size).toBeLessThanOrEqual(1.25 * maxBytes)
     expect(statSync(`${file}-wal`).size).toBeLessThan(8 << 20)
     expect(removedTraces).toBe(1_500 - traces)
     expect(traces).toBeGreaterThan(100)
@@ -67,7 +67,7 @@ describe('bounds', () => {
 
   it('[TS3] traces that are too old are removed, with the names that only they had', () => {
     let now = 1_000_000_000
-    const store = newStore({ mostAgeMs: 600_000, now: () => now })
+    const store = newStore({ maxAgeMs: 600_000, now: () => now })
     store.add([from('old', span(1, 1))])
     now += 600_001
     store.add([from('new', span(2, 1))])

@@ -14,9 +14,9 @@ export interface TraceStoreOptions {
   /** Where the traces are kept. The folder is made if necessary. */
   readonly file: string
   /** Above this size the oldest traces are removed. */
-  readonly mostBytes: number
+  readonly maxBytes: number
   /** Traces that arrived longer ago are removed. */
-  readonly mostAgeMs: number
+  readonly maxAgeMs: number
   /** Takes the few lines that a person should see: a damaged file, a full disk. Default: standard error. */
   readonly log?: (line: string) => void
   readonly now?: () => number
@@ -44,7 +44,7 @@ const trimEvery_ms = 1_000
  * Opens the store. A damaged or foreign file is put aside, so this does not throw because of one.
  *
  * @example
- * const store = openTraceStore({ file: '/tmp/traces.db', mostBytes: 256 << 20, mostAgeMs: 7 * 86_400_000 })
+ * const store = openTraceStore({ file: '/tmp/traces.db', maxBytes: 256 << 20, maxAgeMs: 7 * 86_400_000 })
  */
 export function openTraceStore(options: TraceStoreOptions): TraceStore {
   return new TraceStore(options)
@@ -64,7 +64,7 @@ export class TraceStore {
     this.#options = options
     this.#now = options.now ?? Date.now
     const log = options.log ?? logToStderr
-    this.#file = new TraceFile(options.file, options.mostBytes, log)
+    this.#file = new TraceFile(options.file, options.maxBytes, log)
     this.#trimming = setInterval(() => this.#trim(), trimEvery_ms).unref()
   }
 
@@ -120,9 +120,9 @@ export class TraceStore {
 
   /** Each call removes a limited number of traces, so that nobody waits long for it. */
   #trim(): void {
-    const { mostBytes, mostAgeMs } = this.#options
-    const before_ms = this.#now() - mostAgeMs
-    this.#removed += this.#write(database => trim(database, usedBytes(database) > mostBytes, before_ms)) ?? 0
+    const { maxBytes, maxAgeMs } = this.#options
+    const before_ms = this.#now() - maxAgeMs
+    this.#removed += this.#write(database => trim(database, usedBytes(database) > maxBytes, before_ms)) ?? 0
   }
 
   /** Undefined if the file cannot be written now, because the disk is full, say. Nothing has changed then. */

@@ -13,7 +13,7 @@ const applicationId = 0x53594e54
 const formatVersion = 1
 const lockWait_ms = 100
 /** How many files are put aside. The next one replaces the last. */
-const mostAside = 3
+const maxCorruptFiles = 3
 const bytesInMemory = 32 << 20
 const logBytes = 4 << 20
 
@@ -31,13 +31,13 @@ const schema = `
 
 export class TraceFile {
   readonly #file: string
-  readonly #mostBytes: number
+  readonly #maxBytes: number
   readonly log: (line: string) => void
   #database: Database.Database
 
-  constructor(file: string, mostBytes: number, log: (line: string) => void) {
+  constructor(file: string, maxBytes: number, log: (line: string) => void) {
     this.#file = file
-    this.#mostBytes = mostBytes
+    this.#maxBytes = maxBytes
     this.log = log
     this.#database = this.#open()
   }
@@ -63,19 +63,19 @@ export class TraceFile {
     try {
       mkdirSync(dirname(this.#file), { recursive: true, mode: 0o700 })
       if (wrong !== undefined) this.#putAside(wrong)
-      const found = openFile(this.#file, this.#mostBytes)
+      const found = openFile(this.#file, this.#maxBytes)
       return typeof found === 'string' ? this.#open(found) : found
     } catch (error) {
       this.log(
         `${this.#file}: cannot be used (${(error as Error).message}); traces are kept in memory until the next start`,
       )
-      return settled(new Database(':memory:'), Math.min(this.#mostBytes, bytesInMemory))
+      return settled(new Database(':memory:'), Math.min(this.#maxBytes, bytesInMemory))
     }
   }
 
   #putAside(reason: string): void {
-    const names = Array.from({ length: mostAside }, (_, index) => `${this.#file}.aside-${index + 1}`)
-    const name = names.find(each => !existsSync(each)) ?? `${this.#file}.aside-${mostAside}`
+    const names = Array.from({ length: maxCorruptFiles }, (_, index) => `${this.#file}.aside-${index + 1}`)
+    const name = names.find(each => !existsSync(each)) ?? `${this.#file}.aside-${maxCorruptFiles}`
     renameSync(this.#file, name)
     for (const rest of ['-wal', '-shm']) rmSync(this.#file + rest, { force: true })
     this.log(`${this.#file}: ${reason}. Renamed to ${name}; the trace store starts empty`)
@@ -89,14 +89,14 @@ export function usedBytes(database: Database.Database): number {
 }
 
 /** The reason why the file is not a store of traces, if it is none. */
-function openFile(file: string, mostBytes: number): Database.Database | string {
+function openFile(file: string, maxBytes: number): Database.Database | string {
   const database = new Database(file, { timeout: lockWait_ms })
   try {
     restrictToOwner(file)
     const isFresh = database.prepare('SELECT count(*) FROM sqlite_schema').pluck().get() === 0
-    if (isFresh && number(database, 'application_id') === 0) return settled(database, mostBytes)
+    if (isFresh && number(database, 'application_id') === 0) return settled(database, maxBytes)
     const isOurs = number(database, 'application_id') === applicationId
-    if (isOurs && number(database, 'user_version') === formatVersion) return settled(database, mostBytes)
+    if (isOurs && number(database, 'user_version') === formatVersion) return settled(database, maxBytes)
     database.close()
     return isOurs ? 'written by another version' : 'not a trace store'
   } catch (error) {
@@ -106,7 +106,7 @@ function openFile(file: string, mostBytes: number): Database.Database | string {
   }
 }
 
-function settled(database: Database.Database, mostBytes: number): Database.Database {
+function settled(database: Database.Database, maxBytes: number): Database.Database {
   database.pragma('journal_mode = WAL')
   // Nothing is lost when the process ends. After a power failure the file may be damaged, and is put aside.
   database.pragma('synchronous = OFF')
@@ -114,7 +114,7 @@ function settled(database: Database.Database, mostBytes: number): Database.Datab
   // A large request leaves a long log, which is cut when the next one begins.
   database.pragma(`journal_size_limit = ${logBytes}`)
   // Old traces are removed before this; it holds the file when a single request is large.
-  database.pragma(`max_page_count = ${Math.ceil((1.25 * mostBytes) / number(database, 'page_size'))}`)
+  database.pragma(`max_page_count = ${Math.ceil((1.25 * maxBytes) / number(database, 'page_size'))}`)
   if (number(database, 'application_id') === 0) database.transaction(() => database.exec(schema)).immediate()
   return database
 }

@@ -24,7 +24,7 @@ export function newFile(): string {
 }
 
 export function newStore(options: Partial<TraceStoreOptions> = {}): TraceStore {
-  const store = openTraceStore({ file: newFile(), mostBytes: 64 << 20, mostAgeMs: 3_600_000, ...options })
+  const store = openTraceStore({ file: newFile(), maxBytes: 64 << 20, maxAgeMs: 3_600_000, ...options })
   later(() => store.close())
   return store
 }

@@ -29,12 +29,12 @@ export interface PastMoment {
 const beforeMs = 10_000
 /** A line tells the second before it. */
 const lineMs = 1_000
-const mostRunning = 100
+const maxRunning = 100
 
 export async function momentOf({ cluster, requests, eventLogs }: Sources, atMs: number): Promise<PastMoment> {
   const { nodes } = await cluster.running()
   const [found, notes] = await Promise.all([
-    requests.find({ fromMs: atMs, toMs: atMs, order: 'newest', limit: mostRunning }),
+    requests.find({ fromMs: atMs, toMs: atMs, order: 'newest', limit: maxRunning }),
     eventLogs.notesBetween(nodes, atMs - beforeMs, atMs + lineMs),
   ])
   return { running: found.requests.filter(one => !isRead(one)), ...linesAt(notes, atMs) }

@@ -47,7 +47,7 @@ interface Session {
 }
 
 /** Reads are among them. */
-const mostRequests = 250
+const maxRequests = 250
 const endedWithinMs = 300_000
 
 export async function readTransactions(
@@ -79,7 +79,7 @@ export async function readTransactions(
 /** The newest first. */
 export async function endedUntil(requests: Requests, atMs: number): Promise<FoundRequest[]> {
   const time = { fromMs: atMs - endedWithinMs, toMs: atMs }
-  const found = await requests.find({ ...time, order: 'newest', limit: mostRequests })
+  const found = await requests.find({ ...time, order: 'newest', limit: maxRequests })
   const changes = found.requests.filter(one => !isRead(one))
   return changes.sort(newestFirst)
 }

@@ -24,7 +24,7 @@ export interface TransactionsView {
   readonly older?: string
 }
 
-const mostOpen = 40
+const maxOpen = 40
 
 export const transactions = view({
   query: z.strictObject({
@@ -60,8 +60,8 @@ export const transactions = view({
       atMs: told.atMs,
       ...(group === undefined && { older: completed.older }),
       rows: Object.fromEntries([
-        ...inDoubt.slice(0, mostOpen),
-        ...underWay.slice(0, mostOpen),
+        ...inDoubt.slice(0, maxOpen),
+        ...underWay.slice(0, maxOpen),
         ...completed.rows,
       ]),
       counts: { inDoubt: inDoubt.length, underWay: underWay.length },
@@ -86,7 +86,7 @@ async function past(
   return {
     atMs,
     older: completed.older,
-    rows: Object.fromEntries([...open.slice(0, mostOpen), ...completed.rows]),
+    rows: Object.fromEntries([...open.slice(0, maxOpen), ...completed.rows]),
     counts: { inDoubt, underWay: open.length - inDoubt },
     queues: queuesOf([...moment.waits.values()], new Map(open), atMs),
     promised: {},

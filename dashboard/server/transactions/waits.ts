@@ -20,9 +20,9 @@ export interface Promised {
   readonly count: number
 }
 
-const mostQueues = 5
-const mostWaiting = 5
-const mostPromised = 5
+const maxQueues = 5
+const maxWaiting = 5
+const maxPromised = 5
 
 export interface Waiter {
   readonly tx: string
@@ -46,10 +46,10 @@ export function queuesOf(
 ): Record<string, Queue> {
   const titleOf = (tx: string) => rows.get(tx)?.title ?? transactionName(tx)
   const byKey = Map.groupBy(waiters, ({ items }) => items[0] ?? '')
-  const longest = [...byKey].sort(([, one], [, other]) => other.length - one.length).slice(0, mostQueues)
+  const longest = [...byKey].sort(([, one], [, other]) => other.length - one.length).slice(0, maxQueues)
   return Object.fromEntries(
     longest.map(([key, queue]) => {
-      const waiting = queue.slice(0, mostWaiting).map(({ tx, waitedMs }) => {
+      const waiting = queue.slice(0, maxWaiting).map(({ tx, waitedMs }) => {
         return [tx, { title: titleOf(tx), sinceMs: Math.round(atMs - waitedMs) }]
       })
       const holders = [...new Set(queue.flatMap(one => one.holders))].map(titleOf)
@@ -62,7 +62,7 @@ export function promisedIn({ leaders }: TransactionsNow): Record<string, Promise
   const all = leaders.flatMap(one =>
     one.type === 'transactions' ? one.promised.map(promise => ({ ...promise, group: one.group })) : [],
   )
-  const numbers = all.filter(({ value }) => typeof value === 'number').slice(0, mostPromised)
+  const numbers = all.filter(({ value }) => typeof value === 'number').slice(0, maxPromised)
   return Object.fromEntries(
     numbers.map(({ item, value, ...rest }) => [item, { ...rest, value: value as number }]),
   )

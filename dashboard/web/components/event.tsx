@@ -48,10 +48,10 @@ const shapes: Readonly<Record<Exclude<Mark, 'leads'>, string>> = {
   note: 'M7 6v2',
 }
 const red: ReadonlySet<Mark> = new Set(['gave up', 'ended', 'cut', 'fault'])
-const mostDots = 2
+const maxDots = 2
 
 function EventMark({ event: { mark, groups = [] }, places }: Props): ReactNode {
-  const dots = mark === 'leads' ? groups.slice(0, mostDots) : []
+  const dots = mark === 'leads' ? groups.slice(0, maxDots) : []
   return (
     <svg width="14" height="14" viewBox="0 0 14 14" aria-hidden="true" className="mt-0.5 shrink-0">
       {mark === 'leads' ? (

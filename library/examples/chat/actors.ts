@@ -2,7 +2,7 @@
 import { actor } from 'synod'
 import { z } from 'zod'
 
-const mostMessages = 50
+const maxMessages = 50
 /** Pages send a heartbeat every ten seconds. */
 const awayMs = 30_000
 
@@ -17,7 +17,7 @@ export const Room = actor({
   on: {
     say(room, message: Message) {
       room.messages.push(message)
-      if (room.messages.length > mostMessages) room.messages.shift()
+      if (room.messages.length > maxMessages) room.messages.shift()
     },
   },
 })

@@ -5,18 +5,18 @@
 export class Backoff {
   #waitMs: number
   readonly #firstMs: number
-  readonly #mostMs: number
+  readonly #maxMs: number
 
-  constructor(firstMs: number, mostMs: number) {
+  constructor(firstMs: number, maxMs: number) {
     this.#firstMs = firstMs
-    this.#mostMs = mostMs
+    this.#maxMs = maxMs
     this.#waitMs = firstMs
   }
 
   /** Between half of the wait and the full wait. */
   next(random: number): number {
     const waitMs = this.#waitMs
-    this.#waitMs = Math.min(this.#mostMs, waitMs * 2)
+    this.#waitMs = Math.min(this.#maxMs, waitMs * 2)
     return waitMs * (0.5 + random / 2)
   }
 

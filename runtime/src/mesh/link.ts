@@ -40,7 +40,7 @@ export interface Traffic {
 }
 
 /** How many messages are encoded at a time. They may turn out much larger than the messages before them. */
-const mostInFrame = 512
+const maxInFrame = 512
 
 /** A peer that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
@@ -125,7 +125,7 @@ export class Link {
         this.#drop(fit.slice(from), 'unreachable')
         return
       }
-      const count = Math.max(1, Math.min(mostInFrame, Math.floor(this.#limits.frameBytes / this.#bytesEach)))
+      const count = Math.max(1, Math.min(maxInFrame, Math.floor(this.#limits.frameBytes / this.#bytesEach)))
       const part = from === 0 && count >= fit.length ? fit : fit.slice(from, from + count)
       from += part.length
       this.#sendPart(part, claim)

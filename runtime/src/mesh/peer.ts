@@ -16,7 +16,7 @@ import type { LinkStatus, MeshLimits, MeshPorts, PeerAddress } from './options.t
 
 export const meshPath = '/mesh'
 /** Dials without a link, each up to a second after the one before. Nobody needs the peer any more. */
-const mostTries = 60
+const maxTries = 60
 /**
  * WebSocket's code for a connection that broke, or never opened, so that the other end sent no code (RFC 6455
  * §7.1.5).
@@ -88,7 +88,7 @@ export class Peer {
 
   /** [MS24] */
   get isMissed(): boolean {
-    return !this.#hasLeft || (this.dials && this.#tries < mostTries)
+    return !this.#hasLeft || (this.dials && this.#tries < maxTries)
   }
 
   get connected(): boolean {

@@ -2,7 +2,7 @@
 
 import { writeRequest } from './edge-request.ts'
 import { BlockWriter } from './format/block-writer.ts'
-import { flags, header, kinds, mostRecordWords } from './format/layout.ts'
+import { flags, header, kinds, maxRecordWords } from './format/layout.ts'
 import { RawBlock } from './format/raw-block.ts'
 import { BlockReader } from './format/reader.ts'
 import type { Noted, Requested } from './format/records.ts'
@@ -38,7 +38,7 @@ export function anonymizeBlock(bytes: Uint8Array, names: Anonymizer): Uint8Array
 function emptyCopy(source: Uint8Array, { about, sequence }: BlockReader, beganMs: number): BlockWriter {
   const wallMs = new DataView(source.buffer).getFloat64(header.wallMs * 4, true)
   const copy = new BlockWriter({
-    words: (source.length >> 2) * 2 + mostRecordWords * 2,
+    words: (source.length >> 2) * 2 + maxRecordWords * 2,
     first: sequence,
     clock: { monotonicMs: () => beganMs, wallMs: () => wallMs },
     sink: { write: () => undefined },

@@ -13,13 +13,13 @@ export interface NoteAt {
 }
 
 const blockWords = 1 << 16
-const mostBytes = 64 << 20
+const maxBytes = 64 << 20
 /** A block counts microseconds in 32 bits. */
 const longestMs = 30 * 60_000
 
 /** `notes`: in the order of time. Beyond 64 MiB, the oldest are left out. */
 export function blocksOfNotes(notes: readonly NoteAt[], process: string): readonly Uint8Array[] {
-  const saved = new SavedBlocks(blockWords * 4, mostBytes)
+  const saved = new SavedBlocks(blockWords * 4, maxBytes)
   const begin = (atMs: number) =>
     new BlockWriter({
       words: blockWords,

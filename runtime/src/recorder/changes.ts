@@ -9,11 +9,11 @@ import { writeNote } from './note.ts'
 import type { Numbers } from './selection.ts'
 
 /** For some seconds under load. The next change replaces the oldest. */
-const mostRecent = 1 << 15
+const maxRecent = 1 << 15
 /** A value keeps parts of its log batch in memory. Under a light load, the ring would collect those for hours. */
 const maxAgeMs = 120_000
 /** Of one transaction on one node. */
-const mostOfStory = 50
+const maxPerTransaction = 50
 
 interface Changed {
   readonly transaction: string
@@ -44,8 +44,8 @@ export class Changes {
     after: Json | undefined,
   ): void {
     const index = this.#next
-    this.#next = (index + 1) % mostRecent
-    if (this.#count < mostRecent) this.#count++
+    this.#next = (index + 1) % maxRecent
+    if (this.#count < maxRecent) this.#count++
     this.#at[index] = atMs
     this.#actors[index] = actor
     this.#transactions[index] = transaction
@@ -57,7 +57,7 @@ export class Changes {
   /** Releases the changes that are too old for any trace that still waits to be archived. */
   expire(nowMs: number): void {
     for (; this.#count > 0; this.#count--) {
-      const index = (this.#next - this.#count + mostRecent) % mostRecent
+      const index = (this.#next - this.#count + maxRecent) % maxRecent
       if ((this.#at[index] as number) >= nowMs - maxAgeMs) return
       this.#transactions[index] = ''
       this.#keys[index] = ''
@@ -77,7 +77,7 @@ export class Changes {
   copy(transactions: Numbers, fromMs: number, target: BlockWriter): void {
     const left = new Map<string, number>()
     for (const [session, numbers] of transactions) {
-      for (const number of numbers) left.set(`${session}:${number}`, mostOfStory)
+      for (const number of numbers) left.set(`${session}:${number}`, maxPerTransaction)
     }
     for (const index of this.#since(fromMs)) {
       const { transaction, key, before, after } = this.#changed(index)

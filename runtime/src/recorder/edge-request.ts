@@ -42,7 +42,7 @@ export interface EdgeRequest {
   readonly isNotable?: boolean | undefined
 }
 
-const mostPathBytes = 200
+const maxPathBytes = 200
 /** W3C Trace Context §3.3.1.5 asks to propagate at least this much. */
 const maxTraceStateBytes = 512
 const noParent = [0, 0]
@@ -67,7 +67,7 @@ export function writeRequest(block: BlockWriter, subject: SubjectWriter, request
   words[at + 14] = block.text(request.outcome)
   words[at + 15] = client === '' ? 0 : block.text(client)
   subject.flags = request.isSampled ? flags.sampled : 0
-  const next = block.bytes(at + 16, request.path, mostPathBytes)
+  const next = block.bytes(at + 16, request.path, maxPathBytes)
   let end = subject.transaction(next, request.transaction)
   // These optional words follow the subject.
   if (request.traceState !== undefined)

@@ -1,7 +1,7 @@
 /** The record of a note: an event in words, with attributes. */
 import type { Json } from '../actor.ts'
 import type { BlockWriter } from './format/block-writer.ts'
-import { kinds, mostNoteBytes } from './format/layout.ts'
+import { kinds, maxNoteBytes } from './format/layout.ts'
 
 export function writeNote(
   block: BlockWriter,
@@ -17,7 +17,7 @@ export function writeNote(
   words[at + 2] = block.since(atMs)
   words[at + 3] = actor === '' ? 0 : block.text(actor)
   words[at + 4] = block.text(name)
-  block.close(kinds.note, 0, block.bytes(at + 5, textOf(attributes), mostNoteBytes))
+  block.close(kinds.note, 0, block.bytes(at + 5, textOf(attributes), maxNoteBytes))
 }
 
 /** Recording must not fail because an actor notes a value that is not JSON. */

@@ -1,6 +1,6 @@
 /** A recorder whose blocks stay in memory, for tests. */
 import { type BlockSink, BlockWriter } from './format/block-writer.ts'
-import { mostRecordWords } from './format/layout.ts'
+import { maxRecordWords } from './format/layout.ts'
 import { BlockReader } from './format/reader.ts'
 import type { RecordingEntry } from './format/records.ts'
 import { Recorder } from './recorder.ts'
@@ -27,7 +27,7 @@ export class MemorySink implements BlockSink {
   }
 }
 
-export const smallBlock = mostRecordWords * 2
+export const smallBlock = maxRecordWords * 2
 
 export function recorded(subjects: MessageSubjects = {}, words = smallBlock) {
   const sink = new MemorySink(words * 4)

@@ -17,7 +17,7 @@ import { writeNote } from './note.ts'
 import { type FullSubject, type MessageSubjects, noSubject, SubjectTable, SubjectWriter } from './subjects.ts'
 
 /** The most actors that a commit names. The rows of all others are counted under no name. */
-const mostWriters = 64
+const maxWriters = 64
 /** A longer duration does not fit into a word as nanoseconds. */
 const maxShortCommitMs = 2_000
 
@@ -186,7 +186,7 @@ export class Recorder implements TurnRecorder {
 
   #writers(first: number, writes: readonly Write[]): number {
     const { words } = this.#block
-    const most = first + 2 * mostWriters
+    const most = first + 2 * maxWriters
     let at = first
     let last = ''
     for (const { actor } of writes) {

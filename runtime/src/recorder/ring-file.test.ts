@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Address } from '../address.ts'
 import { excerpt } from './excerpt.ts'
 import { BlockWriter } from './format/block-writer.ts'
-import { mostRecordWords } from './format/layout.ts'
+import { maxRecordWords } from './format/layout.ts'
 import { BlockReader, RecordingError } from './format/reader.ts'
 import { recorded } from './recorder.fixture.ts'
 import { Recorder } from './recorder.ts'
@@ -14,7 +14,7 @@ import { readRecording } from './recordings.ts'
 import { RingFile } from './ring-file.ts'
 
 const a = 'n1/type/a' as Address
-const blockBytes = mostRecordWords * 4 * 4
+const blockBytes = maxRecordWords * 4 * 4
 
 function temporary(): string {
   const folder = mkdtempSync(join(tmpdir(), 'recording-'))

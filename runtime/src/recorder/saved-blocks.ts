@@ -12,14 +12,14 @@ interface Open {
 export class SavedBlocks {
   dropped = 0
   readonly #blockBytes: number
-  readonly #mostBytes: number
+  readonly #maxBytes: number
   readonly #open = new Map<string, Open>()
   #finished: Uint8Array[] = []
   #finishedBytes = 0
 
-  constructor(blockBytes: number, mostBytes: number) {
+  constructor(blockBytes: number, maxBytes: number) {
     this.#blockBytes = blockBytes
-    this.#mostBytes = mostBytes
+    this.#maxBytes = maxBytes
   }
 
   /** For a new writer, which replaces the last one of the same name. */
@@ -50,7 +50,7 @@ export class SavedBlocks {
     open.used = 0
     this.#finished.push(block)
     this.#finishedBytes += block.length
-    while (this.#finishedBytes > this.#mostBytes) {
+    while (this.#finishedBytes > this.#maxBytes) {
       this.#finishedBytes -= this.#finished.shift()?.length ?? 0
       this.dropped++
     }

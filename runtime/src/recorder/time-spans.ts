@@ -6,11 +6,11 @@ export interface TimeSpan {
 
 /** Closer spans are one, and so are all beyond this number. */
 const nearMs = 50
-const mostSpans = 8
+const maxSpans = 8
 
 export function addSpan(spans: TimeSpan[], fromMs: number, toMs: number): void {
   const near = spans.find(span => fromMs <= span.toMs + nearMs && toMs >= span.fromMs - nearMs)
-  const joined = near ?? (spans.length < mostSpans ? undefined : spans.at(-1))
+  const joined = near ?? (spans.length < maxSpans ? undefined : spans.at(-1))
   if (joined === undefined) {
     spans.push({ fromMs, toMs })
     return

@@ -7,7 +7,7 @@ import { Changes } from './changes.ts'
 import { archiveCrashTail } from './crash-tail.ts'
 import { excerpt, trimBlocks } from './excerpt.ts'
 import { BlockWriter } from './format/block-writer.ts'
-import { mostRecordWords } from './format/layout.ts'
+import { maxRecordWords } from './format/layout.ts'
 import { BlockReader, readBlocks } from './format/reader.ts'
 import type { RecordingEntry } from './format/records.ts'
 import { writeNote } from './note.ts'
@@ -16,7 +16,7 @@ import { RingFile } from './ring-file.ts'
 import { selectTraces } from './select-traces.ts'
 import { type KeepMessage, TraceArchiver } from './trace-archiver.ts'
 
-const blockBytes = mostRecordWords * 4 * 4
+const blockBytes = maxRecordWords * 4 * 4
 const session = 'n1/session/main' as Address
 const leader = 'n1/learner/g' as Address
 const acceptor = 'n1/acceptor/g' as Address
@@ -171,7 +171,7 @@ test('[RC10] a node that is told late copies the same part', async () => {
   const test = node()
   test.handle(acceptor, { type: 'accept', slot: 8 })
   test.time.ms += 700
-  const late = { leastMs: 650, mostMs: 690 }
+  const late = { minMs: 650, maxMs: 690 }
   const spans = [{ fromAgoMs: 50, toAgoMs: 0 }]
   test.keeper.asked({ type: 'keep', spans, transactions: [], calls: [], slots: [['g', [8]]] }, late)
   expect(await test.settle()).toMatchObject([{ kind: 'handled', subject: { slot: 8 } }])

@@ -45,12 +45,12 @@ interface Batch {
 }
 
 /** A trace includes the work after the response, such as notifying participants, which scales with the request's latency. */
-const afterResponse = { leastMs: 200, mostMs: 1_000, factor: 10 }
+const afterResponse = { minMs: 200, maxMs: 1_000, factor: 10 }
 /** Around a fault, a crash or a leadership change. */
 const around = { beforeMs: 1_000, afterMs: 3_000 }
 /** For clock skew. */
 const marginMs = 20
-const noDelay = { leastMs: 0, mostMs: 0 }
+const noDelay = { minMs: 0, maxMs: 0 }
 /** Local requests and peers' messages in the open batch. */
 const maxWaiting = 2_000
 /** Beyond this backlog, traces are dropped, starting with the samples for comparison. */
@@ -81,8 +81,8 @@ export class TraceArchiver {
   keep(kind: RetentionReason, event: number, beganMs: number, endedMs: number, shared?: unknown): void {
     // Recorded times are truncated to microseconds, so the request may appear to start earlier.
     const afterMs = Math.min(
-      Math.max((endedMs - beganMs) * afterResponse.factor, afterResponse.leastMs),
-      afterResponse.mostMs,
+      Math.max((endedMs - beganMs) * afterResponse.factor, afterResponse.minMs),
+      afterResponse.maxMs,
     )
     const fromMs = beganMs - (shared === undefined ? 1 : marginMs)
     const selection = this.#enqueue(kind, 'local', [{ fromMs, toMs: endedMs + afterMs }])
@@ -92,15 +92,15 @@ export class TraceArchiver {
       selection?.found('transactions', session, sequence)
   }
 
-  /** Archives the local part of a peer's requests. `leastMs` and `mostMs` bound the delay of its message. */
-  asked({ spans, transactions, calls, slots }: KeepMessage, { leastMs, mostMs } = noDelay): void {
+  /** Archives the local part of a peer's requests. `minMs` and `maxMs` bound the delay of its message. */
+  asked({ spans, transactions, calls, slots }: KeepMessage, { minMs, maxMs } = noDelay): void {
     const nowMs = this.#ports.monotonicMs()
     const selection = this.#enqueue(
       'asked',
       transactions.length > 0 ? 'peer' : undefined,
       spans.map(({ fromAgoMs, toAgoMs }) => ({
-        fromMs: nowMs - mostMs - fromAgoMs - marginMs,
-        toMs: nowMs - leastMs - toAgoMs + marginMs,
+        fromMs: nowMs - maxMs - fromAgoMs - marginMs,
+        toMs: nowMs - minMs - toAgoMs + marginMs,
       })),
     )
     if (selection === undefined) return

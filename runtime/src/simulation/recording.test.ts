@@ -149,7 +149,7 @@ test('[RC32] messages that wait for a paused node are lost when it dies', () => 
 })
 
 test('[RC33] beyond its size, a recording drops its oldest blocks', () => {
-  const recording = new Recording({}, { mostBytes: 0 })
+  const recording = new Recording({}, { maxBytes: 0 })
   const { sim, ask } = echoes(1, { recording })
   while (recording.dropped === 0) {
     ask('n1', 'n2', 'hello')

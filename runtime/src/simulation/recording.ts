@@ -29,7 +29,7 @@ interface Process {
 
 export interface RecordingOptions {
   readonly describe?: Describe
-  readonly mostBytes?: number
+  readonly maxBytes?: number
 }
 
 export class Recording {
@@ -42,13 +42,13 @@ export class Recording {
   #world: Pick<World, 'scheduler' | 'epochMs' | 'random'> | undefined
 
   /**
-   * `subjects`: the messages of the simulated actors. `describe`: tells about requests from outside. `mostBytes`: beyond
+   * `subjects`: the messages of the simulated actors. `describe`: tells about requests from outside. `maxBytes`: beyond
    * this size, the oldest blocks are dropped.
    */
-  constructor(subjects: MessageSubjects, { describe, mostBytes = 256 << 20 }: RecordingOptions = {}) {
+  constructor(subjects: MessageSubjects, { describe, maxBytes = 256 << 20 }: RecordingOptions = {}) {
     this.#subjects = subjects
     this.#describe = describe
-    this.#saved = new SavedBlocks(blockWords * 4, mostBytes)
+    this.#saved = new SavedBlocks(blockWords * 4, maxBytes)
   }
 
   /** How many blocks were dropped. */

@@ -1,5 +1,5 @@
 /** Limits that decide where a store on disk puts a turn and a row. */
-import { mostRowBytes } from '../actor.ts'
+import { maxRowBytes } from '../actor.ts'
 
 export interface StoreLimits {
   /** Beyond this size, turns are moved into the table. The next open must read and move everything in the journal. */
@@ -20,6 +20,6 @@ export const storeLimits: StoreLimits = {
   moveBytes: 256 << 10,
   rowsPerCommit: 500,
   turnBytes: 32 << 20,
-  rowBytes: mostRowBytes,
+  rowBytes: maxRowBytes,
   largeBytes: 64 << 10,
 }

@@ -23,7 +23,7 @@ const wantedShare = 0.8
 const backWithinSeconds = 5
 /** An open loop needs a user for each request in flight, and more for those that pause after a refusal. */
 const usersPerRate = 1.5
-const mostUsers = 20_000
+const maxUsers = 20_000
 const orders = 200_000
 
 export class Overload {
@@ -78,7 +78,7 @@ export class Overload {
     this.#say(apart(nodes.flatMap(({ pid }) => pid ?? [])))
     const shop = new Shop({
       nodes: nodes.map(({ id, url }) => ({ id, url })),
-      users: mostUsers,
+      users: maxUsers,
       keys: 1_000,
       orders,
       prefix: '',
@@ -97,7 +97,7 @@ export class Overload {
       users: number,
       rate: number | undefined,
     ): Promise<Totals> => {
-      if (users > mostUsers)
+      if (users > maxUsers)
         throw new Failure(`${users} users are needed for ${rate}/s: ask for fewer --times`)
       const totals = await drive(
         shop,

@@ -17,7 +17,7 @@ const slack: Readonly<Record<Measure, number>> = {
 const share = 1.1
 
 /** The most slots that a group may keep: its tail, slots that are not flushed yet, and slots in flight. */
-const mostSlots = 10_000 + 2_000 + 1_000
+const maxSlots = 10_000 + 2_000 + 1_000
 
 /** Returns the measures that grew. `seen`: one list of nodes for each measurement. */
 export function growth(seen: readonly (readonly Holding[])[]): string[] {
@@ -25,7 +25,7 @@ export function growth(seen: readonly (readonly Holding[])[]): string[] {
   const first = seen.slice(-2 * quarter, -quarter)
   const last = seen.slice(-quarter)
   const nodes = seen[0]?.map(({ node }) => node) ?? []
-  const long = seen.flat().filter(({ longestLog }) => longestLog > mostSlots)
+  const long = seen.flat().filter(({ longestLog }) => longestLog > maxSlots)
   const uncompacted = long
     .slice(0, 1)
     .map(({ node, longestLog }) => `${node}: ${longestLog} slots of a log are kept`)

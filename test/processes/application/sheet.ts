@@ -3,14 +3,14 @@ import { actor } from '@synod/library'
 
 export const sheets = ['a', 'b', 'c', 'd'].map(name => `sheets/${name}`)
 /** The last names only, so that the rows stay short. More than are added at once. */
-const mostNames = 100
+const maxNames = 100
 
 export const Sheet = actor({
   type: 'sheets',
   state: () => ({ names: [] as string[] }),
   on: {
     sign(sheet, { by }: { by: string }) {
-      sheet.names = [...sheet.names.slice(1 - mostNames), by]
+      sheet.names = [...sheet.names.slice(1 - maxNames), by]
     },
     names: sheet => sheet.names,
   },
@@ -22,7 +22,7 @@ export const NextSheet = actor({
   state: () => ({ names: [] as string[], isNext: false }),
   on: {
     sign(sheet, { by }: { by: string }) {
-      sheet.names = [...sheet.names.slice(1 - mostNames), by]
+      sheet.names = [...sheet.names.slice(1 - maxNames), by]
       sheet.isNext = true
     },
   },

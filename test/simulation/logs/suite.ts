@@ -38,7 +38,7 @@ export interface LogUnderTest {
   /** Detects the log's own goals in the messages of its actors. */
   watch?(type: AnyActorType, reached: (goal: string) => void): AnyActorType
   readonly goals: readonly string[]
-  readonly mostSeeds?: number
+  readonly maxSeeds?: number
   /** Planted bugs of this log. */
   readonly bugs: ActorBugs
 }
@@ -168,7 +168,7 @@ export function suiteOf(log: LogUnderTest): Suite {
       ...goals,
     ],
     planted: [...sharedBugs, ...Object.keys(bugs)],
-    ...(log.mostSeeds === undefined ? {} : { mostSeeds: log.mostSeeds }),
+    ...(log.maxSeeds === undefined ? {} : { maxSeeds: log.maxSeeds }),
     run: run => play(log, run),
   }
 }

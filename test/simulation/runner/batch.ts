@@ -70,7 +70,7 @@ export async function runBatch(processes: Processes, batch: Batch): Promise<Batc
 }
 
 export function taskOf(
-  { suite, planted, without, mostClients }: Omit<Batch, 'from' | 'seeds'>,
+  { suite, planted, without, maxClients }: Omit<Batch, 'from' | 'seeds'>,
   seed: number,
 ): Task {
   return {
@@ -78,7 +78,7 @@ export function taskOf(
     seed,
     ...(planted === undefined ? {} : { planted }),
     ...(without === undefined ? {} : { without }),
-    ...(mostClients === undefined ? {} : { mostClients }),
+    ...(maxClients === undefined ? {} : { maxClients }),
   }
 }
 

@@ -9,12 +9,12 @@ export interface Smaller {
 }
 
 export async function shrink(processes: Processes, batch: Batch, first: Failure): Promise<Smaller> {
-  const { without, mostClients } = batch
+  const { without, maxClients } = batch
   let best: Smaller = {
     failure: first,
     less: {
       ...(without === undefined ? {} : { without }),
-      ...(mostClients === undefined ? {} : { mostClients }),
+      ...(maxClients === undefined ? {} : { maxClients }),
     },
   }
   const attempt = async (less: Less): Promise<boolean> => {
@@ -27,7 +27,7 @@ export async function shrink(processes: Processes, batch: Batch, first: Failure)
     await attempt({ ...best.less, without: [...(best.less.without ?? []), kind] })
   }
   for (let most = clientsOf(first) >> 1; most >= 1; most >>= 1) {
-    if (!(await attempt({ ...best.less, mostClients: most }))) break
+    if (!(await attempt({ ...best.less, maxClients: most }))) break
   }
   return best
 }
@@ -37,7 +37,7 @@ function clientsOf({ setup }: Failure): number {
 }
 
 /** As options for the command. */
-export function flagsOf({ without = [], mostClients }: Less): string {
+export function flagsOf({ without = [], maxClients }: Less): string {
   const kinds = without.length === 0 ? '' : ` --without ${without.join()}`
-  return mostClients === undefined ? kinds : `${kinds} --clients ${mostClients}`
+  return maxClients === undefined ? kinds : `${kinds} --clients ${maxClients}`
 }

@@ -68,7 +68,7 @@ export function wanted(): Wanted {
     plant: values['search-planted'] ? 'search' : fixed && !values['no-planted'] ? 'replay' : 'no',
     less: {
       ...(values.without === undefined ? {} : { without: kinds(values.without) }),
-      ...(values.clients === undefined ? {} : { mostClients: Math.max(1, whole('clients', values.clients)) }),
+      ...(values.clients === undefined ? {} : { maxClients: Math.max(1, whole('clients', values.clients)) }),
     },
     files: { ...(trace === undefined ? {} : { trace }), ...(record === undefined ? {} : { record }) },
     details: values.details,

@@ -113,7 +113,7 @@ async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Pr
 export const cuts: Suite = {
   name: 'cuts',
   about: 'backups while money moves between groups: each has all of it, and one succeeds after the faults',
-  mostSeeds: 30,
+  maxSeeds: 30,
   goals: [
     'finished',
     'backup: whole',

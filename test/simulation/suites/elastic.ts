@@ -67,7 +67,7 @@ export function otherMembers(
 export const elastic: Suite = {
   name: 'elastic',
   about: 'money moves between groups whose members change, those of the directory included',
-  mostSeeds: 100,
+  maxSeeds: 100,
   goals: [
     'finished',
     'committed',

@@ -45,7 +45,7 @@ function runFollowerReads(run: Run): void {
 export const followerReads: Suite = {
   name: 'follower-reads',
   about: 'reads and scans with maxAgeMs on every node contain all writes older than their stated age',
-  mostSeeds: 100,
+  maxSeeds: 100,
   goals: [
     'finished',
     'read locally',

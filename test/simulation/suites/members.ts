@@ -297,7 +297,7 @@ function onlyMembersAreLeft(sim: Simulation, { members, succession = 0 }: GroupC
 export const members: Suite = {
   name: 'members',
   about: 'a group whose members change: the promises of its log, and nothing is left of former members',
-  mostSeeds: 200,
+  maxSeeds: 200,
   goals: [
     ...['command applied', 'members changed', 'installed a snapshot', 'acceptor has recovered'],
     ...groupGoals,
@@ -311,6 +311,6 @@ export const vrMembers: Suite = {
   ...members,
   name: 'vr-members',
   about: 'the suite `members` on Viewstamped Replication',
-  mostSeeds: 60,
+  maxSeeds: 60,
   run: run => runMembers(run, 'vr'),
 }

@@ -105,7 +105,7 @@ function eachKeyOnce(sim: Simulation, map: ShardMap, keyspace: string): void {
 export const moves: Suite = {
   name: 'moves',
   about: 'shards go from group to group while transactions run, and answers and versions with them',
-  mostSeeds: 100,
+  maxSeeds: 100,
   goals: [
     'finished',
     'committed',

@@ -145,7 +145,7 @@ function checkQuorum(sim: Simulation, { groups, epoch }: ShardMap, learner: Node
 export const readReplicas: Suite = {
   name: 'read-replicas',
   about: 'read replicas reach the state of the voters, count toward no quorum, and can be promoted',
-  mostSeeds: 60,
+  maxSeeds: 60,
   goals: ['committed', 'members changed', 'shard moves', 'promoted', 'wipe', 'installed a snapshot'],
   planted: [],
   run: runReadReplicas,

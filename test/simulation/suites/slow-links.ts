@@ -328,7 +328,7 @@ function runSlowLinks(run: Run): void {
 export const slowLinks: Suite = {
   name: 'slow-links',
   about: 'large messages and catching up on slow links: at most 1.3 times the data, and no election',
-  mostSeeds: combinations.length,
+  maxSeeds: combinations.length,
   goals: ['finished'],
   planted: Object.keys(slowLinkBugs),
   run: runSlowLinks,

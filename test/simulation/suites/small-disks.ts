@@ -94,7 +94,7 @@ function runSmallDisks(run: Run): void {
 export const smallDisks: Suite = {
   name: 'small-disks',
   about: 'a member with a small disk never fills it, blocks no commit, and catches up once the data fits',
-  mostSeeds: 4,
+  maxSeeds: 4,
   goals: ['follower paused', 'installed a snapshot'],
   planted: Object.keys(smallDiskBugs),
   run: runSmallDisks,

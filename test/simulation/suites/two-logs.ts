@@ -44,7 +44,7 @@ function runTwoLogs(run: Run): void {
 export const twoLogs: Suite = {
   name: 'two-logs',
   about: 'transfers between a Paxos group and a VR group: all or nothing, nothing left behind',
-  mostSeeds: 60,
+  maxSeeds: 60,
   goals: ['finished', 'committed', 'bank: read all', 'in doubt, then committed', ...groupGoals],
   planted: ['voteIgnored', 'commitHeardAsAbort'],
   run: runTwoLogs,

@@ -71,8 +71,8 @@ export class ServiceCaller {
     const node = random.pick(sim.nodes)
     const { session } = calling
     const { service, request } = calling.call
-    const mostMs = 2 * calling.patienceMs
-    const deadlineMs = Math.min(random.pick([300, 1500, 5000]), mostMs)
+    const maxMs = 2 * calling.patienceMs
+    const deadlineMs = Math.min(random.pick([300, 1500, 5000]), maxMs)
     const key = session !== undefined && {
       id: { session, sequence: 1 },
       fingerprint: JSON.stringify(request),

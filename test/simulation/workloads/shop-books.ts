@@ -5,22 +5,22 @@ import type { Called } from './service-caller.ts'
 /** A number that clients changed: the certain changes, and the largest possible ones beyond them. */
 export class Account {
   certain = 0
-  mostIn = 0
-  mostOut = 0
+  maxIn = 0
+  maxOut = 0
 
   change(amount: number, called: Called): void {
     if (called.status === 'ok') this.certain += amount
     if (called.status !== 'unknown') return
-    if (amount > 0) this.mostIn += amount
-    else this.mostOut -= amount
+    if (amount > 0) this.maxIn += amount
+    else this.maxOut -= amount
   }
 
   /** `spent`: the amount that the orders took, according to the data. */
   check(what: string, actual: number, spent: number): void {
     const expected = this.certain - spent
     assert(
-      actual >= 0 && actual >= expected - this.mostOut && actual <= expected + this.mostIn,
-      `shop: ${what} is ${actual}, not ${expected} (+${this.mostIn} −${this.mostOut} with unknown outcomes)`,
+      actual >= 0 && actual >= expected - this.maxOut && actual <= expected + this.maxIn,
+      `shop: ${what} is ${actual}, not ${expected} (+${this.maxIn} −${this.maxOut} with unknown outcomes)`,
     )
   }
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { checkStore } from './check.ts'
 import { storeData } from './data.ts'
 import { ringSize } from './sequence-ring.ts'
-import { leastNumber, mostSeries } from './series.ts'
+import { maxSeries, minNumber } from './series.ts'
 import { snapshotStore } from './snapshot.ts'
 import { checkpoint } from './store.fixture.ts'
 import { getNumbered, liveEntries, namesIn, StoreReader, StoreWriter, setNumbered } from './store.ts'
@@ -118,15 +118,15 @@ test('[RM15] a name that only looks like a number is a row of its own', () => {
 
 test('[RM15] a table has few series, and those that are idle between two flushes end', () => {
   const { data, writer, rows, table } = start()
-  setNumbered(rows, 'brief', leastNumber - 1, 1)
+  setNumbered(rows, 'brief', minNumber - 1, 1)
   expect(table?.series.size).toBe(0)
-  for (let owner = 0; owner < 2 * mostSeries; owner++) setNumbered(rows, `s${owner}`, leastNumber, 1)
+  for (let owner = 0; owner < 2 * maxSeries; owner++) setNumbered(rows, `s${owner}`, minNumber, 1)
   writer.commit()
   checkpoint(data)
-  expect(table?.series.size).toBe(mostSeries)
-  setNumbered(rows, 's3', leastNumber + 1, 1)
+  expect(table?.series.size).toBe(maxSeries)
+  setNumbered(rows, 's3', minNumber + 1, 1)
   writer.commit()
   checkpoint(data)
   expect([...(table?.series.keys() ?? [])]).toEqual(['s3'])
-  expect(rows.size).toBe(2 * mostSeries + 2)
+  expect(rows.size).toBe(2 * maxSeries + 2)
 })

@@ -5,9 +5,9 @@ import { TableCursor } from './scan.ts'
 import { numberedName, partsOfName, replaceAt, ringSize, type SequenceRing } from './sequence-ring.ts'
 
 /** An owner that has not counted this far will probably not go on. */
-export const leastNumber = 32
+export const minNumber = 32
 /** Of one table. Further owners have their rows in the table, until a checkpoint has ended the series that are idle. */
-export const mostSeries = 32
+export const maxSeries = 32
 
 /** For an owner that has none, and puts the row with this number. Undefined if it gets none. */
 export function newSeries(
@@ -16,7 +16,7 @@ export function newSeries(
   owner: string,
   number: number,
 ): SequenceRing | undefined {
-  if (number < leastNumber || table.series.size >= mostSeries) return undefined
+  if (number < minNumber || table.series.size >= maxSeries) return undefined
   const from = firstFreeNumber(data, table, owner)
   const ring = new Array<unknown>(ringSize).fill(undefined)
   const series: SequenceRing = { data, table, owner, ring, from, to: from, isUsed: true }

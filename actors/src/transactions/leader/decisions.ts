@@ -10,7 +10,7 @@ import { observePriority } from './priority-clock.ts'
 import { hasEnded, heardFrom, isSilentSince, toLeader, turnTo } from './routes.ts'
 import { armFlush, armTick, attemptKey, type Owed, type Turn, tuning } from './state.ts'
 
-const finishPatience = { firstMs: tuning.finishAgainMs, mostMs: 4 * tuning.finishAgainMs }
+const finishPatience = { firstMs: tuning.finishAgainMs, maxMs: 4 * tuning.finishAgainMs }
 
 /** Registers an abort to be sent to these groups. */
 export function queueAbort(turn: Turn, attempt: Attempt, groups: readonly string[]): void {

@@ -69,7 +69,7 @@ const shownPromises = 20
 /** Finding the holders takes longer than all the rest. */
 const shownWaiters = 20
 /** A leader holds a hundred thousand locks at most times of stress. Looking through all would take too long. */
-const mostLooked = 1_000
+const maxExaminedLocks = 1_000
 
 export function statusOf({ state, seat }: Turn): TransactionsStatus {
   const running = first(state.running.values()).map(({ tx, attempt, phase, submit, beganAt }) => ({
@@ -110,7 +110,7 @@ function promises({ state, seat }: Pick<Turn, 'state' | 'seat'>): TransactionsSt
   const found: { item: string; value: Json; down: number; up: number; count: number }[] = []
   let looked = 0
   for (const [item, { mode }] of state.table.items) {
-    if (++looked > mostLooked) break
+    if (++looked > maxExaminedLocks) break
     const pending = mode === 'add' ? table.escrow(seat.store).get(item) : undefined
     if (pending === undefined) continue
     const value = table.values(seat.store).get(item)?.value ?? null

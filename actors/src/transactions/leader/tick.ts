@@ -72,7 +72,7 @@ function advance(turn: Turn, running: Running): void {
 
 /** All missing votes are awaited together, so the slowest group counts. */
 function votePatienceMs(turn: Turn, running: Running, sends: number): number {
-  const patience = { firstMs: tuning.resendMs, mostMs: tuning.resendMaxMs }
+  const patience = { firstMs: tuning.resendMs, maxMs: tuning.resendMaxMs }
   const forGroup = (group: string) =>
     isTried(turn, group)
       ? retryBackoffMs(sends, patience)

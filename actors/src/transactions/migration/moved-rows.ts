@@ -45,7 +45,7 @@ export interface Portion {
 }
 
 /** A command must hold it. */
-export const mostRowBytes = 8 << 20
+export const maxRowBytes = 8 << 20
 
 export interface PortionLimits {
   /** How many names of values are looked at. Any other row counts as `rowCost` of them. */
@@ -79,7 +79,7 @@ export function rowsAfter(
       const row = kind === 'v' && !hasItem(shard, name) ? undefined : all.get(name)
       if (row !== undefined && (kind !== 'r' || hasRecord(shard, row as RecordRow))) {
         rows.push([kind, name, row])
-        bytes += name.length + sizeOf(row as Json, mostRowBytes)
+        bytes += name.length + sizeOf(row as Json, maxRowBytes)
       }
       seen += kind === 'v' ? 1 : rowCost
       if (seen >= most.rows || bytes >= most.bytes || rows.length >= maxPortionRows)

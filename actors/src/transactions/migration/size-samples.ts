@@ -8,7 +8,7 @@ import { placement } from '../../sharding/shard-map.ts'
 import { sizeOf } from '../limits.ts'
 import type { Mark, Measured } from '../messages.ts'
 import { type Stored, table } from '../rows.ts'
-import { mostRowBytes } from './moved-rows.ts'
+import { maxRowBytes } from './moved-rows.ts'
 
 const maxPerTurn = { rows: 2_000, bytes: 4 << 20 } as const
 /** Approximate. */
@@ -28,9 +28,9 @@ export const sizeIndex: IndexDefinition = {
   fingerprint: '1',
   pure: true,
   tally(item, row) {
-    const [keyspace, at, bytes] = sampleOf(item, item.length + sizeOf((row as Stored).value, mostRowBytes))
+    const [keyspace, at, bytes] = sampleOf(item, item.length + sizeOf((row as Stored).value, maxRowBytes))
     const bucket = [`${keyspace}/${Math.floor(at / bucketWidth)}`, bytes] as const
-    return bytes > mostRowBytes ? [bucket, ['tooLarge', 1]] : [bucket]
+    return bytes > maxRowBytes ? [bucket, ['tooLarge', 1]] : [bucket]
   },
 }
 
@@ -65,7 +65,7 @@ export function measure(store: ReadonlyStore, after: string | null): Measured {
   let bytes = 0
   let last: string | null = null
   for (const [item, { value }] of values.scan(after === null ? '' : `${after}\u0000`)) {
-    const own = item.length + sizeOf(value, mostRowBytes)
+    const own = item.length + sizeOf(value, maxRowBytes)
     rows.push([item, own])
     bytes += own
     if (rows.length < maxPerTurn.rows && bytes < maxPerTurn.bytes) continue
@@ -73,7 +73,7 @@ export function measure(store: ReadonlyStore, after: string | null): Measured {
     break
   }
   const step = bytes / Math.ceil((samplesPerGroup * rows.length) / values.size)
-  const tooLarge = rows.filter(([, own]) => own > mostRowBytes).map(([item, own]) => sampleOf(item, own))
+  const tooLarge = rows.filter(([, own]) => own > maxRowBytes).map(([item, own]) => sampleOf(item, own))
   const index = indexOf(store, sizeIndex.name)
   const counting = index?.isReady === false && { values: values.size, progress: index.progress }
   return { type: 'measured', marks: downsample(rows, step), tooLarge, last, ...(counting && { counting }) }

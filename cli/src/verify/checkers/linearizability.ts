@@ -31,7 +31,7 @@ export interface LinearizabilityOptions {
   readonly budget?: number
 }
 
-const leastBudget = 5_000_000
+const minBudget = 5_000_000
 const budgetPerOperation = 10
 
 export function checkLinearizability(
@@ -61,7 +61,7 @@ function checkKey(
   options: LinearizabilityOptions,
 ): Linearizability | undefined {
   const history = new RegisterHistory(operations.map(backdated), options.initial?.(key) ?? null)
-  const budget = options.budget ?? Math.max(leastBudget, budgetPerOperation * operations.length)
+  const budget = options.budget ?? Math.max(minBudget, budgetPerOperation * operations.length)
   const whole = searchOrder(history.steps(-Infinity, Infinity), history.initial, history.values, budget)
   if (whole.verdict === 'ok') return undefined
   const found = findCounterexample(history, countReturnedBefore(history, whole.reached), budget)

@@ -32,7 +32,7 @@ const firstWidth = 64
 const widenBy = 4
 
 /** The limit of one search, in placed operations. So a stretch that is too hard leaves some for a wider one. */
-const leastSearch = 20_000
+const minSearch = 20_000
 const placementsPerStep = 20
 
 type Verdict = SearchResult['verdict']
@@ -117,7 +117,7 @@ function explain(hunt: Hunt, returns: number) {
 function search(hunt: Hunt, steps: readonly RegisterStep[], initial: number): SearchResult {
   const { history } = hunt
   const whole = steps.length >= history.ended.length
-  const budget = whole ? hunt.left : Math.min(hunt.left, leastSearch + placementsPerStep * steps.length)
+  const budget = whole ? hunt.left : Math.min(hunt.left, minSearch + placementsPerStep * steps.length)
   const result = searchOrder(steps, initial, history.values, budget)
   hunt.left -= result.placements
   return result

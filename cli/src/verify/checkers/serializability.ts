@@ -33,12 +33,12 @@ export type Serializability =
   | { readonly verdict: 'violated'; readonly anomalies: readonly Anomaly[] }
 
 /** How many tangled parts of the graph are examined. One proves an error, and a few show where it is. */
-const mostParts = 20
+const maxParts = 20
 /**
  * How many starting points the search for a shortest cycle tries in each part. In a larger tangle it can miss a
  * shorter one.
  */
-const mostStarts = 2_000
+const maxStarts = 2_000
 
 export function checkSerializability(history: readonly ListTransaction[]): Serializability {
   const versions = listVersions(history)
@@ -57,7 +57,7 @@ const everything = Reason.ww | Reason.wr | Reason.rw | Reason.realTime | Reason.
 function cycles(graph: Graph, history: readonly ListTransaction[]): CycleAnomaly[] {
   return graph
     .cyclicParts(everything)
-    .slice(0, mostParts)
+    .slice(0, maxParts)
     .map(part => worstCycle(graph, new Set(part), history))
 }
 
@@ -87,7 +87,7 @@ function shortestCycle(graph: Graph, part: ReadonlySet<number>, reasons: number)
   let shortest: Edge[] | undefined
   for (const cyclic of graph.cyclicParts(reasons, part)) {
     const within = new Set(cyclic)
-    const starts = cyclic.filter(node => node < graph.real).slice(0, mostStarts)
+    const starts = cyclic.filter(node => node < graph.real).slice(0, maxStarts)
     for (const start of starts) {
       const longest = shortest ? realLength(graph, shortest) - 1 : Infinity
       shortest = graph.shortestPath(start, start, reasons, within, longest) ?? shortest
@@ -101,7 +101,7 @@ function shortestWithOneRw(graph: Graph, part: ReadonlySet<number>, known: numbe
   let starts = 0
   for (const node of part) {
     for (const edge of graph.out(node)) {
-      if (edge.reason !== Reason.rw || !part.has(edge.to) || starts++ > mostStarts) continue
+      if (edge.reason !== Reason.rw || !part.has(edge.to) || starts++ > maxStarts) continue
       const longest = shortest ? realLength(graph, shortest) - 1 : Infinity
       const back = graph.shortestPath(edge.to, node, known, part, longest)
       if (back && (!shortest || realLength(graph, [edge, ...back]) < realLength(graph, shortest))) {

@@ -31,7 +31,7 @@ export interface RulePort {
 
 const askAgainMs = 1_000
 /** With the time that a node has for its answer, they take a minute or two. */
-const mostTries = 30
+const maxTries = 30
 
 export class Faults {
   readonly #nodes: readonly NodeProcess[]
@@ -144,7 +144,7 @@ export class Faults {
         try {
           return await this.#giveRules(node)
         } catch (error) {
-          if (tries === mostTries) throw error
+          if (tries === maxTries) throw error
         }
         await new Promise(resolve => setTimeout(resolve, askAgainMs))
         // A node that is down gets its rules when it is ready again, from a later call.

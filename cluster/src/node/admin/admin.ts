@@ -122,7 +122,7 @@ export interface AdminOptions
 }
 
 const askMs = 3000
-const mostSlots = 1000
+const maxSlots = 1000
 const maxStuckSagas = 20
 const shownVersions = 12
 
@@ -341,12 +341,12 @@ async function log(c: Context, options: AdminOptions): Promise<Response> {
   const told = c.req.query('values') === 'false' ? withoutValues : undefined
   if (from !== undefined || to !== undefined) {
     const first = wholeOr(from, 1)
-    const last = Math.min(wholeOr(to, first + 99), first + mostSlots - 1)
+    const last = Math.min(wholeOr(to, first + 99), first + maxSlots - 1)
     return askGroup(c, options, { type: 'group.log', from: first, to: last }, told)
   }
   const status = await askLearner(options.node, c.req.param('group') ?? '', { type: 'group.status' })
   const chosen = status.outcome === 'answered' ? ((status.result as { chosen?: number }).chosen ?? 0) : 0
-  const count = Math.min(wholeOr(c.req.query('limit'), 20), mostSlots)
+  const count = Math.min(wholeOr(c.req.query('limit'), 20), maxSlots)
   return askGroup(c, options, { type: 'group.log', from: Math.max(1, chosen - count + 1), to: chosen }, told)
 }
 

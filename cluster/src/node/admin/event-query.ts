@@ -7,10 +7,10 @@ export interface EventSource {
   last(count: number): readonly NodeEvent[]
 }
 
-const mostEvents = 1000
+const maxEvents = 1000
 
 export function askedEvents(c: Context, events: EventSource): readonly NodeEvent[] {
-  const limit = Math.min(wholeOr(c.req.query('limit'), 100), mostEvents)
+  const limit = Math.min(wholeOr(c.req.query('limit'), 100), maxEvents)
   const after = c.req.query('after')
   return after === undefined ? events.last(limit) : events.after(wholeOr(after, 0), limit)
 }

@@ -7,7 +7,7 @@ import { type FoundRequests, RequestFinder, type RequestQuery } from '../../reco
 import { parse } from '../gateway/parse.ts'
 import type { RecordingSource } from './recording.ts'
 
-const mostRequests = 1_000
+const maxRequests = 1_000
 const ms = z.coerce.number().min(0)
 const flag = z.enum(['true', 'false']).transform(text => text === 'true')
 const query = z.strictObject({
@@ -18,7 +18,7 @@ const query = z.strictObject({
   slowerThanMs: ms.optional(),
   failed: flag.default(false),
   order: z.enum(['longest', 'newest']).default('longest'),
-  limit: z.coerce.number().int().min(1).max(mostRequests).default(100),
+  limit: z.coerce.number().int().min(1).max(maxRequests).default(100),
 })
 
 /** The requests of one node. */

@@ -83,11 +83,11 @@ function unknownOperation(input: unknown): string {
   return unknownName('operation', op, operationNames)
 }
 
-export const mostOperations = 1_000
+export const maxOperations = 1_000
 export const operationsSchema = z
   .array(operationSchema)
   .min(1, 'needs at least one operation')
-  .max(mostOperations)
+  .max(maxOperations)
 
 /** The rows of an application's actors may have keys of any length that the store accepts. */
 export const rowKeySchema = text.max(transactionLimits.keyLength)
@@ -134,7 +134,7 @@ const rowOperationKinds = operationKinds.map(kind =>
 export const rowOperationsSchema = z
   .array(z.discriminatedUnion('op', rowOperationKinds as unknown as [z.ZodObject, ...z.ZodObject[]]))
   .min(1)
-  .max(mostOperations)
+  .max(maxOperations)
 
 const transactionSchema = z.strictObject({ operations: operationsSchema })
 

@@ -11,7 +11,7 @@ import { HttpProblem } from '../gateway/problem.ts'
 import { awaitBootstrap } from '../members/await-bootstrap.ts'
 import { changeMap } from '../members/directory.ts'
 import type { MembersPorts } from '../members/place.ts'
-import { mostShards, refused } from '../shards/ports.ts'
+import { maxShards, refused } from '../shards/ports.ts'
 import { clear, isEmpty, type RowsPorts, whenKept } from './rows.ts'
 
 /** `groups`: the keyspace whose groups it shares. */
@@ -167,8 +167,8 @@ function begun(map: ShardMap, name: string, groups: string | undefined, anchors:
   if (isFirst && !isSame)
     throw refused(`${name} sorts before ${anchors} by name, and so must share its groups`)
   const count = Object.values(map.keyspaces).reduce((sum, one) => sum + one.shards.length, shards.length)
-  if (count > mostShards)
-    throw refused(`a cluster can have at most ${mostShards} shards: remove a keyspace first`)
+  if (count > maxShards)
+    throw refused(`a cluster can have at most ${maxShards} shards: remove a keyspace first`)
   const own = shards.map(({ group, from, to }, at) => ({ shard: `${name}.${at}`, group, from, to }))
   return { partition: 'hash', shards: own, home }
 }

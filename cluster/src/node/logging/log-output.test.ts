@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { logTo } from './log.ts'
-import { LogOutput, mostLogBytes } from './log-output.ts'
+import { LogOutput, maxLogBytes } from './log-output.ts'
 
 let folder = ''
 beforeEach(() => {
@@ -74,9 +74,9 @@ test('[ND1] a log file that cannot be opened does not keep a node from starting'
 test('[ND2] a log file has a size limit, and a second file keeps older lines', () => {
   const file = join(folder, 'node.log')
   const output = new LogOutput(file)
-  const line = (name: string) => `${name.padEnd(mostLogBytes / 4 - 1)}\n`
+  const line = (name: string) => `${name.padEnd(maxLogBytes / 4 - 1)}\n`
   for (const name of ['a', 'b', 'c', 'd']) output.write(line(name))
-  expect(statSync(file).size).toBe(mostLogBytes)
+  expect(statSync(file).size).toBe(maxLogBytes)
   output.write(line('e'))
   const names = (of: string) => linesOf(of).map(one => one.trim())
   expect([names(`${file}.1`), names(file)]).toEqual([['a', 'b', 'c', 'd'], ['e']])
@@ -91,7 +91,7 @@ test('[ND2] the limit holds even if there is no room for the older lines', () =>
   mkdirSync(`${file}.1`)
   const output = new LogOutput(file)
   const log = logTo(output, {})
-  output.write(`${' '.repeat(mostLogBytes - 1)}\n`)
+  output.write(`${' '.repeat(maxLogBytes - 1)}\n`)
   log('info', 'after')
   expect(linesOf(file).map(line => JSON.parse(line))).toMatchObject([
     { msg: 'after' },

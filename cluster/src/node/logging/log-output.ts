@@ -20,7 +20,7 @@ import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { maxTailBytes, readLogTail, withoutFirstLine } from './recent-lines.ts'
 
 /** The limit of a log file. The lines before it are in `<file>.1`, which is as large. */
-export const mostLogBytes = 16 * 1024 * 1024
+export const maxLogBytes = 16 * 1024 * 1024
 
 /** The number of missing lines in a log, and the latest reason. */
 export interface Gap {
@@ -124,7 +124,7 @@ export class LogOutput {
    * the same open file. If there is no room for the older lines, they are lost: the newest ones tell the reason.
    */
   #keepBound(more: number): void {
-    if (this.#file === undefined || this.#bytes + more <= mostLogBytes) return
+    if (this.#file === undefined || this.#bytes + more <= maxLogBytes) return
     try {
       const file = this.#file
       withSpareDescriptors(() => copyFileSync(file, `${file}.1`, constants.COPYFILE_FICLONE))

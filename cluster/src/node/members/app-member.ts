@@ -4,7 +4,7 @@ import { directoryGroup, type ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { HttpProblem } from '../gateway/problem.ts'
 import { currentMap } from './directory.ts'
-import { mostMembers } from './next-step.ts'
+import { maxMembers } from './next-step.ts'
 import { type NodesPorts, orderNode } from './nodes.ts'
 import { isQuiet } from './place.ts'
 import { areWitnessesSettled } from './witnesses.ts'
@@ -80,6 +80,6 @@ export class AppMember {
     const { length } = data.members
     if (length === 1)
       return 'this process receives replicas once there are three processes: start another one'
-    return `this process has no replicas yet: ${length} other processes have replicas, and the maximum is ${mostMembers}`
+    return `this process has no replicas yet: ${length} other processes have replicas, and the maximum is ${maxMembers}`
   }
 }

@@ -79,7 +79,7 @@ export async function askLeader<Result extends { readonly type: string }>(
   return undefined
 }
 
-const mostTries = 5
+const maxTries = 5
 const confirmTimeoutMs = 8_000
 const pollMs = 50
 
@@ -103,7 +103,7 @@ export async function changeMap(
   for (let tries = 0; ; tries++) {
     const asked = change(map)
     if (asked === undefined) return map
-    if (tries === mostTries) throw outcomeUnknown('the shard map was changed concurrently')
+    if (tries === maxTries) throw outcomeUnknown('the shard map was changed concurrently')
     await askDirectory<Changed>(bounded, map, { type: 'change', epoch: map.epoch, ...asked })
     map = await mapAfterChange(bounded, map, confirmByMs)
   }

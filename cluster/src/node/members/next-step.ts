@@ -18,10 +18,10 @@ export interface Step {
 }
 
 /** More are not counted. */
-const mostSteps = 200
+const maxSteps = 200
 /** A group of two would survive no failure. */
 const fewestShared = 3
-export const mostMembers = 7
+export const maxMembers = 7
 
 /**
  * Undefined if everything is in its place, as far as that is possible now. `replicas`: the members that a group should
@@ -54,7 +54,7 @@ export function nextStep(
   )
   for (const { group, members } of everywhere) {
     const stay = members.filter(id => !leaving.has(id))
-    const added = stay.length < mostMembers ? able.filter(id => !members.includes(id)).slice(0, 1) : []
+    const added = stay.length < maxMembers ? able.filter(id => !members.includes(id)).slice(0, 1) : []
     const next = [...stay, ...added]
     const isChanged = added.length > 0 || stay.length < members.length
     if (isChanged && next.length >= fewestShared) return { group, members: next }
@@ -82,7 +82,7 @@ export function stepsLeft(
     steps.push(step)
     const { group, members } = step
     after = { ...after, [group]: { ...(after[group] as GroupConfig), members } }
-    step = steps.length < mostSteps ? nextStep({ ...map, groups: after }, nodes, replicas) : undefined
+    step = steps.length < maxSteps ? nextStep({ ...map, groups: after }, nodes, replicas) : undefined
   }
   return steps
 }

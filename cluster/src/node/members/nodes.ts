@@ -42,9 +42,9 @@ const schema = z.strictObject({
 export type NodeOrder = z.output<typeof schema>
 
 /** A cluster of more nodes has not been tried. Those that have left do not count. */
-const mostNodes = 16
+const maxNodes = 16
 /** [ME8] */
-const mostLeft = 32
+const maxDepartedNodes = 32
 
 export interface NodesPorts extends MembersPorts {
   /** Those that take part. */
@@ -155,12 +155,12 @@ function leftLongAgo(map: ShardMap): Readonly<Record<NodeId, null>> {
   const left = Object.entries(map.nodes ?? {}).filter(
     ([id, { at, isFounder }]) => at !== undefined && !isFounder && hasLeft(map, id as NodeId),
   )
-  return Object.fromEntries(left.slice(0, -mostLeft).map(([id]) => [id, null]))
+  return Object.fromEntries(left.slice(0, -maxDepartedNodes).map(([id]) => [id, null]))
 }
 
 function whyNoMore(id: string, { leaves }: MapNode, ids: readonly string[]): string | undefined {
-  if (leaves === true || ids.length < mostNodes || ids.includes(id)) return undefined
-  return `a cluster can have at most ${mostNodes} nodes: drain one first`
+  if (leaves === true || ids.length < maxNodes || ids.includes(id)) return undefined
+  return `a cluster can have at most ${maxNodes} nodes: drain one first`
 }
 
 function whyNotIn(

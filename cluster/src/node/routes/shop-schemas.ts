@@ -1,5 +1,5 @@
 /** The parameters in the shop's paths, checked and documented here, and the schemas of the answers. */
-import { mostIdLength, mostPrefixLength, mostRows } from '@synod/actors'
+import { maxIdLength, maxPrefixLength, maxRows } from '@synod/actors'
 import { HttpProblem } from '../gateway/problem.ts'
 import { boolean, integer, record, string } from './schemas.ts'
 
@@ -19,7 +19,7 @@ const wholes = {
   quantity: whole(1),
   price: whole(0),
   amount: whole(0),
-  n: whole(0, mostRows),
+  n: whole(0, maxRows),
   n_items: whole(1),
   n_users: whole(1),
   item_price: whole(0),
@@ -27,7 +27,7 @@ const wholes = {
   starting_money: whole(0),
 } as const
 
-const idPattern = new RegExp(`^[\\w.~:-]{1,${mostIdLength}}$`)
+const idPattern = new RegExp(`^[\\w.~:-]{1,${maxIdLength}}$`)
 const idSchema = { type: 'string', pattern: idPattern.source }
 
 export const shopParameters: Readonly<Record<string, object>> = {
@@ -35,7 +35,7 @@ export const shopParameters: Readonly<Record<string, object>> = {
   user_id: idSchema,
   order_id: idSchema,
   item_id: idSchema,
-  prefix: { ...idSchema, maxLength: mostPrefixLength },
+  prefix: { ...idSchema, maxLength: maxPrefixLength },
 }
 
 /** The values in a path, by the names that its route gives them. */
@@ -47,7 +47,7 @@ export function id(path: PathValues, name: string): string {
   const given = path.param(name) ?? ''
   if (idPattern.test(given)) return given
   throw new HttpProblem(
-    `${name} ${JSON.stringify(given.slice(0, 80))}: an id has 1 to ${mostIdLength} letters, digits, or . _ ~ : -`,
+    `${name} ${JSON.stringify(given.slice(0, 80))}: an id has 1 to ${maxIdLength} letters, digits, or . _ ~ : -`,
   )
 }
 
@@ -55,8 +55,8 @@ export function id(path: PathValues, name: string): string {
 export function prefix(path: PathValues): { prefix?: string } {
   if (path.param('prefix') === undefined) return {}
   const given = id(path, 'prefix')
-  if (given.length <= mostPrefixLength) return { prefix: given }
-  throw new HttpProblem(`prefix ${JSON.stringify(given)}: at most ${mostPrefixLength} characters`)
+  if (given.length <= maxPrefixLength) return { prefix: given }
+  throw new HttpProblem(`prefix ${JSON.stringify(given)}: at most ${maxPrefixLength} characters`)
 }
 
 /**

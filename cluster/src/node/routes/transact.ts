@@ -6,7 +6,7 @@ import { anchored, anchorKey, type Operation, type OperationResult, type Outcome
 import type { Context } from 'hono'
 import { requestOf } from '../gateway/http-request.ts'
 import { askSession, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
-import { mostOperations } from '../gateway/operations.ts'
+import { maxOperations } from '../gateway/operations.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 import { admitRetries, recordedIdempotency } from './idempotency.ts'
 import { writeHandle } from './tx-id.ts'
@@ -30,8 +30,8 @@ export async function transact(
   const keyed = await recordedIdempotency(c, node, deadlineMs)
   if (keyed.status !== 'answered') return keyed
   const under = keyed.result
-  if (under !== undefined && operations.length === mostOperations) {
-    const most = mostOperations - 1
+  if (under !== undefined && operations.length === maxOperations) {
+    const most = maxOperations - 1
     throw new HttpProblem(
       `${operations.length} operations: at most ${most} fit in a transaction with an Idempotency-Key`,
     )

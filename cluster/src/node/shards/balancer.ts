@@ -21,7 +21,7 @@ export const balancing = {
   /** After a change of the map or of a leader, changes are counted from the start. */
   settleMs: 3_000,
   /** Then the nodes have to be unequal for long again. */
-  mostShifts: 64,
+  maxShifts: 64,
 } as const
 
 export class Balancer {
@@ -54,7 +54,7 @@ export class Balancer {
         ? 'fresh'
         : 'known'
     const { step: next } = judge(await this.#ports.surveyor.survey(map, sizes), this.#ports)
-    if (next === undefined || this.#shifts >= balancing.mostShifts) {
+    if (next === undefined || this.#shifts >= balancing.maxShifts) {
       this.forget()
       if (isAsked) await setMode('on', this.#ports, 'now')
       return

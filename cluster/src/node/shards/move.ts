@@ -31,7 +31,7 @@ export interface MoveBegun extends MoveOrder {
 /** In place of the name of a group: one begins for the shard. */
 export const aNewGroup = 'new'
 /** Each group is in every assignment, and its members send heartbeats. */
-export const mostGroups = 128
+export const maxGroups = 128
 
 /** Answers when the move is in the map, which also shows when it is over. */
 export async function moveShard(c: Context, ports: ShardsPorts): Promise<Response> {
@@ -63,8 +63,8 @@ export async function moveShard(c: Context, ports: ShardsPorts): Promise<Respons
 
 function targetOf(map: ShardMap, { shard, group }: MoveOrder, ports: ShardsPorts): GroupConfig {
   if (group === aNewGroup) {
-    if (Object.keys(map.groups).length >= mostGroups)
-      throw refused(`a cluster can have at most ${mostGroups} groups`)
+    if (Object.keys(map.groups).length >= maxGroups)
+      throw refused(`a cluster can have at most ${maxGroups} groups`)
     const [{ group: like }] = partsNamed(map, shard)
     return newGroup(map, like, freest(map, like, ports), ports)
   }

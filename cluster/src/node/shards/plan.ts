@@ -4,7 +4,7 @@
  */
 import { allShards, familyOf, type GroupConfig, type NamedShard, takesShards } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { mostGroups } from './move.ts'
+import { maxGroups } from './move.ts'
 import { checkMove } from './move-check.ts'
 import {
   addLoad,
@@ -16,7 +16,7 @@ import {
   type NodeLoad,
   type NodeLoads,
 } from './node-load.ts'
-import { mostShards, type ShardsPorts } from './ports.ts'
+import { maxShards, type ShardsPorts } from './ports.ts'
 import type { Survey } from './survey.ts'
 
 export type RebalanceStep =
@@ -115,9 +115,9 @@ function moves(
   const own = all.filter(({ group }) => group === source.group)
   const siblings = siblingsOf(source, groups)
   const mayCreateGroup =
-    !only && siblings.length < maxUsefulGroups(source, nodes) && groups.length < mostGroups - 1
+    !only && siblings.length < maxUsefulGroups(source, nodes) && groups.length < maxGroups - 1
   // Both ends of a range may split a shard of each keyspace.
-  const maySplit = !only && all.length + 2 * Object.keys(map.keyspaces).length <= mostShards
+  const maySplit = !only && all.length + 2 * Object.keys(map.keyspaces).length <= maxShards
   const ranges = own.flatMap(shard => [shard, ...(maySplit ? partsOf(shard, context) : [])])
   return ranges.flatMap(range => {
     const parts = within(own, range)

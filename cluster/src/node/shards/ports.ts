@@ -23,7 +23,7 @@ export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'level'
 }
 
 /** Each operation looks through the shards of its group. */
-export const mostShards = 512
+export const maxShards = 512
 
 export const refused = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
 

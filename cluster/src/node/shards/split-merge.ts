@@ -17,7 +17,7 @@ import { position } from '../../text/format.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
-import { mostShards, partsNamed, refused, refuseFixed, type ShardsPorts } from './ports.ts'
+import { maxShards, partsNamed, refused, refuseFixed, type ShardsPorts } from './ports.ts'
 import { sizesIn } from './survey.ts'
 
 /** `at`: the first key of the new shard. Without it, each half gets half of the bytes. */
@@ -45,8 +45,8 @@ export async function splitShard(c: Context, ports: ShardsPorts): Promise<Respon
     await changeBoundaries(map, whole, ports, (now, keyspace) => {
       if (keyspace.shards.some(({ from }) => from === at)) return keyspace
       stationaryShard(now, request.shard)
-      if (allShards(now).length < mostShards) return splitAt(whole.keyspace, keyspace, at)
-      throw refused(`a cluster can have at most ${mostShards} shards: merge some first`)
+      if (allShards(now).length < maxShards) return splitAt(whole.keyspace, keyspace, at)
+      throw refused(`a cluster can have at most ${maxShards} shards: merge some first`)
     }),
   )
 }

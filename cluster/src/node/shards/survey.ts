@@ -30,7 +30,7 @@ export interface Survey extends Sizes {
 }
 
 /** [BL5] Sizes count for this many times as long as it took to measure them. */
-const lasts = { times: 100, leastMs: 5_000 } as const
+const lasts = { times: 100, minMs: 5_000 } as const
 
 export class Surveyor {
   readonly #node: Asking
@@ -64,7 +64,7 @@ export class Surveyor {
     sizes.then(
       () => {
         const nowMs = performance.now()
-        this.#untilMs = moves ? 0 : nowMs + Math.max(lasts.leastMs, lasts.times * (nowMs - beganMs))
+        this.#untilMs = moves ? 0 : nowMs + Math.max(lasts.minMs, lasts.times * (nowMs - beganMs))
       },
       // The caller gets the error.
       () => {

@@ -6,9 +6,9 @@
 import { transactionLimits } from '@synod/actors'
 import { isPlainJson } from '@synod/runtime/protocol'
 
-const mostOperations = 1_000
-const mostKeyCharacters = 512
-const mostDeadlineMs = 600_000
+const maxOperations = 1_000
+const maxKeyCharacters = 512
+const maxDeadlineMs = 600_000
 const name = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/
 
 type Fields = Readonly<Record<string, unknown>>
@@ -29,10 +29,10 @@ export function isPlainTransact(input: unknown, allowsLabels = false): boolean {
     isCount(firstIncomplete) &&
     typeof deadlineMs === 'number' &&
     deadlineMs > 0 &&
-    deadlineMs <= mostDeadlineMs &&
+    deadlineMs <= maxDeadlineMs &&
     Array.isArray(operations) &&
     operations.length >= 1 &&
-    operations.length <= mostOperations &&
+    operations.length <= maxOperations &&
     operations.every(operation => isPlainOperation(operation, allowsLabels))
   )
 }
@@ -93,9 +93,6 @@ function isName(value: unknown): boolean {
 
 function isKey(value: unknown): boolean {
   return (
-    typeof value === 'string' &&
-    value.length >= 1 &&
-    value.length <= mostKeyCharacters &&
-    value.isWellFormed()
+    typeof value === 'string' && value.length >= 1 && value.length <= maxKeyCharacters && value.isWellFormed()
   )
 }

@@ -24,7 +24,7 @@ export function serveClients(
   server: Server,
   node: SocketNode,
   onDefect: (error: Error, path: string) => void,
-  mostClients: number = connectionLimit() / 2,
+  maxClients: number = connectionLimit() / 2,
 ): () => void {
   const sockets = new WebSocketServer({
     noServer: true,
@@ -35,7 +35,7 @@ export function serveClients(
   const clients = new Set<ClientSocket>()
   const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     if ((request.url ?? '').split('?', 1)[0] !== clientPath) return
-    if (clients.size >= mostClients) {
+    if (clients.size >= maxClients) {
       socket.end(refusal)
       return
     }

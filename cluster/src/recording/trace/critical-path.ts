@@ -36,13 +36,13 @@ export interface CriticalPath {
 }
 
 /** An event on the path comes from a message or from an earlier event. A path never has more steps than this. */
-const mostSteps = 10_000
+const maxSteps = 10_000
 /** A log needs a few events from the command to the proposal. */
-const mostHops = 20
+const maxHops = 20
 /** Shorter waits are part of a node's work: it handles other events first. */
-const leastWaitMs = 1
+const minWaitMs = 1
 /** The same from a proposal to its slot: the node goes on with its turn first. */
-const leastTurnMs = 5
+const minTurnMs = 5
 /** A longer time between two recorded events is more than the node's own work between them. */
 const maxCodeGapMs = 5
 const everywhere = ''
@@ -98,7 +98,7 @@ class Walk {
   run(): CriticalPath {
     const { beganMs, root } = this.#story
     let event = this.#last()
-    for (let step = 0; event !== undefined && step < mostSteps; step++) {
+    for (let step = 0; event !== undefined && step < maxSteps; step++) {
       if (this.#events.has(event)) break
       this.#events.add(event)
       this.#backTo(event)
@@ -143,7 +143,7 @@ class Walk {
     })
     if (last === undefined) return undefined
     const fromMs = this.#recording.at(last) + last.tookMs
-    if (endedMs - fromMs >= leastWaitMs)
+    if (endedMs - fromMs >= minWaitMs)
       this.#back(fromMs, last.node, 'waiting', this.#waitForLastCall(last.actor))
     return last
   }
@@ -236,7 +236,7 @@ class Walk {
       if (proposal !== undefined) {
         const { node, actor } = event
         const fromMs = this.#recording.at(proposal)
-        const isLong = this.#knownMs - fromMs > leastTurnMs
+        const isLong = this.#knownMs - fromMs > minTurnMs
         if (isLong) this.#back(fromMs, node, 'waiting', { why: 'a log slot', actor })
         return event
       }
@@ -249,7 +249,7 @@ class Walk {
   /** The event of the replica that led to a proposal. */
   #trigger(flushed: Handled | undefined, { actor }: Handled): Handled | undefined {
     let event = flushed
-    for (let hop = 0; hop < mostHops && event !== undefined; hop++) {
+    for (let hop = 0; hop < maxHops && event !== undefined; hop++) {
       if (event.actor === actor) return event
       event = event.cause > 0 ? this.#recording.life(event).events.get(event.cause) : undefined
     }
@@ -261,7 +261,7 @@ class Walk {
     const own = this.#latest(actor) ?? this.#latest(nodeOf(actor)) ?? this.#latest(everywhere)
     if (own === undefined) return undefined
     const fromMs = this.#recording.at(own) + own.tookMs
-    if (this.#knownMs - fromMs < leastWaitMs) this.#back(fromMs, own.node, 'code')
+    if (this.#knownMs - fromMs < minWaitMs) this.#back(fromMs, own.node, 'code')
     else {
       const wait = this.#waitAfter(own, now, trigger)
       this.#back(fromMs, nodeOf(wait.actor), 'waiting', wait)

@@ -16,7 +16,7 @@ import type { RequestRecords } from './request-records.ts'
 import { unknownReason } from './waits.ts'
 
 /** A trace has no more spans than this. */
-const mostSpans = 2_000
+const maxSpans = 2_000
 /** This many consecutive waits of one kind share a span. */
 const minFoldedWaits = 4
 
@@ -351,7 +351,7 @@ export class SpanMaker {
       ...draft,
       attributes: { ...draft.attributes, 'synod.node': draft.node },
     }
-    if (this.#spans.length < mostSpans) this.#spans.push(span)
+    if (this.#spans.length < maxSpans) this.#spans.push(span)
     else this.left++
     return span
   }

@@ -143,11 +143,11 @@ const processStates: ReadonlySet<string> = new Set(['ended', 'ready', 'paused', 
 
 const holding: ReadonlySet<unknown> = new Set(['delay', 'reorder', 'duplicate'])
 /** A shorter time between the arrival of a message and its event needs no explanation. */
-const leastHeldMs = 5
+const minHeldMs = 5
 
 /** Whether a deliberate fault may have held back a message on its way to an actor. */
 export function isHeld(recording: Recording, event: Handled, arrivedMs: number): boolean {
-  if (recording.at(event) - arrivedMs < leastHeldMs) return false
+  if (recording.at(event) - arrivedMs < minHeldMs) return false
   const active = new Set<Json | undefined>()
   for (const note of recording.notes) {
     const { name, process, attributes } = note

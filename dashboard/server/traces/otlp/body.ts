@@ -19,8 +19,8 @@ export class UnservedRequest extends Error {
   }
 }
 
-const tooLarge = (mostBytes: number) =>
-  new UnservedRequest(413, `the uncompressed body exceeds ${mostBytes >> 20} MiB: send smaller batches`)
+const tooLarge = (maxBytes: number) =>
+  new UnservedRequest(413, `the uncompressed body exceeds ${maxBytes >> 20} MiB: send smaller batches`)
 
 /** Bytes of all bodies that are in memory now. */
 let waiting = 0
@@ -31,7 +31,7 @@ type Hold = (bytes: number) => void
 /** Gives the unpacked body to `work`, and counts it as in memory until that has ended. */
 export async function withBody<Result>(
   request: Request,
-  mostBytes: number,
+  maxBytes: number,
   work: (body: Buffer) => Result | Promise<Result>,
 ): Promise<Result> {
   const encoding = request.headers.get('content-encoding')?.trim().toLowerCase() || 'identity'
@@ -44,46 +44,46 @@ export async function withBody<Result>(
   }
   let held = 0
   const hold = (bytes: number) => {
-    if (waiting + bytes > Math.max(limits.waitingBytes, 2 * mostBytes))
+    if (waiting + bytes > Math.max(limits.waitingBytes, 2 * maxBytes))
       throw new UnservedRequest(503, 'too many concurrent requests: retry later')
     waiting += bytes
     held += bytes
   }
   try {
-    const body = await read(request, mostBytes, hold)
-    return await work(unpacker === undefined ? body : await unpack(body, unpacker(), mostBytes, hold))
+    const body = await read(request, maxBytes, hold)
+    return await work(unpacker === undefined ? body : await unpack(body, unpacker(), maxBytes, hold))
   } finally {
     waiting -= held
   }
 }
 
 /** Reads on after the limit, but keeps nothing: many senders read no answer before they have sent everything. */
-async function read(request: Request, mostBytes: number, hold: Hold): Promise<Buffer> {
+async function read(request: Request, maxBytes: number, hold: Hold): Promise<Buffer> {
   const declared = Number(request.headers.get('content-length') ?? 0)
-  const mostRead = mostBytes + limits.discardedBytes
-  if (declared > mostRead) throw tooLarge(mostBytes)
+  const maxReadBytes = maxBytes + limits.discardedBytes
+  if (declared > maxReadBytes) throw tooLarge(maxBytes)
   let chunks: Uint8Array[] = []
   let size = 0
   for await (const chunk of request.body ?? []) {
     size += chunk.length
-    if (size > mostRead) break
-    if (Math.max(size, declared) > mostBytes) chunks = []
+    if (size > maxReadBytes) break
+    if (Math.max(size, declared) > maxBytes) chunks = []
     else {
       hold(chunk.length)
       chunks.push(chunk)
     }
   }
-  if (Math.max(size, declared) > mostBytes) throw tooLarge(mostBytes)
+  if (Math.max(size, declared) > maxBytes) throw tooLarge(maxBytes)
   return Buffer.concat(chunks)
 }
 
-async function unpack(packed: Buffer, unpacker: Transform, mostBytes: number, hold: Hold): Promise<Buffer> {
+async function unpack(packed: Buffer, unpacker: Transform, maxBytes: number, hold: Hold): Promise<Buffer> {
   const chunks: Buffer[] = []
   let size = 0
   try {
     for await (const chunk of Readable.from([packed], { objectMode: false }).pipe(unpacker)) {
       size += chunk.length
-      if (size > mostBytes) throw tooLarge(mostBytes)
+      if (size > maxBytes) throw tooLarge(maxBytes)
       hold(chunk.length)
       chunks.push(chunk)
     }

@@ -23,9 +23,9 @@ afterEach(cleanUp)
 const json = { 'content-type': 'application/json' }
 const protobuf = { 'content-type': 'application/x-protobuf' }
 
-function newIntake(mostBytes?: number) {
+function newIntake(maxBytes?: number) {
   const store = newStore()
-  const app = traceRoutes(store, mostBytes)
+  const app = traceRoutes(store, maxBytes)
   const post = async (body: string | Buffer, headers: Record<string, string> = json) => {
     const response = await app.request('/v1/traces', { method: 'POST', body: body as never, headers })
     return {
@@ -150,10 +150,10 @@ describe('the exporters of OpenTelemetry', () => {
 
 describe('hostile bodies', () => {
   it('[TS11] a body that is too large is refused, unpacked or not', async () => {
-    const mostBytes = 1 << 20
-    const { post, store } = newIntake(mostBytes)
-    const large = Buffer.alloc(mostBytes + 1, ' ')
-    const bomb = await promisify(gzip)(Buffer.alloc(20 * mostBytes))
+    const maxBytes = 1 << 20
+    const { post, store } = newIntake(maxBytes)
+    const large = Buffer.alloc(maxBytes + 1, ' ')
+    const bomb = await promisify(gzip)(Buffer.alloc(20 * maxBytes))
     expect(bomb.length).toBeLessThan(30_000)
     expect((await post(large)).status).toBe(413)
     expect((await post(bomb, { ...json, 'content-encoding': 'gzip' })).status).toBe(413)

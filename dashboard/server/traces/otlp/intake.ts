@@ -36,7 +36,7 @@ async function encodingOf(contentType: string): Promise<Encoding | undefined> {
   }
 }
 
-export function intake(store: TraceStore, mostBytes: number): Hono {
+export function intake(store: TraceStore, maxBytes: number): Hono {
   return new Hono().post('/v1/traces', async context => {
     const encoding = await encodingOf(context.req.header('content-type') ?? '')
     if (encoding === undefined) {
@@ -44,7 +44,7 @@ export function intake(store: TraceStore, mostBytes: number): Hono {
       return reply(context, json, 415, json.refusal(reason))
     }
     try {
-      const drops = await withBody(context.req.raw, mostBytes, body => add(store, body, encoding.format))
+      const drops = await withBody(context.req.raw, maxBytes, body => add(store, body, encoding.format))
       return reply(context, encoding, 200, encoding.answer(partialSuccess(drops)))
     } catch (error) {
       if (!(error instanceof UnservedRequest)) throw error

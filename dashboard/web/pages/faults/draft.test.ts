@@ -10,7 +10,7 @@ test.each<[FaultDraftKind, Partial<Draft>, object]>([
   ['partition', { direction: 'deaf', other: 'n1', seconds: 0 }, { sides: [['n1'], ['n3']], oneWay: true }],
   ['drop', { type: 'accept', seconds: 0 }, { messageType: 'accept', to: 'n3', probability: 0.2 }],
   ['delay', { to: '', from: 'n1', seconds: 0 }, { delayMs: 50, jitterMs: 20, from: 'n1' }],
-  ['delay', { mostMs: '50', seconds: 0 }, { delayMs: 50, to: 'n3' }],
+  ['delay', { maxMs: '50', seconds: 0 }, { delayMs: 50, to: 'n3' }],
   ['duplicate', { percent: 100, seconds: 0 }, { to: 'n3' }],
   ['crash', {}, { node: 'n1', messageType: 'vote' }],
   [
@@ -24,8 +24,8 @@ test.each<[FaultDraftKind, Partial<Draft>, object]>([
 
 test.each<[FaultDraftKind, Partial<Draft>, string]>([
   ['slow-disk', { diskMs: '60001' }, 'an integer from 0 to 60000'],
-  ['delay', { leastMs: '' }, 'an integer from 0 to 600000'],
-  ['delay', { leastMs: '80' }, 'an integer from 80 to 600000'],
+  ['delay', { minMs: '' }, 'an integer from 0 to 600000'],
+  ['delay', { minMs: '80' }, 'an integer from 80 to 600000'],
 ])('a wrong number orders nothing, and says why: %s with %j', (kind, choices, why) => {
   const draft = { ...firstDraft(nodes), ...choices }
   expect([orderOf(kind, draft, nodes), Object.values(problemsOf(draft))]).toEqual([undefined, [why]])

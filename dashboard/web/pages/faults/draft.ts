@@ -39,8 +39,8 @@ export interface Draft {
   readonly percent: number
   /** As typed. */
   readonly diskMs: string
-  readonly leastMs: string
-  readonly mostMs: string
+  readonly minMs: string
+  readonly maxMs: string
   /** 0: until it is undone. */
   readonly seconds: number
   readonly handled: string
@@ -64,8 +64,8 @@ export function firstDraft(nodes: readonly string[]): Draft {
     type: '',
     percent: 20,
     diskMs: '40',
-    leastMs: '50',
-    mostMs: '70',
+    minMs: '50',
+    maxMs: '70',
     seconds: 30,
     handled: 'vote',
     count: 1,
@@ -80,14 +80,14 @@ const slowestDiskMs = 60_000
 const longestDelayMs = 600_000
 
 /** Why a number that was typed cannot be used, by the name of the choice. */
-export function problemsOf({ diskMs, leastMs, mostMs }: Draft): Partial<Record<keyof Draft, string>> {
+export function problemsOf({ diskMs, minMs, maxMs }: Draft): Partial<Record<keyof Draft, string>> {
   const disk = flawOf(diskMs, 0, slowestDiskMs)
-  const least = flawOf(leastMs, 0, longestDelayMs)
-  const most = flawOf(mostMs, least === undefined ? Number(leastMs) : 0, longestDelayMs)
+  const least = flawOf(minMs, 0, longestDelayMs)
+  const most = flawOf(maxMs, least === undefined ? Number(minMs) : 0, longestDelayMs)
   return {
     ...(disk && { diskMs: disk }),
-    ...(least && { leastMs: least }),
-    ...(most && { mostMs: most }),
+    ...(least && { minMs: least }),
+    ...(most && { maxMs: most }),
   }
 }
 
@@ -118,9 +118,9 @@ export function orderOf(
     case 'crash':
       return crashOf(draft)
     case 'delay': {
-      if (problems.leastMs !== undefined || problems.mostMs !== undefined) return undefined
-      const [delayMs, mostMs] = [Number(draft.leastMs), Number(draft.mostMs)]
-      const jitter = mostMs > delayMs ? { jitterMs: mostMs - delayMs } : {}
+      if (problems.minMs !== undefined || problems.maxMs !== undefined) return undefined
+      const [delayMs, maxMs] = [Number(draft.minMs), Number(draft.maxMs)]
+      const jitter = maxMs > delayMs ? { jitterMs: maxMs - delayMs } : {}
       return { kind, delayMs, ...jitter, ...messagesOf(draft), ...lasting }
     }
     default:

@@ -41,8 +41,8 @@ const sentences: Readonly<Record<FaultDraftKind, (props: Props) => ReactNode>> =
   ),
   delay: props => (
     <>
-      Delay {messages(props)} by {typed(props, 'leastMs', 'Minimum delay in milliseconds')} to{' '}
-      {typed(props, 'mostMs', 'Maximum delay in milliseconds')} ms
+      Delay {messages(props)} by {typed(props, 'minMs', 'Minimum delay in milliseconds')} to{' '}
+      {typed(props, 'maxMs', 'Maximum delay in milliseconds')} ms
       {time(props)}.
     </>
   ),
@@ -76,7 +76,7 @@ function choice<Name extends keyof Draft>(
   )
 }
 
-function typed({ draft, change }: Props, name: 'diskMs' | 'leastMs' | 'mostMs', label: string): ReactNode {
+function typed({ draft, change }: Props, name: 'diskMs' | 'minMs' | 'maxMs', label: string): ReactNode {
   const problem = problemsOf(draft)[name]
   return (
     <Field label={label} value={draft[name]} change={value => change({ [name]: value })} problem={problem} />

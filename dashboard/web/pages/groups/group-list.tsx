@@ -14,7 +14,7 @@ interface Row {
   readonly votes?: number
 }
 
-const mostBehind = ({ group }: Row) => Math.max(0, ...Object.values(group?.behind ?? {}))
+const maxBehind = ({ group }: Row) => Math.max(0, ...Object.values(group?.behind ?? {}))
 
 const columns: readonly Column<Row>[] = [
   {
@@ -42,8 +42,8 @@ const columns: readonly Column<Row>[] = [
   {
     head: 'lag',
     cell: row => (
-      <span className={mostBehind(row) > 1 ? 'font-semibold text-warntext' : 'text-ink2'}>
-        {mostBehind(row) || '–'}
+      <span className={maxBehind(row) > 1 ? 'font-semibold text-warntext' : 'text-ink2'}>
+        {maxBehind(row) || '–'}
       </span>
     ),
     align: 'right',

@@ -115,7 +115,7 @@ function DiskTimes({ group, slot, trace }: DisksProps & { readonly trace: string
   const disks = value.fsyncs.filter(one => one.group === group && one.slot === slot)
   if (disks.length === 0) return <p className="mt-1 text-ink3">not recorded</p>
   const beganMs = Math.min(...disks.map(({ fromMs }) => fromMs))
-  const mostMs = Math.max(...disks.map(({ toMs }) => toMs - beganMs))
+  const maxMs = Math.max(...disks.map(({ toMs }) => toMs - beganMs))
   return (
     <ul className="mt-1">
       {disks
@@ -123,7 +123,7 @@ function DiskTimes({ group, slot, trace }: DisksProps & { readonly trace: string
         .map(({ lane, toMs }) => (
           <li key={lane} className="flex h-5 items-center gap-2">
             <span className="font-semibold">{lane.split(' ')[0]}</span>
-            <span className="h-2 bg-ink3" style={{ width: ((toMs - beganMs) / mostMs) * 72 }} />
+            <span className="h-2 bg-ink3" style={{ width: ((toMs - beganMs) / maxMs) * 72 }} />
             <span className="whitespace-nowrap text-ink2">{durationText(toMs - beganMs)}</span>
           </li>
         ))}

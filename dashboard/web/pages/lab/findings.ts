@@ -116,7 +116,7 @@ function found(finding: Finding): void {
 }
 
 /** For each cell of the table. The page stands still meanwhile. */
-const patienceHere = { mostMs: 1_000, leastStates: 0 }
+const patienceHere = { maxMs: 1_000, minStates: 0 }
 
 /** Without a worker, the page searches in its pauses, and not as far. */
 function searchHere(lesson: string): void {

@@ -6,13 +6,13 @@ type Tell = (finding: Finding) => void
 
 /** When a cell of the table is given up: after this time, if so many situations were seen. */
 export interface Patience {
-  readonly mostMs: number
-  readonly leastStates: number
+  readonly maxMs: number
+  readonly minStates: number
 }
 
 const everyMs = 500
 /** Most cells have an answer by then. The others wait until all have had their turn. */
-const quick: Patience = { mostMs: 1_000, leastStates: 0 }
+const quick: Patience = { maxMs: 1_000, minStates: 0 }
 
 const first: (() => void)[] = []
 const later: (() => void)[] = []
@@ -63,7 +63,7 @@ function hasEnded(lesson: Lesson, protocol: string, trouble: string, limit: Pati
       tell({ ...cell, states: found })
       toldMs = nowMs
     }
-    isOut = nowMs - startedMs > limit.mostMs && found >= limit.leastStates
+    isOut = nowMs - startedMs > limit.maxMs && found >= limit.minStates
     return isOut
   })
   if (isOut && limit === quick) tell({ ...cell, states })

@@ -3,7 +3,7 @@ import './buffer.ts'
 import { search } from './searches.ts'
 
 /** So many that a slow machine finds the same troubles as a fast one. */
-const patience = { mostMs: 10_000, leastStates: 20_000 }
+const patience = { maxMs: 10_000, minStates: 20_000 }
 
 addEventListener('message', ({ data }: MessageEvent<string>) => {
   search(data, patience, finding => postMessage(finding))

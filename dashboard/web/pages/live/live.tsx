@@ -73,7 +73,7 @@ export function Live(): ReactNode {
 }
 
 /** Beyond them, the strands of a map cannot be told apart. */
-const mostOnMap = 7
+const maxOnMap = 7
 
 interface MapProps {
   readonly overview: Overview
@@ -82,7 +82,7 @@ interface MapProps {
 
 function MapOrMatrix({ overview, order }: MapProps): ReactNode {
   const nodes = Object.keys(overview.nodes).length
-  const isCrowded = nodes > mostOnMap
+  const isCrowded = nodes > maxOnMap
   const [isMatrix, setMatrix] = useState(isCrowded)
   useKeys([{ key: 'm', words: 'switch between map and link table', act: () => setMatrix(!isMatrix) }])
   if (isMatrix || isCrowded) return <Matrix overview={overview} />

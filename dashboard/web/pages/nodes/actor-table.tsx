@@ -22,12 +22,12 @@ interface Props {
 
 export function ActorTable({ rows, chosen, choose }: Props): ReactNode {
   const { isLive } = useTimeSelection()
-  const mostMs = Math.max(longWaitMs, ...rows.map(({ longestWaitMs }) => longestWaitMs))
+  const maxMs = Math.max(longWaitMs, ...rows.map(({ longestWaitMs }) => longestWaitMs))
   if (rows.length === 0) return <Empty title="No matching actors." />
   return (
     <Table
       label="Runtime actors"
-      columns={columnsFor(mostMs).filter(({ head }) => isLive || !unrecorded.has(head))}
+      columns={columnsFor(maxMs).filter(({ head }) => isLive || !unrecorded.has(head))}
       sections={[{ rows }]}
       idOf={({ id }) => id}
       sortedBy={{ head: 'max wait, ms', isDescending: true }}
@@ -39,13 +39,13 @@ export function ActorTable({ rows, chosen, choose }: Props): ReactNode {
 
 const unrecorded: ReadonlySet<string> = new Set(['queued', 'restarts', 'last error'])
 
-function columnsFor(mostMs: number): readonly Column<Row>[] {
+function columnsFor(maxMs: number): readonly Column<Row>[] {
   return [
     { head: 'actor', cell: row => <Name {...row} />, by: ({ type, name }) => `${type}/${name}` },
     { head: 'node', cell: ({ node }) => node, by: ({ node }) => node, className: 'w-12' },
     {
       head: 'max wait, ms',
-      cell: ({ longestWaitMs, isLate }) => <Wait ms={longestWaitMs} mostMs={mostMs} isLate={isLate} />,
+      cell: ({ longestWaitMs, isLate }) => <Wait ms={longestWaitMs} maxMs={maxMs} isLate={isLate} />,
       by: ({ longestWaitMs }) => longestWaitMs,
       className: 'min-[730px]:w-52',
     },
@@ -84,17 +84,17 @@ function number(head: string, by: (row: Row) => number): Column<Row> {
 
 interface WaitProps {
   readonly ms: number
-  readonly mostMs: number
+  readonly maxMs: number
   readonly isLate: boolean
 }
 
-function Wait({ ms, mostMs, isLate }: WaitProps): ReactNode {
+function Wait({ ms, maxMs, isLate }: WaitProps): ReactNode {
   return (
     <span className="flex items-center gap-2">
       <span className={`w-8 text-right ${isLate ? 'font-semibold text-warntext' : ''}`}>{digits(ms)}</span>
       <span
         className={`h-2.5 min-w-px max-[730px]:hidden ${isLate ? 'bg-warn' : 'bg-rule2'}`}
-        style={{ width: (ms / mostMs) * 150 }}
+        style={{ width: (ms / maxMs) * 150 }}
       />
     </span>
   )

@@ -89,14 +89,14 @@ function Sentence({ actor: { status, longestWaitMs, p99Ms, waiting, lastError } 
 }
 
 function Messages({ actor: { messages } }: ActorProps): ReactNode {
-  const mostMs = Math.max(1, ...messages.map(({ waitedMs = 0, tookMs }) => waitedMs + tookMs))
+  const maxMs = Math.max(1, ...messages.map(({ waitedMs = 0, tookMs }) => waitedMs + tookMs))
   return (
     <div>
       <Head title="Recent messages" aside="queue and processing time, ms" />
       {messages.length === 0 && <Empty title="No messages since the inspector was opened." />}
       <ul className="mt-1">
         {messages.map(message => (
-          <MessageLine key={message.event} message={message} mostMs={mostMs} />
+          <MessageLine key={message.event} message={message} maxMs={maxMs} />
         ))}
       </ul>
     </div>
@@ -105,7 +105,7 @@ function Messages({ actor: { messages } }: ActorProps): ReactNode {
 
 const barWidth = 140
 
-function MessageLine({ message, mostMs }: { readonly message: Message; readonly mostMs: number }): ReactNode {
+function MessageLine({ message, maxMs }: { readonly message: Message; readonly maxMs: number }): ReactNode {
   const { type, from, about, waitedMs = 0, tookMs } = message
   const totalMs = waitedMs + tookMs
   return (
@@ -116,8 +116,8 @@ function MessageLine({ message, mostMs }: { readonly message: Message; readonly 
       <span className="w-6 shrink-0 text-ink2">{from}</span>
       <span className="w-24 truncate text-ink2">{about}</span>
       <span className="flex shrink-0" style={{ width: barWidth }}>
-        <span className="h-2.5 bg-rule2" style={{ width: (waitedMs / mostMs) * (barWidth - 3) }} />
-        <span className="h-2.5 min-w-[3px] bg-ink" style={{ width: (tookMs / mostMs) * (barWidth - 3) }} />
+        <span className="h-2.5 bg-rule2" style={{ width: (waitedMs / maxMs) * (barWidth - 3) }} />
+        <span className="h-2.5 min-w-[3px] bg-ink" style={{ width: (tookMs / maxMs) * (barWidth - 3) }} />
       </span>
       <span className={`ml-auto ${totalMs > longWaitMs ? 'font-semibold' : 'text-ink2'}`}>
         {digits(Number(totalMs.toFixed(1)))}

@@ -45,7 +45,7 @@ export interface Follower {
 }
 
 /** How much is remembered for subscriptions that begin at an earlier point, and how much waits for a slow reader. */
-export const mostKept = { changes: 10_000, bytes: 32 << 20 } as const
+export const maxRetained = { changes: 10_000, bytes: 32 << 20 } as const
 
 export class ChangeStream implements ChangeListener, ChangeHolder {
   readonly definitions = new IndexDefinitions()
@@ -106,7 +106,7 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
     this.#changes += commit.changes.length
     this.#bytes += commit.size
     this.#history.hold(commit)
-    while (this.#changes > mostKept.changes || this.#bytes > mostKept.bytes) this.shed()
+    while (this.#changes > maxRetained.changes || this.#bytes > maxRetained.bytes) this.shed()
     for (const follower of this.#followers) follower.changed?.(commit)
   }
 

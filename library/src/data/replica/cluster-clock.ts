@@ -18,7 +18,7 @@ export function clusterTime(
   if (replica?.aheadMs === undefined) return undefined
   return {
     earliestMs: monotonicMs + replica.aheadMs,
-    latestMs: monotonicMs + replica.mostAheadMs,
+    latestMs: monotonicMs + replica.maxAheadMs,
     wallMs: wallMs(),
     steadyOffsetMs: replica.steadyOffsetMs,
   }

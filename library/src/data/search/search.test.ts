@@ -5,7 +5,7 @@ import { Lot, observe, playLive, sleep } from '../../live/live.fixture.ts'
 import { overrideLimits } from '../../runs/workflows/workflows.fixture.ts'
 import { Pace, TimeSlicer } from '../budget/time-slices.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { mostKept } from '../replica/change-stream.ts'
+import { maxRetained } from '../replica/change-stream.ts'
 import { containsAll } from '../snapshots/search.ts'
 import { searchLimits } from './cache.ts'
 import { queryWordsOf } from './model/words.ts'
@@ -106,7 +106,7 @@ test('[WD1] a client follows a reload and lost changes, although the members lac
     expect(await keysFor(app, 'printer')).toEqual(['a/1'])
     app.wiring.define([ticketWith({ search: { text: { body: 1 } } })])
     expect([await keysFor(app, 'printer'), await keysFor(app, 'jam')]).toEqual([[], ['a/1']])
-    overrideLimits(mostKept, { changes: 0 })
+    overrideLimits(maxRetained, { changes: 0 })
     await writer.get(Ticket, 'a/2').set({ body: 'jam' })
     expect(await keysFor(app, 'jam')).toEqual(['a/1', 'a/2'])
   }))

@@ -1,5 +1,5 @@
 /** The commits that a subscriber has yet to read. */
-import { type Commit, mostKept } from '../replica/change-stream.ts'
+import { type Commit, maxRetained } from '../replica/change-stream.ts'
 import type { ChangeHolder, RetainedChanges } from '../replica/retained-changes.ts'
 
 /** A position in all groups of a subscription. */
@@ -53,7 +53,7 @@ export class Backlog implements ChangeHolder {
     this.#bytes += commit.size
     this.#retained.holders.add(this)
     this.#retained.hold(commit)
-    if (this.#entries.length > mostKept.changes || this.#bytes > mostKept.bytes) this.shed()
+    if (this.#entries.length > maxRetained.changes || this.#bytes > maxRetained.bytes) this.shed()
     this.#onChange()
   }
 

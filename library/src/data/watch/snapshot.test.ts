@@ -3,18 +3,18 @@ import { keyIn, next } from '../../app.fixture.ts'
 import type { Application } from '../../application/application.ts'
 import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { Account, type Deployment, deploy, numbered, open, transfer } from '../queries/deployments.fixture.ts'
-import { mostKept } from '../replica/change-stream.ts'
+import { maxRetained } from '../replica/change-stream.ts'
 import type { Update } from './update.ts'
 
 type View = Map<string, number>
 
-const defaults = [{ ...snapshotLimits }, { ...mostKept }]
+const defaults = [{ ...snapshotLimits }, { ...maxRetained }]
 beforeEach(() => {
   snapshotLimits.heapShare *= 2_500 / maxSnapshotBytes()
 })
 afterEach(() => {
   Object.assign(snapshotLimits, defaults[0])
-  Object.assign(mostKept, defaults[1])
+  Object.assign(maxRetained, defaults[1])
 })
 
 /** As a program that does not know `isPartial`. */
@@ -68,7 +68,7 @@ describe.each([
 
   test('[AP105] [AP107] completes a consistent snapshot while more commits pass than are retained', () =>
     run(async (app, writer, { environment }) => {
-      Object.assign(mostKept, { changes: 10 })
+      Object.assign(maxRetained, { changes: 10 })
       let commits = 0
       let isWriting = true
       const write = async (): Promise<void> => {
@@ -109,7 +109,7 @@ describe.each([
 
   test('[AP107] starts again if the changed states exceed their limit', () =>
     run(async (app, writer, { environment }) => {
-      Object.assign(mostKept, { bytes: 5_000 })
+      Object.assign(maxRetained, { bytes: 5_000 })
       const updates = app.watch(Account, '')
       await next(updates)
       for (const key of keys.slice(0, 3)) {

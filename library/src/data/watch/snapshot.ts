@@ -6,7 +6,7 @@
 import { maxSnapshotBytes, type RangeName, rangeOf, snapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { type Change, holdsActor } from '../model/actors/row.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
-import { mostKept } from '../replica/change-stream.ts'
+import { maxRetained } from '../replica/change-stream.ts'
 import {
   batchBytes,
   type Entry,
@@ -95,7 +95,7 @@ export class Snapshot {
       this.#pending.set(key, { change, changedBytes })
       this.#changedBytes += changedBytes
     }
-    return this.#changedBytes <= mostKept.bytes + maxSnapshotBytes()
+    return this.#changedBytes <= maxRetained.bytes + maxSnapshotBytes()
   }
 
   get hasPart(): boolean {

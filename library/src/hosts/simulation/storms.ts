@@ -26,7 +26,7 @@ const calmMs = 1_000
 /** They wake up so long before the next event. The next storm is then in progress. */
 const earlierMs = 3_000
 /** A program that takes longer without such pauses does not end. */
-const mostBusyMs = 3_600_000
+const maxBusyMs = 3_600_000
 /** Cleanup work polls once a second, and gets that time before a long wait. */
 const alone = { lookMs: 20, longWaitMs: 3_600_000, cleanupMs: 1_200 } as const
 /** Workers keep polling while a queue is at its limit. After this long without any other activity, their polls are skipped too. */
@@ -71,7 +71,7 @@ export class Storms {
       this.#isOver ||
       this.#sim.nemesis({ ...drawMix(this.#random), stateFaults: drawStateFaults(forFiles) }, leader)
     storm()
-    for (let busyMs = 0; busyMs < mostBusyMs; busyMs += lookMs) {
+    for (let busyMs = 0; busyMs < maxBusyMs; busyMs += lookMs) {
       await this.#environment.sleep(lookMs)
       if (this.#losesDisk && !this.#isOver && this.#random.chance(0.1)) {
         this.#losesDisk = !loseDisk(this.#sim, this.#random, processes)
@@ -93,7 +93,7 @@ export class Storms {
   /** [AP113] In place of `run`. A process without peers or clients needs no time to reconnect, so it skips short waits too. */
   async runAlone(process: Process): Promise<never> {
     let [point, settledMs, activeAtMs] = [0, 0, 0]
-    for (let busyMs = 0; busyMs < mostBusyMs; busyMs += alone.lookMs) {
+    for (let busyMs = 0; busyMs < maxBusyMs; busyMs += alone.lookMs) {
       await this.#environment.sleep(alone.lookMs)
       const latest = (process.replicas[0] as Replica).changeStream.point
       settledMs = latest === point ? settledMs + alone.lookMs : 0
@@ -152,6 +152,6 @@ function failure(message: string): Error {
   return withCode(new Error(message), 'SYNOD_SIMULATION_FAILED')
 }
 
-const neverEnds = `the program did not finish after ${mostBusyMs / 60_000} minutes of activity in virtual time`
+const neverEnds = `the program did not finish after ${maxBusyMs / 60_000} minutes of activity in virtual time`
 const nothingComes =
   'the program is blocked on a subscription or a signal, and no pending work can change an actor'

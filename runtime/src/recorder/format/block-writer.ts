@@ -1,5 +1,5 @@
 /** Writes records into blocks (../SPEC.md). The current block is in memory; `flush` hands on its new part. */
-import { header, kinds, magic, mostNoteBytes, mostRecordWords, mostTextBytes, version } from './layout.ts'
+import { header, kinds, magic, maxNoteBytes, maxRecordWords, maxTextBytes, version } from './layout.ts'
 
 export interface BlockSink {
   /** `bytes` continue the block at `offset`. They are only valid during the call. */
@@ -26,7 +26,7 @@ export interface BlockOptions {
 /** A block ends after this time, because `at` counts microseconds in 32 bits. */
 const longestMs = 30 * 60_000
 const maxClockDriftMs = 20
-const mostAt = 2 ** 31 - 1
+const maxOffset = 2 ** 31 - 1
 
 export class BlockWriter {
   readonly words: Int32Array
@@ -52,7 +52,7 @@ export class BlockWriter {
     this.#bytes = Buffer.from(buffer)
     this.#doubles = new Float64Array(buffer)
     // Room for one record of any length, and the word that ends the block.
-    this.#end = options.words - mostRecordWords - 1
+    this.#end = options.words - maxRecordWords - 1
     this.#endOfEvents = this.#end - (options.words >> 5)
     this.sequence = options.first - 1
     this.#begin()
@@ -83,7 +83,7 @@ export class BlockWriter {
 
   /** Microseconds since the block began. */
   since(monotonicMs: number): number {
-    return Math.min((monotonicMs - this.beganMs) * 1_000, mostAt) | 0
+    return Math.min((monotonicMs - this.beganMs) * 1_000, maxOffset) | 0
   }
 
   /** Writes a text at a word, as its length and its bytes. Returns the word after it. */
@@ -160,7 +160,7 @@ export class BlockWriter {
     this.#doubles[header.wallMs / 2] = clock.wallMs(this.beganMs)
     this.at = header.words
     this.#written = 0
-    this.close(kinds.block, 0, this.bytes(this.at + 1, JSON.stringify(about()), mostNoteBytes))
+    this.close(kinds.block, 0, this.bytes(this.at + 1, JSON.stringify(about()), maxNoteBytes))
   }
 
   #define(value: string): number {
@@ -175,7 +175,7 @@ export class BlockWriter {
     const news = this.#news.splice(0)
     for (let index = 0; index < news.length; index++) {
       this.words[this.at + 1] = first + index
-      this.close(kinds.text, 0, this.bytes(this.at + 2, news[index] ?? '', mostTextBytes))
+      this.close(kinds.text, 0, this.bytes(this.at + 2, news[index] ?? '', maxTextBytes))
     }
   }
 }

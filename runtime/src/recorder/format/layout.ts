@@ -53,12 +53,12 @@ export const flags = {
 } as const
 
 /** No record is longer, the texts that it defines included (RC5). */
-export const mostRecordWords = 2_048
-export const mostTextBytes = 200
-export const mostNoteBytes = 2_000
+export const maxRecordWords = 2_048
+export const maxTextBytes = 200
+export const maxNoteBytes = 2_000
 
 /** No run is longer (RC8), so that a damaged one costs a reader little. */
-export const mostOfRun = 256
+export const maxPerRun = 256
 
 /** Event numbers and positions stay below this number, so that both fit a small integer of either sign. */
 export const numbersEnd = 2 ** 30

@@ -1,7 +1,7 @@
 /** Reads recordings (../SPEC.md). Whatever the bytes hold, the reader ends, and throws only `RecordingError`. */
 import type { Json } from '../../actor.ts'
 import type { Position } from '../excerpt.ts'
-import { flags, header, joined, kinds, magic, mostOfRun, version } from './layout.ts'
+import { flags, header, joined, kinds, magic, maxPerRun, version } from './layout.ts'
 import type { Block, Handled, Noted, RecordingEntry, Replied, Requested, Subject, Within } from './records.ts'
 import { causeIn } from './runs.ts'
 
@@ -106,7 +106,7 @@ export class BlockReader implements Block {
     const isCounted =
       this.#hasRuns && (kind === kinds.handled || (kind === kinds.concerns && (flag & flags.run) !== 0))
     const count = isCounted ? this.#word(kind === kinds.handled ? at + 8 : end - 1) : 1
-    return Math.min(Math.abs(count), mostOfRun)
+    return Math.min(Math.abs(count), maxPerRun)
   }
 
   /** Only the records of requests: much faster than to look for them in `entries`. */

@@ -1,5 +1,5 @@
 /** Runs: records that differ only by numbers that rise by one are written as the first of them, with a count (RC8). */
-import { flags, mostOfRun } from './layout.ts'
+import { flags, maxPerRun } from './layout.ts'
 
 /**
  * Whether a record continues a run of `count` records: its transaction and its call are the next ones, and the rest of
@@ -13,7 +13,7 @@ export function continues(
   end: number,
   count: number,
 ): boolean {
-  if (count === mostOfRun) return false
+  if (count === maxPerRun) return false
   const first = words[run] as number
   let part = subject
   if (((first >>> 8) & flags.transaction) !== 0) {

@@ -22,11 +22,11 @@ export class LargeRows {
   readonly #insert: Database.Statement<[actor: string, key: string, value: Uint8Array]>
   readonly #erase: Database.Statement<[id: bigint]>
   readonly #ids = new Map<string, Map<string, bigint>>()
-  readonly #leastBytes: number
+  readonly #minBytes: number
 
-  /** Handles rows of more than `leastBytes`. */
-  constructor(database: Database.Database, leastBytes: number) {
-    this.#leastBytes = leastBytes
+  /** Handles rows of more than `minBytes`. */
+  constructor(database: Database.Database, minBytes: number) {
+    this.#minBytes = minBytes
     this.#insert = database.prepare('INSERT INTO large (actor, key, value) VALUES (?, ?, ?)')
     this.#erase = database.prepare('DELETE FROM large WHERE id = ?')
     const all = database.prepare<[], [id: number, actor: string, key: string]>(
@@ -38,7 +38,7 @@ export class LargeRows {
   /** Returns the value to store in the row, and removes the row's old bytes. */
   put(actor: ActorId, key: string, bytes: Uint8Array): RowValue {
     this.erase(actor, key)
-    if (bytes.byteLength <= this.#leastBytes) return bytes
+    if (bytes.byteLength <= this.#minBytes) return bytes
     // A plain number would be stored as a fraction.
     const id = BigInt(this.#insert.run(actor, key, bytes).lastInsertRowid)
     this.#note(actor, key, id)

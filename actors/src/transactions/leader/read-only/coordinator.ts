@@ -157,7 +157,7 @@ function resendIfDue(turn: Turn, transaction: ReadOnlyTransaction): void {
   const { nowMs, answerTimes } = turn.state
   const { sends, sentAt } = transaction
   const silent = awaitedShares(transaction)
-  const limitsMs = { firstMs: tuning.resendMs, mostMs: tuning.resendMaxMs }
+  const limitsMs = { firstMs: tuning.resendMs, maxMs: tuning.resendMaxMs }
   const timeoutMs = (group: string): number =>
     Math.max(retransmissionMs(answerTimes, group, sends, limitsMs), transitTimeoutMs(turn, group))
   if (silent.some(({ group }) => nowMs < sentAt + timeoutMs(group))) return

@@ -13,7 +13,7 @@ import { nodeItems, useDetailsItem } from './items.ts'
 const width = 168
 /** Between two nodes side by side, so that their link can be seen. */
 const minGap = 16
-const mostGroups = 5
+const maxGroups = 5
 
 /** `isSmall`: only the groups that the node leads are listed. */
 export function nodeSize({ groups, replicaSets = {} }: Overview, isSmall: boolean, area: Size): Size {
@@ -21,7 +21,7 @@ export function nodeSize({ groups, replicaSets = {} }: Overview, isSmall: boolea
   const lines = Object.keys(groups).length + Object.keys(replicaSets).length
   return {
     width: Math.min(width, Math.floor((area.width - minGap) / 2)),
-    height: 54 + 16 * Math.max(2, Math.min(lines, mostGroups)),
+    height: 54 + 16 * Math.max(2, Math.min(lines, maxGroups)),
   }
 }
 
@@ -250,12 +250,12 @@ function LedGroups({ overview, id }: { readonly overview: Overview; readonly id:
 
 function Groups({ overview, id }: { readonly overview: Overview; readonly id: string }): ReactNode {
   const all = partsOf(overview, id)
-  const isCrowded = all.length > mostGroups
+  const isCrowded = all.length > maxGroups
   // If not all have room, what the node leads says more than what it follows.
   const own = isCrowded
     ? all.toSorted((one, other) => Number(other.role === 'leads') - Number(one.role === 'leads'))
     : all
-  const shown = isCrowded ? own.slice(0, mostGroups - 1) : own
+  const shown = isCrowded ? own.slice(0, maxGroups - 1) : own
   return (
     <span className="flex flex-col px-2.5 pt-0.5">
       {shown.map(({ name, place, role, words }) => (

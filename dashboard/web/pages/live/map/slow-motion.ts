@@ -30,13 +30,13 @@ export interface Replay {
 }
 
 /** Every message is at least that long on its way. */
-const leastMs = 600
+const minMs = 600
 /** For each letter of a sentence. */
 const readMs = 30
 /** For the last sentence. */
 const lastMs = 5_000
 /** Time in which nothing travels, such as that of an `fsync`, is shown this many times longer, */
-const mostStretched = 30
+const maxStretched = 30
 /** unless the whole request would then take more than this. */
 const wholeMs = 6_000
 
@@ -63,11 +63,11 @@ export function slowMotion(messages: readonly Told[], lines: RequestTrace['lines
   // Of sentences that begin together, one can be read.
   const said = lines.filter(({ atMs }, place) => lines[place + 1]?.atMs !== atMs)
   const shown = shownMoments([
-    ...travels.map(({ sentMs, arrivedMs }) => ({ fromMs: sentMs, toMs: arrivedMs, leastMs })),
+    ...travels.map(({ sentMs, arrivedMs }) => ({ fromMs: sentMs, toMs: arrivedMs, minMs })),
     ...said.map(({ atMs, text }, place) => ({
       fromMs: atMs,
       toMs: said[place + 1]?.atMs ?? atMs,
-      leastMs: place === said.length - 1 ? 0 : text.length * readMs,
+      minMs: place === said.length - 1 ? 0 : text.length * readMs,
     })),
   ])
   const between = (fromMs: number, toMs: number): Shown => {
@@ -87,7 +87,7 @@ interface Part {
   readonly fromMs: number
   readonly toMs: number
   /** The part is shown at least as long. */
-  readonly leastMs: number
+  readonly minMs: number
 }
 
 /** For each moment, when it is shown: a part that would be too short puts off all that came after its end. */
@@ -96,10 +96,10 @@ function shownMoments(parts: readonly Part[]): ReadonlyMap<number, number> {
     (one, other) => one - other,
   )
   const [firstMs = 0] = moments
-  const stretch = Math.min(mostStretched, wholeMs / Math.max(1, (moments.at(-1) ?? 0) - firstMs))
+  const stretch = Math.min(maxStretched, wholeMs / Math.max(1, (moments.at(-1) ?? 0) - firstMs))
   const shown = new Map(moments.map(atMs => [atMs, (atMs - firstMs) * stretch]))
-  for (const { fromMs, toMs, leastMs } of parts.toSorted((one, other) => one.toMs - other.toMs)) {
-    const missingMs = leastMs - (shown.get(toMs) ?? 0) + (shown.get(fromMs) ?? 0)
+  for (const { fromMs, toMs, minMs } of parts.toSorted((one, other) => one.toMs - other.toMs)) {
+    const missingMs = minMs - (shown.get(toMs) ?? 0) + (shown.get(fromMs) ?? 0)
     if (missingMs <= 0) continue
     for (const atMs of moments) if (atMs >= toMs) shown.set(atMs, (shown.get(atMs) ?? 0) + missingMs)
   }

@@ -10,7 +10,7 @@ export interface Strand {
   readonly messagesPerSecond: number
 }
 
-const mostStrands = 6
+const maxStrands = 6
 
 export function strandsOf({ groups, replicaSets = {}, links }: Overview, name: string): readonly Strand[] {
   const link = links[name]
@@ -21,7 +21,7 @@ export function strandsOf({ groups, replicaSets = {}, links }: Overview, name: s
   )
   return [...led, ...voted]
     .toSorted(([, one], [, other]) => one.place - other.place)
-    .slice(0, mostStrands)
+    .slice(0, maxStrands)
     .map(([group, { place }]) => ({ group, place, messagesPerSecond: link.groups[group] ?? 0 }))
 }
 

@@ -20,13 +20,12 @@ export function actorIn(row: string): { readonly type: string; readonly key: str
   return { type: row.slice(first + 1, end), key: row.slice(0, first) + row.slice(end) }
 }
 
-const mostKeyLength = 900
+const maxKeyLength = 900
 
 function problemOf(key: unknown): string | undefined {
   if (typeof key !== 'string') return 'must be a string'
   if (key === '' || key.startsWith('/')) return 'must not be empty or begin with /'
-  if (key.length > mostKeyLength)
-    return `must have at most ${mostKeyLength} characters, but has ${key.length}`
+  if (key.length > maxKeyLength) return `must have at most ${maxKeyLength} characters, but has ${key.length}`
   return key.isWellFormed() ? undefined : 'contains an unpaired surrogate'
 }
 

@@ -171,13 +171,13 @@ export function isFields(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-const mostShown = 80
+const maxShown = 80
 
 /** `key`: of the row. */
 export function foreignValue(key: string, value: unknown): TypeError {
   const member = ['--url', 'http://HOST:PORT/_synod']
   const remove = clusterLine('kv', 'delete', key, '--keyspace', keyspace, ...member)
-  const shown = JSON.stringify(asJson(value)).slice(0, mostShown)
+  const shown = JSON.stringify(asJson(value)).slice(0, maxShown)
   return usageError(`${key} holds ${shown}, which is not an actor state. To delete it: ${remove}`)
 }
 
