@@ -72,7 +72,7 @@ export { logToStderr } from '@synod/cluster/text/printable.ts'
 export { decodeOnce, onceType } from '@synod/library/data/idempotency/model/once.ts'
 export { actorIn, keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
 export { decodeJournal } from '@synod/library/runs/journal/journal-format.ts'
-export { statusOf as sagaStatusOf } from '@synod/library/runs/journal/status.ts'
+export { statusOf as runStatusOf } from '@synod/library/runs/journal/status.ts'
 export { errorMessage } from '@synod/runtime/errors'
 export {
   type BlockReader,

@@ -9,15 +9,15 @@ export {
   type QueueLimits,
   type QueueStatus,
   queueCommands,
+  type RunCommandName,
+  type RunDetails,
   type RunKind,
+  runCommands,
   runKind,
   runStateFilters,
-  type SagaCommandName,
-  type SagaDetails,
   type SignalBody,
   type SignalResult,
   type StepStatus,
-  sagaCommands,
 } from '@synod/cluster/node/admin/saga-messages.ts'
 export { type WorkerStatus, workerName, workerTypes } from '@synod/cluster/node/admin/worker-messages.ts'
 export type { ActorSummary } from '@synod/cluster/node/routes/actor-messages.ts'
@@ -48,14 +48,14 @@ export { RecordedCluster } from './admin-client/recorded.ts'
 export { savedBlocks } from './admin-client/recorded-file.ts'
 export { recordedName } from './admin-client/request-id.ts'
 export {
-  commandSaga,
+  commandRun,
   countRuns,
   listRuns,
   listSagas,
   outcomeUnknownExitCode,
   readHistory,
-  readSaga,
-  signalSaga,
+  readRun,
+  signalRun,
 } from './admin-client/sagas.ts'
 export { type GroupTransactions, type Led, transactionsOf } from './admin-client/transactions.ts'
 export { listWorkers } from './admin-client/workers.ts'

@@ -1,7 +1,7 @@
 /** `cluster saga` where no member has all sagas, and where there are none. */
 import { expect, onTestFinished, test } from 'vitest'
 import { findCluster } from '../../cli/src/admin-client/find-cluster.ts'
-import { commandSaga, listSagas } from '../../cli/src/admin-client/sagas.ts'
+import { commandRun, listSagas } from '../../cli/src/admin-client/sagas.ts'
 import { cluster } from '../../cli/src/program/program.fixture.ts'
 import { Invoice, startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
 import { RealCluster } from './cluster.fixture.ts'
@@ -17,7 +17,7 @@ test('[SG15] with replicas, the list merges all groups, and one member controls 
   const partial = await listSagas(one, { limit: 100 })
   expect(partial.total).toBeLessThan(20)
   expect(partial.warnings).toContainEqual(expect.stringContaining('are missing'))
-  await Promise.all(keys.map(key => commandSaga(one, 'skip', { type: 'orders', key })))
+  await Promise.all(keys.map(key => commandRun(one, 'skip', { type: 'orders', key })))
   await expect.poll(() => listSagas(all, { limit: 100 })).toMatchObject({ total: 0, isComplete: true })
 })
 

@@ -6,16 +6,16 @@ import {
   type NodeSagas,
   type QueueCommandBody,
   type QueueCommandName,
-  type ReplicaSagas,
+  type ReplicaRuns,
+  type RunCommandBody,
+  type RunCommandName,
   type RunCounts,
+  type RunDetails,
+  type RunId,
   type RunList,
+  type RunMatches,
   type RunQuery,
   type RunSummary,
-  type SagaCommandBody,
-  type SagaCommandName,
-  type SagaDetails,
-  type SagaId,
-  type SagaMatches,
   type SagaQuery,
   type SignalBody,
   type SignalResult,
@@ -24,7 +24,7 @@ import { Failure } from '@synod/cluster/process/failure.ts'
 import { answerWithinMs } from './ask-nodes.ts'
 import { answerOf, type FoundCluster, type NodeAt, request } from './find-cluster.ts'
 
-export interface SagaList extends SagaMatches {
+export interface SagaList extends RunMatches {
   /** False if a group is missing or may be out of date. Compare `total` to see whether the limit was reached. */
   readonly isComplete: boolean
   /** Why the list is not complete. */
@@ -54,7 +54,7 @@ export async function listSagas(found: FoundCluster, query: SagaQuery): Promise<
     lists.flatMap(({ replicas }) => replicas),
     ({ group }) => group,
   )
-  const latest: ReplicaSagas[] = []
+  const latest: ReplicaRuns[] = []
   const warnings: string[] = []
   for (const group of new Set(lists.flatMap(({ groups }) => groups))) {
     const replicas = byGroup.get(group) ?? []
@@ -80,11 +80,11 @@ export async function listSagas(found: FoundCluster, query: SagaQuery): Promise<
 }
 
 /** The current status, and the node that could read it. Throws `Failure` if none can, or if there is no such saga. */
-export async function readSaga(
+export async function readRun(
   found: FoundCluster,
-  { type, key }: SagaId,
-): Promise<{ readonly node: NodeAt; readonly saga: SagaDetails }> {
-  const { node, body } = await readFromAny<SagaDetails>(found, `/status?${queryString({ type, key })}`)
+  { type, key }: RunId,
+): Promise<{ readonly node: NodeAt; readonly saga: RunDetails }> {
+  const { node, body } = await readFromAny<RunDetails>(found, `/status?${queryString({ type, key })}`)
   return { node, saga: body }
 }
 
@@ -98,7 +98,7 @@ export async function countRuns(found: FoundCluster): Promise<RunCounts> {
   return (await readFromAny<RunCounts>(found, '/counts')).body
 }
 
-/** One page of the finished operations of a workflow. Throws as `readSaga` does. */
+/** One page of the finished operations of a workflow. Throws as `readRun` does. */
 export async function readHistory(found: FoundCluster, query: HistoryQuery): Promise<HistoryPage> {
   return (await readFromAny<HistoryPage>(found, `/history?${queryString(query)}`)).body
 }
@@ -107,25 +107,25 @@ export async function readHistory(found: FoundCluster, query: HistoryQuery): Pro
  * Sends the command once, to a node that has just read the saga. A repeated `skip` could skip a compensation that was
  * parked in between. Throws `Failure`; unless it has `outcomeUnknownExitCode`, no changes were applied.
  */
-export async function commandSaga(
+export async function commandRun(
   found: FoundCluster,
-  command: SagaCommandName,
-  body: SagaCommandBody,
-): Promise<SagaDetails> {
-  return post(found, (await readSaga(found, body)).node, command, body)
+  command: RunCommandName,
+  body: RunCommandBody,
+): Promise<RunDetails> {
+  return post(found, (await readRun(found, body)).node, command, body)
 }
 
-/** Sends the signal once. Throws as `commandSaga` does. */
-export async function signalSaga(found: FoundCluster, body: SignalBody): Promise<SignalResult> {
-  return post(found, (await readSaga(found, body)).node, 'signal', body)
+/** Sends the signal once. Throws as `commandRun` does. */
+export async function signalRun(found: FoundCluster, body: SignalBody): Promise<SignalResult> {
+  return post(found, (await readRun(found, body)).node, 'signal', body)
 }
 
-/** Sends the request once, because a newer run may get the key. Throws as `commandSaga` does. */
-export async function deleteSaga(found: FoundCluster, id: SagaId): Promise<{ readonly isDeleted: boolean }> {
-  return post(found, (await readSaga(found, id)).node, 'delete', id)
+/** Sends the request once, because a newer run may get the key. Throws as `commandRun` does. */
+export async function deleteRun(found: FoundCluster, id: RunId): Promise<{ readonly isDeleted: boolean }> {
+  return post(found, (await readRun(found, id)).node, 'delete', id)
 }
 
-/** Throws as `commandSaga` does. */
+/** Throws as `commandRun` does. */
 export async function resumeAllRuns(found: FoundCluster): Promise<{ readonly werePaused: boolean }> {
   return post(found, (await readFromAny<RunCounts>(found, '/counts')).node, 'resume-all', {})
 }
@@ -187,8 +187,8 @@ class NotApplicable extends Failure {}
 export async function post<Result>(
   found: FoundCluster,
   node: NodeAt,
-  command: SagaCommandName | 'signal' | 'delete' | 'resume-all' | QueueCommandName | 'drain' | 'purge',
-  body: SagaCommandBody | SignalBody | QueueCommandBody | Record<string, never>,
+  command: RunCommandName | 'signal' | 'delete' | 'resume-all' | QueueCommandName | 'drain' | 'purge',
+  body: RunCommandBody | SignalBody | QueueCommandBody | Record<string, never>,
   subject: 'saga' | 'queue' = 'saga',
 ): Promise<Result> {
   const url = `${node.url}/admin/sagas/${subject === 'queue' ? 'queues/' : ''}${command}`

@@ -6,10 +6,10 @@ import {
   type HistoryPage,
   historyLimits,
   listLimits,
+  type RunCommandName,
+  type RunDetails,
+  type RunId,
   type RunQuery,
-  type SagaCommandName,
-  type SagaDetails,
-  type SagaId,
   type SagaQuery,
   type SignalResult,
   stateFilters,
@@ -19,16 +19,16 @@ import type { Json } from '@synod/runtime/protocol'
 import { type Command, Option } from 'commander'
 import { findCluster, sameCluster } from '../admin-client/find-cluster.ts'
 import {
-  commandSaga,
-  deleteSaga,
+  commandRun,
+  deleteRun,
   listRuns,
   listSagas,
   outcomeUnknownExitCode,
   readHistory,
-  readSaga,
+  readRun,
   restartRuns,
   resumeAllRuns,
-  signalSaga,
+  signalRun,
 } from '../admin-client/sagas.ts'
 import { detailLines, runTable, stackText, stepTable, unfinishedTable } from '../format/saga-lines.ts'
 import { timeOrAge, within } from '../program/arguments.ts'
@@ -54,11 +54,11 @@ interface Options
 /** `args`: all positional arguments, including the type and the key. */
 type Action<Own = object> = (
   options: Options & Own,
-  id: SagaId,
+  id: RunId,
   args: readonly (string | undefined)[],
 ) => Promise<void>
 
-const summaries: Readonly<Record<SagaCommandName, string>> = {
+const summaries: Readonly<Record<RunCommandName, string>> = {
   cancel: 'fail the run, and compensate its steps',
   retry: 'run its parked or failing steps now',
   skip: 'skip parked or failing compensations that you have settled manually, or confirm that a restart may reuse the earlier result of a step',
@@ -135,7 +135,7 @@ export const saga: CommandDefinition = {
     for (const name of ['cancel', 'retry', 'skip'] as const) {
       const own = subcommand(command, `${name} <type> <key>`, summaries[name], async (options, id) => {
         show(
-          await commandSaga(await findCluster(options), name, {
+          await commandRun(await findCluster(options), name, {
             ...id,
             reason: options.reason,
             force: options.force,
@@ -238,7 +238,7 @@ async function listUnfinished(
 
 async function restart(
   options: Options & { readonly from?: readonly string[] },
-  id: SagaId,
+  id: RunId,
   [, key]: Parameters<Action>[2],
 ): Promise<void> {
   const hasRange = (options.since ?? options.until) !== undefined
@@ -248,7 +248,7 @@ async function restart(
     throw new Failure('--from requires a key instead of a time range', exitCode.usage)
   if (hasRange) return restartRange(options, id.type)
   if (options.dryRun) throw new Failure('--dry-run requires a time range instead of a key', exitCode.usage)
-  show(await commandSaga(await findCluster(options), 'restart', { ...id, from: options.from }), options)
+  show(await commandRun(await findCluster(options), 'restart', { ...id, from: options.from }), options)
 }
 
 /** Prints a line per run as it proceeds, also with `--json`, so an interrupted command leaves a record. */
@@ -283,15 +283,15 @@ async function resumeAll(options: Options): Promise<void> {
   else print(result.werePaused ? 'all runs and schedules continue' : 'the runs were not paused')
 }
 
-async function remove(options: Options, id: SagaId): Promise<void> {
-  const result = await deleteSaga(await findCluster(options), id)
+async function remove(options: Options, id: RunId): Promise<void> {
+  const result = await deleteRun(await findCluster(options), id)
   if (options.json === true) printJson(result)
   else print(printable(`${id.type} ${id.key} ${result.isDeleted ? 'was deleted' : 'no longer exists'}`))
 }
 
 async function signal(
   options: Options,
-  id: SagaId,
+  id: RunId,
   [, , name = '', text]: Parameters<Action>[2],
 ): Promise<void> {
   const body = {
@@ -302,7 +302,7 @@ async function signal(
     tagged: options.tagged,
   }
   if (!options.tagged) await rejectTags(body.value)
-  const { outcome } = await signalSaga(await findCluster(options), body)
+  const { outcome } = await signalRun(await findCluster(options), body)
   const message = `${outcome}: ${signalTexts[outcome]}`
   if (options.json === true) printJson({ outcome })
   if (!deliveredOutcomes.includes(outcome)) throw new Failure(`${message}; no changes were applied`)
@@ -320,9 +320,9 @@ function parseValue(text: string): Json {
   }
 }
 
-async function status(options: Options & { readonly from?: number }, id: SagaId): Promise<void> {
+async function status(options: Options & { readonly from?: number }, id: RunId): Promise<void> {
   const found = await findCluster(options)
-  const { node, saga: details } = await readSaga(found, id)
+  const { node, saga: details } = await readRun(found, id)
   if (details.workflow === undefined) return show(details, options)
   const { limit, from = Math.max(0, details.workflow.historyLength - limit) } = options
   const page = await readHistory({ ...found, nodes: [node] }, { ...id, after: from - 1, limit })
@@ -330,7 +330,7 @@ async function status(options: Options & { readonly from?: number }, id: SagaId)
 }
 
 function show(
-  details: SagaDetails,
+  details: RunDetails,
   options: Options,
   history?: HistoryPage & { readonly from: number },
 ): void {

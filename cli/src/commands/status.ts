@@ -114,7 +114,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       askAll<StatusAnswer>(found, '/status'),
       found.launcher === undefined ? fromNodes(found) : fromLauncher(found, found.launcher),
     ])
-    const verdict = violation ?? withParkedSagas(overview, statuses)
+    const verdict = violation ?? withParkedRuns(overview, statuses)
     const { progress = null, groups, replicaSets } = overview
     const led = Object.values(groups).filter(({ leader }) => leader !== undefined).length
     const fullness = Object.fromEntries(
@@ -277,7 +277,7 @@ function pendingConstraints(
 }
 
 /** The health rules run at intervals, and the headline must not contradict the sagas listed below it. */
-function withParkedSagas(overview: Overview, statuses: readonly NodeAnswer<StatusAnswer>[]): HealthStatus {
+function withParkedRuns(overview: Overview, statuses: readonly NodeAnswer<StatusAnswer>[]): HealthStatus {
   const parked = answered(statuses)
     .flatMap(({ answer }) => answer.stuck ?? [])
     .filter(({ isParked }) => isParked === true)
@@ -286,7 +286,7 @@ function withParkedSagas(overview: Overview, statuses: readonly NodeAnswer<Statu
   return healthStatusOf({ ...overview, alerts: { SagaParked: { nodes: [], subjects }, ...overview.alerts } })
 }
 
-const maxSagas = 5
+const maxRuns = 5
 
 /** Each node reports the most urgent ones of its own groups, so the total is a lower bound. */
 function stuckSagas(answers: readonly StatusAnswer[], where: readonly string[]): string[] {
@@ -295,14 +295,14 @@ function stuckSagas(answers: readonly StatusAnswer[], where: readonly string[]):
     .sort((one, other) => Number(other.isParked === true) - Number(one.isParked === true))
   const all = [...Map.groupBy(reported, ({ saga }) => saga).values()].flatMap(copies => copies.slice(0, 1))
   if (all.length === 0) return []
-  const lines = all.slice(0, maxSagas).map(({ saga, why, forMs, isParked, phase }) => {
+  const lines = all.slice(0, maxRuns).map(({ saga, why, forMs, isParked, phase }) => {
     const state = displayedState({ state: isParked === true ? 'parked' : 'unfinished', phase })
     return printable(
       `${saga} is ${state}${isParked === true ? '' : ` (no progress for ${duration(forMs)})`} at ${why}`,
     )
   })
   const total = Math.max(all.length, ...answers.map(({ stuckCount = 0 }) => stuckCount))
-  if (total > maxSagas) lines.push(`and at least ${total - maxSagas} more`)
+  if (total > maxRuns) lines.push(`and at least ${total - maxRuns} more`)
   return [
     ...lines,
     `list them: ${clusterLine('saga', 'list', '--state', 'stuck', ...where)}`,

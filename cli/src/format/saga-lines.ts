@@ -2,9 +2,9 @@
 import type {
   QueueLimits,
   QueueStatus,
+  RunDetails,
+  RunId,
   RunSummary,
-  SagaDetails,
-  SagaId,
   SagaSummary,
   StepStatus,
 } from '@synod/cluster/node/admin/saga-messages.ts'
@@ -37,7 +37,7 @@ export function runTable(runs: readonly RunSummary[]): string {
   ])
 }
 
-export function detailLines(details: SagaDetails): string[] {
+export function detailLines(details: RunDetails): string[] {
   const { args, unusedSignals, workflow, parent, progress } = details
   const fields = {
     [runKind(details)]: runName(details),
@@ -126,11 +126,11 @@ export function limitsText({ concurrency, perKey, rate }: QueueLimits, overrides
   return parts.filter(part => part !== undefined).join(', ') || 'none'
 }
 
-function runName({ type, key }: SagaId): string {
+function runName({ type, key }: RunId): string {
   return `${printable(type)} ${shellWord(key)}`
 }
 
-function failureText(failure: SagaDetails['failure']): string | undefined {
+function failureText(failure: RunDetails['failure']): string | undefined {
   return failure && `${failure.step}: ${failure.message} (${failure.cause})`
 }
 

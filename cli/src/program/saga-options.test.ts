@@ -1,5 +1,5 @@
-import { applicableCommands, type SagaDetails } from '@synod/cluster/node/admin/saga-messages.ts'
-import { sagaRoutes } from '@synod/cluster/node/admin/sagas.ts'
+import { applicableCommands, type RunDetails } from '@synod/cluster/node/admin/saga-messages.ts'
+import { runRoutes } from '@synod/cluster/node/admin/sagas.ts'
 import { Impossible, workflow } from '@synod/library'
 import { play } from '@synod/library/data/timers/cluster.fixture.ts'
 import { attachAdmin } from '@synod/library/hosts/join/admin.ts'
@@ -37,7 +37,7 @@ test.each([
 
 test('the routes log from and force, and pass them on', async () => {
   const [log, execute] = [vi.fn(), vi.fn(async () => details)]
-  const routes = sagaRoutes({ log, sagas: () => ({ status: async () => details, execute }) as never })
+  const routes = runRoutes({ log, sagas: () => ({ status: async () => details, execute }) as never })
   for (const [command, options] of Object.entries({
     restart: { from: ['check'] },
     cancel: { force: true },
@@ -63,10 +63,10 @@ test('[WF14, WF20] an operator repeats a step, and abandons a cleanup that has p
     async ({ app, jump }) => {
       const attach = vi.fn()
       attachAdmin({ attach } as never, app)
-      const execute = async (command: string, options?: object): Promise<SagaDetails> => {
+      const execute = async (command: string, options?: object): Promise<RunDetails> => {
         await attach.mock.lastCall?.[0].sagas.execute(command, { ...id, ...options })
         await jump(0)
-        return (await app.sagas.status(Order, id.key)) as SagaDetails
+        return (await app.sagas.status(Order, id.key)) as RunDetails
       }
       await expect(app.run(Order, id.key, {})).rejects.toThrow('out of stock')
       await jump(0)

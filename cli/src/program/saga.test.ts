@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startOrders } from '@synod/library/hosts/join/admin.fixture.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { commandSaga, listSagas } from '../admin-client/sagas.ts'
+import { commandRun, listSagas } from '../admin-client/sagas.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
 
 describe('with a real application', () => {
@@ -165,7 +165,7 @@ describe('with scripted nodes', () => {
       losesResponse,
       losesResponse,
     )
-    await expect(commandSaga(found, 'skip', { type: 'orders', key: 'a' })).rejects.toMatchObject({
+    await expect(commandRun(found, 'skip', { type: 'orders', key: 'a' })).rejects.toMatchObject({
       exitCode: 3,
     })
     expect(found.nodes.map(({ asked }) => asked.includes('POST /admin/sagas/skip'))).toEqual([

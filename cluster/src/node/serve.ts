@@ -9,7 +9,7 @@ import { urlOfMember } from '../config/endpoint.ts'
 import { type AdminOptions, adminApp } from './admin/admin.ts'
 import { auditWrites } from './admin/audit-log.ts'
 import { transferLeadership } from './admin/leadership.ts'
-import type { SagaAdmin } from './admin/sagas.ts'
+import type { RunAdmin } from './admin/sagas.ts'
 import type { ClientRequest } from './capacity/growth.ts'
 import type { CommitGrowth } from './capacity/monitor.ts'
 import { Admission, admitting, defaultAdmission } from './gateway/admission.ts'
@@ -60,7 +60,7 @@ export interface Logs {
 
 /** What an application adds to the admin routes and the metrics of its node. */
 interface ApplicationAdmin {
-  readonly sagas: SagaAdmin
+  readonly sagas: RunAdmin
   readonly actors: ActorService
   readonly rawWriteGuard: RawWriteGuard
   readonly commitGrowth: CommitGrowth

@@ -1,14 +1,14 @@
 /** Requests that do something on the cluster. Each one has a command that does the same. */
 import {
   commandQueue,
-  commandSaga,
+  commandRun,
   Failure,
   outcomeUnknownExitCode,
   type QueueLimits,
   queueCommands,
+  runCommands,
   type SignalBody,
-  sagaCommands,
-  signalSaga,
+  signalRun,
   startQueueDrain,
 } from '@synod/cli'
 import { clientNodes, HttpProblem, jsonBody, parse } from '@synod/cli/edge'
@@ -37,13 +37,13 @@ const orderSchema = z.strictObject({
   fault: z.looseObject({ kind: z.string(), node: z.string().optional() }).optional(),
 })
 
-const sagaIdSchema = z.strictObject({ type: z.string(), key: z.string() })
-const sagaSchema = sagaIdSchema.extend({
+const runIdSchema = z.strictObject({ type: z.string(), key: z.string() })
+const sagaSchema = runIdSchema.extend({
   reason: z.string().optional(),
   force: z.boolean().optional(),
   from: z.array(z.string()).optional(),
 })
-const signalSchema = sagaIdSchema.extend({
+const signalSchema = runIdSchema.extend({
   name: z.string(),
   value: z.custom<SignalBody['value']>().optional(),
   id: z.string().optional(),
@@ -88,12 +88,12 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
     })
     .post('/api/sagas/signal', async c => {
       const body = parse(signalSchema, await jsonBody(c))
-      return c.json(await signalSaga(await cluster.running(), body).catch(throwAsProblem))
+      return c.json(await signalRun(await cluster.running(), body).catch(throwAsProblem))
     })
     .post('/api/sagas/:command', async c => {
-      const { command } = parse(z.object({ command: z.enum(sagaCommands) }), c.req.param())
+      const { command } = parse(z.object({ command: z.enum(runCommands) }), c.req.param())
       const body = parse(sagaSchema, await jsonBody(c))
-      return c.json<object>(await commandSaga(await cluster.running(), command, body).catch(throwAsProblem))
+      return c.json<object>(await commandRun(await cluster.running(), command, body).catch(throwAsProblem))
     })
     .post('/api/queues/drain', async c => {
       const { name } = parse(queueNameSchema, await jsonBody(c))

@@ -1,10 +1,10 @@
-import { decodeJournal, sagaStatusOf } from '@synod/cli/edge'
+import { decodeJournal, runStatusOf } from '@synod/cli/edge'
 import { expect, test } from 'vitest'
 import { runSummaryIn, type SagaView, sagaView } from './saga.ts'
 
 function sagaIn(type: string, key: string, state: object): SagaView | undefined {
   const journal = decodeJournal(state)
-  return journal && sagaView(sagaStatusOf(type, key, journal))
+  return journal && sagaView(runStatusOf(type, key, journal))
 }
 
 const legacy = {

@@ -1,13 +1,13 @@
 /** A saga or a `once` record as the pages show it. */
 import {
   applicableCommands,
+  type RunCommandName,
+  type RunDetails,
   type RunKind,
   runKind,
-  type SagaCommandName,
-  type SagaDetails,
   type StepStatus,
 } from '@synod/cli'
-import { decodeJournal, decodeOnce, onceType, sagaStatusOf } from '@synod/cli/edge'
+import { decodeJournal, decodeOnce, onceType, runStatusOf } from '@synod/cli/edge'
 import { displayedState } from '@synod/cli/overview'
 
 export interface SagaStep extends Omit<StepStatus, 'result'> {
@@ -16,7 +16,7 @@ export interface SagaStep extends Omit<StepStatus, 'result'> {
 }
 
 /** Values are JSON text, because the feed cannot carry `null`. */
-export interface SagaView extends Omit<SagaDetails, 'steps' | 'args' | 'unusedSignals' | 'progress'> {
+export interface SagaView extends Omit<RunDetails, 'steps' | 'args' | 'unusedSignals' | 'progress'> {
   readonly kind: RunKind
   readonly progress?: string
   /** Like `parked at charge: connection refused`. */
@@ -27,7 +27,7 @@ export interface SagaView extends Omit<SagaDetails, 'steps' | 'args' | 'unusedSi
   readonly unusedSignals?: string
   /** The signals that its steps wait for. Missing if it cannot receive any. */
   readonly signals?: readonly string[]
-  readonly commands: readonly SagaCommandName[]
+  readonly commands: readonly RunCommandName[]
 }
 
 /** The summary of a journal or a `once` record. Undefined if the state is that of an ordinary actor. */
@@ -38,10 +38,10 @@ export function runSummaryIn(type: string, key: string, state: unknown): string 
     return record && (record.isExpired ? 'completed; the result has expired' : 'completed')
   }
   const journal = decodeJournal(state)
-  return Array.isArray(journal?.steps) ? sagaView(sagaStatusOf(type, key, journal)).summary : undefined
+  return Array.isArray(journal?.steps) ? sagaView(runStatusOf(type, key, journal)).summary : undefined
 }
 
-export function sagaView(details: SagaDetails): SagaView {
+export function sagaView(details: RunDetails): SagaView {
   const { args, unusedSignals, steps, progress, ...rest } = details
   const { state, waitingFor, failure, workflow } = details
   const shown = displayedState(details)

@@ -13,7 +13,7 @@ export const sagas = view({
   read: async (query, { cluster }) => listSagas(await cluster.running(), query).catch(unreadable),
 })
 
-export const sagaIdSchema = z.strictObject({ type: z.string().max(100), key: z.string().max(1_000) })
+export const runIdSchema = z.strictObject({ type: z.string().max(100), key: z.string().max(1_000) })
 
 export function unreadable(error: unknown): never {
   throw error instanceof Failure ? new Unreadable(503, error.message) : error

@@ -8,12 +8,12 @@ import {
   type QueueDrain,
   type QueueStatus,
   readHistory,
-  readSaga,
+  readRun,
   runStateFilters,
 } from '@synod/cli'
 import { z } from 'zod'
 import { type SagaStep, type SagaView, sagaView, stepView } from '../actors/saga.ts'
-import { sagaIdSchema, unreadable } from '../actors/sagas.view.ts'
+import { runIdSchema, unreadable } from '../actors/sagas.view.ts'
 import { view } from '../views/view.ts'
 
 export interface QueueRow extends QueueStatus {
@@ -83,11 +83,11 @@ export const runCounts = view({
 
 export const run = view({
   /** `from`: the index of the first operation. Default: the latest page. */
-  query: sagaIdSchema.extend({ from: z.coerce.number().int().min(0).optional() }),
+  query: runIdSchema.extend({ from: z.coerce.number().int().min(0).optional() }),
   everyMs: 2_000,
   async read({ from: requested, ...id }, { cluster }): Promise<RunView> {
     const found = await cluster.running()
-    const { saga } = await readSaga(found, id).catch(unreadable)
+    const { saga } = await readRun(found, id).catch(unreadable)
     const length = saga.workflow?.historyLength ?? 0
     // A restart or `continueAs` may have shortened the history.
     const isLatest = requested === undefined || requested >= length

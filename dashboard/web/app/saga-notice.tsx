@@ -10,7 +10,7 @@ import { useView } from '../feed/index.ts'
 import { runId } from '../pages/workflows/run-parts.tsx'
 import { useTimeSelection } from '../time-selection/selection.ts'
 
-export function SagaNotice(): ReactNode {
+export function RunNotice(): ReactNode {
   const { isLive } = useTimeSelection()
   const { value: overview } = useView('overview')
   if (!isLive || overview === undefined || overview.recorded !== undefined) return null

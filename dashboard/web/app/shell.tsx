@@ -13,7 +13,7 @@ import { deathsIn, deathWords } from '../pages/live/takeover/deaths.ts'
 import { TimelineProvider, useTimeline } from '../timeline/context.tsx'
 import { Timeline } from '../timeline/timeline.tsx'
 import { Header } from './header.tsx'
-import { SagaNotice } from './saga-notice.tsx'
+import { RunNotice } from './saga-notice.tsx'
 import { SourceNotice } from './source-notice.tsx'
 
 /** Nobody should take the past for the present. A story has a time of its own. */
@@ -86,7 +86,7 @@ export function Shell(): ReactNode {
           <Header />
           <PastNote />
           {path !== '/lab' && <SourceNotice hasHeadline={path === '/'} />}
-          <SagaNotice />
+          <RunNotice />
           <main className="min-h-0 flex-1 overflow-y-auto">
             <Outlet />
           </main>

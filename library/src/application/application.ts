@@ -159,7 +159,7 @@ export class Application {
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const run = (caller: Caller): Promise<ResultsOf<Saga<Of>>> =>
-      this.#wiring.sagaRequests.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
+      this.#wiring.runRequests.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
     const cost = { argumentBytes: argumentBytesOf(args), kind: 'saga' } as const
     return withCallSite(() => this.#wiring.calls.run(typeOf('run', saga), key, run, cost, `${saga.type} run`))
   }
@@ -204,7 +204,7 @@ export class Application {
     // The transaction runs later. Until then, the caller may change its objects.
     const inputs = copyOf(given)
     const start = (caller: Caller): Promise<string[]> =>
-      this.#wiring.sagaRequests.startAll(type, inputs as never, caller)
+      this.#wiring.runRequests.startAll(type, inputs as never, caller)
     const cost = { argumentBytes: argumentBytesOf(inputs), kind: 'transaction' } as const
     return withCallSite(() => this.#wiring.calls.run(`${typeOf('start', type)} start`, '', start, cost))
   }
@@ -212,8 +212,8 @@ export class Application {
   /** Returns the handle of the run with this key, without checking that it exists. */
   handle<Of extends Steps>(definition: Saga<Of>, key: string): RunHandle<RunResult<Of>> {
     const type = typeOf('handle', definition)
-    const { calls, sagaRequests } = this.#wiring
-    const wait = (): Promise<RunResult<Of>> => sagaRequests.result({ type, key }) as Promise<RunResult<Of>>
+    const { calls, runRequests } = this.#wiring
+    const wait = (): Promise<RunResult<Of>> => runRequests.result({ type, key }) as Promise<RunResult<Of>>
     return runHandle({ type, key }, this.sagas, () =>
       withCallSite(() => calls.run(`${type} result`, key, wait, { kind: 'saga' })),
     )

@@ -48,7 +48,7 @@ import { holdsIdleSlot } from '../runs/queues/idle-slots.ts'
 import { queueActor, queueType } from '../runs/queues/model/queue-actor.ts'
 import type { QueueStore } from '../runs/queues/queue-store.ts'
 import { checkDedupeId } from '../runs/worker/dedupe.ts'
-import type { SagaEngine } from '../runs/worker/engine.ts'
+import type { RunEngine } from '../runs/worker/engine.ts'
 import { RunExpiry } from '../runs/worker/expiry.ts'
 import type { GrantedJobs } from '../runs/worker/granted-jobs.ts'
 import { followActiveRuns } from '../runs/worker/handovers.ts'
@@ -68,7 +68,7 @@ export interface BackgroundPorts {
   readonly fence: FenceGuard
   readonly runPause: RunPause
   readonly actorCalls: ActorCalls
-  readonly engine: SagaEngine
+  readonly engine: RunEngine
   readonly journals: JournalStore
   readonly retention: Retention
   readonly once: OnceActor
@@ -358,14 +358,14 @@ export class BackgroundWork {
     const belongsToRun = (): boolean =>
       [scheduleType, chunkType].includes(actorIn(row)?.type ?? '') || group.journals.isJournal(row, stored)
     if (this.#ports.runPause.isActive && belongsToRun()) return undefined
-    const isSagaDue = (): boolean =>
+    const isRunDue = (): boolean =>
       group.journals.isJournal(row, stored) &&
       dueTimers(stored, group.now).every(name => name === timerNames.wake)
     const { storage } = this.#ports.budget
-    if (storage.isFull && isSagaDue() && storage.pauses('sagas')) return undefined
+    if (storage.isFull && isRunDue() && storage.pauses('sagas')) return undefined
     if (
       !unattended &&
-      isSagaDue() &&
+      isRunDue() &&
       this.#ports.engine.wakesWithoutWorker(type, group.journals.decode(row, stored))
     )
       return await this.#fire(row)

@@ -57,7 +57,7 @@ import type { Caller, CapacityCheck, Environment, SessionNode } from '../data/mo
 import type { Transaction } from '../data/model/transaction.ts'
 import { Omissions } from '../data/queries/omissions.ts'
 import type { ListPorts } from '../data/queries/sources.ts'
-import type { OpenSaga } from '../data/replica/journal-index.ts'
+import type { OpenRun } from '../data/replica/journal-index.ts'
 import type { Replica } from '../data/replica/replicas.ts'
 import { SearchCache } from '../data/search/cache.ts'
 import type { Rank } from '../data/snapshots/search.ts'
@@ -77,12 +77,12 @@ import { chunkType } from '../runs/jobs/model/chunks.ts'
 import type { Saga } from '../runs/journal/definition.ts'
 import { queueActor } from '../runs/queues/model/queue-actor.ts'
 import { QueueStore } from '../runs/queues/queue-store.ts'
-import { SagaEngine } from '../runs/worker/engine.ts'
+import { RunEngine } from '../runs/worker/engine.ts'
 import { GrantedJobs } from '../runs/worker/granted-jobs.ts'
 import { JournalStore } from '../runs/worker/journal-store.ts'
 import { OutcomeSender } from '../runs/worker/outcome-sender.ts'
 import { renewLeases } from '../runs/worker/overdue-leases.ts'
-import { SagaRequests } from '../runs/worker/requests.ts'
+import { RunRequests } from '../runs/worker/requests.ts'
 import { RunPause } from '../runs/worker/run-pause.ts'
 import { StepTransactions } from '../runs/worker/step-transactions.ts'
 import type { WorkerOptions } from '../runs/worker/worker-options.ts'
@@ -185,8 +185,8 @@ export class Wiring {
   readonly queues: QueueStore
   readonly stepTransactions: StepTransactions
   readonly runPause: RunPause
-  readonly engine: SagaEngine
-  readonly sagaRequests: SagaRequests
+  readonly engine: RunEngine
+  readonly runRequests: RunRequests
   readonly histories: Histories
   readonly workers = new WorkerDirectory()
   readonly unserved: UnservedWork | undefined
@@ -397,7 +397,7 @@ export class Wiring {
         calls.run(name, key, this.transact(body), { kind: 'transaction', ...origin }),
     })
     this.runPause = new RunPause({ store, log, runPause: ports.runPause })
-    this.engine = new SagaEngine(registry, {
+    this.engine = new RunEngine(registry, {
       runPause: this.runPause,
       transactions: this.stepTransactions,
       stats: this.stats,
@@ -440,7 +440,7 @@ export class Wiring {
       defer: store.defer,
       log,
     })
-    this.sagaRequests = new SagaRequests(registry, this.engine, {
+    this.runRequests = new RunRequests(registry, this.engine, {
       once: this.once,
       queues: this.queues,
       store: journals,
@@ -469,7 +469,7 @@ export class Wiring {
       bodies: new Bodies(environment, deadlineMs, bodyGraceMs),
       largeStates: new LargeStateQueues(environment, 'transactions'),
       catchUp: readPoints.all,
-      sagas: this.sagaRequests,
+      sagas: this.runRequests,
     }
     this.erasure = {
       activity: budget.erasure,
@@ -680,12 +680,12 @@ export class Wiring {
   }
 
   #plannerPorts(): PlannerPorts {
-    const { journals, sagaRequests, queues, histories } = this
+    const { journals, runRequests, queues, histories } = this
     const { environment, verifiesReplay = false } = this.#ports
     return {
       environment,
       journals,
-      sagaRequests,
+      runRequests,
       queues,
       histories,
       verifiesReplay,
@@ -741,7 +741,7 @@ export class Wiring {
   }
 
   /** The unfinished sagas in the groups of this process. */
-  openSagas(): readonly OpenSaga[] {
+  openRuns(): readonly OpenRun[] {
     return this.groups.all.flatMap(({ journals, now }) => [...journals.open(now().earliestMs)])
   }
 

@@ -7,7 +7,7 @@ import { actor } from '../data/model/actors/definition.ts'
 import { NewerState } from '../data/model/actors/row.ts'
 import { type Step, saga } from '../runs/journal/definition.ts'
 import { decodeJournal, type StoredJournal } from '../runs/journal/journal-format.ts'
-import { noEffects, startSaga } from '../runs/journal/transitions.ts'
+import { noEffects, startRun } from '../runs/journal/transitions.ts'
 import { append, type Service, withService } from '../runs/worker/sagas.fixture.ts'
 import type { FlatJournal } from './flat-journal.ts'
 
@@ -29,7 +29,7 @@ const flat = (fields: Partial<FlatJournal>): FlatJournal => ({
 
 function started(steps: Record<string, Step>): StoredJournal {
   const { specs } = saga({ type: 'orders', steps: steps as never })
-  return { ...startSaga({ args: {}, definition: specs }, noEffects), id: 'stored', revision: 1 }
+  return { ...startRun({ args: {}, definition: specs }, noEffects), id: 'stored', revision: 1 }
 }
 
 /** Stores a row whose wake timer is about to fire. */

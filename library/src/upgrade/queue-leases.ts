@@ -3,7 +3,7 @@
  * as if it waits, and has `isLeasable`. This release grants no such leases. It honours them, and its leaders move them to the journals.
  */
 
-import type { SagaEvent } from '../runs/journal/events.ts'
+import type { RunEvent } from '../runs/journal/events.ts'
 import { isQueued, type Journal, type StepRecord } from '../runs/journal/journal.ts'
 import type { StoredJournal } from '../runs/journal/journal-format.ts'
 import type { QueueState } from '../runs/queues/model/queue-actor.ts'
@@ -32,7 +32,7 @@ export function leasingQueue(journal: Journal): string | undefined {
 export function leasedClaim(
   journal: StoredJournal,
   state: Pick<QueueState, 'leases'> | undefined,
-): SagaEvent[] {
+): RunEvent[] {
   const lease = state?.leases?.find(({ jobs }) => jobs.some(([, id]) => id === journal.id))
   if (lease === undefined || leasingQueue(journal) === undefined) return []
   const { worker, sequence, durationMs: leaseMs, startedAtMs } = lease

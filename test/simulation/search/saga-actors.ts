@@ -7,9 +7,9 @@ import type {
   Claim,
   Failed,
   Fence,
-  SagaEffects,
-  SagaEvent,
-  SagaTimer,
+  RunEffects,
+  RunEvent,
+  RunTimer,
   TaskOutcome,
 } from '../../../library/src/runs/journal/events.ts'
 import {
@@ -17,13 +17,13 @@ import {
   isTerminal,
   type Journal,
   outstanding,
+  runLimits,
   type StepSpec,
-  sagaLimits,
   stepNamed,
   type Task,
 } from '../../../library/src/runs/journal/journal.ts'
 import { ticketsOf } from '../../../library/src/runs/journal/lanes.ts'
-import { startSaga } from '../../../library/src/runs/journal/transitions.ts'
+import { startRun } from '../../../library/src/runs/journal/transitions.ts'
 import type { Implementation } from './saga-bugs.ts'
 
 /**
@@ -98,7 +98,7 @@ export interface Account {
 
 export interface Store {
   journal: Journal
-  timers: Record<SagaTimer, boolean>
+  timers: Record<RunTimer, boolean>
   ledger: Record<string, Account>
   /** The worker that was last given a task and has not finished it, whatever the journal says. */
   holder:
@@ -164,7 +164,7 @@ export function storeActor(
   return actorOf<Store>('store', {
     initial() {
       const timers = { wake: false, deadline: false, wait: false }
-      const journal = startSaga(
+      const journal = startRun(
         { args: price, definition: steps, hasOnFailure: true, withinMs: 1 },
         effectsOn(timers),
       )
@@ -212,7 +212,7 @@ export function storeActor(
       if (choice === 'deployedCancel')
         return void apply(store, code, { ...cancellation, definition: deployed })
       if (choice === 'pause' && store.holder !== undefined) store.holder.status = 'paused'
-      const type = (choice === 'pause' ? 'wake' : choice) as SagaTimer | 'cancel' | 'retry' | 'skip'
+      const type = (choice === 'pause' ? 'wake' : choice) as RunTimer | 'cancel' | 'retry' | 'skip'
       if (type === 'wake' || type === 'deadline') store.timers[type] = false
       apply(store, code, type === 'cancel' ? cancellation : { type })
     },
@@ -252,7 +252,7 @@ function admit(store: Store, code: Implementation): void {
     if (queuedAt !== undefined) apply(store, code, { type: 'admit', queuedAt })
 }
 
-function effectsOn(timers: Store['timers']): SagaEffects {
+function effectsOn(timers: Store['timers']): RunEffects {
   return {
     setTimer: name => Object.assign(timers, { [name]: true }),
     cancelTimer: name => Object.assign(timers, { [name]: false }),
@@ -269,7 +269,7 @@ function hasIrreversible(definition: readonly StepSpec[]): boolean {
   return definition.some(({ irreversible }) => irreversible)
 }
 
-function approvesRefund({ journal, knowsIrreversible }: Store, event: SagaEvent): boolean {
+function approvesRefund({ journal, knowsIrreversible }: Store, event: RunEvent): boolean {
   const needsDecision = outstanding(journal).some(
     ({ parked }) => parked !== undefined && parked !== 'definition',
   )
@@ -282,7 +282,7 @@ function noteRefund(store: Store): void {
   if (store.knowsIrreversible && !store.isRefundApproved) store.hasAutomaticRefund = true
 }
 
-function apply(store: Store, code: Implementation, event: SagaEvent): boolean {
+function apply(store: Store, code: Implementation, event: RunEvent): boolean {
   const snapshot = (): string => JSON.stringify([store.journal, store.timers])
   const [before, known] = [snapshot(), incidentsOf(store.journal)]
   const isApproval = approvesRefund(store, event)
@@ -310,7 +310,7 @@ function onClaim(store: Store, code: Implementation, claim: Claim): Grant | unde
   if (task.type === 'compensate') noteRefund(store)
   const isRepeated = task.type !== 'report' && JSON.stringify(holder?.task) === JSON.stringify(task)
   const takeovers = isRepeated ? (holder?.takeovers ?? 0) + 1 : 0
-  if (takeovers >= sagaLimits.maxCrashes) store.violation = 'crashLoop'
+  if (takeovers >= runLimits.maxCrashes) store.violation = 'crashLoop'
   store.holder = { attempt, task, status: 'live', takeovers }
   const step = task.type === 'report' ? undefined : stepNamed(journal, task.steps[0])
   const isCall = (task.type === 'execute' ? step?.kind : step?.undo) === 'call'

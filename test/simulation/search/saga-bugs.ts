@@ -1,5 +1,5 @@
 /** The code that the saga models check, and planted bugs that wrap it. */
-import type { SagaEffects, SagaEvent } from '../../../library/src/runs/journal/events.ts'
+import type { RunEffects, RunEvent } from '../../../library/src/runs/journal/events.ts'
 import { isTerminal, type Journal, outstanding } from '../../../library/src/runs/journal/journal.ts'
 import { journalActor } from '../../../library/src/runs/journal/journal-actor.ts'
 import { decodeJournal } from '../../../library/src/runs/journal/journal-format.ts'
@@ -8,7 +8,7 @@ import { transition } from '../../../library/src/runs/journal/transitions.ts'
 export interface Implementation {
   readonly transition: typeof transition
   /** A client repeats its request. */
-  repeatStart(journal: Journal, args: number, out: SagaEffects): Journal
+  repeatStart(journal: Journal, args: number, out: RunEffects): Journal
   /** The service forgets a key when it compensates it. */
   readonly forgetsKeys?: true
 }
@@ -32,13 +32,13 @@ export const correct: Implementation = {
 }
 
 /** Changes the journal, or replaces the event, before each transition. */
-function before(change: (journal: Journal, event: SagaEvent) => SagaEvent): Partial<Implementation> {
+function before(change: (journal: Journal, event: RunEvent) => RunEvent): Partial<Implementation> {
   return { transition: (journal, event, out) => transition(journal, change(journal, event), out) }
 }
 
 /** Runs after each accepted event. */
 function after(
-  change: (journal: Journal, event: SagaEvent, out: SagaEffects) => void,
+  change: (journal: Journal, event: RunEvent, out: RunEffects) => void,
 ): Partial<Implementation> {
   return {
     transition(journal, event, out) {
@@ -49,7 +49,7 @@ function after(
   }
 }
 
-function keepsSlot(type: SagaEvent['type']): Partial<Implementation> {
+function keepsSlot(type: RunEvent['type']): Partial<Implementation> {
   return {
     transition(journal, event, out) {
       const slots = journal.steps.map(({ slot }) => slot)

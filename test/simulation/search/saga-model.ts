@@ -8,10 +8,10 @@ import {
   isTerminal,
   outstanding,
   type ParkCause,
+  runLimits,
+  runState,
   type StepRecord,
   type StepSpec,
-  sagaLimits,
-  sagaState,
   supports,
   usesQueue,
 } from '../../../library/src/runs/journal/journal.ts'
@@ -141,7 +141,7 @@ export const sagaScenarios = {
     faults: [],
     maxFaults: 0,
     bounds: {
-      'worker crash': sagaLimits.maxCrashes,
+      'worker crash': runLimits.maxCrashes,
       'store cancel': always,
       'store retry': always,
       'store skip': always,
@@ -248,7 +248,7 @@ const unbounded = [
 const workers = ['w1', 'w2'].map(nodeId)
 const storeOf = (world: World<null>): Store => world.state(storeAddress) as Store
 const serviceOf = (world: World<null>): Service => world.state(serviceAddress) as Service
-const stateOf = (world: World<null>): string => sagaState(storeOf(world).journal)
+const stateOf = (world: World<null>): string => runState(storeOf(world).journal)
 const workersOf = (world: World<null>): WorkerState[] =>
   workers.map(node => world.state(address(node, 'worker', 'saga')) as WorkerState)
 
@@ -386,7 +386,7 @@ const turnRules = {
   'SG2 only a restart leaves a terminal state': storeRule(({ journal }, { journal: before }) =>
     check(
       !isTerminal(before) ||
-        sagaState(journal) === sagaState(before) ||
+        runState(journal) === runState(before) ||
         (before.failure !== null && journal.restarts !== before.restarts),
       journal,
     ),
@@ -395,14 +395,14 @@ const turnRules = {
   'SG8 a crash loop ends': storeRule(store => check(store.violation !== 'crashLoop', store)),
   'SG14 failures are reported': storeRule(({ journal, unreported, lostReports }) =>
     check(
-      unreported.length === 0 || journal.reportAttemptsLeft > 0 || lostReports >= sagaLimits.maxReports,
+      unreported.length === 0 || journal.reportAttemptsLeft > 0 || lostReports >= runLimits.maxReports,
       unreported,
     ),
   ),
   'ER3 a journal that may be deleted owes nothing': storeRule(({ journal, unreported, lostReports }) =>
     check(
       !isDeletable(journal) ||
-        (isTerminal(journal) && (unreported.length === 0 || lostReports >= sagaLimits.maxReports)),
+        (isTerminal(journal) && (unreported.length === 0 || lostReports >= runLimits.maxReports)),
       journal,
     ),
   ),
@@ -422,7 +422,7 @@ const turnRules = {
       timers.wake ||
         ticketsOf(journal).some(({ status }) => status === 'waiting') ||
         isFinished(journal) ||
-        (sagaState(journal) === 'parked' && journal.reportAttemptsLeft === 0),
+        (runState(journal) === 'parked' && journal.reportAttemptsLeft === 0),
       journal,
     ),
   ),

@@ -55,7 +55,7 @@ import { actorRows } from './purposes.ts'
 import { findRequests } from './recorded-requests.ts'
 import { type RecordingSource, sendBlocks, sendRecording, switchRecording } from './recording.ts'
 import { auditAtSlot, ReplicaAudits } from './replica-audit.ts'
-import { type SagaRoutePorts, sagaRoutes } from './sagas.ts'
+import { type RunRoutePorts, runRoutes } from './sagas.ts'
 
 export interface AdminNode extends Omit<GatewayNode, 'request' | 'memory' | 'edge'> {
   /** Undefined until the node has settled its standing. */
@@ -81,7 +81,7 @@ export interface StuckSaga {
 }
 
 export interface AdminOptions
-  extends SagaRoutePorts,
+  extends RunRoutePorts,
     Pick<TokenPorts, 'tokens' | 'tokenFence'>,
     Pick<MembersPorts, 'first' | 'isEverywhere'>,
     Pick<ShardsPorts, 'room' | 'surveyor' | 'isApplication'> {
@@ -180,7 +180,7 @@ export function adminApp(options: AdminOptions): Hono {
   app.get('/level', c => json(c, options.level.status()))
   app.post('/level', c => changeClusterVersion(c, options.level))
   app.route('/', tokenRoutes(options))
-  app.route('/sagas', sagaRoutes(options))
+  app.route('/sagas', runRoutes(options))
   app.route('/faults', faultRoutes(node, options.monotonicMs))
   app.onError((error, c) => {
     if (error instanceof HttpProblem) return problem(c, error.status, error.type, error.message)

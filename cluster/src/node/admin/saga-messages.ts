@@ -1,8 +1,8 @@
 /** The requests and responses of `/admin/sagas`, shared by nodes and their clients. The library exports some. */
 import type { Json } from '@synod/runtime/protocol'
 
-export const sagaCommands = ['cancel', 'retry', 'skip', 'restart'] as const
-export type SagaCommandName = (typeof sagaCommands)[number]
+export const runCommands = ['cancel', 'retry', 'skip', 'restart'] as const
+export type RunCommandName = (typeof runCommands)[number]
 
 export const unfinishedStates = ['parked', 'compensating', 'running', 'waiting'] as const
 /** A saga is also `stuck` if it has a parked step, or has made no progress for a minute and is not `waiting`. */
@@ -18,12 +18,12 @@ export const runStateFilters = [
   'failed',
 ] as const
 
-export interface SagaId {
+export interface RunId {
   readonly type: string
   readonly key: string
 }
 
-export interface SagaCommandBody extends SagaId {
+export interface RunCommandBody extends RunId {
   /** For `cancel` only. */
   readonly reason?: string | undefined
   /** For `cancel` only: does not wait for the `finally` blocks of a workflow. */
@@ -32,7 +32,7 @@ export interface SagaCommandBody extends SagaId {
   readonly from?: string | readonly string[] | undefined
 }
 
-export interface SignalBody extends SagaId {
+export interface SignalBody extends RunId {
   readonly name: string
   /** Default: true. */
   readonly value?: Json | undefined
@@ -54,7 +54,7 @@ export interface SagaQuery {
 
 export type RunKind = 'job' | 'saga' | 'workflow'
 
-export interface SagaSummary extends SagaId {
+export interface SagaSummary extends RunId {
   /** The periodic health check omits it. */
   readonly kind?: RunKind
   readonly state: string
@@ -67,7 +67,7 @@ export interface SagaSummary extends SagaId {
 }
 
 /** The counts cover all matches, including those beyond the limit. */
-export interface SagaMatches {
+export interface RunMatches {
   readonly sagas: readonly SagaSummary[]
   readonly total: number
   readonly parked: number
@@ -75,7 +75,7 @@ export interface SagaMatches {
   readonly stuck: number
 }
 
-export interface ReplicaSagas extends SagaMatches {
+export interface ReplicaRuns extends RunMatches {
   readonly group: string
   readonly isLeader: boolean
   /** How much of the group's log this replica has applied. */
@@ -86,7 +86,7 @@ export interface NodeSagas {
   /** All groups of the application. */
   readonly groups: readonly string[]
   /** Those with a replica on this node. The limit applies to each. */
-  readonly replicas: readonly ReplicaSagas[]
+  readonly replicas: readonly ReplicaRuns[]
 }
 
 /**
@@ -136,7 +136,7 @@ export interface StepStatus {
   readonly child?: { readonly type: string; readonly key: string }
 }
 
-interface RunProgress extends SagaId {
+interface RunProgress extends RunId {
   readonly state: (typeof unfinishedStates)[number] | 'completed' | 'compensated'
   /** As in `SagaSummary`. */
   readonly phase?: string
@@ -147,7 +147,7 @@ interface RunProgress extends SagaId {
 }
 
 /** The library's `SagaStatus`. */
-export interface SagaDetails extends RunProgress {
+export interface RunDetails extends RunProgress {
   /** Added by the admin routes. */
   readonly isJob?: true
   readonly progress?: Json
@@ -159,7 +159,7 @@ export interface SagaDetails extends RunProgress {
   readonly steps: readonly StepStatus[]
   readonly stack?: string
   readonly restarts?: number
-  readonly parent?: SagaId
+  readonly parent?: RunId
   readonly workflow?: { readonly version: number; readonly historyLength: number }
   readonly traceId?: string
 }
@@ -193,7 +193,7 @@ export interface RunCounts {
   readonly counts: readonly (Pick<RunProgress, 'type' | 'state'> & { readonly count: number })[]
 }
 
-export interface HistoryQuery extends SagaId {
+export interface HistoryQuery extends RunId {
   /** `next` of the previous page. The first operation has index 0. */
   readonly after?: number | undefined
   readonly limit?: number | undefined
@@ -333,14 +333,14 @@ export function byUrgency(one: SagaSummary, other: SagaSummary): number {
 }
 
 /** The commands that can apply in this state. The journal has the final say. While `isCleaningUp`, `cancel` needs `force`. */
-export function applicableCommands(details: SagaDetails): SagaCommandName[] {
+export function applicableCommands(details: RunDetails): RunCommandName[] {
   const { state, failure, steps, parent, waitingFor, needsConfirmation, isCleaningUp } = details
   if (state === 'completed') return []
   // [SG33] In a final state, a run waits only for its `onFailure`.
   if (state === 'compensated') return waitingFor !== undefined ? ['skip'] : parent ? [] : ['restart']
   const isFailing = steps.some(({ isParked, error }) => isParked || error !== undefined)
   const isCompensating = failure !== undefined && !isCleaningUp
-  const commands: SagaCommandName[] = isFailing ? ['retry'] : []
+  const commands: RunCommandName[] = isFailing ? ['retry'] : []
   if (!isCompensating) commands.push('cancel')
   if (isFailing && (isCompensating || needsConfirmation)) commands.push('skip')
   return commands

@@ -13,29 +13,29 @@ import {
   historyLimits,
   listLimits,
   type NodeSagas,
+  type RunCommandBody,
+  type RunCommandName,
   type RunCounts,
+  type RunDetails,
+  type RunId,
   type RunList,
   type RunQuery,
+  runCommands,
   runKind,
   runStateFilters,
-  type SagaCommandBody,
-  type SagaCommandName,
-  type SagaDetails,
-  type SagaId,
   type SagaQuery,
   type SignalBody,
   type SignalResult,
-  sagaCommands,
   stateFilters,
 } from './saga-messages.ts'
 import type { WorkerList, WorkerStatus } from './worker-messages.ts'
 
 /** Provided by the application in this process. Expected failures are thrown as `HttpProblem`. */
-export interface SagaAdmin {
+export interface RunAdmin {
   list(query: SagaQuery): NodeSagas
-  status(id: SagaId): Promise<SagaDetails | undefined>
-  execute(command: SagaCommandName, body: SagaCommandBody): Promise<SagaDetails>
-  delete(id: SagaId): Promise<boolean>
+  status(id: RunId): Promise<RunDetails | undefined>
+  execute(command: RunCommandName, body: RunCommandBody): Promise<RunDetails>
+  delete(id: RunId): Promise<boolean>
   /** [HD32] */
   arePaused(): boolean
   resumeAll(): Promise<boolean>
@@ -48,9 +48,9 @@ export interface SagaAdmin {
   signal(body: SignalBody): Promise<SignalResult['outcome']>
 }
 
-export interface SagaRoutePorts {
+export interface RunRoutePorts {
   /** Undefined if this node runs no application. */
-  readonly sagas: () => SagaAdmin | undefined
+  readonly sagas: () => RunAdmin | undefined
   readonly log: Log
 }
 
@@ -61,7 +61,7 @@ const querySchema = z.strictObject({
 })
 const idSchema = z.strictObject({ type: z.string(), key: z.string() })
 const stepName = z.string().min(1)
-const commandSchemas: Readonly<Record<SagaCommandName, z.ZodType<SagaCommandBody>>> = {
+const commandSchemas: Readonly<Record<RunCommandName, z.ZodType<RunCommandBody>>> = {
   cancel: idSchema.extend({ reason: z.string().min(1).max(1_000).optional(), force: z.boolean().optional() }),
   retry: idSchema,
   skip: idSchema,
@@ -102,15 +102,15 @@ function integer(min: number, max: number): z.ZodType<number> {
     .pipe(z.number().min(min).max(max))
 }
 
-export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
-  const admin = (): SagaAdmin => {
+export function runRoutes({ sagas, log }: RunRoutePorts): Hono {
+  const admin = (): RunAdmin => {
     const found = sagas()
     if (found !== undefined) return found
     const detail =
       'this cluster has no jobs, workflows or sagas: they run in applications, whose URL ends in /_synod'
     throw new HttpProblem(detail, 404, 'not-found')
   }
-  const status = async ({ type, key }: SagaId): Promise<SagaDetails> => {
+  const status = async ({ type, key }: RunId): Promise<RunDetails> => {
     const found = await admin().status({ type, key })
     if (found !== undefined) return found
     const detail = `there is no run ${type} ${key}: it has not started, or its key has expired`
@@ -134,7 +134,7 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
     return c.json<object>(page)
   })
   // Logged first: the command may take effect even if this process never learns its outcome.
-  const logRequest = async (command: string, id: SagaId, fields: object = {}): Promise<SagaDetails> => {
+  const logRequest = async (command: string, id: RunId, fields: object = {}): Promise<RunDetails> => {
     const run = await status(id)
     const message = `an operator requested ${runKind(run)} ${command}`
     log('info', message, { saga: id.type, key: id.key, state: run.state, ...fields })
@@ -155,7 +155,7 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
     await logRequest('delete', id)
     return c.json({ ...id, isDeleted: await admin().delete(id) })
   })
-  for (const command of sagaCommands) {
+  for (const command of runCommands) {
     app.post(`/${command}`, async c => {
       const body = parse(commandSchemas[command], await jsonBody(c))
       const { reason, force, from } = body

@@ -48,7 +48,7 @@ const shares = {
   reserved: 1 / 8,
   addedPerTick: 1 / 128,
   startBelow: 0.35,
-  allSagasFitBelow: 0.75,
+  allRunsFitBelow: 0.75,
   maxWaiting: 1 / 4,
   rejectAbove: 0.5,
 } as const
@@ -210,7 +210,7 @@ export class OpenCalls {
     for (const lane of [this.#calls, this.#sagas]) {
       const hasSpace =
         usedBytes < shares.startBelow * heap.limitBytes ||
-        (lane === this.#sagas && usedBytes + lane.waitingBytes < shares.allSagasFitBelow * heap.limitBytes)
+        (lane === this.#sagas && usedBytes + lane.waitingBytes < shares.allRunsFitBelow * heap.limitBytes)
       const maxBytes = lane.weight + (hasSpace ? shares.addedPerTick * heap.limitBytes : 0)
       this.#expire(lane)
       lane.admit(() => lane.weight < Math.max(maxBytes, shares.reserved * heap.limitBytes))

@@ -5,7 +5,7 @@ import { IndefiniteError } from '@synod/cluster/client/errors.ts'
 import type { Attempt } from '@synod/cluster/client/optimistic-retry.ts'
 import { usageError } from '@synod/runtime/protocol'
 import { awaitsReporter, isTerminal } from '../../runs/journal/journal.ts'
-import type { JournalStore, SagaName } from '../../runs/worker/journal-store.ts'
+import type { JournalStore, RunName } from '../../runs/worker/journal-store.ts'
 import type { SharedActivity } from '../budget/shared-activity.ts'
 import type { TenantFeeds } from '../feeds/tenants.ts'
 import type { RecordSettings } from '../idempotency/model/records.ts'
@@ -15,7 +15,7 @@ import { describeRequest, isMessage } from '../timers/model/timers.ts'
 import { ErasureMarker, type MarkerPorts, Superseded } from './marker.ts'
 import { ErasureBlocked, ErasureIncomplete } from './model/errors.ts'
 import type { ErasurePhase } from './model/marker-format.ts'
-import { deletionOf, hasOpenSaga, isAuxiliary, type Page, scanTenant, type TenantRow } from './tenant-rows.ts'
+import { deletionOf, hasOpenRun, isAuxiliary, type Page, scanTenant, type TenantRow } from './tenant-rows.ts'
 
 /** The options of `erase`. */
 export interface EraseOptions {
@@ -72,7 +72,7 @@ export class Erasure {
   readonly #ports: ErasurePorts
   readonly #prefix: string
   readonly #marker: ErasureMarker
-  readonly #cancelsSagas: boolean
+  readonly #cancelsRuns: boolean
   #isResumed = false
   #deletedRows = 0
   #hasCancelled = false
@@ -80,11 +80,11 @@ export class Erasure {
   /** The IDs of the journals that it last waited for. */
   #awaited: readonly string[] = []
 
-  constructor(ports: ErasurePorts, prefix: string, marker: ErasureMarker, cancelsSagas: boolean) {
+  constructor(ports: ErasurePorts, prefix: string, marker: ErasureMarker, cancelsRuns: boolean) {
     this.#ports = ports
     this.#prefix = prefix
     this.#marker = marker
-    this.#cancelsSagas = cancelsSagas
+    this.#cancelsRuns = cancelsRuns
   }
 
   /** For a call of `erase`. */
@@ -142,7 +142,7 @@ export class Erasure {
 
   async #runPasses(): Promise<boolean> {
     for (let pass = 1; ; pass++) {
-      await this.#awaitAllSagas()
+      await this.#awaitAllRuns()
       await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, row => !isAuxiliary(row)))
       await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, isAuxiliary))
       await this.#ports.eraseDependents(this.#prefix.slice(0, -1))
@@ -186,7 +186,7 @@ export class Erasure {
   /** [ER11] A call without `cancelSagas` can be blocked where the recorded erasure is not. */
   async #withdraw(): Promise<void> {
     const marker = this.#marker
-    if (!this.#cancelsSagas || !marker.isPending) return
+    if (!this.#cancelsRuns || !marker.isPending) return
     await this.#ports.call(caller =>
       marker.update(caller, () => (marker.state?.phase === 'cancelling' ? marker.withdraw() : [])),
     )
@@ -199,7 +199,7 @@ export class Erasure {
       const page = await scanTenant(this.#ports, this.#prefix, after, caller)
       // Any other saga may have started after the erasure completed.
       const open = page.rows.filter(
-        row => hasOpenSaga(row) && this.#awaited.some(id => id === row.journal?.id),
+        row => hasOpenRun(row) && this.#awaited.some(id => id === row.journal?.id),
       )
       if (open.length > 0) throw this.#blocked(open)
       isEmpty &&= page.rows.length === 0
@@ -209,27 +209,27 @@ export class Erasure {
   }
 
   /** [ER3] An actor or a saga can start a saga on a page that was already scanned, so several pages are scanned again. */
-  async #awaitAllSagas(): Promise<void> {
+  async #awaitAllRuns(): Promise<void> {
     for (let sweep = 0; sweep < maxPasses; sweep++) {
       const waits = this.#sagaWaits
-      const pages = await this.#eachPage((after, caller) => this.#awaitSagas(after, caller))
+      const pages = await this.#eachPage((after, caller) => this.#awaitRuns(after, caller))
       if (pages === 1 || (sweep > 0 && waits === this.#sagaWaits)) return
     }
   }
 
   /** Resolves to a page without unfinished sagas. */
-  async #awaitSagas(after: string | undefined, caller: Caller): Promise<Page> {
+  async #awaitRuns(after: string | undefined, caller: Caller): Promise<Page> {
     const resumedDueAt = this.#ports.store.environment.nowMs() + resumedWaitMs
     const dueAt = this.#isResumed ? Math.min(caller.dueAt, resumedDueAt) : caller.dueAt
     for (;;) {
       await this.#marker.renew(caller)
       const page = await this.#marker.commit(caller, () => this.#prepareCancellation(after, caller))
-      const open = page.rows.filter(hasOpenSaga)
+      const open = page.rows.filter(hasOpenRun)
       if (open.length === 0) return page
       this.#sagaWaits += 1
       this.#awaited = open.flatMap(({ journal }) => journal?.id ?? [])
       const running = open.filter(isRunning)
-      if (running.length > 0 && !this.#cancelsSagas) throw this.#blocked(open)
+      if (running.length > 0 && !this.#cancelsRuns) throw this.#blocked(open)
       await Promise.all(running.map(saga => this.#cancel(saga)))
       if (!(await this.#pause({ dueAt }))) throw this.#blocked(open)
     }
@@ -240,7 +240,7 @@ export class Erasure {
     const page = await this.#scan(after, caller)
     const { state, isHeld, isPending } = this.#marker
     const saga = page.rows.find(isRunning)
-    if (saga === undefined || !this.#cancelsSagas || (isHeld && isPending))
+    if (saga === undefined || !this.#cancelsRuns || (isHeld && isPending))
       return { result: page, operations: [] }
     const writes = this.#record(
       this.#deletedRows > 0 || state?.phase === 'deleting' ? 'deleting' : 'cancelling',
@@ -266,7 +266,7 @@ export class Erasure {
   ): Promise<Page> {
     const attempt = async (): Promise<Attempt<Page | undefined>> => {
       const page = await this.#nextBatch(after, caller)
-      if (page.rows.some(hasOpenSaga)) return { result: undefined, operations: [] }
+      if (page.rows.some(hasOpenRun)) return { result: undefined, operations: [] }
       const rows = page.isWhole ? page.rows : page.rows.filter(selects)
       const operations = rows.flatMap(row => deletionOf(row, this.#ports.settings))
       if (rows.length > 0) operations.push(...this.#record(page.isWhole ? 'emptied' : 'deleting'))
@@ -278,7 +278,7 @@ export class Erasure {
       this.#deletedRows += deleted?.rows.length ?? 0
       this.#ports.activity.advance(deleted?.rows.length ?? 0)
       if (deleted !== undefined) return deleted
-      await this.#awaitSagas(after, caller)
+      await this.#awaitRuns(after, caller)
     }
   }
 
@@ -287,12 +287,12 @@ export class Erasure {
     const page = await this.#scan(after, caller)
     if (page.isWhole || page.next !== undefined) return page
     const first = await this.#scan(undefined, caller)
-    return first.isWhole && !first.rows.some(hasOpenSaga) ? first : page
+    return first.isWhole && !first.rows.some(hasOpenRun) ? first : page
   }
 
   #record(phase: ErasurePhase): Operation[] {
     const marker = this.#marker
-    const cancelSagas = this.#cancelsSagas || (marker.isPending && marker.state?.cancelSagas === true)
+    const cancelSagas = this.#cancelsRuns || (marker.isPending && marker.state?.cancelSagas === true)
     return marker.put({ phase, cancelSagas })
   }
 
@@ -323,7 +323,7 @@ export class Erasure {
 
   #blocked(open: readonly TenantRow[]): ErasureBlocked {
     const sagas = open
-      .flatMap((row): readonly SagaName[] =>
+      .flatMap((row): readonly RunName[] =>
         row.journal ? [row] : row.requested.filter(one => !isMessage(one)),
       )
       .map(({ type, key }) => ({ type, key }))
@@ -336,7 +336,7 @@ export class Erasure {
         sagas,
       )
     const action = adviceFor(open[0]?.journal)
-    const remedy = this.#cancelsSagas
+    const remedy = this.#cancelsRuns
       ? 'Cancellations stay in effect'
       : 'To cancel unfinished runs, set cancelSagas: true'
     return new ErasureBlocked(
@@ -357,7 +357,7 @@ export class Erasure {
 }
 
 function isRunning(row: TenantRow): boolean {
-  return row.journal?.failure === null && hasOpenSaga(row)
+  return row.journal?.failure === null && hasOpenRun(row)
 }
 
 function adviceFor(journal: TenantRow['journal']): string {

@@ -4,7 +4,7 @@ import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import { isDeletable } from '../../runs/journal/journal.ts'
 import { type StoredJournal, timerNames } from '../../runs/journal/journal-format.ts'
 import { periodOfRun } from '../../runs/journal/retention.ts'
-import type { SagaName } from '../../runs/worker/journal-store.ts'
+import type { RunName } from '../../runs/worker/journal-store.ts'
 import { missingRetentionMs, periodOfOnce } from '../../upgrade/retention.ts'
 import type { Groups } from '../groups/groups.ts'
 import { durationOf, markOf, type RetentionMark } from '../idempotency/model/periods.ts'
@@ -20,7 +20,7 @@ import { tombstoneWrites } from './model/tombstones.ts'
 /** A record takes two of the 1,000 operations of a transaction. */
 const maxBatchRows = 250
 
-export interface TenantRow extends SagaName, RetentionMark {
+export interface TenantRow extends RunName, RetentionMark {
   readonly row: string
   readonly version: number
   readonly journal: StoredJournal | undefined
@@ -52,7 +52,7 @@ export async function scanTenant(
   const marker = entries.find(({ key }) => key === erasureKey(prefix))
   const others = entries.filter(entry => entry !== marker)
   const rows = others.map(({ key: row, value, version }): TenantRow => {
-    const name = actorIn(row) as SagaName
+    const name = actorIn(row) as RunName
     // A collection entry can have any shape, including that of a journal.
     const stored = !isAuxiliary(name) && isRow(value) ? value : undefined
     const journal = journals.decode(row, stored)
@@ -83,10 +83,10 @@ export function deletionOf(found: TenantRow, settings: RecordSettings): Operatio
 }
 
 /** Counters and collection entries. */
-export function isAuxiliary({ type }: SagaName): boolean {
+export function isAuxiliary({ type }: RunName): boolean {
   return type.includes('#')
 }
 
-export function hasOpenSaga({ journal, requested }: TenantRow): boolean {
+export function hasOpenRun({ journal, requested }: TenantRow): boolean {
   return journal === undefined ? requested.length > 0 : !isDeletable(journal)
 }

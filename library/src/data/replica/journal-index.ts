@@ -17,7 +17,7 @@ import { decodeRow } from '../model/actors/row-encoding.ts'
 import type { ChangeStream } from './change-stream.ts'
 import type { RunCount } from './run-index.ts'
 
-export interface OpenSaga {
+export interface OpenRun {
   readonly type: string
   readonly key: string
   readonly state: SagaState
@@ -69,7 +69,7 @@ export class JournalIndex {
     return type !== undefined && type !== onceType && !this.#isActorType(type)
   }
 
-  readonly isSagaType = (type: string): boolean => !this.#isActorType(type)
+  readonly isRunType = (type: string): boolean => !this.#isActorType(type)
 
   decode(row: string, kept: Row | undefined): StoredJournal | undefined {
     return this.isJournal(row, kept) ? decodeJournal(decodeRow(kept).state as object) : undefined
@@ -115,16 +115,16 @@ export class JournalIndex {
 
   /** [SG30] The unfinished sagas of each type in each state. */
   classes(): RunCount[] {
-    return this.#changeStream.runs?.openCounts(this.isSagaType) ?? []
+    return this.#changeStream.runs?.openCounts(this.isRunType) ?? []
   }
 
   /** All unfinished sagas. `nowMs`: by the clock of the group. */
-  *open(nowMs: number): Generator<OpenSaga> {
+  *open(nowMs: number): Generator<OpenRun> {
     for (const sagaClass of this.classes()) yield* this.sagasOf(sagaClass, nowMs)
   }
 
   /** The stuck ones first. Reads only the journals that the caller consumes. */
-  *sagasOf(sagaClass: RunCount, nowMs: number): Generator<OpenSaga> {
+  *sagasOf(sagaClass: RunCount, nowMs: number): Generator<OpenRun> {
     for (const row of this.#changeStream.runs?.openRows(sagaClass) ?? []) {
       const kept = this.#changeStream.kept(row)?.row
       const journal = kept === undefined ? this.current(row) : this.decode(row, kept)

@@ -47,7 +47,7 @@ export class RecordIndex {
     return Array.from(index?.counters('f/') ?? []).flatMap(([failures]) => {
       const [recent] = index?.scan({ from: `${failures}/${sortable(sinceMs)}`, to: `${failures}/~` }) ?? []
       const type = failures.slice('f/'.length)
-      return recent !== undefined && this.#journals.isSagaType(type) ? type : []
+      return recent !== undefined && this.#journals.isRunType(type) ? type : []
     })
   }
 

@@ -67,7 +67,7 @@ test('[SG30] runs that cannot become stuck are counted and listed once, after th
     await app?.start(Slow, {}, { key: 'queued' })
     await app?.startMany(Slow, [{ args: {} }, { args: {} }])
     await cluster.sleep(62_000)
-    const open = app?.wiring.openSagas().map(({ state, isStuck }) => `${state} ${isStuck}`)
+    const open = app?.wiring.openRuns().map(({ state, isStuck }) => `${state} ${isStuck}`)
     expect(open).toEqual(['running true', 'waiting false', 'waiting false', 'waiting false'])
     const group = app?.wiring.groups.all[0]
     const counts = group?.journals

@@ -116,15 +116,15 @@ export class RunIndex {
     this.#index = index
   }
 
-  /** The newest matches first. A position is a time and a row. `isSagaType` excludes actors that look like journals. */
+  /** The newest matches first. A position is a time and a row. `isRunType` excludes actors that look like journals. */
   list(
     { type, state, isOpen, sinceMs = 0, untilMs, before = '~' }: RunFilter,
     limit: number,
-    isSagaType: (type: string) => boolean,
+    isRunType: (type: string) => boolean,
   ): string[] {
     const end = untilMs !== undefined && sortable(untilMs) < before ? sortable(untilMs) : before
     const positions: string[] = []
-    for (const one of this.runCounts(isSagaType, type)) {
+    for (const one of this.runCounts(isRunType, type)) {
       if ((state ?? one.state) !== one.state || (isOpen && isFinal(one.state))) continue
       positions.push(...this.#listed(`l/${one.type}/${one.state}`, one.state, sortable(sinceMs), end, limit))
     }
@@ -158,22 +158,22 @@ export class RunIndex {
     return chunkIn(this.#read(row))
   }
 
-  runCounts(isSagaType: (type: string) => boolean, type?: string): RunCount[] {
-    return this.#sum(type === undefined ? ['l/', 'o/'] : [`l/${type}/`, `o/${type}/`], isSagaType)
+  runCounts(isRunType: (type: string) => boolean, type?: string): RunCount[] {
+    return this.#sum(type === undefined ? ['l/', 'o/'] : [`l/${type}/`, `o/${type}/`], isRunType)
   }
 
   /** [SG33] Of the unfinished runs. One in a final state counts as waiting until a process with its `onFailure` has reported it. */
-  openCounts(isSagaType: (type: string) => boolean): RunCount[] {
-    return this.#sum(['l/', 'o/', 'd/'], isSagaType).filter(({ state }) => !isFinal(state))
+  openCounts(isRunType: (type: string) => boolean): RunCount[] {
+    return this.#sum(['l/', 'o/', 'd/'], isRunType).filter(({ state }) => !isFinal(state))
   }
 
   /** By type, and then by state. */
-  #sum(prefixes: readonly string[], isSagaType: (type: string) => boolean): RunCount[] {
+  #sum(prefixes: readonly string[], isRunType: (type: string) => boolean): RunCount[] {
     const counts = new Map<string, RunCount>()
     for (const [counter, count] of prefixes.flatMap(prefix => [...this.#index.counters(prefix)])) {
       const [, type = '', state = 'waiting'] = counter.split('/') as [string, string?, SagaState?]
       const list = `${type}/${state}`
-      if (isSagaType(type)) counts.set(list, { type, state, count: count + (counts.get(list)?.count ?? 0) })
+      if (isRunType(type)) counts.set(list, { type, state, count: count + (counts.get(list)?.count ?? 0) })
     }
     return [...counts.keys()].sort().map(list => counts.get(list) as RunCount)
   }

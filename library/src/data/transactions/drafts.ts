@@ -62,7 +62,7 @@ interface WriteBuffer {
   flush(): Promise<unknown>
 }
 
-export interface SagaTarget {
+export interface RunTarget {
   readonly tx: Transaction
   readonly saga: Saga
   readonly key: string
@@ -73,16 +73,16 @@ export interface SagaTarget {
 }
 
 /** The saga engine implements the saga methods of `Transaction`. */
-export interface SagaCommands {
-  start(target: SagaTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void>
+export interface RunCommands {
+  start(target: RunTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void>
   enqueue(
-    target: Omit<SagaTarget, 'key'>,
+    target: Omit<RunTarget, 'key'>,
     args?: object,
     options?: StartOptions,
     span?: CallSpan,
   ): Promise<string>
-  signal(target: SagaTarget, name: string, value: unknown, options?: SignalOptions): Promise<SignalOutcome>
-  reschedule(target: SagaTarget, options: RescheduleOptions): Promise<void>
+  signal(target: RunTarget, name: string, value: unknown, options?: SignalOptions): Promise<SignalOutcome>
+  reschedule(target: RunTarget, options: RescheduleOptions): Promise<void>
 }
 
 export interface DraftPorts {
@@ -99,7 +99,7 @@ export interface DraftPorts {
   readonly lists: QueryPorts['lists']
   readonly taking: Taking
   readonly registry: Registry
-  readonly sagas: SagaCommands
+  readonly sagas: RunCommands
   readonly caller: Caller
   readonly backlogs: TransactionBacklogs
   /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
@@ -356,7 +356,7 @@ export class Drafts implements Transaction {
     return this.#paced(this.#ports.sagas.reschedule(this.target(saga, key), options))
   }
 
-  target(saga: Saga, key: string): SagaTarget {
+  target(saga: Saga, key: string): RunTarget {
     const beforeEnd = (buffer: WriteBuffer): void => {
       this.#requireOpen()
       this.#buffer = buffer

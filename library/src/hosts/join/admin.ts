@@ -5,9 +5,9 @@ import { suggestion } from '@synod/cluster/config/suggestions.ts'
 import type { StuckSaga } from '@synod/cluster/node/admin/admin.ts'
 import {
   byUrgency,
-  type ReplicaSagas,
-  type SagaDetails,
-  type SagaId,
+  type ReplicaRuns,
+  type RunDetails,
+  type RunId,
   type SagaQuery,
   type SagaSummary,
   type SignalBody,
@@ -33,7 +33,7 @@ import { Invalid } from '../../data/model/actors/schema.ts'
 import type { Caller } from '../../data/model/environment.ts'
 import { asJson, untag } from '../../data/model/values/tags.ts'
 import { readStoredEntries } from '../../data/queries/entries.ts'
-import type { OpenSaga } from '../../data/replica/journal-index.ts'
+import type { OpenRun } from '../../data/replica/journal-index.ts'
 import { tryRead } from '../../data/replica/try-read.ts'
 import type { DrainResult } from '../../runs/jobs/queue-control.ts'
 import type { Saga } from '../../runs/journal/definition.ts'
@@ -51,7 +51,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   const ports = { ...listPorts, remote, points }
   // The polls of a dashboard must not displace the application's own calls from the traces.
   const unrecorded = sagaControl(app.wiring, (_name, _key, call) => app.wiring.calls.unrecorded(call))
-  const replicas = (query: SagaQuery, select = matching): ReplicaSagas[] =>
+  const replicas = (query: SagaQuery, select = matching): ReplicaRuns[] =>
     groups.all
       .filter(({ isHere, journals }) => isHere && journals.isReady)
       .flatMap(group => tryRead(() => select(group, query)) ?? [])
@@ -119,7 +119,7 @@ function read<Result>(app: Application, call: (caller: Caller) => Promise<Result
   return withHttpErrors('read', () => app.wiring.calls.unrecorded(call))
 }
 
-async function readStatus({ wiring }: Application, id: SagaId): Promise<SagaDetails | undefined> {
+async function readStatus({ wiring }: Application, id: RunId): Promise<RunDetails | undefined> {
   const journal = await wiring.calls.unrecorded(() => wiring.journals.readForStatus(id))
   return (
     journal && { ...statusOf(id.type, id.key, journal), ...(nounOf(journal) === 'job' && { isJob: true }) }
@@ -203,7 +203,7 @@ async function signal(app: Application, body: SignalBody): Promise<SignalOutcome
 }
 
 /** Enough to send a signal. The journal matches it to a step of a saga, but has no schemas of a workflow. */
-async function definitionFromJournal(app: Application, { type, key }: SagaId): Promise<Saga> {
+async function definitionFromJournal(app: Application, { type, key }: RunId): Promise<Saga> {
   const status = await app.sagas.status({ type }, key)
   if (status === undefined) throw new SagaCommandRejected(`the key of run ${type} ${key} has expired`)
   const run = (): Promise<never> => Promise.reject(new Error(`this member has no code for workflow ${type}`))
@@ -216,7 +216,7 @@ async function definitionFromJournal(app: Application, { type, key }: SagaId): P
 }
 
 /** A kind costs one more read, which the periodic health check does not need. */
-function matchingWithKinds(group: Group, query: SagaQuery): ReplicaSagas {
+function matchingWithKinds(group: Group, query: SagaQuery): ReplicaRuns {
   const found = matching(group, query)
   const withKind = (run: SagaSummary): SagaSummary => {
     const journal = group.journals.current(rowKey(run.type, run.key))
@@ -229,7 +229,7 @@ function matchingWithKinds(group: Group, query: SagaQuery): ReplicaSagas {
 function matching(
   { name, replica, changeStream, journals, now }: Group,
   { type, state, limit }: SagaQuery,
-): ReplicaSagas {
+): ReplicaRuns {
   const nowMs = now().earliestMs
   const classes = journals
     .classes()
@@ -237,14 +237,14 @@ function matching(
       one => (type ?? one.type) === one.type && (state === 'stuck' || (state ?? one.state) === one.state),
     )
     .map(one => ({ ...one, stuck: journals.stuckCount(one, nowMs) }))
-  const heads: { readonly saga: OpenSaga; readonly rest: Iterator<OpenSaga> }[] = []
-  const pull = (rest: Iterator<OpenSaga>): void => {
+  const heads: { readonly saga: OpenRun; readonly rest: Iterator<OpenRun> }[] = []
+  const pull = (rest: Iterator<OpenRun>): void => {
     const { done, value: saga } = rest.next()
     if (done !== true && (state !== 'stuck' || saga.isStuck)) heads.unshift({ saga, rest })
   }
   for (const one of classes.toReversed())
     if (state !== 'stuck' || one.stuck > 0) pull(journals.sagasOf(one, nowMs))
-  const sagas: OpenSaga[] = []
+  const sagas: OpenRun[] = []
   while (sagas.length < limit) {
     const next = heads.sort((one, other) => byUrgency(one.saga, other.saga)).shift()
     if (next === undefined) break
@@ -268,7 +268,7 @@ function stuckSaga({ type, key, state, phase, waitingFor, stalledMs }: SagaSumma
 }
 
 async function forRun<Result>(
-  { type, key }: SagaId,
+  { type, key }: RunId,
   access: 'read' | 'write',
   call: () => Promise<Result>,
 ): Promise<Result> {

@@ -12,7 +12,7 @@ import { tryRead } from '../../data/replica/try-read.ts'
 import { messageAgeMetric } from '../../data/timers/message-ages.ts'
 import { telemetryOf } from '../../live/telemetry.ts'
 import { queueIn, queueRow, queueType, stateIn } from '../../runs/queues/model/queue-actor.ts'
-import type { SagaCounters } from '../../runs/worker/engine.ts'
+import type { RunCounters } from '../../runs/worker/engine.ts'
 
 /** [IK7] How long a failure is reported, unless its run is restarted or deleted. */
 const recentFailureMs = 3_600_000
@@ -114,7 +114,7 @@ export function workerMetrics({
   retention,
   stats,
 }: Pick<Application['wiring'], 'engine' | 'retention' | 'stats'>): Metric[] {
-  const events = (name: keyof SagaCounters): Sample[] =>
+  const events = (name: keyof RunCounters): Sample[] =>
     Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
   return [
     counter('synod_sagas_completed_total', 'Sagas that completed', events('completed')),

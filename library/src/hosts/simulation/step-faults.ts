@@ -1,7 +1,7 @@
 /** [SG20] Pauses workers and slows down steps, for longer than a lease. The nodes of the cluster keep running. */
 import type { Random } from '@synod/runtime/simulation'
 import type { Saga, StepOptions } from '../../runs/journal/definition.ts'
-import { sagaLimits } from '../../runs/journal/journal.ts'
+import { runLimits } from '../../runs/journal/journal.ts'
 import type { Program } from './program.ts'
 
 /** A caller in a process of its own, which may end. */
@@ -64,7 +64,7 @@ export class StepFaults {
     if (!random.chance(call === undefined ? chances.atChange : chances.atCall)) return undefined
     this.#kind = undefined
     // If the paused process leads, the others take over only after twice the lease.
-    const durationMs = random.integer(2 * sagaLimits.leaseMs + 2_000, 3 * sagaLimits.leaseMs)
+    const durationMs = random.integer(2 * runLimits.leaseMs + 2_000, 3 * runLimits.leaseMs)
     return {
       kind,
       when: random.pick(

@@ -12,7 +12,7 @@ import {
 } from '@synod/runtime/simulation'
 import { maxQueryWaitMs } from '../../data/groups/remote/protocol.ts'
 import type { Replica } from '../../data/replica/replicas.ts'
-import { sagaLimits } from '../../runs/journal/journal.ts'
+import { runLimits } from '../../runs/journal/journal.ts'
 import { corruptStateFile, loseDisk } from './lost-disk.ts'
 import { hasDelays, type Process } from './process.ts'
 import type { Program } from './program.ts'
@@ -143,9 +143,9 @@ export class Storms {
 
 /** [SG20] A storm at every renewal of its lease would never let a long step finish, and would park its saga (SG8). */
 function hasLongStep(processes: readonly Process[], idleMs: number): boolean {
-  if (idleMs > sagaLimits.leaseMs) return false
-  const sagas = processes.flatMap(({ application }) => application.wiring.openSagas())
-  return sagas.some(({ state, stalledMs }) => state !== 'parked' && stalledMs > sagaLimits.leaseMs)
+  if (idleMs > runLimits.leaseMs) return false
+  const sagas = processes.flatMap(({ application }) => application.wiring.openRuns())
+  return sagas.some(({ state, stalledMs }) => state !== 'parked' && stalledMs > runLimits.leaseMs)
 }
 
 function failure(message: string): Error {

@@ -6,7 +6,7 @@ import { checkKey } from '../../data/model/actors/keys.ts'
 import type { StorableReceiver } from '../../data/model/values/storable.ts'
 import type { SagaStatus } from '../journal/status.ts'
 import type { CancelOptions, SagaControl } from '../worker/control.ts'
-import type { SagaName } from '../worker/journal-store.ts'
+import type { RunName } from '../worker/journal-store.ts'
 
 /** A reference to the run of a job, saga or workflow. It works on any process, until the run's key expires. */
 export interface RunHandle<Result = unknown> {
@@ -26,7 +26,7 @@ export interface RunHandle<Result = unknown> {
 
 /** @internal */
 export function runHandle<Result>(
-  { type, key }: SagaName,
+  { type, key }: RunName,
   control: SagaControl,
   result: () => Promise<Result>,
 ): RunHandle<Result> {

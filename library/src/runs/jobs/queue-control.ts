@@ -12,7 +12,7 @@ import { isQueue, type Queue, type QueueLimits, queue } from '../queues/model/de
 import { type QueueSettings, queueRow } from '../queues/model/queue-actor.ts'
 import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
 import type { ControlPorts, RunCall } from '../worker/control.ts'
-import type { SagaName } from '../worker/journal-store.ts'
+import type { RunName } from '../worker/journal-store.ts'
 import { changeChunk } from './model/chunk-actor.ts'
 import { chunkKeyIn } from './model/chunks.ts'
 import { allOrFirstError, type PurgeOptions, type PurgeResult, purge, purgeRequest } from './purge.ts'
@@ -147,7 +147,7 @@ async function cancelIfWaiting(
   queue: string,
   position: string,
 ): Promise<number> {
-  const cancel = async (name: SagaName, id: string): Promise<number> => {
+  const cancel = async (name: RunName, id: string): Promise<number> => {
     const event = { type: 'cancel', message: `queue ${queue} was drained`, isAutomatic: true } as const
     return Number((await journals.apply(name, { id, events: [event] }, tx)).isAccepted)
   }
@@ -159,7 +159,7 @@ async function cancelIfWaiting(
     await Promise.all(waiting.map(({ start: { type }, key }) => cancel({ type, key }, key)))
     return waiting.length
   }
-  const name = actorIn(row) as SagaName
+  const name = actorIn(row) as RunName
   const journal = await tx.get(journals.actor(name.type), name.key).read()
   const queuedAt = leadingNumber(position)
   const isWaiting =

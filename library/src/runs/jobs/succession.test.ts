@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { saga } from '../journal/definition.ts'
 import { ResultUnavailable, RetryAfter, Undone } from '../journal/errors.ts'
-import { noEffects, startSaga } from '../journal/transitions.ts'
+import { noEffects, startRun } from '../journal/transitions.ts'
 import { queue } from '../queues/model/definition.ts'
 import { Ledger } from '../worker/sagas.fixture.ts'
 import { decline, flow, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
@@ -98,7 +98,7 @@ test('[JB21] a job that keeps exceeding its timeout is superseded', () =>
   }))
 
 test('[JB21] a stored error without a date is a failure', () => {
-  const journal = startSaga({ args: {}, definition: typeWith('job', reject).specs }, noEffects)
+  const journal = startRun({ args: {}, definition: typeWith('job', reject).specs }, noEffects)
   Object.assign(journal.steps[0] as object, { error: '503', times: [10, 20] })
   expect(failingStepOf(journal, 99)).toEqual({ id: 'run 0 forward', sinceMs: 20, isIdle: true })
 })

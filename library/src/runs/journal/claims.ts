@@ -2,7 +2,7 @@
 
 import { revokeOperations } from '../workflows/model/transitions.ts'
 import { adopt } from './adoption.ts'
-import type { Claim, SagaEffects } from './events.ts'
+import type { Claim, RunEffects } from './events.ts'
 import {
   allSteps,
   copyJournal,
@@ -13,8 +13,8 @@ import {
   type Lease,
   nextTask,
   outstanding,
+  runLimits,
   type StepRecord,
-  sagaLimits,
   stepNamed,
   supports,
   type Task,
@@ -38,7 +38,7 @@ import { issueUndoTickets } from './undo-tickets.ts'
 export const missingDefinition =
   'the deployed code does not define this step as the run recorded it, or its workers are down'
 
-export function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
+export function onClaim(stored: Journal, claim: Claim, out: RunEffects): boolean {
   if (!stored.isDue || stored.lease?.owner === claim.owner) return false
   const journal = copyJournal(stored)
   if (journal.lease !== null) revokeLease(journal, journal.lease, out)
@@ -83,7 +83,7 @@ function defersReport(journal: Journal, { definition, hasOnFailure, isLastResort
   return definition.length === 0 || (journal.hasOnFailure === true && !isLastResort)
 }
 
-function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects): void {
+function grantLease(journal: Journal, claim: Claim, task: Task, out: RunEffects): void {
   const step = task.steps.length === 0 ? undefined : stepNamed(journal, task.steps[0])
   if (task.type === 'execute' && step?.kind === 'call') markInDoubt(step)
   if (task.type === 'execute' && step !== undefined && step.kind !== 'workflow')
@@ -105,21 +105,21 @@ function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects
   extendLease(journal, out)
 }
 
-export function extendLease(journal: Journal, out: SagaEffects): true {
+export function extendLease(journal: Journal, out: RunEffects): true {
   journal.isDue = false
-  out.setTimer('wake', journal.lease?.durationMs ?? sagaLimits.leaseMs, true)
+  out.setTimer('wake', journal.lease?.durationMs ?? runLimits.leaseMs, true)
   return true
 }
 
 /** [QU16] Undoes the first claim of a job. It keeps its slot, unless it was cancelled meanwhile. */
-export function onDecline(journal: Journal, out: SagaEffects): true {
+export function onDecline(journal: Journal, out: RunEffects): true {
   const step = journal.steps[0] as StepRecord
   Object.assign(step, { state: 'pending', times: undefined, slot: journal.failure ? undefined : 'admitted' })
   journal.lease = null
   return schedule(journal, out)
 }
 
-export function onRelease(journal: Journal, out: SagaEffects): boolean {
+export function onRelease(journal: Journal, out: RunEffects): boolean {
   if (!journal.isDue || ticketsOf(journal).every(({ step }) => step.slot === undefined)) return false
   if (journal.lease !== null) revokeLease(journal, journal.lease, out)
   for (const step of allSteps(journal)) if (step.slot === 'admitted') delete step.slot
@@ -130,7 +130,7 @@ export function onRelease(journal: Journal, out: SagaEffects): boolean {
 function revokeLease(
   journal: Journal,
   { task: { type, steps }, isProvisional }: Lease,
-  out: SagaEffects,
+  out: RunEffects,
 ): void {
   journal.lease = null
   // An overdue attempt has left the quarantine, so another step may have caused the crash (SG55).
@@ -148,7 +148,7 @@ function revokeLease(
     const counter = type === 'execute' ? 'failures' : 'undoFailures'
     const hasFailed = countLoss(step, isCall ? counter : undefined, overdue.includes(step))
     const crashes = crashesOf(journal, step)
-    if (crashes < sagaLimits.maxCrashes) continue
+    if (crashes < runLimits.maxCrashes) continue
     // A retry of the workflow counts from the start.
     for (const operation of journal.workflow?.open ?? []) delete operation.crashes
     // A step without attempts fails as after an error. A workflow gets another lease to learn of such an operation.

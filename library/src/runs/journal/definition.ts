@@ -12,9 +12,9 @@ import { isQueue, type Queue } from '../queues/model/definition.ts'
 import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/model/definition.ts'
 import {
   type RunRetention,
+  runLimits,
   type StepRecord,
   type StepSpec,
-  sagaLimits,
   type Task,
   type WorkKind,
 } from './journal.ts'
@@ -447,7 +447,7 @@ function checkSignals(type: string, specs: readonly StepSpec[]): void {
   const waits = specs.filter(({ signal, retired }) => signal !== undefined && !retired)
   for (const [at, { name, signal }] of waits.entries()) {
     const where = `saga ${type}, step ${name}`
-    if (at >= sagaLimits.maxSignals) throw usageError(`${where}: a saga can wait for at most ${at} signals`)
+    if (at >= runLimits.maxSignals) throw usageError(`${where}: a saga can wait for at most ${at} signals`)
     if (waits.findIndex(other => other.signal === signal) < at) {
       throw usageError(`${where}: an earlier step waits for signal ${signal}: use another name`)
     }

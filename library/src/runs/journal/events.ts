@@ -44,7 +44,7 @@ export interface Claim {
   readonly only?: Task | null
   /** [SG5] No other process has claimed the saga for a long time, so steps that this one lacks are parked. */
   readonly isLastResort?: boolean
-  /** Default: `sagaLimits.leaseMs`. */
+  /** Default: `runLimits.leaseMs`. */
   readonly leaseMs?: number | undefined
   /** When the attempt began, in Unix milliseconds, if the claim is recorded afterwards. */
   readonly startedAtMs?: number
@@ -153,7 +153,7 @@ export type Succession = { readonly type: 'succession' } & (
 /** [SG15] Operator or application. */
 export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' } | Restart
 
-export type SagaEvent =
+export type RunEvent =
   | Claim
   | (Fence &
       (
@@ -170,20 +170,20 @@ export type SagaEvent =
   /** Leader: frees the slots of a run that no worker continues (QU14). */
   | { readonly type: 'release' }
   | ChildEnded
-  | (Abort & { readonly type: SagaTimer })
+  | (Abort & { readonly type: RunTimer })
   | { readonly type: 'signal'; readonly signal: Signal }
   | Reschedule
   | Succession
   | SagaCommand
 
 /** `wake` ends the initial delay, a lease, or a backoff. `wait` is a date, or the timeout of a signal. */
-export type SagaTimer = 'wake' | 'deadline' | 'wait'
+export type RunTimer = 'wake' | 'deadline' | 'wait'
 
 /** They commit atomically with the journal. */
-export interface SagaEffects {
+export interface RunEffects {
   /** [WT27] A delay includes downtime, unless it is a lease. */
-  setTimer(name: SagaTimer, due: number | { readonly at: number }, isLease?: boolean): void
-  cancelTimer(name: SagaTimer | 'expire'): void
+  setTimer(name: RunTimer, due: number | { readonly at: number }, isLease?: boolean): void
+  cancelTimer(name: RunTimer | 'expire'): void
   /** Starts the retention period of the saga's key. */
   retain(period: Period): void
   /** The cluster's wall clock. Previews and models have none. */

@@ -13,7 +13,7 @@ import { moveArgs, restoreArgs, setArgs } from '../workflows/model/moved-args.ts
 import { type ChildEnded, workflowLimits } from '../workflows/model/state.ts'
 import { awaitedChild, isWorkflow } from '../workflows/model/transitions.ts'
 import { digestOf } from './digest.ts'
-import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
+import type { Abort, Claim, RunEffects, RunEvent, RunTimer, Start } from './events.ts'
 import {
   allSteps,
   copyJournal,
@@ -23,10 +23,10 @@ import {
   isTerminal,
   isUnstarted,
   type Journal,
+  runLimits,
+  runState,
   type Signal,
   type StepRecord,
-  sagaLimits,
-  sagaState,
 } from './journal.ts'
 import {
   bufferedSignals,
@@ -44,7 +44,7 @@ import { requireSignalSpace } from './results.ts'
 import { expiresWhole, periodOfKey, periodOfRun } from './retention.ts'
 import { dropRecordsIfCompleted, type RecordedTransaction } from './step-transactions.ts'
 import { endAttempt } from './step-transitions.ts'
-import { startSaga, transition } from './transitions.ts'
+import { startRun, transition } from './transitions.ts'
 import { repetitionOf, type SignalOutcome, signalOutcome, stepFor } from './waits.ts'
 
 export interface StartRequest extends Start {
@@ -57,11 +57,11 @@ export interface StartRequest extends Start {
 export interface EventBatch {
   /** The events apply only to the saga with this id. */
   readonly id: string
-  readonly events: readonly SagaEvent[]
+  readonly events: readonly RunEvent[]
   /** [SG36] Applies first, unless the key has a saga. */
   readonly start?: StartRequest | undefined
   /** [SG35] An earlier batch, which may have been applied already. */
-  readonly deferred?: readonly SagaEvent[] | undefined
+  readonly deferred?: readonly RunEvent[] | undefined
   /** The moved arguments of a workflow, which return to its row if the events end it (SG49). */
   readonly args?: Json | undefined
 }
@@ -87,7 +87,7 @@ export interface Signalled {
   readonly outcome: SignalOutcome
 }
 
-type Collections = Pick<SagaEffects, 'history' | 'stream'> & { readonly input?: Collection<Json> }
+type Collections = Pick<RunEffects, 'history' | 'stream'> & { readonly input?: Collection<Json> }
 
 export type JournalActor = Actor<{
   start(state: object, request: StartRequest): StoredJournal
@@ -119,7 +119,7 @@ export function journalActor(
     const { history, stream, input } = state as Collections
     replaceState(state, hasHistory ? { ...fields, history, stream, input } : fields)
   }
-  const save = (state: object, journal: StoredJournal, out: SagaEffects): void => {
+  const save = (state: object, journal: StoredJournal, out: RunEffects): void => {
     journal.revision += 1
     stampTimes(journal, out)
     dropRecordsIfCompleted(journal)
@@ -139,7 +139,7 @@ export function journalActor(
     state: object,
     { key, timer, cancelTimer }: Context,
     journal?: StoredJournal,
-  ): SagaEffects => {
+  ): RunEffects => {
     const { history, stream } = state as Collections
     const wallMs = settings.wallMs(type, key)
     return {
@@ -156,8 +156,8 @@ export function journalActor(
   }
   const applyBatch = (
     journal: Journal,
-    [first, ...others]: readonly SagaEvent[],
-    out: SagaEffects,
+    [first, ...others]: readonly RunEvent[],
+    out: RunEffects,
   ): boolean => {
     assert(hasHistory || first?.type !== 'advance', 'only a process with the workflow advances it')
     const isAbort = first?.type === 'cancel' || first?.type === 'deadline'
@@ -169,7 +169,7 @@ export function journalActor(
   const update = (
     state: object,
     journal: StoredJournal,
-    events: readonly SagaEvent[],
+    events: readonly RunEvent[],
     context: Context,
     { deferred = [], args }: Pick<EventBatch, 'deferred' | 'args'> = {},
   ): boolean => {
@@ -205,7 +205,7 @@ export function journalActor(
     if (signals !== undefined || !journal.steps.every(isPlain)) requireSignalSpace(type, journal)
     return journal
   }
-  const onTimer = (timer: SagaTimer) => (state: object, context: Context) => {
+  const onTimer = (timer: RunTimer) => (state: object, context: Context) => {
     const journal = copyIn(state)
     if (journal === undefined) store(state, {})
     else update(state, journal, [{ type: timer }], context)
@@ -344,10 +344,10 @@ function copyIn(state: object): StoredJournal | undefined {
 /** `signals`: those that arrived before the start. */
 export function newJournal(
   request: StartRequest,
-  out: SagaEffects,
+  out: RunEffects,
   signals?: readonly Signal[],
 ): StoredJournal {
-  const started = startSaga(signals === undefined ? request : { ...request, signals }, out)
+  const started = startRun(signals === undefined ? request : { ...request, signals }, out)
   const journal: StoredJournal = Object.assign(started, { id: request.id, revision: 0 })
   if (request.trace !== undefined) journal.trace = request.trace
   if (request.claim !== undefined) transition(journal, request.claim, out)
@@ -366,7 +366,7 @@ function buffer(
   const earlier = signals.find(({ name, step }) => name === signal.name || step === signal.step)
   if (earlier !== undefined) return repetitionOf(earlier, signal)
   if (signals.length === 0) settings.requireCapacity(type, context.key)
-  if (signals.length >= sagaLimits.maxSignals) {
+  if (signals.length >= runLimits.maxSignals) {
     throw usageError(
       `run ${type} ${context.key} already has ${signals.length} buffered signals: start it first`,
     )
@@ -379,8 +379,8 @@ function buffer(
 /** [WF16] */
 function bufferedHistory(
   journal: StoredJournal,
-  stored: NonNullable<SagaEffects['history']>,
-): SagaEffects['history'] {
+  stored: NonNullable<RunEffects['history']>,
+): RunEffects['history'] {
   return {
     append(entry) {
       const recent = [...(journal.recent ?? []), entry]
@@ -401,7 +401,7 @@ function fullInbox(type: string, key: string): CapacityExceeded {
 }
 
 /** [SG44] */
-function stampTimes(journal: StoredJournal, { wallMs }: SagaEffects): void {
+function stampTimes(journal: StoredJournal, { wallMs }: RunEffects): void {
   const hasEnded = isTerminal(journal)
   if (hasEnded !== (journal.endedAtMs !== undefined)) journal.endedAtMs = hasEnded ? wallMs : undefined
   for (const step of journal.steps)
@@ -412,7 +412,7 @@ function stampTimes(journal: StoredJournal, { wallMs }: SagaEffects): void {
 function progressOf(journal: Journal): string {
   // [SG15] Between two attempts, a step waits for its queue and a workflow for its timer. That must not restart the clock.
   const isRetrying = allSteps(journal).some(keepsFailing)
-  if (!isRetrying && sagaState(journal) === 'waiting') return 'waiting'
+  if (!isRetrying && runState(journal) === 'waiting') return 'waiting'
   const states = journal.steps.map(({ state }) =>
     state === 'inDoubt' || (isRetrying && state === 'waiting') ? 'pending' : state,
   )

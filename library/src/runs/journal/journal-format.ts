@@ -28,7 +28,7 @@ export interface StoredJournal extends Journal {
   endedAtMs?: number | undefined
   /** [WF16] The last entries of a workflow's history. Its collection has the others. */
   recent?: readonly HistoryEntry[] | undefined
-  /** [SG41] When it became ready, as `SagaEffects.order`. */
+  /** [SG41] When it became ready, as `RunEffects.order`. */
   readyAt?: number | undefined
 }
 

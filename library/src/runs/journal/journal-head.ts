@@ -1,6 +1,6 @@
 /** [SG61] The head of a journal: what each replica needs to know about every write of it. Pure. */
 import { awaitsGrant } from '../queues/model/grants.ts'
-import { awaitsReporter, hasParkedStep, isFinished, type SagaState, sagaState } from './journal.ts'
+import { awaitsReporter, hasParkedStep, isFinished, runState, type SagaState } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
 import {
   isReadyForRetry,
@@ -53,7 +53,7 @@ interface TicketHead {
 }
 
 export function headOf(type: string, journal: StoredJournal): JournalHead {
-  const state = sagaState(journal)
+  const state = runState(journal)
   const head: JournalHead = { state, atMs: journal.endedAtMs ?? journal.startedAtMs ?? 0 }
   const since = state !== 'parked' && hasParkedStep(journal) ? 'parked' : stalledSince(journal)
   if (since !== undefined) head.stalledSince = since

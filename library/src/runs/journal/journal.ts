@@ -5,7 +5,7 @@ import type { Json } from '@synod/runtime/protocol'
 import type { WorkflowState } from '../workflows/model/state.ts'
 import type { RecordedTransaction } from './step-transactions.ts'
 
-export const sagaLimits = {
+export const runLimits = {
   /** [SG6] */
   leaseMs: 10_000,
   /** [SG8] A step may lose its worker this often in a row without any consequence. */
@@ -103,7 +103,7 @@ export interface StepRecord extends StepSpec {
   abandoned?: number[] | undefined
   /** The running attempt has ignored its timeout, and has given up its slot (SG55). */
   isOverdue?: true | undefined
-  /** [QU4] When the step reached its queue, as `SagaEffects.order`. */
+  /** [QU4] When the step reached its queue, as `RunEffects.order`. */
   queuedAt?: number | undefined
   /** [QU1] */
   slot?: 'admitted' | 'running' | undefined
@@ -137,7 +137,7 @@ export interface Task {
 export interface Lease {
   readonly owner: string
   readonly task: Task
-  /** Default: `sagaLimits.leaseMs`. */
+  /** Default: `runLimits.leaseMs`. */
   readonly durationMs?: number
   /** The task must be repeated: a compensation during an abandoned attempt (SG7), or a report without `onFailure` (SG33). */
   readonly isProvisional?: true
@@ -286,7 +286,7 @@ export function irreversibleCall(
   )
 }
 
-export function sagaState(journal: Journal): SagaState {
+export function runState(journal: Journal): SagaState {
   const steps = outstanding(journal)
   if (steps.length === 0) return journal.failure === null ? 'completed' : 'compensated'
   if (steps.every(({ parked }) => parked !== undefined)) return 'parked'
@@ -361,7 +361,7 @@ export function pendingRollback(journal: Journal): StepRecord[] {
       state === 'done' &&
       parked === undefined &&
       undoFailures === 0 &&
-      interruptions < sagaLimits.maxRollbackInterruptions,
+      interruptions < runLimits.maxRollbackInterruptions,
   )
 }
 
@@ -409,7 +409,7 @@ export function nextTask(journal: Journal): Task | undefined {
 
 /** Whether a caller of `run` can be given its response. */
 export function hasOutcome(journal: Journal): boolean {
-  const state = sagaState(journal)
+  const state = runState(journal)
   if (state !== 'compensating') return state !== 'running' && state !== 'waiting'
   if (journal.workflow !== undefined && !isCompensated(journal.steps[0] as StepRecord)) return false
   return journal.hasStepList && pendingRollback(journal).length === 0

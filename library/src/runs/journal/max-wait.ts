@@ -1,7 +1,7 @@
 /** Keeps a stream of debounced requests from postponing their run beyond `maxWaitMs` (../jobs/SPEC.md, JB19). Pure. */
 import { assert } from '@synod/runtime/protocol'
 import { valuesEqual } from '../../data/model/values/value.ts'
-import type { SagaEffects, Start } from './events.ts'
+import type { RunEffects, Start } from './events.ts'
 import type { Journal } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
 import { transition } from './transitions.ts'
@@ -24,7 +24,7 @@ export function limitWait<Request extends Start>(
 }
 
 /** Otherwise each request would send the run to the end of its queue or lane, and a backlog would postpone it for ever. */
-export function keepPlaceIfOverdue(journal: StoredJournal, earlier: StoredJournal, out: SagaEffects): void {
+export function keepPlaceIfOverdue(journal: StoredJournal, earlier: StoredJournal, out: RunEffects): void {
   if (journal.dueByMs === undefined || journal.dueByMs > (out.wallMs ?? 0)) return
   journal.readyAt = earlier.readyAt
   const [[step], [before]] = [journal.steps, earlier.steps]

@@ -1,6 +1,6 @@
 /** [SG70] What a run is doing, in more detail than its state. Pure. */
 import { isCompleted, type Operation } from '../workflows/model/state.ts'
-import { isQueued, type Journal, outstanding, type StepRecord, sagaState } from './journal.ts'
+import { isQueued, type Journal, outstanding, runState, type StepRecord } from './journal.ts'
 
 /**
  * What a run is doing. Later releases may add phases.
@@ -24,7 +24,7 @@ export type RunPhase =
   | 'cancelled'
 
 export function runPhase(journal: Journal): RunPhase {
-  const state = sagaState(journal)
+  const state = runState(journal)
   if (state === 'compensated') return journal.failure?.cause === 'cancelled' ? 'cancelled' : 'failed'
   if (state !== 'running' && state !== 'waiting') return state
   if (typeof journal.startAtMs === 'number' || journal.predecessor !== undefined) return 'delayed'

@@ -4,7 +4,7 @@ import { setArgs } from '../workflows/model/moved-args.ts'
 import { workflowLimits } from '../workflows/model/state.ts'
 import { digestOf } from './digest.ts'
 import { messageOf } from './errors.ts'
-import type { Restart, SagaEffects } from './events.ts'
+import type { Restart, RunEffects } from './events.ts'
 import { isCompensated, isFinished, isPassed, type Journal, outstanding, type StepRecord } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
 import { awaitStartDate } from './start-date.ts'
@@ -12,7 +12,7 @@ import { park } from './step-transitions.ts'
 import { stepFor } from './waits.ts'
 
 /** A child is restarted through its parent. */
-export function resetForRestart(journal: Journal, { args, from }: Restart, out: SagaEffects): boolean {
+export function resetForRestart(journal: Journal, { args, from }: Restart, out: RunEffects): boolean {
   if (
     journal.failure === null ||
     !isFinished(journal) ||

@@ -7,7 +7,7 @@ import { copyValue, maxDepth, storableCopy } from '../../data/model/values/value
 import type { Saga } from './definition.ts'
 import { maxMessageLength, messageOf, ResultUnavailable } from './errors.ts'
 import type { Succeeded } from './events.ts'
-import { isPassed, type Journal, sagaLimits, stepNamed } from './journal.ts'
+import { isPassed, type Journal, runLimits, stepNamed } from './journal.ts'
 import { stepFor } from './waits.ts'
 
 /** The depth of a row is limited, and a value lies this many levels down. */
@@ -37,7 +37,7 @@ export function payloadBytes(journal: Journal): number {
   for (const step of steps) {
     const isExpected = step.signal !== undefined && failure === null && !isPassed(step)
     if (isExpected && !signals.some(signal => stepFor(journal, signal) === step))
-      bytes += sagaLimits.maxSignalBytes
+      bytes += runLimits.maxSignalBytes
   }
   return bytes
 }

@@ -1,7 +1,7 @@
 /** The part of the saga state machine that decides what a run waits for next. Pure. */
 
 import { replayDelayMs } from '../workflows/model/state.ts'
-import type { SagaEffects } from './events.ts'
+import type { RunEffects } from './events.ts'
 import {
   actionFor,
   irreversibleCall,
@@ -10,8 +10,8 @@ import {
   type Journal,
   nextTask,
   outstanding,
+  runLimits,
   type StepRecord,
-  sagaLimits,
   usesQueue,
 } from './journal.ts'
 import { checkInput } from './restart.ts'
@@ -21,20 +21,20 @@ import { issueUndoTickets } from './undo-tickets.ts'
 import { advanceWaits } from './waits.ts'
 
 /** Continues outside a task. If that completes the saga, a worker must still count it, which the report task does. */
-export function resume(journal: Journal, out: SagaEffects): true {
+export function resume(journal: Journal, out: RunEffects): true {
   passSteps(journal, out)
   if (journal.failure === null && isTerminal(journal)) journal.reportAttemptsLeft ||= 1
   return schedule(journal, out)
 }
 
 /** Passes the steps that need no worker. */
-function passSteps(journal: Journal, out: SagaEffects): void {
+function passSteps(journal: Journal, out: RunEffects): void {
   do advanceWaits(journal, out)
   while (checkInput(journal))
 }
 
 /** Arms the timer for whatever comes next. While there is a lease, the timer is that of the lease. */
-export function schedule(journal: Journal, out: SagaEffects): true {
+export function schedule(journal: Journal, out: RunEffects): true {
   passSteps(journal, out)
   if (journal.lease === null) enforceMaxAttempts(journal)
   const steps = outstanding(journal)
@@ -55,7 +55,7 @@ export function schedule(journal: Journal, out: SagaEffects): true {
   if (journal.isDue) out.setTimer('wake', 0)
   else if (delays.length > 0) out.setTimer('wake', Math.max(...delays))
   else if (steps.some(({ parked }) => parked === 'definition'))
-    out.setTimer('wake', sagaLimits.definitionWaitMs)
+    out.setTimer('wake', runLimits.definitionWaitMs)
   else out.cancelTimer('wake')
   return true
 }

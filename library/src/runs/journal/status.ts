@@ -13,11 +13,11 @@ import {
   isQueued,
   isTerminal,
   outstanding,
+  runLimits,
+  runState,
   type SagaFailure,
   type SagaState,
   type StepRecord,
-  sagaLimits,
-  sagaState,
 } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
 import { type RunPhase, runPhase } from './phase.ts'
@@ -104,7 +104,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
   return copyValue({
     type,
     key,
-    state: sagaState(journal),
+    state: runState(journal),
     phase: runPhase(journal),
     waitingFor: waitingFor(journal),
     needsConfirmation: steps.some(step => step.isParked) ? needsConfirmation(journal) : undefined,
@@ -145,7 +145,7 @@ export function waitingFor(journal: StoredJournal): string | undefined {
     return `${step.name}: waiting for the earlier run ${journal.predecessor}`
   if (typeof journal.startAtMs === 'number') return `${step.name}: starts at ${dateText(journal.startAtMs)}`
   const crashes = crashesOf(journal, step)
-  if (journal.isDue && step.parked === undefined && crashes > sagaLimits.freeCrashes)
+  if (journal.isDue && step.parked === undefined && crashes > runLimits.freeCrashes)
     return `${step.name}: its process was lost ${crashes} times in a row, so it waits to start apart from other such steps`
   const open = journal.workflow?.open.filter(one => !isCompleted(one)) ?? []
   const operation = open.find(({ error }) => error !== undefined) ?? open[0]
@@ -186,7 +186,7 @@ export function stalledMs(journal: StoredJournal, wakeAtMs: number | undefined, 
 
 /** `wake`: since its timer was due. Undefined if the saga is not expected to make progress. */
 export function stalledSince(journal: StoredJournal): number | 'wake' | undefined {
-  if (isTerminal(journal) || sagaState(journal) === 'waiting') return undefined
+  if (isTerminal(journal) || runState(journal) === 'waiting') return undefined
   const isDelayed = journal.attempt === 0 && !journal.isDue
   return isDelayed ? 'wake' : (journal.progressMs ?? 'wake')
 }

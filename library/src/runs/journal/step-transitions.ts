@@ -1,4 +1,4 @@
-import type { Failed, SagaEffects } from './events.ts'
+import type { Failed, RunEffects } from './events.ts'
 import {
   actionFor,
   allSteps,
@@ -6,9 +6,9 @@ import {
   type Journal,
   outstanding,
   type ParkCause,
+  runLimits,
   type SagaFailure,
   type StepRecord,
-  sagaLimits,
 } from './journal.ts'
 import { closeWaits } from './waits.ts'
 
@@ -23,7 +23,7 @@ export function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cau
   closeWaits(journal)
   // [QU2]
   for (const one of allSteps(journal)) if (one.slot === 'admitted') delete one.slot
-  resetReport(journal, sagaLimits.maxReports)
+  resetReport(journal, runLimits.maxReports)
   delete step.backoffMs
   delete step.isUnconfirmed
   if (step.undo === undefined || actionFor(journal, step) === 'compensate') clearErrors(step)
@@ -48,7 +48,7 @@ export function park(journal: Journal, step: StepRecord, cause: ParkCause, messa
   // [QU2]
   for (const one of [step, ...(journal.workflow?.open ?? [])]) if (one.slot === 'admitted') delete one.slot
   Object.assign(step, { parked: cause, error: message })
-  resetReport(journal, sagaLimits.maxReports)
+  resetReport(journal, runLimits.maxReports)
 }
 
 export function resetReport(journal: Journal, attempts: number): void {
@@ -164,7 +164,7 @@ export function countLoss(
   counter?: 'failures' | 'undoFailures',
   wasOverdue = false,
 ): boolean {
-  const { freeCrashes, maxCrashes } = sagaLimits
+  const { freeCrashes, maxCrashes } = runLimits
   const max = (counter === 'failures' ? step.maxAttempts : step.maxUndoAttempts) ?? Number.POSITIVE_INFINITY
   step.error = 'its process crashed or stopped responding'
   const isLast = increment(step, 'crashes') >= maxCrashes
@@ -180,12 +180,12 @@ export function countLoss(
   return step[counter] >= max
 }
 
-export function enqueue(journal: Journal, step: StepRecord, out: SagaEffects): void {
+export function enqueue(journal: Journal, step: StepRecord, out: RunEffects): void {
   step.queuedAt ??= nextTicketTime(journal, out)
 }
 
 /** [QU4] The tickets of one journal have different times, which therefore identify them. */
-export function nextTicketTime(journal: Journal, out: SagaEffects): number {
+export function nextTicketTime(journal: Journal, out: RunEffects): number {
   return Math.max(out.order?.() ?? 0, ...allSteps(journal).map(({ queuedAt = 0 }) => queuedAt + 1))
 }
 

@@ -1,5 +1,5 @@
 /** The part of the saga state machine that orders the runs of a deduplication ID (../jobs/SPEC.md, JB15 to JB18). Pure. */
-import type { SagaEffects, Succession } from './events.ts'
+import type { RunEffects, Succession } from './events.ts'
 import { isTerminal, type Journal, outstanding } from './journal.ts'
 import { resume, schedule } from './scheduling.ts'
 import { awaitStartDate } from './start-date.ts'
@@ -11,14 +11,14 @@ export function hasEnded(journal: Journal): boolean {
   return isTerminal(journal) && task !== 'execute' && task !== 'compensate'
 }
 
-export function holdBehind(journal: Journal, predecessor: string, out: SagaEffects): void {
+export function holdBehind(journal: Journal, predecessor: string, out: RunEffects): void {
   journal.predecessor = predecessor
   out.cancelTimer('wait')
   schedule(journal, out)
 }
 
 /** These events also apply to a finished run, because a restart must find their result. */
-export function onSuccession(journal: Journal, event: Succession, out: SagaEffects): boolean {
+export function onSuccession(journal: Journal, event: Succession, out: RunEffects): boolean {
   switch (event.change) {
     case 'followed':
       journal.followedBy = event.option

@@ -1,14 +1,14 @@
 /** The part of the saga state machine that records the outcome of a task. Pure. */
 
-import type { Evaluated, Failed, Overdue, SagaEffects, Succeeded, TaskOutcome } from './events.ts'
+import type { Evaluated, Failed, Overdue, RunEffects, Succeeded, TaskOutcome } from './events.ts'
 import {
   actionFor,
   type Journal,
   type Lease,
   outstanding,
   pendingRollback,
+  runLimits,
   type StepRecord,
-  sagaLimits,
   stepNamed,
 } from './journal.ts'
 import { schedule } from './scheduling.ts'
@@ -24,7 +24,7 @@ import {
   resetReport,
 } from './step-transitions.ts'
 
-export function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: SagaEffects): boolean {
+export function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: RunEffects): boolean {
   const { task } = lease
   const names = 'steps' in outcome ? outcome.steps : task.steps
   const steps = names.map(name => stepNamed(journal, name))
@@ -107,7 +107,7 @@ function onFailed(
   step: StepRecord,
   failed: Failed,
   isForward: boolean,
-  out: SagaEffects,
+  out: RunEffects,
 ): void {
   const { kind, message, backoffMs } = failed
   if (!outstanding(journal).includes(step)) return
@@ -116,8 +116,8 @@ function onFailed(
   if (isForward && actionFor(journal, step) === 'compensate') return
   Object.assign(step, { error: message, backoffMs })
   if (kind === 'permanent') park(journal, step, 'error', message)
-  else if (isForward && (step.abandoned?.length ?? 0) >= sagaLimits.maxAbandoned) {
-    park(journal, step, 'abandoned', `${sagaLimits.maxAbandoned} attempts ignored their abort signal`)
+  else if (isForward && (step.abandoned?.length ?? 0) >= runLimits.maxAbandoned) {
+    park(journal, step, 'abandoned', `${runLimits.maxAbandoned} attempts ignored their abort signal`)
   }
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../workflows/model/transitions.ts'
 import { activeSteps } from './adoption.ts'
 import { extendLease, onClaim, onDecline, onRelease } from './claims.ts'
-import type { Abort, Cancel, Fence, SagaEffects, SagaEvent, Start } from './events.ts'
+import type { Abort, Cancel, Fence, RunEffects, RunEvent, Start } from './events.ts'
 import {
   allSteps,
   awaitsReporter,
@@ -28,10 +28,10 @@ import {
   type Lease,
   needsSlot,
   outstanding,
+  runLimits,
   type SagaFailure,
   type Signal,
   type StepRecord,
-  sagaLimits,
 } from './journal.ts'
 import { ticketsOf } from './lanes.ts'
 import { resetForRestart, unconfirmedStep } from './restart.ts'
@@ -44,7 +44,7 @@ import { onOutcome, onOverdue } from './task-outcomes.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
 import { onReschedule, signalOutcome } from './waits.ts'
 
-export function startSaga(start: Start, out: SagaEffects): Journal {
+export function startRun(start: Start, out: RunEffects): Journal {
   const { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals, parent, retention, priority } =
     start
   out.setTimer('wake', delayMs ?? 0)
@@ -89,7 +89,7 @@ export function startSaga(start: Start, out: SagaEffects): Journal {
 }
 
 /** Changes the journal in place. Returns false, and changes nothing, if the event does not apply. */
-export function transition(journal: Journal, event: SagaEvent, out: SagaEffects): boolean {
+export function transition(journal: Journal, event: RunEvent, out: RunEffects): boolean {
   if (event.type === 'restart') return resetForRestart(journal, event, out) && resume(journal, out)
   if (event.type === 'succession') return onSuccession(journal, event, out)
   // [SG2]
@@ -146,10 +146,10 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
   }
 }
 
-export const noEffects: SagaEffects = { setTimer() {}, cancelTimer() {}, retain() {} }
+export const noEffects: RunEffects = { setTimer() {}, cancelTimer() {}, retain() {} }
 
 /** The journal as these events would leave it, or undefined if one of them does not apply. */
-export function preview<Of extends Journal>(journal: Of, ...events: readonly SagaEvent[]): Of | undefined {
+export function preview<Of extends Journal>(journal: Of, ...events: readonly RunEvent[]): Of | undefined {
   const copy = copyJournal(journal)
   return events.every(event => transition(copy, event, noEffects)) ? copy : undefined
 }
@@ -162,7 +162,7 @@ export function holdsLease(
   return journal.lease?.owner === owner && journal.attempt === attempt
 }
 
-function onWake(journal: Journal, out: SagaEffects): true {
+function onWake(journal: Journal, out: RunEffects): true {
   if (journal.lease === null && !journal.isDue) {
     for (const step of journal.steps) {
       delete step.backoffMs
@@ -181,7 +181,7 @@ function onWake(journal: Journal, out: SagaEffects): true {
 }
 
 /** [SG22, SG27] */
-function onWaitTimer(journal: Journal, out: SagaEffects): boolean {
+function onWaitTimer(journal: Journal, out: RunEffects): boolean {
   if (journal.workflow !== undefined && typeof journal.startAtMs !== 'number')
     return onDates(journal, out) && resumeBody(journal, out)
   if (!isWaiting(journal)) return false
@@ -197,7 +197,7 @@ function onWaitTimer(journal: Journal, out: SagaEffects): boolean {
 }
 
 /** [SG23] An early signal must not disturb a delay or a backoff. */
-function onSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
+function onSignal(journal: Journal, signal: Signal, out: RunEffects): boolean {
   if (journal.workflow !== undefined)
     return onWorkflowSignal(journal, signal, out) && resumeBody(journal, out)
   if (signalOutcome(journal, signal) !== 'accepted') return false
@@ -205,12 +205,12 @@ function onSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
   return !isWaiting(journal) || resume(journal, out)
 }
 
-function resumeBody(journal: Journal, out: SagaEffects): true {
+function resumeBody(journal: Journal, out: RunEffects): true {
   return !wakeBody(journal) || schedule(journal, out)
 }
 
 /** [QU1] */
-function onAdmit(journal: Journal, queuedAt: number, out: SagaEffects): boolean {
+function onAdmit(journal: Journal, queuedAt: number, out: RunEffects): boolean {
   const found = ticketsOf(journal).find(
     ({ step, status }) => status === 'waiting' && step.queuedAt === queuedAt,
   )
@@ -221,7 +221,7 @@ function onAdmit(journal: Journal, queuedAt: number, out: SagaEffects): boolean 
 }
 
 /** [WF9] */
-function onNotified(journal: Journal, isDelivered: boolean, out: SagaEffects): boolean {
+function onNotified(journal: Journal, isDelivered: boolean, out: RunEffects): boolean {
   const { parent } = journal
   if (parent === undefined) return false
   const { failures = 0 } = parent
@@ -230,13 +230,13 @@ function onNotified(journal: Journal, isDelivered: boolean, out: SagaEffects): b
     : {
         ...parent,
         failures: failures + 1,
-        backoffMs: Math.min(100 * 2 ** failures, sagaLimits.definitionWaitMs),
+        backoffMs: Math.min(100 * 2 ** failures, runLimits.definitionWaitMs),
       }
   journal.lease = null
   return schedule(journal, out)
 }
 
-function onDeadline(journal: Journal, { definition }: Abort, out: SagaEffects): boolean {
+function onDeadline(journal: Journal, { definition }: Abort, out: RunEffects): boolean {
   // [SG21]
   if (irreversibleCall(journal, definition) !== undefined) return false
   const error = outstanding(journal)[0]?.error
@@ -246,7 +246,7 @@ function onDeadline(journal: Journal, { definition }: Abort, out: SagaEffects): 
 function onCancel(
   journal: Journal,
   { message, definition, isAutomatic, force }: Cancel,
-  out: SagaEffects,
+  out: RunEffects,
 ): boolean {
   const call = irreversibleCall(journal, definition)
   if (call !== undefined) {
@@ -264,7 +264,7 @@ function onAbort(
   journal: Journal,
   cause: SagaFailure['cause'],
   message: string,
-  out: SagaEffects,
+  out: RunEffects,
   force = false,
 ): boolean {
   const [step] = outstanding(journal)
@@ -276,7 +276,7 @@ function onAbort(
   return schedule(journal, out)
 }
 
-function onRetry(journal: Journal, out: SagaEffects): boolean {
+function onRetry(journal: Journal, out: RunEffects): boolean {
   const steps = outstanding(journal).filter(step => step.parked !== undefined || step.backoffMs !== undefined)
   const hasRetried = retryOperations(journal, out)
   if (steps.length === 0) return hasRetried && resumeBody(journal, out)
@@ -292,7 +292,7 @@ function onRetry(journal: Journal, out: SagaEffects): boolean {
   return schedule(journal, out)
 }
 
-function onSkip(journal: Journal, out: SagaEffects): boolean {
+function onSkip(journal: Journal, out: RunEffects): boolean {
   // The operator confirms the operation that a restart could not identify (WF17).
   if (journal.workflow?.conflict !== undefined && journal.steps[0]?.parked === 'replay') {
     journal.workflow.confirmed = [...(journal.workflow.confirmed ?? []), journal.workflow.conflict]
@@ -319,7 +319,7 @@ function onSkip(journal: Journal, out: SagaEffects): boolean {
   return schedule(journal, out)
 }
 
-function onReturned(journal: Journal, attempt: number, name: string | undefined, out: SagaEffects): boolean {
+function onReturned(journal: Journal, attempt: number, name: string | undefined, out: RunEffects): boolean {
   const step = allSteps(journal).find(
     one => one.abandoned?.includes(attempt) && (name ?? one.name) === one.name,
   )

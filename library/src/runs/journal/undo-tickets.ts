@@ -1,5 +1,5 @@
 /** Places the compensating calls of a failed run in the queues of their steps (QU8, QU9). They need a slot only while they have a ticket. Pure. */
-import type { SagaEffects } from './events.ts'
+import type { RunEffects } from './events.ts'
 import {
   actionFor,
   delaysCompensations,
@@ -14,7 +14,7 @@ import {
 import { enqueue, nextTicketTime } from './step-transitions.ts'
 
 /** Only a step whose turn has come gets a ticket. Otherwise it could hold the slot that its predecessor needs. */
-export function issueUndoTickets(journal: Journal, out: SagaEffects): void {
+export function issueUndoTickets(journal: Journal, out: RunEffects): void {
   if (journal.failure === null || journal.lease !== null) return
   for (const step of outstanding(journal).filter(isRunnable)) {
     if (step.queue !== undefined && step.undo === 'call' && !hasUndoTicket(journal, step)) {

@@ -1,24 +1,24 @@
 /** Explores every order of signals, timers, cancellation, rescheduling and lost workers for one saga. */
 import assert from 'node:assert/strict'
 import { expect, test } from 'vitest'
-import type { SagaEffects, SagaEvent, SagaTimer, TaskOutcome } from './events.ts'
-import { copyJournal, isFinished, type Journal, type StepSpec, sagaState } from './journal.ts'
-import { startSaga, transition } from './transitions.ts'
+import type { RunEffects, RunEvent, RunTimer, TaskOutcome } from './events.ts'
+import { copyJournal, isFinished, type Journal, runState, type StepSpec } from './journal.ts'
+import { startRun, transition } from './transitions.ts'
 
 interface World {
   journal: Journal
-  timers: Record<SagaTimer, boolean>
+  timers: Record<RunTimer, boolean>
   /** What happened outside the journal. */
   effects: string[]
 }
 
-const effectsOn = (timers: World['timers']): SagaEffects => ({
+const effectsOn = (timers: World['timers']): RunEffects => ({
   setTimer: name => Object.assign(timers, { [name]: true }),
   cancelTimer: name => Object.assign(timers, { [name]: false }),
   retain() {},
 })
 
-function eventsIn({ journal: { lease, attempt }, timers }: World, definition: StepSpec[]): SagaEvent[] {
+function eventsIn({ journal: { lease, attempt }, timers }: World, definition: StepSpec[]): RunEvent[] {
   const outcomes: Record<string, TaskOutcome[]> = {
     evaluate: [
       { type: 'evaluated', atMs: 1 },
@@ -40,13 +40,13 @@ function eventsIn({ journal: { lease, attempt }, timers }: World, definition: St
   ]
 }
 
-function after(world: World, event: SagaEvent): World | undefined {
+function after(world: World, event: RunEvent): World | undefined {
   const next = {
     journal: copyJournal(world.journal),
     timers: { ...world.timers },
     effects: [...world.effects],
   }
-  if (event.type in next.timers) next.timers[event.type as SagaTimer] = false
+  if (event.type in next.timers) next.timers[event.type as RunTimer] = false
   if (!transition(next.journal, event, effectsOn(next.timers))) return undefined
   if (event.type === 'signal') next.effects.push('paid')
   if (event.type === 'succeeded') next.effects.push(...(world.journal.lease?.task.steps ?? []))
@@ -57,7 +57,7 @@ function after(world: World, event: SagaEvent): World | undefined {
 }
 
 function check({ journal, timers, effects }: World): void {
-  const state = sagaState(journal)
+  const state = runState(journal)
   assert.equal(new Set(effects).size, effects.length)
   assert.equal(timers.wait, state === 'waiting')
   if (state === 'waiting') assert.equal(journal.lease?.task.type ?? 'report', 'report')
@@ -74,11 +74,11 @@ function check({ journal, timers, effects }: World): void {
 
 function explore(
   definition: StepSpec[],
-  eventsOf: (world: World) => SagaEvent[],
+  eventsOf: (world: World) => RunEvent[],
   checkWorld: (world: World) => void,
 ): Map<string, World> {
   const timers = { wake: false, wait: false, deadline: false }
-  const journal = startSaga({ args: {}, definition, atMs: 1, withinMs: 1 }, effectsOn(timers))
+  const journal = startRun({ args: {}, definition, atMs: 1, withinMs: 1 }, effectsOn(timers))
   const worlds = new Map<string, World>([['', { journal, timers, effects: [] }]])
   for (const world of worlds.values()) {
     checkWorld(world)
@@ -117,7 +117,7 @@ test.each([false, true])(
       { name: 'ship', kind: 'change', undo: 'change' },
     ]
     const worlds = explore(definition, world => eventsIn(world, definition), check)
-    expect(new Set(Array.from(worlds.values(), world => sagaState(world.journal))).size).toBe(6)
+    expect(new Set(Array.from(worlds.values(), world => runState(world.journal))).size).toBe(6)
   },
 )
 
@@ -127,7 +127,7 @@ test('[SG21, SG33] a saga that waits through a deployment is never both shipped 
   const rated: StepSpec = { name: 'rated', kind: 'wait', signal: 'rated', waitTimeoutMs: 1 }
   const deployed = [paid, { ...ship, irreversible: true }, { ...rated, retired: true }]
   // No operator intervenes, and no worker is lost.
-  const eventsOf = (world: World): SagaEvent[] => [
+  const eventsOf = (world: World): RunEvent[] => [
     ...eventsIn(world, deployed).filter(({ type }) => !['cancel', 'retry', 'claim'].includes(type)),
     { type: 'cancel', message: '', isAutomatic: true },
     { type: 'claim', owner: 'any', definition: deployed, hasOnFailure: true },

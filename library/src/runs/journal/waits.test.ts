@@ -23,14 +23,14 @@ test('[SG22] a waiting saga has no worker, is not stuck, and continues after a r
     service.deploy(steps)
     await start(service)
     await service.sleep(62_000)
-    expect(service.app().wiring.openSagas()).toMatchObject([
+    expect(service.app().wiring.openRuns()).toMatchObject([
       { state: 'waiting', waitingFor: 'paid: signal paid, timeout 900 s', isStuck: false },
     ])
     expect(service.apps.map(app => app.wiring.engine.activeCount)).toEqual([0, 0, 0])
     service.deploy({ ...steps, ship: { call: () => service.sleep(1_000) } })
     expect(await signal(service, 7)).toBe('accepted')
     await service.sleep(300)
-    expect(service.app().wiring.openSagas()).toMatchObject([{ state: 'running', isStuck: false }])
+    expect(service.app().wiring.openRuns()).toMatchObject([{ state: 'running', isStuck: false }])
     expect(await service.run()).toEqual({ paid: 7 })
   }))
 

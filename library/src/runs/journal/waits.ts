@@ -1,5 +1,5 @@
 /** The part of the saga state machine that matches signals to steps, and starts and ends waits. Pure. */
-import type { Reschedule, SagaEffects } from './events.ts'
+import type { Reschedule, RunEffects } from './events.ts'
 import { type Journal, needsEvaluation, outstanding, type Signal, type StepRecord } from './journal.ts'
 
 /**
@@ -43,7 +43,7 @@ function isOpen({ state }: StepRecord): boolean {
 }
 
 /** [SG22] Passes the waits whose signals have arrived, and starts the next one. */
-export function advanceWaits(journal: Journal, out: SagaEffects): void {
+export function advanceWaits(journal: Journal, out: RunEffects): void {
   while (
     journal.failure === null &&
     typeof journal.startAtMs !== 'number' &&
@@ -83,7 +83,7 @@ export function closeWaits(journal: Journal): void {
 }
 
 /** [SG27] */
-export function onReschedule(journal: Journal, { step: name, atMs }: Reschedule, out: SagaEffects): boolean {
+export function onReschedule(journal: Journal, { step: name, atMs }: Reschedule, out: RunEffects): boolean {
   if (name === undefined) {
     if (typeof journal.startAtMs !== 'number') return false
     journal.startAtMs = atMs

@@ -1,7 +1,7 @@
 /** Parks the waiting compensations that no worker defines, because an operator can neither cancel nor skip them otherwise (QU14). */
 
 import type { WaitingStep } from '../../data/replica/run-index.ts'
-import type { SagaEvent } from '../journal/events.ts'
+import type { RunEvent } from '../journal/events.ts'
 import type { Journal } from '../journal/journal.ts'
 import { preview } from '../journal/transitions.ts'
 import type { TicketSource } from './selection.ts'
@@ -28,8 +28,8 @@ export async function stepsIn(source: TicketSource, wanted: readonly string[]): 
 }
 
 /** Only an admitted step can be claimed and parked. The result is empty unless the same batch frees that slot again (QU1). */
-export function parkingEvents(journal: Journal, queuedAt: number): SagaEvent[] {
-  const events: SagaEvent[] = [
+export function parkingEvents(journal: Journal, queuedAt: number): RunEvent[] {
+  const events: RunEvent[] = [
     { type: 'admit', queuedAt },
     { type: 'claim', owner: '', definition: [], isLastResort: true, only: null },
   ]

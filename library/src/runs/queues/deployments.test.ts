@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { job, queue, saga } from '../../index.ts'
-import { sagaLimits } from '../journal/journal.ts'
+import { runLimits } from '../journal/journal.ts'
 import { decline, loseResponse, overrideLimits, withCluster } from '../workflows/workflows.fixture.ts'
 
 const Mail = queue({ name: 'mail', concurrency: 1 })
@@ -9,7 +9,7 @@ const Digest = job({ type: 'digests', queue: Mail, run: () => 'sent' })
 test('[QU14, SG5] a call in doubt that has become a change is parked, and frees its slot', () =>
   withCluster(async cluster => {
     // This is longer than the time after which an idle slot is freed.
-    overrideLimits(sagaLimits, { definitionWaitMs: 8_000 })
+    overrideLimits(runLimits, { definitionWaitMs: 8_000 })
     const call = vi.fn(loseResponse)
     cluster.deploy(saga({ type: 'mails', steps: { send: { queue: Mail, call } } }))
     await cluster.start()
@@ -23,7 +23,7 @@ test.each(['skipped', 'deployed'])(
   '[QU14, SG5] a compensation without code is parked until it is %s',
   repair =>
     withCluster(async cluster => {
-      overrideLimits(sagaLimits, { definitionWaitMs: 2_000 })
+      overrideLimits(runLimits, { definitionWaitMs: 2_000 })
       const undo = vi.fn()
       const send = { queue: Mail, call: () => cluster.app.queues.pause(Mail) }
       const Old = saga({

@@ -9,7 +9,7 @@ import type { Caller, Environment } from '../../data/model/environment.ts'
 import { tryRead } from '../../data/replica/try-read.ts'
 import { argsIn, chunkArgsRow, chunkIn, chunkKeyIn } from '../jobs/model/chunks.ts'
 import { messageOf } from '../journal/errors.ts'
-import { allSteps, sagaLimits } from '../journal/journal.ts'
+import { allSteps, runLimits } from '../journal/journal.ts'
 import { codeOf, codeText, currentJournalIn } from '../journal/lanes.ts'
 import { isCompensationLane } from './abandoned-compensations.ts'
 import { idleMs } from './idle-slots.ts'
@@ -293,7 +293,7 @@ export class QueueExchange {
   /** Returns the absence with the time of the next warning. */
   #warnIfDue(queue: string, lane: string, absence: Absence | undefined): Absence {
     const nowMs = this.#ports.environment.nowMs()
-    if (absence === undefined) return { sinceMs: nowMs, dueMs: nowMs + sagaLimits.definitionWaitMs }
+    if (absence === undefined) return { sinceMs: nowMs, dueMs: nowMs + runLimits.definitionWaitMs }
     // Compensations are parked instead, which reports each of them.
     if (nowMs < absence.dueMs || isCompensationLane(lane)) return absence
     const { type } = codeOf(lane)

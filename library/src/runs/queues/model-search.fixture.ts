@@ -11,7 +11,7 @@ import { RunIndex, runIndex, type WaitingStep } from '../../data/replica/run-ind
 import type { ChunkChange } from '../jobs/model/chunk-actor.ts'
 import { type ChunkOutcome, nextLeaseToEnd } from '../jobs/model/chunk-transitions.ts'
 import { type Chunk, chunkRow, placeOf } from '../jobs/model/chunks.ts'
-import type { Fence, SagaEvent, TaskOutcome } from '../journal/events.ts'
+import type { Fence, RunEvent, TaskOutcome } from '../journal/events.ts'
 import { isTerminal, type Journal, type StepSpec } from '../journal/journal.ts'
 import type { QueuedStep } from '../journal/lanes.ts'
 import { type Admission, planAdmission } from './admission.ts'
@@ -418,7 +418,7 @@ export class QueueModel implements Model<World> {
     const own = current.worker.held[job]
     if (this.#job(job).isOrphan || (isTerminal(journal) && !journal.lease && !own)) return
     const claim = { type: 'claim', owner: 'worker', definition: this.#definitionOf(job) } as const
-    const move = (name: string, isFault: boolean, ...events: SagaEvent[]): Move<World> => {
+    const move = (name: string, isFault: boolean, ...events: RunEvent[]): Move<World> => {
       const apply = (world: World): void => this.#apply(world, job, ...events)
       return isFault ? fault(`job ${job} ${name}`, apply) : { name: `job ${job} ${name}`, apply }
     }
@@ -442,7 +442,7 @@ export class QueueModel implements Model<World> {
     else if (journal.isDue) yield move('loses its slot', true, { type: 'release' })
   }
 
-  #apply(world: World, job: number, ...events: SagaEvent[]): void {
+  #apply(world: World, job: number, ...events: RunEvent[]): void {
     const [{ owner, attempt }, journal] = [events[0] as Partial<Fence>, this.#rows.journal(world, job)]
     const before = world.journals[job]
     // Only the order of the failures matters, so the wall clock advances with each fault.

@@ -151,7 +151,7 @@ test('[QU20] retries that hang until their timeout leave half of the slots', () 
     expect(calls.indexOf('good11') - calls.indexOf('good0') - 11).toBeLessThanOrEqual(3)
   }))
 
-const stuckRuns = ({ app }: Cluster) => app.wiring.openSagas().filter(({ isStuck }) => isStuck)
+const stuckRuns = ({ app }: Cluster) => app.wiring.openRuns().filter(({ isStuck }) => isStuck)
 
 test.each<[string, Define]>([
   ['a queued job', jobs],

@@ -5,12 +5,12 @@ import { rowKey } from '../../data/model/actors/keys.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { type ChunkChange, type ChunkChanged, changeChunk, chunkActor } from '../jobs/model/chunk-actor.ts'
 import { type Chunk, encodePayload, jobIn, jobKey, journalOf } from '../jobs/model/chunks.ts'
-import type { SagaEvent } from '../journal/events.ts'
+import type { RunEvent } from '../journal/events.ts'
 import { copyJournal, isTerminal, type Journal, type StepSpec } from '../journal/journal.ts'
 import { journalActor, type StepAdmission } from '../journal/journal-actor.ts'
 import { decodeJournal, type StoredJournal, timerNames } from '../journal/journal-format.ts'
 import { type QueuedStep, ticketsOf } from '../journal/lanes.ts'
-import { noEffects, startSaga, transition } from '../journal/transitions.ts'
+import { noEffects, startRun, transition } from '../journal/transitions.ts'
 import { cached, Interned, rule } from './state-search.fixture.ts'
 
 /** The number of a job is also its position, its arguments, and one less than the time of its ticket. */
@@ -85,7 +85,7 @@ export class JobRows {
 
   constructor(code: RowCode) {
     this.#code = code
-    this.#journals.id({ ...startSaga({ args: null, definition: [] }, noEffects), id: '', revision: 0 })
+    this.#journals.id({ ...startRun({ args: null, definition: [] }, noEffects), id: '', revision: 0 })
     this.#chunks.id({ args: [] })
   }
 
@@ -138,7 +138,7 @@ export class JobRows {
   add(rows: Rows, definition: StepSpec[], isChunked: boolean): void {
     const job = rows.journals.length
     const out = { ...noEffects, order: () => job + 1 }
-    rows.journals.push(isChunked ? inChunk : this.#id(startSaga({ args: job, definition }, out)))
+    rows.journals.push(isChunked ? inChunk : this.#id(startRun({ args: job, definition }, out)))
     if (!isChunked) return
     const step = definition[0] as Chunk['start']['step']
     const { head, args } = this.chunk(rows)
@@ -162,7 +162,7 @@ export class JobRows {
   }
 
   /** Applies all of the events, or none. Returns the journal with its last attempt, even if it has finished. */
-  apply(rows: Rows, job: number, events: readonly SagaEvent[], wallMs: number): Journal {
+  apply(rows: Rows, job: number, events: readonly RunEvent[], wallMs: number): Journal {
     const journal = this.journal(rows, job)
     const copy = copyJournal(journal)
     if (!events.every(event => this.#code.transition(copy, event, { ...noEffects, wallMs }))) return journal

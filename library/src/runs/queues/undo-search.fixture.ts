@@ -1,9 +1,9 @@
 /** A finite model of failed runs whose compensations share a queue. It runs the real journals, index and `planAdmission`. */
 import { rowKey } from '../../data/model/actors/keys.ts'
-import type { SagaEffects, SagaEvent } from '../journal/events.ts'
+import type { RunEffects, RunEvent } from '../journal/events.ts'
 import { type Journal, outstanding, type StepRecord, stepNamed } from '../journal/journal.ts'
 import { ticketsOf } from '../journal/lanes.ts'
-import { noEffects, startSaga, transition } from '../journal/transitions.ts'
+import { noEffects, startRun, transition } from '../journal/transitions.ts'
 import { planAdmission } from './admission.ts'
 import type { QueueLimits } from './model/definition.ts'
 import { indexOver } from './model-search.fixture.ts'
@@ -74,7 +74,7 @@ export class UndoModel implements Model<World> {
       const move = (
         name: string,
         kind: 'work' | 'fault' | 'command',
-        ...events: SagaEvent[]
+        ...events: RunEvent[]
       ): Move<World> => ({
         name: `run ${at} ${name}`,
         isOptional: kind !== 'work',
@@ -147,9 +147,9 @@ export class UndoModel implements Model<World> {
     }
   }
 
-  #apply(world: World, at: number, event: SagaEvent): void {
+  #apply(world: World, at: number, event: RunEvent): void {
     const run = world.runs[at] as Run
-    const out: SagaEffects = {
+    const out: RunEffects = {
       ...noEffects,
       setTimer: name => {
         run.hasTimer ||= name === 'wake'
@@ -195,7 +195,7 @@ export class UndoModel implements Model<World> {
 }
 
 function journalOf(keys: string): Journal {
-  const journal = startSaga({ args: null, definition: [{ name: 'last', kind: 'call' }] }, noEffects)
+  const journal = startRun({ args: null, definition: [{ name: 'last', kind: 'call' }] }, noEffects)
   const steps = Array.from(keys, (letter, at): StepRecord => {
     const key = letter.toLowerCase()
     return {

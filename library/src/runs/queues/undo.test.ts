@@ -3,7 +3,7 @@ import { type Saga, saga } from '../journal/definition.ts'
 import { stepNamed } from '../journal/journal.ts'
 import { ticketsOf } from '../journal/lanes.ts'
 import type { SagaStatus } from '../journal/status.ts'
-import { noEffects, startSaga } from '../journal/transitions.ts'
+import { noEffects, startRun } from '../journal/transitions.ts'
 import { workflow } from '../workflows/model/definition.ts'
 import { decline, flows, loseResponse, withCluster } from '../workflows/workflows.fixture.ts'
 import { queue } from './model/definition.ts'
@@ -88,7 +88,7 @@ describe.each([
 })
 
 test('[QU8] a stored slot of a compensated step is free', () => {
-  const journal = startSaga({ args: {}, definition: editingSaga(decline).specs }, noEffects)
+  const journal = startRun({ args: {}, definition: editingSaga(decline).specs }, noEffects)
   Object.assign(stepNamed(journal, 'first'), { state: 'compensated', slot: 'admitted', isUndoQueued: true })
   expect(ticketsOf(journal)).toEqual([])
 })

@@ -11,7 +11,7 @@ import { tryRead } from '../../data/replica/try-read.ts'
 import type { Store } from '../../data/store/store.ts'
 import { dueTimers } from '../../data/timers/model/timers.ts'
 import { parseScheduleKey, scheduleType } from '../jobs/model/rows.ts'
-import { sagaState } from '../journal/journal.ts'
+import { runState } from '../journal/journal.ts'
 import { timerNames } from '../journal/journal-format.ts'
 import { codeOf } from '../journal/lanes.ts'
 import { queueRow, slotsRow, stateIn } from '../queues/model/queue-actor.ts'
@@ -135,5 +135,5 @@ function needsCode({ changeStream, journals, now }: Group, row: string): boolean
   const journal = journals.decode(row, stored)
   // The other timers of a run need no code, and the parked runs have been counted.
   const isDue = dueTimers(stored, now).includes(timerNames.wake)
-  return journal !== undefined && isDue && sagaState(journal) !== 'parked'
+  return journal !== undefined && isDue && runState(journal) !== 'parked'
 }

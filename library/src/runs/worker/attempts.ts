@@ -22,15 +22,15 @@ import {
   actionFor,
   earlierAttempts,
   nounOf,
+  runLimits,
   type StepRecord,
-  sagaLimits,
   type Task,
 } from '../journal/journal.ts'
 import { withoutInstance } from '../workflows/model/operation-ids.ts'
 import type { Operation } from '../workflows/model/state.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
-import type { SagaName } from './journal-store.ts'
+import type { RunName } from './journal-store.ts'
 import type { Planner } from './planner.ts'
 import { type CallPorts, Postponed, RunningCall } from './running-call.ts'
 import { RunningAttempt } from './step-transactions.ts'
@@ -64,12 +64,12 @@ const spaceBackoffMs = { first: 5_000, max: 300_000 } as const
 
 export class Attempts {
   readonly ports: AttemptPorts
-  readonly #name: SagaName
+  readonly #name: RunName
   readonly #client: JournalClient
   readonly #onOverdue: () => void
 
   /** `onOverdue`: an exclusive attempt has ignored its timeout, and keeps its lease. */
-  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts, onOverdue: () => void) {
+  constructor(name: RunName, client: JournalClient, ports: AttemptPorts, onOverdue: () => void) {
     this.#onOverdue = onOverdue
     this.#name = name
     this.#client = client
@@ -130,7 +130,7 @@ export class Attempts {
     const timedOut = `it timed out after ${timeoutMs} ms`
     while (call.end === undefined) {
       const nowMs = environment.nowMs()
-      const graceEndsMs = nowMs + sagaLimits.leaseMs
+      const graceEndsMs = nowMs + runLimits.leaseMs
       const leaveAtMs = shutdownMs() - shutdownGraceMs
       if (options.timeoutMs === undefined && overdueAtMs === undefined)
         timeoutAtMs = running.progressMs + timeoutMs
@@ -200,7 +200,7 @@ export class Attempts {
         `${abortReason?.message}, and it ignored the abort signal`,
       )
       // At shutdown, the call has not had its grace period yet.
-      return this.isLeaving ? { ...failed, backoffMs: sagaLimits.leaseMs, isShutdown } : failed
+      return this.isLeaving ? { ...failed, backoffMs: runLimits.leaseMs, isShutdown } : failed
     }
     if (error instanceof Postponed) {
       const { first, max } = spaceBackoffMs

@@ -22,7 +22,7 @@ test('[SG30, SG31] a backlog beyond the queue stays in its rows, is counted with
     expect(reads).toHaveBeenCalledTimes(3)
     gate.resolve()
     await Promise.all(runs)
-    await service.until(() => service.app().wiring.openSagas().length === 0)
+    await service.until(() => service.app().wiring.openRuns().length === 0)
     expect(call).toHaveBeenCalledTimes(20)
   })
 })

@@ -7,7 +7,7 @@ import type { Parent } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { resultsOf } from '../journal/results.ts'
 import { type ChildEnded, workflowLimits } from '../workflows/model/state.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 
 /** Resolves to false if the parent cannot take the outcome yet. */
 export function notifyParent(
@@ -46,7 +46,7 @@ function outcomeOf(child: StoredJournal): Omit<ChildEnded, 'type' | 'suffix'> {
 export async function restartChild(
   store: JournalStore,
   tx: Transaction,
-  name: SagaName,
+  name: RunName,
   args: Json,
 ): Promise<void> {
   const subject = `its failed child ${name.type} ${name.key}`

@@ -4,7 +4,7 @@ import { copyOf } from '../../data/model/actors/copy.ts'
 import { type Caller, callerOf, type Defer, shareTransactionId } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { batchesOf } from '../../data/store/commit-batcher.ts'
-import type { SagaTarget } from '../../data/transactions/drafts.ts'
+import type { RunTarget } from '../../data/transactions/drafts.ts'
 import { chunkLimits, placeOf } from '../jobs/model/chunks.ts'
 import type { StartOptions } from '../jobs/model/definition.ts'
 import type { Saga } from '../journal/definition.ts'
@@ -20,7 +20,7 @@ export interface ChunkStartPorts extends ChunkWriterPorts {
 }
 
 /** A transaction of the library awaits all of its calls, and needs no `beforeEnd`. */
-export type StartTarget = Pick<SagaTarget, 'tx'> & Partial<Pick<SagaTarget, 'beforeEnd'>>
+export type StartTarget = Pick<RunTarget, 'tx'> & Partial<Pick<RunTarget, 'beforeEnd'>>
 
 interface SingleStart extends PromiseWithResolvers<string[]> {
   readonly job: NewJob
@@ -41,7 +41,7 @@ export class ChunkStarts {
   }
 
   /** Resolves to the key of the job. */
-  startIn(target: Pick<SagaTarget, 'tx' | 'beforeEnd'>, job: NewJob): Promise<string> {
+  startIn(target: Pick<RunTarget, 'tx' | 'beforeEnd'>, job: NewJob): Promise<string> {
     return inCallOrder(target.tx, {
       name: '',
       prepared: this.#ports.prepare(job.saga),

@@ -63,7 +63,7 @@ test.each([
     expect(
       service
         .app(2)
-        .wiring.openSagas()
+        .wiring.openRuns()
         .filter(one => one.isStuck),
     ).toMatchObject([{ type: 'orders', key: 'a', waitingFor: why }])
     await service.command(command)

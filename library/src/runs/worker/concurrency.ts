@@ -236,11 +236,11 @@ export function poolOf(saga: Saga, task: Task): Pool {
   return { name: laneName(type, own.type, spec) ?? `${type} rollback ${spec.name}`, size }
 }
 
-const lanesBySaga = new WeakMap<Saga, readonly Pool[]>()
+const lanesByRun = new WeakMap<Saga, readonly Pool[]>()
 
 /** [SG41] A pool has the name of its lane. */
 export function lanesOf(saga: Saga): readonly Pool[] {
-  return getOrCreate(lanesBySaga, saga, () =>
+  return getOrCreate(lanesByRun, saga, () =>
     saga.specs.flatMap(spec =>
       (spec.undo === undefined ? (['execute'] as const) : (['execute', 'compensate'] as const))
         .filter(type => laneName(saga.type, type, spec) !== undefined)

@@ -18,7 +18,7 @@ import { withArgsFrom } from '../workflows/model/moved-args.ts'
 import { workflowLimits } from '../workflows/model/state.ts'
 import { isWorkflow, type WorkflowJournal } from '../workflows/model/transitions.ts'
 import { type DeletionPorts, deleteRuns } from './deletion.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 import { listRuns, type RunList, type RunListOptions, type RunListPorts, type TimeRange } from './run-list.ts'
 import type { RunPause } from './run-pause.ts'
 
@@ -139,12 +139,8 @@ export interface ControlPorts extends RunListPorts, DeletionPorts {
   readonly runPause: RunPause
   readonly queues: Pick<QueueStore, 'statuses' | 'missingWorkers'>
   readonly histories: DeletionPorts['histories'] & {
-    history(name: SagaName, options?: HistoryOptions): Promise<HistoryPage>
-    indexesOf(
-      name: SagaName,
-      run: StoredJournal & WorkflowJournal,
-      from: readonly string[],
-    ): Promise<number[]>
+    history(name: RunName, options?: HistoryOptions): Promise<HistoryPage>
+    indexesOf(name: RunName, run: StoredJournal & WorkflowJournal, from: readonly string[]): Promise<number[]>
     check(saga: Saga, key: string): Promise<string | undefined>
   }
 }
@@ -259,7 +255,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
 /** Undefined if the run does not exist, which the command then reports. */
 async function resolveFrom(
   { journals, histories }: ControlPorts,
-  name: SagaName,
+  name: RunName,
   from: readonly string[],
 ): Promise<Restart['from']> {
   checkKey(name.type, name.key)
@@ -289,7 +285,7 @@ const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
   skip: 'skip applies only to compensations that are parked or waiting for a retry, or to a step that a restart has parked',
 }
 
-async function execute(store: JournalStore, name: SagaName, command: SagaCommand): Promise<SagaStatus> {
+async function execute(store: JournalStore, name: RunName, command: SagaCommand): Promise<SagaStatus> {
   const { type, key } = name
   checkKey(type, key)
   const found = await store.readWithArgs(name)

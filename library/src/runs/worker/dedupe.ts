@@ -3,12 +3,12 @@ import { assert } from '@synod/runtime/protocol'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { decideHandover, type FailingStep, failingStepOf } from '../jobs/model/handover.ts'
 import { type DedupeState, dedupeActor, type WaitingRun } from '../jobs/model/rows.ts'
-import type { SagaEvent } from '../journal/events.ts'
+import type { RunEvent } from '../journal/events.ts'
 import { isDormant, isTerminal, isUnstarted } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { hasEnded } from '../journal/succession.ts'
 import { isCompleted } from '../workflows/model/state.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 
 /** It leaves space in a key for the type, or for the generated part of a run's key. */
 export const maxDedupeIdLength = 800
@@ -20,7 +20,7 @@ export function dedupeKey(type: string, id: string): string {
 }
 
 /** The key of a run is its ID, a slash, and a generated part. Undefined if this key has another form. */
-export function dedupeKeyOfRun({ type, key }: SagaName): string | undefined {
+export function dedupeKeyOfRun({ type, key }: RunName): string | undefined {
   const end = key.lastIndexOf('/')
   return end > 0 ? dedupeKey(type, key.slice(0, end)) : undefined
 }
@@ -51,7 +51,7 @@ export async function follow(
   // If the successor was cancelled or deleted, the new run takes its place.
   const inherited = waiting?.key === run.key ? { ...waiting, key } : undefined
   if (journal === undefined || (journal.failure === null && hasEnded(journal))) return inherited
-  const send = (...events: SagaEvent[]): Promise<unknown> => store.apply(run, { id: journal.id, events }, tx)
+  const send = (...events: RunEvent[]): Promise<unknown> => store.apply(run, { id: journal.id, events }, tx)
   // A restarted run may not have begun either. Its date must not delay the newer request.
   const hasNotBegun = isDormant(journal)
   if (hasNotBegun) await send(...supersession(key))
@@ -76,7 +76,7 @@ export async function checkDedupeId(
   const { type } = state.run
   const { key, after, failing: known } = state.waiting
   const [active, successor] = await Promise.all([after, key].map(one => read(tx, store, { type, key: one })))
-  const sendToActive = (...events: SagaEvent[]): Promise<unknown> =>
+  const sendToActive = (...events: RunEvent[]): Promise<unknown> =>
     store.apply({ type, key: after }, { id: active?.id ?? '', events }, tx)
   const wallMs = store.wallMs({ type, key })
   assert(wallMs !== undefined, 'a process knows the clock of a row that it has read')
@@ -110,7 +110,7 @@ async function release(
   tx: Transaction,
   store: JournalStore,
   rowKey: string,
-  run: SagaName,
+  run: RunName,
   { key }: WaitingRun,
 ): Promise<void> {
   const name = { type: run.type, key }
@@ -120,7 +120,7 @@ async function release(
   await tx.get(dedupeActor, rowKey).set({ run })
 }
 
-function supersession(by: string, force = false): SagaEvent[] {
+function supersession(by: string, force = false): RunEvent[] {
   return [
     { type: 'cancel', message: `it was superseded by ${by}`, isAutomatic: true, force },
     { type: 'succession', change: 'superseded', by },
@@ -153,7 +153,7 @@ async function failingStepIn(
 function read(
   tx: Transaction,
   store: JournalStore,
-  { type, key }: SagaName,
+  { type, key }: RunName,
 ): Promise<StoredJournal | undefined> {
   return tx.get(store.actor(type), key).read()
 }

@@ -1,13 +1,13 @@
 /** [SG36–SG38] The start of a saga that commits with its first change, or else alone, and what its caller is told. */
 import type { CallResult } from '@synod/cluster/client/bodies.ts'
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
-import { requireNotErased, requireSagaNotErased } from '../../data/erasure/model/tombstones.ts'
+import { requireNotErased, requireRunNotErased } from '../../data/erasure/model/tombstones.ts'
 import type { Caller, Environment } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { Fenced } from '../journal/errors.ts'
 import type { Applied, EventBatch, StartRequest } from '../journal/journal-actor.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 
 export interface StartPorts {
   readonly store: JournalStore
@@ -32,7 +32,7 @@ export class DeferredStart {
   /** When the start must commit alone, so that it has time to do so before the caller's deadline. */
   readonly flushAtMs: number
   readonly #ports: StartPorts
-  readonly #name: SagaName
+  readonly #name: RunName
   readonly #request: StartRequest
   readonly #caller: Caller
   readonly #sinceMs: number
@@ -41,7 +41,7 @@ export class DeferredStart {
   #shared: SharedCommit | undefined
   #isDeferred = true
 
-  constructor(ports: StartPorts, name: SagaName, request: StartRequest, caller: Caller) {
+  constructor(ports: StartPorts, name: RunName, request: StartRequest, caller: Caller) {
     this.#ports = ports
     this.#name = name
     this.#request = request
@@ -102,7 +102,7 @@ export class DeferredStart {
     if (earlier !== undefined) return earlier
     const actor = store.actor(this.#name.type)
     const start = async (tx: Transaction): Promise<StoredJournal> => {
-      await requireSagaNotErased(tx, actor, this.#name.key)
+      await requireRunNotErased(tx, actor, this.#name.key)
       return tx.get(actor, this.#name.key).start(this.#currentRequest())
     }
     try {

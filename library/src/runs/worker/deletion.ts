@@ -22,18 +22,18 @@ import type { StoredJournal } from '../journal/journal-format.ts'
 import { slotsRow, stateIn } from '../queues/model/queue-actor.ts'
 import type { HistoryEntry } from '../workflows/model/state.ts'
 import { isWorkflow, type WorkflowJournal } from '../workflows/model/transitions.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 
 export interface DeletionPorts {
   readonly store: Store
   readonly journals: JournalStore
   readonly registry: { readonly sagas: ReadonlyMap<string, { readonly specs: readonly StepSpec[] }> }
   readonly histories: {
-    entries(name: SagaName, run: StoredJournal & WorkflowJournal, from: number): AsyncIterable<HistoryEntry>
+    entries(name: RunName, run: StoredJournal & WorkflowJournal, from: number): AsyncIterable<HistoryEntry>
   }
 }
 
-export interface DeletionRequest<Name extends SagaName> {
+export interface DeletionRequest<Name extends RunName> {
   /** At most `maxDeletedRuns`. */
   readonly names: readonly Name[]
   /** Other runs are left alone, and are missing from the result. */
@@ -51,7 +51,7 @@ const maxBatchBytes = 1 << 20
 /** How often a run is examined if it changes before the commit. */
 const maxRounds = 4
 
-interface Candidate<Name extends SagaName = SagaName> {
+interface Candidate<Name extends RunName = RunName> {
   readonly name: Name
   readonly key: string
   /** It is 0 for a job in a chunk, whose `row` is the head. */
@@ -61,7 +61,7 @@ interface Candidate<Name extends SagaName = SagaName> {
 }
 
 /** Resolves to an outcome for each selected run, in no particular order. */
-export async function deleteRuns<Name extends SagaName>(
+export async function deleteRuns<Name extends RunName>(
   ports: DeletionPorts,
   { names, selects, call }: DeletionRequest<Name>,
 ): Promise<DeletionOutcome[]> {
@@ -120,7 +120,7 @@ function* batchesOf(candidates: readonly Candidate[]): Generator<readonly Candid
   if (start < candidates.length) yield candidates.slice(start)
 }
 
-async function readRuns<Name extends SagaName>(
+async function readRuns<Name extends RunName>(
   { store, journals }: DeletionPorts,
   names: readonly Name[],
   caller: Caller,

@@ -57,7 +57,7 @@ test.each([
     await service.until(() => service.logs.some(line => line.includes('is parked')))
     expect((await service.status())?.waitingFor).toMatch(/does not define this step.*its workers are down/)
     service.deploy({ debit, gate, credit })
-    await service.until(() => service.app().wiring.openSagas().length === 0)
+    await service.until(() => service.app().wiring.openRuns().length === 0)
     expect(await service.ledger()).toEqual(['debit', 'credit'])
   }),
 )

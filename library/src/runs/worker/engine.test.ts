@@ -73,12 +73,12 @@ describe('a saga', () => {
     await playing([Sending], async ({ apps, environment }) => {
       const end = apps[1].run(Sending, 'a', { by: 'ann' })
       await environment.sleep(1.5 * minuteMs)
-      const [stuck] = apps[2].wiring.openSagas().filter(one => one.isStuck)
+      const [stuck] = apps[2].wiring.openRuns().filter(one => one.isStuck)
       expect(stuck).toMatchObject({ type: 'sendings', key: 'a', waitingFor: 'send: no connection' })
       expect(stuck?.stalledMs).toBeGreaterThan(minuteMs)
       expect((await end).send).toBe('ann 2')
       expect(new Set(keys).size).toBe(1)
-      expect(apps[1].wiring.openSagas().filter(one => one.isStuck)).toEqual([])
+      expect(apps[1].wiring.openRuns().filter(one => one.isStuck)).toEqual([])
     })
   })
 
@@ -91,7 +91,7 @@ describe('a saga', () => {
       const began = nowMs()
       const ends = apps.map(app => app.run(Sending, 'a', { by: 'ann' }, { delayMs: 2 * minuteMs }))
       await environment.sleep(1.9 * minuteMs)
-      expect(apps[0].wiring.openSagas().filter(one => one.isStuck)).toEqual([])
+      expect(apps[0].wiring.openRuns().filter(one => one.isStuck)).toEqual([])
       expect(await Promise.all(ends)).toEqual(Array(3).fill({ take: 2, send: '1' }))
       expect(Math.round(((sentAt[0] ?? 0) - began) / 1_000)).toBe(120)
     })

@@ -19,7 +19,7 @@ import { chunkType } from '../jobs/model/chunks.ts'
 import type { Saga } from '../journal/definition.ts'
 import { messageOf } from '../journal/errors.ts'
 import type { Claim } from '../journal/events.ts'
-import { awaitsReporter, hasIncident, nounOf, sagaLimits, type Task } from '../journal/journal.ts'
+import { awaitsReporter, hasIncident, nounOf, runLimits, type Task } from '../journal/journal.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from '../journal/journal-format.ts'
 import { readinessOf } from '../journal/lanes.ts'
 import { statusOf } from '../journal/status.ts'
@@ -32,7 +32,7 @@ import { notifyParent } from './children.ts'
 import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
 import type { DeferredStart } from './deferred-start.ts'
 import { JournalClient, renewIntervalOf } from './journal-client.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 import { type ChunkGrant, LeasedChunk } from './leased-chunk.ts'
 import { Outcomes } from './outcomes.ts'
 import { OverdueLeases, type RenewalSender } from './overdue-leases.ts'
@@ -46,7 +46,7 @@ import type { StepTransactions } from './step-transactions.ts'
 import { type AdoptedCall, Worker } from './worker.ts'
 import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-options.ts'
 
-export interface SagaEnginePorts extends WorkerOptions {
+export interface RunEnginePorts extends WorkerOptions {
   readonly store: JournalStore
   readonly transactions: StepTransactions
   readonly stats?: FunctionStats | undefined
@@ -101,14 +101,14 @@ export interface Assignment extends StepOrigin {
 }
 
 interface WorkerEntry {
-  readonly name: SagaName
+  readonly name: RunName
   readonly worker: Worker
   readonly ended: Promise<void>
   next?: Assignment
 }
 
 /** What the workers of this process have seen since it started. */
-export type SagaCounters = Record<'completed' | 'failed' | 'parked' | 'failedAttempt', number>
+export type RunCounters = Record<'completed' | 'failed' | 'parked' | 'failedAttempt', number>
 
 /** [SG10] For sagas to finish, as part of `drainMs`; after that, for the last outcomes to commit. */
 const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
@@ -117,12 +117,12 @@ const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
 const handoverLeaseMs = 120_000
 const publishCheckMs = 5_000
 
-export class SagaEngine {
+export class RunEngine {
   readonly outcomes: Outcomes
   readonly callers = new CallerContexts()
   /** By saga type. */
-  readonly counters = new Map<string, SagaCounters>()
-  readonly #ports: SagaEnginePorts
+  readonly counters = new Map<string, RunCounters>()
+  readonly #ports: RunEnginePorts
   readonly #registry: Registry
   readonly limiter: ConcurrencyLimiter
   readonly #quarantine: Quarantine
@@ -137,7 +137,7 @@ export class SagaEngine {
   #isLeaving = false
   #hasStopped = false
 
-  constructor(registry: Registry, ports: SagaEnginePorts) {
+  constructor(registry: Registry, ports: RunEnginePorts) {
     this.#registry = registry
     this.#ports = ports
     this.#settings = workerSettings(ports)
@@ -240,7 +240,7 @@ export class SagaEngine {
   }
 
   /** Handles the due timers of a row. Returns false if it is not a journal. */
-  async onTimer(name: SagaName, offered?: Row): Promise<boolean> {
+  async onTimer(name: RunName, offered?: Row): Promise<boolean> {
     const { store, environment } = this.#ports
     const { row, group } = store.locate(name)
     const kept = offered ?? group.changeStream.kept(row)?.row
@@ -259,7 +259,7 @@ export class SagaEngine {
       await this.#logExpiredSignals(name, kept)
       return true
     }
-    const isLastResort = overdueMs('wake') > sagaLimits.definitionWaitMs
+    const isLastResort = overdueMs('wake') > runLimits.definitionWaitMs
     const saga =
       this.#registry.sagas.get(name.type) ??
       (isLastResort && !awaitsReporter(journal) ? { type: name.type, steps: {}, specs: [] } : undefined)
@@ -280,7 +280,7 @@ export class SagaEngine {
   }
 
   /** [SG24] */
-  async #logExpiredSignals({ type, key }: SagaName, before: Row): Promise<void> {
+  async #logExpiredSignals({ type, key }: RunName, before: Row): Promise<void> {
     const { store, log } = this.#ports
     const signals = bufferedSignals(before.state as object)
     if (signals === undefined || (await store.read({ type, key })) !== undefined) return
@@ -542,7 +542,7 @@ export class SagaEngine {
     return stats && saga.feed === undefined ? new RunStats(stats, runName(saga)) : undefined
   }
 
-  #countersOf(type: string): SagaCounters {
+  #countersOf(type: string): RunCounters {
     const counters = this.counters.get(type) ?? { completed: 0, failed: 0, parked: 0, failedAttempt: 0 }
     this.counters.set(type, counters)
     return counters

@@ -12,13 +12,13 @@ import type { StoredJournal } from '../journal/journal-format.ts'
 import { holdsLease } from '../journal/transitions.ts'
 import { fenceOf, type Grant, type GrantedRow, isGrantable } from '../queues/model/grants.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
-import type { SagaEngine } from './engine.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { RunEngine } from './engine.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 import type { OutcomeSender } from './outcome-sender.ts'
 import { queuesOf } from './start-request.ts'
 
 export interface GrantedJobPorts {
-  readonly engine: Pick<SagaEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs' | 'leavingCallsMs'>
+  readonly engine: Pick<RunEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs' | 'leavingCallsMs'>
   readonly registry: Registry
   readonly journals: JournalStore
   readonly queues: Pick<QueueStore, 'depart'>
@@ -91,7 +91,7 @@ export class GrantedJobs {
     const others = grant.rows.flatMap(granted => {
       const item = items.get(granted[0])
       if (granted[2] !== undefined) return this.#startChunk(queue, grant, granted, item)
-      const name = actorIn(granted[0]) as SagaName
+      const name = actorIn(granted[0]) as RunName
       const journal = this.#ports.journals.locate(name).group.journals.decode(granted[0], item?.kept)
       return journal !== undefined && this.#start(grant, name, journal, item) ? [] : name
     })
@@ -104,7 +104,7 @@ export class GrantedJobs {
     grant: Grant,
     [row, type = '', positions = []]: GrantedRow,
     item?: WorkItem,
-  ): SagaName[] {
+  ): RunName[] {
     const { engine, outcomes } = this.#ports
     const [chunkKey, chunk, fence] = [chunkKeyIn(row) as string, chunkIn(item?.kept), fenceOf(grant)]
     const saga = this.#runnable(type)
@@ -130,7 +130,7 @@ export class GrantedJobs {
     return engine.canRun(saga, { type: 'execute', steps: [step.name] }) ? saga : undefined
   }
 
-  #start(grant: Grant, { type, key }: SagaName, journal: StoredJournal, item?: WorkItem): boolean {
+  #start(grant: Grant, { type, key }: RunName, journal: StoredJournal, item?: WorkItem): boolean {
     const { engine, journals } = this.#ports
     const [saga, fence] = [this.#runnable(type), fenceOf(grant)]
     if (saga === undefined || !holdsLease(journal, fence) || journal.failure !== null) return false
@@ -142,7 +142,7 @@ export class GrantedJobs {
   }
 
   /** A declined job keeps its slot, and waits for any worker. */
-  async #startOrDecline(grant: Grant, name: SagaName): Promise<void> {
+  async #startOrDecline(grant: Grant, name: RunName): Promise<void> {
     const { journals } = this.#ports
     const journal = await journals.read(name, !this.#hasLeft)
     if (journal === undefined || !holdsLease(journal, fenceOf(grant)) || this.#start(grant, name, journal))

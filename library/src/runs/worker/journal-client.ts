@@ -9,8 +9,8 @@ import type { Environment } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { capture } from '../../data/model/values/value.ts'
 import { Fenced } from '../journal/errors.ts'
-import type { Fence, SagaEvent } from '../journal/events.ts'
-import { isTerminal, sagaLimits } from '../journal/journal.ts'
+import type { Fence, RunEvent } from '../journal/events.ts'
+import { isTerminal, runLimits } from '../journal/journal.ts'
 import type { Applied, EventBatch } from '../journal/journal-actor.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { holdsLease, preview } from '../journal/transitions.ts'
@@ -47,7 +47,7 @@ export interface JournalPorts {
 /** [SG35, SG36] A write that waits for the commit of the next change. */
 type Deferred = { flushed?: Promise<void> } & (
   | { readonly start: DeferredStart; readonly events?: undefined }
-  | { readonly start?: undefined; readonly events: readonly SagaEvent[] }
+  | { readonly start?: undefined; readonly events: readonly RunEvent[] }
 )
 
 /** [SG37] */
@@ -211,7 +211,7 @@ export class JournalClient {
   }
 
   /** [SG35] Leaves the events to the next `commitWith` or `flush`. `previewed`: the journal after them. */
-  defer(events: readonly SagaEvent[], previewed: StoredJournal): void {
+  defer(events: readonly RunEvent[], previewed: StoredJournal): void {
     this.#deferred = { events }
     this.#journal = previewed
   }
@@ -252,8 +252,8 @@ export class JournalClient {
 
   setProgress(fence: Fence, given: unknown): void {
     const { value = null, bytes } = capture(given as Json | undefined, 'the progress', 16)
-    if (bytes > sagaLimits.maxProgressBytes)
-      throw usageError(`the progress must have at most ${sagaLimits.maxProgressBytes} bytes`)
+    if (bytes > runLimits.maxProgressBytes)
+      throw usageError(`the progress must have at most ${runLimits.maxProgressBytes} bytes`)
     if (!this.holds(fence)) return
     if (this.#progress?.attempt !== fence.attempt) this.wake()
     this.#progress = { attempt: fence.attempt, value }
@@ -295,12 +295,12 @@ export class JournalClient {
     this.isInChunk = false
   }
 
-  commit(events: readonly SagaEvent[]): Promise<void> {
+  commit(events: readonly RunEvent[]): Promise<void> {
     return this.#deferred === undefined ? this.#send(events) : this.flush().then(() => this.#send(events))
   }
 
   /** Retries while the cluster is unavailable or full. That is safe because an event that was applied fences its own repetition. */
-  async #send(events: readonly SagaEvent[]): Promise<void> {
+  async #send(events: readonly RunEvent[]): Promise<void> {
     const { environment, apply, hasStopped } = this.#ports
     let rejections = 0
     while (!hasStopped()) {
@@ -318,7 +318,7 @@ export class JournalClient {
   }
 
   /** A renewal in flight can move the arguments, so the last batch includes them even if this copy shows no move. */
-  #batchOf(events: readonly SagaEvent[]): EventBatch {
+  #batchOf(events: readonly RunEvent[]): EventBatch {
     const journal = this.#journal
     const { id, args, workflow } = journal
     const after = workflow?.mayMoveArgs && !lacksArgs(journal) && preview(journal, ...events.slice(0, 1))
@@ -339,11 +339,11 @@ export class JournalClient {
   async commitWith(
     name: string,
     span: CallSpan | undefined,
-    body: (tx: Transaction) => Promise<readonly SagaEvent[]>,
+    body: (tx: Transaction) => Promise<readonly RunEvent[]>,
   ): Promise<void> {
     const { environment, apply, transaction } = this.#ports
     const start = this.#deferred?.start
-    const attempt = async (tx: Transaction): Promise<readonly [Applied, readonly SagaEvent[], number]> => {
+    const attempt = async (tx: Transaction): Promise<readonly [Applied, readonly RunEvent[], number]> => {
       const events = await (this.#deferred === undefined ? body(tx) : this.#flushIfSlow(body(tx)))
       const sentMs = environment.nowMs()
       const batch = { ...this.#batchOf(events), deferred: this.#deferred?.events }
@@ -366,7 +366,7 @@ export class JournalClient {
     return running.finally(environment.schedule(maxDeferralMs, () => void this.flush().catch(onError)))
   }
 
-  #onResponse({ journal, isAccepted }: Applied, events: readonly SagaEvent[], sentMs: number): void {
+  #onResponse({ journal, isAccepted }: Applied, events: readonly RunEvent[], sentMs: number): void {
     if (isAccepted && events.some(({ type }) => type === 'claim' || type === 'renew' || type === 'advance')) {
       this.#leaseFromMs = Math.max(this.#leaseFromMs, sentMs)
     }

@@ -22,7 +22,7 @@ import {
   chunkActor,
 } from '../jobs/model/chunk-actor.ts'
 import { chunkedJournal, chunkIn, isOpenIn, placeOf, rowsOfRun } from '../jobs/model/chunks.ts'
-import type { SagaEvent } from '../journal/events.ts'
+import type { RunEvent } from '../journal/events.ts'
 import { isFinished, type StepSpec } from '../journal/journal.ts'
 import { type Applied, type EventBatch, type JournalActor, journalActor } from '../journal/journal-actor.ts'
 import { decodeJournal, type StoredJournal } from '../journal/journal-format.ts'
@@ -31,7 +31,7 @@ import { queueActor, slotsKey, slotsRow, stateIn } from '../queues/model/queue-a
 import { lacksArgs } from '../workflows/model/moved-args.ts'
 import { ChunkWatches } from './chunk-watches.ts'
 
-export interface SagaName {
+export interface RunName {
   readonly type: string
   readonly key: string
 }
@@ -93,18 +93,18 @@ export class JournalStore {
     return actor
   }
 
-  locate({ type, key }: SagaName): { readonly row: string; readonly group: Group } {
+  locate({ type, key }: RunName): { readonly row: string; readonly group: Group } {
     const row = rowKey(type, key)
     return { row, group: this.#ports.groups.of(row) }
   }
 
   /** The wall clock of the run's group, in Unix milliseconds. Undefined until this process has read from that group. */
-  wallMs({ type, key }: SagaName): number | undefined {
+  wallMs({ type, key }: RunName): number | undefined {
     return this.#ports.settings.wallMs(type, key)
   }
 
   /** Without `needsArgs`, it does not read the arguments of a whole chunk, and those of its job are null. */
-  async read(name: SagaName, needsArgs = true): Promise<StoredJournal | undefined> {
+  async read(name: RunName, needsArgs = true): Promise<StoredJournal | undefined> {
     const { row, group } = this.locate(name)
     const [own, head, args] = await this.#ports.read(
       rowsOfRun(name.type, name.key).slice(0, needsArgs ? 3 : 2),
@@ -115,7 +115,7 @@ export class JournalStore {
   }
 
   /** Like `read`, but includes moved arguments (SG48). The result lacks them only if their row is lost. */
-  async readWithArgs(name: SagaName): Promise<StoredJournal | undefined> {
+  async readWithArgs(name: RunName): Promise<StoredJournal | undefined> {
     const { row, group } = this.locate(name)
     for (let missing: string | undefined; ; ) {
       const [stored, ...chunk] = await this.#ports.read(rowsOfRun(name.type, name.key))
@@ -133,14 +133,14 @@ export class JournalStore {
   }
 
   /** [SG36] Whether a start would probably create a journal. Only its commit can tell for certain. */
-  async isUnused(name: SagaName, caller: Caller): Promise<boolean> {
+  async isUnused(name: RunName, caller: Caller): Promise<boolean> {
     const { actorCalls, settings } = this.#ports
     const found = await Promise.all(rowsOf(name).map(row => actorCalls.mayExist(row, caller)))
     return !found.includes(true) && settings.hasCapacity(this.locate(name).group)
   }
 
   /** [SG39] Remembers what this process reads and writes of a saga. Returns the function that stops it. */
-  pin(name: SagaName): () => void {
+  pin(name: RunName): () => void {
     const rows = this.locate(name).group.isHere ? [] : rowsOf(name)
     const unpins = rows.map(row => this.#ports.actorCalls.cache.pinned.pin(row))
     return () => {
@@ -149,12 +149,12 @@ export class JournalStore {
   }
 
   /** Fires the journal's due timers first. */
-  apply({ type, key }: SagaName, batch: EventBatch, tx?: Transaction): Promise<Applied> {
+  apply({ type, key }: RunName, batch: EventBatch, tx?: Transaction): Promise<Applied> {
     return (tx ?? this.#ports).get(this.actor(type, batch.args !== undefined), key).apply(batch)
   }
 
   /** Like `apply`, for a command on the run that the caller has `found`, in whichever form it is stored. */
-  async command(name: SagaName, found: StoredJournal, command: Omit<EventBatch, 'id'>): Promise<Applied> {
+  async command(name: RunName, found: StoredJournal, command: Omit<EventBatch, 'id'>): Promise<Applied> {
     const batch = { ...command, id: found.id }
     if (placeOf(name.key) !== undefined) {
       // A promotion would restart the retention period.
@@ -169,7 +169,7 @@ export class JournalStore {
   }
 
   /** [JB75] Gives a job its journal, if it is still in a chunk. The batches of one chunk would conflict, so they take turns. */
-  promote({ key }: Pick<SagaName, 'key'>): Promise<unknown> {
+  promote({ key }: Pick<RunName, 'key'>): Promise<unknown> {
     const place = placeOf(key)
     if (place === undefined) return Promise.resolve()
     const { chunkKey, position } = place
@@ -196,13 +196,13 @@ export class JournalStore {
   }
 
   /** [QU25] */
-  async leasedClaim(tx: Transaction, journal: StoredJournal): Promise<SagaEvent[]> {
+  async leasedClaim(tx: Transaction, journal: StoredJournal): Promise<RunEvent[]> {
     const queue = leasingQueue(journal)
     return queue === undefined ? [] : leasedClaim(journal, await tx.get(queueActor, slotsKey(queue)).leases())
   }
 
   /** Like `readWithArgs`, but a job that 0.7.0 has leased appears as claimed (QU25). */
-  async readForStatus(name: SagaName): Promise<StoredJournal | undefined> {
+  async readForStatus(name: RunName): Promise<StoredJournal | undefined> {
     const journal = await this.readWithArgs(name)
     const queue = journal && leasingQueue(journal)
     if (journal === undefined || queue === undefined) return journal
@@ -217,7 +217,7 @@ export class JournalStore {
   }
 
   /** Reports the changes that reach this process anyway. Returns the function that unsubscribes. */
-  subscribe(name: SagaName, listener: JournalListener): () => void {
+  subscribe(name: RunName, listener: JournalListener): () => void {
     const { row, group } = this.locate(name)
     const journal = group.journals.current(row)
     if (journal !== undefined) listener(journal)
@@ -238,7 +238,7 @@ export class JournalStore {
   }
 
   /** Makes all changes reach this process, which may have no replica. Returns the function that stops it. */
-  follow(name: SagaName, onError: (error: unknown) => void): () => void {
+  follow(name: RunName, onError: (error: unknown) => void): () => void {
     const { watch } = this.#ports
     if (watch === undefined) return () => undefined
     const { row, group } = this.locate(name)
@@ -269,7 +269,7 @@ export class JournalStore {
 }
 
 /** The rows that a start reads. */
-function rowsOf({ type, key }: SagaName): string[] {
+function rowsOf({ type, key }: RunName): string[] {
   const tombstone = tombstoneRow(type, key)
   return tombstone === undefined ? [rowKey(type, key)] : [rowKey(type, key), tombstone]
 }

@@ -3,12 +3,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErasureBlocked } from '../../data/erasure/model/errors.ts'
 import type { Step, Steps } from '../journal/definition.ts'
 import { Impossible, SagaCommandRejected } from '../journal/errors.ts'
-import { sagaLimits } from '../journal/journal.ts'
+import { runLimits } from '../journal/journal.ts'
 import { append, type Service, withService } from './sagas.fixture.ts'
 
 // Simulating the default of one minute would take most of the time of these tests.
-const { definitionWaitMs } = sagaLimits
-const waitFor = (ms: number) => void Object.assign(sagaLimits, { definitionWaitMs: ms })
+const { definitionWaitMs } = runLimits
+const waitFor = (ms: number) => void Object.assign(runLimits, { definitionWaitMs: ms })
 beforeAll(() => waitFor(1_000))
 afterAll(() => waitFor(definitionWaitMs))
 
@@ -34,11 +34,11 @@ test('[SG33] onFailure waits for a definition, beyond the retention period and a
     await service.sleep(1_500)
     expect(lines(service, 'failed at step paid')).toHaveLength(1)
     expect((await service.status(key))?.waitingFor).toContain('onFailure')
-    expect(service.app().wiring.openSagas()).toMatchObject([{ key, state: 'waiting', isStuck: false }])
+    expect(service.app().wiring.openRuns()).toMatchObject([{ key, state: 'waiting', isStuck: false }])
     service.deploy(unpaid)
     await service.until(async () => (await service.status(key)) === undefined)
     expect(service.reports).toMatchObject([{ failure: { cause: 'timeout' } }])
-    expect(service.app().wiring.openSagas()).toEqual([])
+    expect(service.app().wiring.openRuns()).toEqual([])
   }, options))
 
 test.each([true, false])('[SG33] a saga of a removed type expires (skip needed: %s)', hasOnFailure =>

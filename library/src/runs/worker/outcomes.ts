@@ -8,7 +8,7 @@ import { hasOutcome, isTerminal, nounOf, outstanding } from '../journal/journal.
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { resultOfRun } from '../journal/run-outcome.ts'
 import { waitingFor } from '../journal/status.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 
 /** [SG39] A worker in this process, whose commits report the progress of the saga. */
 export interface LocalWorker {
@@ -32,7 +32,7 @@ export class Outcomes {
   }
 
   /** Resolves to the results of the steps, or to that of a workflow. `started`: the journal as the caller's own transaction saw it. */
-  async of(name: SagaName, started: StoredJournal, worker?: LocalWorker): Promise<unknown> {
+  async of(name: RunName, started: StoredJournal, worker?: LocalWorker): Promise<unknown> {
     const journal = hasOutcome(started) ? started : await this.#wait(name, started, worker)
     const { failure } = journal
     const saga = `${nounOf(journal)} ${name.type} ${name.key}`
@@ -84,7 +84,7 @@ export class Outcomes {
   }
 
   async #wait(
-    name: SagaName,
+    name: RunName,
     started: StoredJournal,
     worker: LocalWorker | undefined,
   ): Promise<StoredJournal> {

@@ -7,13 +7,13 @@ import type { Log } from '@synod/cluster/node/logging/log.ts'
 import type { Renewal } from '../../data/groups/remote/client-protocol.ts'
 import type { Environment, EventLoop } from '../../data/model/environment.ts'
 import type { JournalClient } from './journal-client.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 
 export interface OverdueLeasePorts {
   readonly environment: Pick<Environment, 'nowMs' | 'schedule'> & EventLoop
   readonly log: Log
   readonly leaseMs: number
-  workers(): Iterable<{ readonly name: SagaName; readonly client: JournalClient }>
+  workers(): Iterable<{ readonly name: RunName; readonly client: JournalClient }>
   /** Undefined in a simulated process, whose event loop is never blocked. */
   readonly sender: RenewalSender | undefined
 }
@@ -94,7 +94,7 @@ export class OverdueLeases {
     if (renewals.length > 0) sender.send(renewals)
   }
 
-  #warn({ type, key }: SagaName, nowMs: number): void {
+  #warn({ type, key }: RunName, nowMs: number): void {
     if (nowMs < this.#warnedMs + warnEveryMs) return
     this.#warnedMs = nowMs
     this.#ports.log(

@@ -1,11 +1,11 @@
 /** A planner supplies a worker with the code of a run: the step list of a saga, or a replayed workflow. */
 import { type Saga, type Work, workOf } from '../journal/definition.ts'
-import type { Fence, SagaEvent, TaskOutcome } from '../journal/events.ts'
+import type { Fence, RunEvent, TaskOutcome } from '../journal/events.ts'
 import type { Journal, StepRecord, Task } from '../journal/journal.ts'
 import { inputFor } from '../journal/results.ts'
 import type { Attempts } from './attempts.ts'
 import type { JournalClient } from './journal-client.ts'
-import type { SagaName } from './journal-store.ts'
+import type { RunName } from './journal-store.ts'
 
 /** What a worker lends to a workflow while it holds the lease of its body. */
 export interface LeaseScope {
@@ -13,7 +13,7 @@ export interface LeaseScope {
   readonly attempts: Attempts
   readonly fence: Fence
   /** The outcome, and a claim of the next task if there is capacity for it. */
-  eventsFor(outcome: TaskOutcome): SagaEvent[]
+  eventsFor(outcome: TaskOutcome): RunEvent[]
   /** [BW9] Returns whether the heap has room for calls of this size. `isUrgent`: the run cannot give up its lease. */
   reserve(bytes: number, isUrgent: boolean): boolean
 }
@@ -42,7 +42,7 @@ export function stepListPlanner(saga: Saga, key: string): Planner {
 
 /** [SG45] It has a suffix only after a restart. */
 export function stepKey(
-  { type, key }: SagaName,
+  { type, key }: RunName,
   { name, generation }: Pick<StepRecord, 'name' | 'generation'>,
 ): string {
   return `${type}/${key}/${name}${generation ? `~${generation}` : ''}`

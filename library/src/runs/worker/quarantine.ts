@@ -1,6 +1,6 @@
 /** [SG8] Starts the steps that keep losing their worker apart from each other, so that one which crashes its process ends up alone. */
 import type { Environment } from '../../data/model/environment.ts'
-import { crashesOf, type Journal, sagaLimits, stepNamed } from '../journal/journal.ts'
+import { crashesOf, type Journal, runLimits, stepNamed } from '../journal/journal.ts'
 
 export interface Suspect {
   /** The lane in which it is ready. */
@@ -24,7 +24,7 @@ export function gapMsOf(journal: Journal): number | undefined {
   const task = journal.lease?.task
   if (task === undefined || task.steps.length === 0 || task.type === 'evaluate') return undefined
   const { gapsMs } = quarantineLimits
-  const losses = crashesOf(journal, stepNamed(journal, task.steps[0])) - sagaLimits.freeCrashes
+  const losses = crashesOf(journal, stepNamed(journal, task.steps[0])) - runLimits.freeCrashes
   return losses > 0 ? gapsMs[Math.min(losses, gapsMs.length) - 1] : undefined
 }
 

@@ -5,12 +5,12 @@ import type { CallSpan } from '@synod/cluster/client/tracing.ts'
 import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
 import { milliseconds, usageError } from '@synod/runtime/protocol'
 import { KeyErased } from '../../data/erasure/model/errors.ts'
-import { requireNotErased, requireSagaNotErased } from '../../data/erasure/model/tombstones.ts'
+import { requireNotErased, requireRunNotErased } from '../../data/erasure/model/tombstones.ts'
 import type { OnceActor } from '../../data/idempotency/model/once.ts'
 import { checkKey } from '../../data/model/actors/keys.ts'
 import type { Registry } from '../../data/model/actors/registry.ts'
 import type { Caller } from '../../data/model/environment.ts'
-import type { SagaCommands, SagaTarget } from '../../data/transactions/drafts.ts'
+import type { RunCommands, RunTarget } from '../../data/transactions/drafts.ts'
 import { storedRequest } from '../jobs/model/arguments.ts'
 import { placeOf } from '../jobs/model/chunks.ts'
 import { type StartOptions, startOptionNames, typeOf } from '../jobs/model/definition.ts'
@@ -38,14 +38,14 @@ import { type ChunkStartPorts, ChunkStarts, type StartTarget } from './chunk-sta
 import { type NewJob, newJob } from './chunk-writer.ts'
 import { dedupeKey, follow, latestRunOf, maxDedupeIdLength } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
-import type { Assignment, SagaEngine } from './engine.ts'
+import type { Assignment, RunEngine } from './engine.ts'
 import { maxDeferralMs } from './journal-client.ts'
-import type { SagaName } from './journal-store.ts'
+import type { RunName } from './journal-store.ts'
 import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
 import { inCallOrder } from './start-order.ts'
 import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
 
-export interface SagaRequestPorts
+export interface RunRequestPorts
   extends StartPorts,
     Pick<ChunkStartPorts, 'settings' | 'defer' | 'clusterVersion'> {
   /** Undefined if this process knows the clock of the row's group. */
@@ -62,13 +62,13 @@ const maxFollowDelayMs = 500
 /** Leaves space in a key for the suffix of a parked request, and in a message for the remedy. */
 const maxStemLength = 700
 
-export class SagaRequests implements SagaCommands {
+export class RunRequests implements RunCommands {
   readonly #registry: Registry
-  readonly #engine: SagaEngine
-  readonly #ports: SagaRequestPorts
+  readonly #engine: RunEngine
+  readonly #ports: RunRequestPorts
   readonly #chunks: ChunkStarts
 
-  constructor(registry: Registry, engine: SagaEngine, ports: SagaRequestPorts) {
+  constructor(registry: Registry, engine: RunEngine, ports: RunRequestPorts) {
     this.#registry = registry
     this.#engine = engine
     this.#ports = ports
@@ -173,7 +173,7 @@ export class SagaRequests implements SagaCommands {
 
   /** Starts a saga in a transaction, or finds the one with this key. */
   async start(
-    target: SagaTarget,
+    target: RunTarget,
     args?: object,
     options?: RunOptions,
     span?: CallSpan,
@@ -199,12 +199,7 @@ export class SagaRequests implements SagaCommands {
   }
 
   /** [JB60] The new key extends the requested one, so that the run belongs to the same tenant. */
-  #park(
-    { tx, saga, key }: SagaTarget,
-    start: Start,
-    isErased: boolean,
-    span?: CallSpan,
-  ): Promise<Assignment> {
+  #park({ tx, saga, key }: RunTarget, start: Start, isErased: boolean, span?: CallSpan): Promise<Assignment> {
     const stem = key.slice(0, maxStemLength).toWellFormed()
     const cause = isErased ? 'before its tenant was erased' : 'with other arguments'
     const parkReason =
@@ -245,7 +240,7 @@ export class SagaRequests implements SagaCommands {
 
   /** Implements `tx.start`, and resolves to the key of the run. */
   async enqueue(
-    { tx, saga: requested, afterCommit, beforeEnd }: Omit<SagaTarget, 'key'>,
+    { tx, saga: requested, afterCommit, beforeEnd }: Omit<RunTarget, 'key'>,
     args?: object,
     options: StartOptions = {},
     span?: CallSpan,
@@ -314,7 +309,7 @@ export class SagaRequests implements SagaCommands {
   }
 
   /** Waits for the outcome of a run that any process has started. */
-  async result(name: SagaName): Promise<unknown> {
+  async result(name: RunName): Promise<unknown> {
     const journal = await this.#ports.store.read(name, false)
     if (journal !== undefined) return this.#engine.outcomes.of(name, journal)
     throw new SagaCommandRejected(
@@ -338,7 +333,7 @@ export class SagaRequests implements SagaCommands {
         : undefined
     const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
     if (placeOf(key) !== undefined) await this.#chunks.promoteIn(target, key)
-    await requireSagaNotErased(tx, store.actor(saga.type), key)
+    await requireRunNotErased(tx, store.actor(saga.type), key)
     const journal = linked(
       span,
       await tx.get(store.actor(saga.type), key)[mode === 'replace' ? 'replace' : 'start'](request),
@@ -348,7 +343,7 @@ export class SagaRequests implements SagaCommands {
 
   /** [SG23] */
   async signal(
-    target: SagaTarget,
+    target: RunTarget,
     name: string,
     value: unknown,
     options?: SignalOptions,
@@ -367,7 +362,7 @@ export class SagaRequests implements SagaCommands {
   }
 
   /** [SG27] */
-  async reschedule({ tx, beforeEnd, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
+  async reschedule({ tx, beforeEnd, saga, key }: RunTarget, options: RescheduleOptions): Promise<void> {
     await this.#chunks.promoteIn({ tx, beforeEnd }, key)
     await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
   }

@@ -1,7 +1,7 @@
 import { Refused } from '@synod/cluster/client/errors.ts'
 import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
 import { type Json, usageError } from '@synod/runtime/protocol'
-import { requireSagaNotErased } from '../../data/erasure/model/tombstones.ts'
+import { requireRunNotErased } from '../../data/erasure/model/tombstones.ts'
 import type { OnceActor } from '../../data/idempotency/model/once.ts'
 import { checked } from '../../data/model/actors/schema.ts'
 import { runName } from '../../data/model/function-names.ts'
@@ -11,7 +11,7 @@ import type { RescheduleOptions, Saga, SignalOptions } from '../journal/definiti
 import { digestOf } from '../journal/digest.ts'
 import { SagaCommandRejected } from '../journal/errors.ts'
 import { unixMsOf } from '../journal/evaluation.ts'
-import { type Journal, sagaLimits } from '../journal/journal.ts'
+import { type Journal, runLimits } from '../journal/journal.ts'
 import type { Signalled } from '../journal/journal-actor.ts'
 import { checkRescheduleOptions } from '../journal/option-names.ts'
 import { runPhase } from '../journal/phase.ts'
@@ -39,20 +39,20 @@ export async function sendSignal(
     saga.workflow === undefined ? given : checkedSignal(saga, name, given, what),
     what,
   ) as Json
-  if (storedSizeOf(value) > sagaLimits.maxSignalBytes) {
+  if (storedSizeOf(value) > runLimits.maxSignalBytes) {
     throw new Refused(
       'tooLarge',
       0,
-      `${what} exceeds ${sagaLimits.maxSignalBytes} bytes, and was not sent: send a reference instead`,
+      `${what} exceeds ${runLimits.maxSignalBytes} bytes, and was not sent: send a reference instead`,
     )
   }
   if (saga.workflow !== undefined) {
-    await requireSagaNotErased(tx, store.actor(type, true), key)
+    await requireRunNotErased(tx, store.actor(type, true), key)
     return await tx.get(store.actor(type), key).signal({ name, value, digest: '' })
   }
   const waits = specs.filter(({ signal }) => signal === name)
   const step = (waits.find(({ retired }) => !retired) ?? waits[0])?.name
-  await requireSagaNotErased(tx, store.actor(type), key)
+  await requireRunNotErased(tx, store.actor(type), key)
   return await tx.get(store.actor(type), key).signal({ name, step, value, digest: digestOf(value) })
 }
 

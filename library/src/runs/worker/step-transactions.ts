@@ -30,7 +30,7 @@ import type { OperationOptions } from '../workflows/model/definition.ts'
 import { checkedId, labelFor } from '../workflows/model/operation-ids.ts'
 import { workflowLimits } from '../workflows/model/state.ts'
 import type { JournalClient } from './journal-client.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
+import type { JournalStore, RunName } from './journal-store.ts'
 
 type Body<Result> = (tx: Transaction) => Result | Promise<Result>
 
@@ -50,7 +50,7 @@ export interface StepTransactionPorts {
 }
 
 interface AttemptIdentity {
-  readonly run: SagaName
+  readonly run: RunName
   readonly journalId: string
   readonly fence: Fence
   readonly step: Pick<StepRecord, 'name' | 'isJob'>
@@ -60,7 +60,7 @@ interface AttemptIdentity {
 
 /** An attempt of a call, for as long as its function runs. */
 export class RunningAttempt {
-  readonly run: SagaName
+  readonly run: RunName
   readonly fence: Fence
   readonly step: AttemptIdentity['step']
   readonly key: string

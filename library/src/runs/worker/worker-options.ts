@@ -1,6 +1,6 @@
 /** The options of `join` and `connect` for the workers of a process. */
 import { milliseconds } from '@synod/runtime/protocol'
-import { sagaLimits } from '../journal/journal.ts'
+import { runLimits } from '../journal/journal.ts'
 
 export interface WorkerOptions {
   /** How long a shutdown waits for running steps. It rejects calls only in the last 5 s, and aborts steps in the last second. Default: 5,000; minimum: 2,000. */
@@ -14,7 +14,7 @@ export const defaultDrainMs = 5_000
 /** Throws for an invalid value. */
 export function workerSettings({
   drainMs = defaultDrainMs,
-  leaseMs = sagaLimits.leaseMs,
+  leaseMs = runLimits.leaseMs,
 }: WorkerOptions): Record<keyof WorkerOptions, number> {
   return {
     drainMs: milliseconds('drainMs', drainMs, { least: 2_000 }),

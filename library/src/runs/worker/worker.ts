@@ -11,7 +11,7 @@ import { fromBuffer, toBuffer } from '../../data/model/values/tags.ts'
 import type { Saga, StepContext } from '../journal/definition.ts'
 import { Fenced, messageOf, ResultUnavailable, stackOf } from '../journal/errors.ts'
 import { evaluate } from '../journal/evaluation.ts'
-import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from '../journal/events.ts'
+import type { Claim, Failed, Fence, RunEvent, Succeeded, TaskOutcome } from '../journal/events.ts'
 import {
   crashesOf,
   isFinished,
@@ -19,8 +19,8 @@ import {
   isSafeToRepeat,
   type Journal,
   pendingRollback,
-  sagaLimits,
-  sagaState,
+  runLimits,
+  runState,
   stepNamed,
   supports,
   type Task,
@@ -191,12 +191,12 @@ export class Worker {
   }
 
   /** The outcome, and a claim of the next task in the same commit if there is capacity for it. */
-  #eventsFor(outcome: TaskOutcome, fence: Fence): SagaEvent[] {
+  #eventsFor(outcome: TaskOutcome, fence: Fence): RunEvent[] {
     return this.#plan(outcome, fence).events
   }
 
   /** `claimed`: the journal after the events, if they include a claim. */
-  #plan(outcome: TaskOutcome, fence: Fence): { events: SagaEvent[]; claimed?: StoredJournal } {
+  #plan(outcome: TaskOutcome, fence: Fence): { events: RunEvent[]; claimed?: StoredJournal } {
     const event = { ...outcome, ...fence }
     const claim = this.#ports.claim(false)
     const claimed = this.#attempts.isLeaving ? undefined : preview(this.client.journal, event, claim)
@@ -271,7 +271,7 @@ export class Worker {
     const { client } = this
     const { planner } = this.#ports
     if (planner.drive !== undefined && task.steps[0] === bodyName) {
-      const eventsFor = (outcome: TaskOutcome): SagaEvent[] => this.#eventsFor(outcome, fence)
+      const eventsFor = (outcome: TaskOutcome): RunEvent[] => this.#eventsFor(outcome, fence)
       const reserve = (bytes: number, isUrgent: boolean): boolean => {
         client.callBytes = Math.max(client.callBytes, bytes)
         return this.#ports.limiter.grow(poolOf(this.#saga, task), client, isUrgent)
@@ -294,7 +294,7 @@ export class Worker {
   /** [WF9] */
   async #notify(fence: Fence): Promise<void> {
     const { client } = this
-    const notified = (isDelivered: boolean): SagaEvent[] =>
+    const notified = (isDelivered: boolean): RunEvent[] =>
       this.#eventsFor({ type: 'notified', isDelivered }, fence)
     try {
       await client.commitWith(`${this.#saga.type} notify`, undefined, async tx =>
@@ -460,10 +460,10 @@ export class Worker {
   /** [SG14] A callback that hangs must not hold the lease forever. */
   async #report(task: Task, fence: Fence): Promise<void> {
     const { environment, report } = this.#ports
-    const isCompleted = sagaState(this.client.journal) === 'completed'
+    const isCompleted = runState(this.client.journal) === 'completed'
     const span = isCompleted ? undefined : this.#saga.onFailure && this.#ports.startSpan(task)
     const delivery = new Invocation(this.client, () => inSpan(span, () => report(this.client.journal, span)))
-    await this.#underLease(fence, delivery, environment.nowMs() + sagaLimits.leaseMs)
+    await this.#underLease(fence, delivery, environment.nowMs() + runLimits.leaseMs)
     span?.end()
     await this.client.commit(this.#eventsFor({ type: 'reported' }, fence))
   }

@@ -7,14 +7,14 @@ import type { Environment } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import type { Drafts } from '../../data/transactions/drafts.ts'
 import { Cancelled, Fenced, MisplacedContext, messageOf, stackOf, storedError } from '../journal/errors.ts'
-import type { SagaEvent } from '../journal/events.ts'
+import type { RunEvent } from '../journal/events.ts'
 import { preview } from '../journal/transitions.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { isInterruption } from '../worker/attempts.ts'
 import { restartChild } from '../worker/children.ts'
-import type { JournalStore, SagaName } from '../worker/journal-store.ts'
+import type { JournalStore, RunName } from '../worker/journal-store.ts'
 import type { LeaseScope } from '../worker/planner.ts'
-import type { SagaRequests } from '../worker/requests.ts'
+import type { RunRequests } from '../worker/requests.ts'
 import { Batch, type BatchTime } from './batch.ts'
 import { requirePayload } from './context.ts'
 import { isCompleted, jumpsFor, nextDateMs, type Operation, workflowLimits } from './model/state.ts'
@@ -28,11 +28,11 @@ export interface DriverPorts {
   readonly environment: Environment
   readonly pacer: CallPacer
   readonly journals: JournalStore
-  readonly sagaRequests: Pick<SagaRequests, 'start'>
+  readonly runRequests: Pick<RunRequests, 'start'>
   readonly queues: Pick<QueueStore, 'publish'>
   /** Resolves when `wallMs` is recent. */
-  syncClock(name: SagaName): Promise<void> | undefined
-  wallMs(name: SagaName): number
+  syncClock(name: RunName): Promise<void> | undefined
+  wallMs(name: RunName): number
 }
 
 const retryMs = { first: 100, max: 5_000 } as const
@@ -46,7 +46,7 @@ export class Driver {
   readonly #planner: WorkflowPlanner
   readonly #scope: LeaseScope
   readonly #ports: DriverPorts
-  readonly #name: SagaName
+  readonly #name: RunName
   readonly #calls: RunningCalls
   /** Why a commit of this run can never succeed. */
   #problem: string | undefined
@@ -221,7 +221,7 @@ export class Driver {
   async #commit(batch: Batch): Promise<void> {
     const { client, attempts } = this.#scope
     if (batch.children.length === 0 && !client.hasDeferredWrite) return client.commit(this.#eventsOf(batch))
-    const { sagaRequests, journals } = this.#ports
+    const { runRequests, journals } = this.#ports
     const parent = { ...this.#name, id: this.#run.id }
     const span =
       batch.children.length === 0
@@ -234,7 +234,7 @@ export class Driver {
           batch.children.map(({ suffix, generation, request: { saga, args, options } }) =>
             generation
               ? restartChild(journals, tx, { type: saga.type, key: parent.key + suffix }, args as Json)
-              : sagaRequests.start(
+              : runRequests.start(
                   (tx as Drafts).target(saga, parent.key + suffix),
                   args,
                   options,
@@ -248,7 +248,7 @@ export class Driver {
     )
   }
 
-  #eventsOf(batch: Batch): SagaEvent[] {
+  #eventsOf(batch: Batch): RunEvent[] {
     const { fence, eventsFor } = this.#scope
     const { lease, failure, parent } = batch.view
     const hasNextTask = lease === null && (failure !== null || parent !== undefined)
@@ -280,7 +280,7 @@ export class Driver {
     let attemptCount = 0
     /** The latest execution of the body, unless it has ended in time. */
     let unfinished: { readonly pace: Pace; readonly sinceMs: number } | undefined
-    const attempt = async (tx: Transaction): Promise<SagaEvent[]> => {
+    const attempt = async (tx: Transaction): Promise<RunEvent[]> => {
       const own = ++attemptCount
       await rewind()
       const request = replay.changes.get(name)

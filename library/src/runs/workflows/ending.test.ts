@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import type { StepContext } from '../journal/definition.ts'
-import { sagaLimits } from '../journal/journal.ts'
+import { runLimits } from '../journal/journal.ts'
 import { queue } from '../queues/model/definition.ts'
 import { hang, Ledger } from '../worker/sagas.fixture.ts'
 import {
@@ -278,7 +278,7 @@ test.each(['erase', 'expiry', 'expiry without the code'])(
 test.each([true, false])(
   '[SG7, WF12] an abandoned attempt parks a compensation only until it returns (before the failure: %s)',
   isEarly => {
-    overrideLimits(sagaLimits, { leaseMs: 200 })
+    overrideLimits(runLimits, { leaseMs: 200 })
     return withCluster(async cluster => {
       const gate = Promise.withResolvers<void>()
       const undo = vi.fn()

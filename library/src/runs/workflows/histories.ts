@@ -18,7 +18,7 @@ import { SagaCommandRejected } from '../journal/errors.ts'
 import { isTerminal, type Journal } from '../journal/journal.ts'
 import { type StepStatus, stepStatus } from '../journal/status.ts'
 import type { HistoryOptions, HistoryPage } from '../worker/control.ts'
-import type { JournalStore, SagaName } from '../worker/journal-store.ts'
+import type { JournalStore, RunName } from '../worker/journal-store.ts'
 import { lacksArgs } from './model/moved-args.ts'
 import { labelOf, nameOf } from './model/operation-ids.ts'
 import type { HistoryEntry, StreamEntry } from './model/state.ts'
@@ -70,7 +70,7 @@ export class Histories {
 
   /** The journal, and the entries from an index that depends on it. Throws `Unavailable` if they were deleted meanwhile. */
   async #page<Entry>(
-    name: SagaName,
+    name: RunName,
     field: 'history' | 'stream',
     startOf: (run: Run) => number,
     limit: number = pageLimits.entries,
@@ -106,7 +106,7 @@ export class Histories {
   }
 
   /** The entries of `run` from an index. Throws `Unavailable` if the run has been replaced since. */
-  async *entries(name: SagaName, run: Run, start: number): AsyncGenerator<HistoryEntry> {
+  async *entries(name: RunName, run: Run, start: number): AsyncGenerator<HistoryEntry> {
     const pace = new Pace(this.#ports.slicer)
     for (let from = start; from < run.workflow.length; ) {
       const page = await this.#page<HistoryEntry>(
@@ -127,7 +127,7 @@ export class Histories {
   }
 
   /** Since the latest restart. */
-  async history(name: SagaName, options: HistoryOptions = {}): Promise<HistoryPage> {
+  async history(name: RunName, options: HistoryOptions = {}): Promise<HistoryPage> {
     requireKnownOptions('history', options, ['after', 'limit'])
     const { after = -1, limit = 100 } = options
     requireIndex(after)
@@ -147,7 +147,7 @@ export class Histories {
   }
 
   /** The indexes of the entries that `restart({ from })` discards. Each is given by its ID, or by a name or label that occurs once. */
-  async indexesOf(name: SagaName, run: Run, from: readonly string[]): Promise<number[]> {
+  async indexesOf(name: RunName, run: Run, from: readonly string[]): Promise<number[]> {
     const latest = new Map<
       string,
       { readonly index: number; readonly name: string; readonly isCompletedChild: boolean }
@@ -200,7 +200,7 @@ export class Histories {
   }
 
   /** [WF10] It waits for a run that has not started, and through outages. */
-  async *stream(name: SagaName, options: StreamOptions = {}): AsyncGenerator<Emitted<Json>, void, undefined> {
+  async *stream(name: RunName, options: StreamOptions = {}): AsyncGenerator<Emitted<Json>, void, undefined> {
     checkKey(name.type, name.key)
     requireKnownOptions('stream', options, ['after', 'signal'])
     const { journals, store } = this.#ports

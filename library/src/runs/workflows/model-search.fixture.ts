@@ -1,8 +1,8 @@
 /** The moves of a finite model of one workflow: two workers, a service, a ledger, a child, timers and an operator. */
-import type { SagaEvent, TaskOutcome } from '../journal/events.ts'
+import type { RunEvent, TaskOutcome } from '../journal/events.ts'
 import { allSteps, isFinished, type StepSpec, stepNamed } from '../journal/journal.ts'
 import { ticketsOf } from '../journal/lanes.ts'
-import { holdsLease, noEffects, startSaga, transition } from '../journal/transitions.ts'
+import { holdsLease, noEffects, startRun, transition } from '../journal/transitions.ts'
 import { cached, Interned, type Model, type Move, rule } from '../queues/state-search.fixture.ts'
 import { notifyParent } from '../worker/children.ts'
 import type { Report } from './batch.ts'
@@ -46,7 +46,7 @@ export class WorkflowModel implements Model<World> {
     this.goals = Object.fromEntries(scenario.goals.map(name => [name, goals[name]]))
     this.initial = {
       run: {
-        ...startSaga({ args: {}, definition: scenario.workflow.specs }, noEffects),
+        ...startRun({ args: {}, definition: scenario.workflow.specs }, noEffects),
         id: '',
         revision: 0,
       } as Run,
@@ -154,7 +154,7 @@ export class WorkflowModel implements Model<World> {
     if (world.workers.length === 0) run.attempt = 0
   }
 
-  #apply({ run, timers, history, received }: World, event: SagaEvent): boolean {
+  #apply({ run, timers, history, received }: World, event: RunEvent): boolean {
     return this.#transition(run, event, {
       setTimer: name => Object.assign(timers, { [name]: true }),
       cancelTimer: name => Object.assign(timers, { [name]: false }),
@@ -234,7 +234,7 @@ export class WorkflowModel implements Model<World> {
     const parent = { type: 'parent', key: '', id: run.id }
     world.child = {
       suffix: child,
-      journal: { ...startSaga({ args: {}, definition: childSteps, parent }, noEffects), id: '', revision: 0 },
+      journal: { ...startRun({ args: {}, definition: childSteps, parent }, noEffects), id: '', revision: 0 },
     }
   }
 
@@ -257,7 +257,7 @@ export class WorkflowModel implements Model<World> {
   /** Claims and performs its next task. The saga models cover the faults of its workers. */
   async #runChild(world: World, rejects: boolean): Promise<void> {
     const { journal, suffix } = world.child as NonNullable<World['child']>
-    const apply = (event: SagaEvent): boolean => this.#transition(journal, event, noEffects)
+    const apply = (event: RunEvent): boolean => this.#transition(journal, event, noEffects)
     apply({ type: 'wake' })
     apply({ type: 'claim', owner: 'child', definition: childSteps })
     const fence = { owner: 'child', attempt: journal.attempt }
@@ -266,7 +266,7 @@ export class WorkflowModel implements Model<World> {
       apply(rejects ? { type: 'rejected', message: 'rejected', ...fence } : { type: 'succeeded', ...fence })
     if (task === 'report') apply({ type: 'reported', ...fence })
     if (task !== 'notify') return
-    const notify = (notice: SagaEvent) =>
+    const notify = (notice: RunEvent) =>
       awaitedChild(world.run, suffix) === undefined || this.#apply(world, notice)
     const isAccepted = await notifyParent(
       { actor() {} } as never,

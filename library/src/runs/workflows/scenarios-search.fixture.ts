@@ -1,7 +1,7 @@
 /** The workflows of the model, and planted bugs that wrap the state machine. The model supplies the effects of the steps. */
 
 import type { Saga } from '../journal/definition.ts'
-import type { SagaEffects, SagaEvent } from '../journal/events.ts'
+import type { RunEffects, RunEvent } from '../journal/events.ts'
 import type { Journal } from '../journal/journal.ts'
 import { transition } from '../journal/transitions.ts'
 import { queue } from '../queues/model/definition.ts'
@@ -122,8 +122,8 @@ function replacingActions(replace: (action: Action) => Action | Action[]): Bug {
 
 /** Runs after each accepted event or action of this type. */
 function after(
-  type: SagaEvent['type'] | Action['type'],
-  change: (journal: Journal, out: SagaEffects) => unknown,
+  type: RunEvent['type'] | Action['type'],
+  change: (journal: Journal, out: RunEffects) => unknown,
 ): Bug {
   return (journal, event, out) => {
     const isAccepted = transition(journal, event, out)

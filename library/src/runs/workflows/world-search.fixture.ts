@@ -1,7 +1,7 @@
 /** The state of the workflow model, and the rules that compare its journal with what really happened. */
 import type { Saga } from '../journal/definition.ts'
-import type { Fence, SagaTimer, TaskOutcome } from '../journal/events.ts'
-import { allSteps, isFinished, isTerminal, type StepRecord, sagaState } from '../journal/journal.ts'
+import type { Fence, RunTimer, TaskOutcome } from '../journal/events.ts'
+import { allSteps, isFinished, isTerminal, runState, type StepRecord } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { rule } from '../queues/state-search.fixture.ts'
 import type { Report } from './batch.ts'
@@ -48,7 +48,7 @@ export interface Worker {
 
 export interface World {
   run: Run
-  timers: Record<SagaTimer | 'expire', boolean>
+  timers: Record<RunTimer | 'expire', boolean>
   /** Interned. */
   history: number[]
   workers: Worker[]
@@ -71,8 +71,8 @@ export function keyOf({ name, generation = 0 }: StepRecord): string {
 }
 
 export const goals = {
-  completed: ({ run }) => sagaState(run) === 'completed',
-  refunded: ({ run, balances }) => sagaState(run) === 'compensated' && Object.values(balances).includes(0),
+  completed: ({ run }) => runState(run) === 'completed',
+  refunded: ({ run, balances }) => runState(run) === 'compensated' && Object.values(balances).includes(0),
   suspended: ({ run }) => bodyOf(run).state === 'waiting' && run.lease === null,
   'one lease has two calls': ({ workers }) => workers.some(({ calls }) => calls.length === 2),
   'two workers run a call': ({ workers }) => workers.filter(({ calls }) => calls.length > 0).length === 2,
@@ -84,12 +84,12 @@ export const goals = {
   'a signal outlives continueAs': ({ run }) => run.workflow.epoch > 0 && run.signals?.length === 1,
   'the child is cancelled': ({ child }) => child?.journal.failure?.cause === 'cancelled',
   'completed with a new key': ({ run, keys }) =>
-    sagaState(run) === 'completed' && Object.values(keys).includes('refunded'),
+    runState(run) === 'completed' && Object.values(keys).includes('refunded'),
 } satisfies Record<string, (world: World) => boolean>
 
 export function checkWorld({ effects, permanent = [] }: Scenario, world: World): void {
   const { run, balances, child, workers } = world
-  const state = sagaState(run)
+  const state = runState(run)
   for (const [name, balance] of Object.entries(balances)) {
     rule('WF6 an operation happens at most once', balance <= 1)
     rule('WF12 no refund exceeds its charge', balance >= 0)

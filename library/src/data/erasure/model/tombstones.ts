@@ -26,11 +26,11 @@ const Tombstone = {
   isInternal: true,
 } as const
 
-const SagaTombstone = { ...Tombstone }
+const RunTombstone = { ...Tombstone }
 
 /** [TB3] The body of a repeated `once` must not run. A saga makes no call until its start has committed. */
 export function needsLeaderRead(actor: Actor): boolean {
-  return actor.type === onceType && actor !== SagaTombstone
+  return actor.type === onceType && actor !== RunTombstone
 }
 
 /** It has the placement of the record, so that both are in one group in every layout. */
@@ -79,7 +79,7 @@ export async function requireNotErased(
 ): Promise<OnceRecord | undefined> {
   checkKey(type, key)
   const tombstone = tombstoneKey(type, key)
-  const definition = type === onceType ? Tombstone : SagaTombstone
+  const definition = type === onceType ? Tombstone : RunTombstone
   const found = tombstone === undefined ? undefined : await tx.get(definition, tombstone).read()
   if (found === undefined || found.isRecordedWithRun) return found
   throw new KeyErased(
@@ -88,7 +88,7 @@ export async function requireNotErased(
 }
 
 /** [ER8] Also reads the journal, so that both reads share a request. */
-export async function requireSagaNotErased(
+export async function requireRunNotErased(
   tx: Pick<Transaction, 'get'>,
   journals: JournalActor,
   key: string,

@@ -165,7 +165,7 @@ function types({ indexes, changeStream, journals }: Group): QueryResponses['type
   const byType = new Map(items.map(item => [item.type, item]))
   // The jobs in chunks have no rows of their own.
   for (const [type, lists] of Map.groupBy(
-    changeStream.runs?.runCounts(journals.isSagaType) ?? [],
+    changeStream.runs?.runCounts(journals.isRunType) ?? [],
     one => one.type,
   )) {
     const runs = lists.reduce((total, { count }) => total + count, 0)

@@ -2,7 +2,7 @@
 
 import { heapSizeOf } from '@synod/actors'
 import { withoutUndefined } from '@synod/runtime/protocol'
-import { type SagaFailure, type SagaState, sagaState } from '../../../runs/journal/journal.ts'
+import { runState, type SagaFailure, type SagaState } from '../../../runs/journal/journal.ts'
 import type { StoredJournal } from '../../../runs/journal/journal-format.ts'
 import { type AwaitedLane, awaitedLanes, currentJournalIn } from '../../../runs/journal/lanes.ts'
 import { type RunPhase, runPhase } from '../../../runs/journal/phase.ts'
@@ -116,7 +116,7 @@ export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunRes
     case 'runs':
       return {
         ...listRuns(group, index, query.filter, Math.min(query.limit, maxRunItems)),
-        ...(query.withCounts && { counts: index.runCounts(group.journals.isSagaType) }),
+        ...(query.withCounts && { counts: index.runCounts(group.journals.isRunType) }),
       }
     case 'queueCounts':
       return {
@@ -151,7 +151,7 @@ function listRuns(
 ): RunResponses['runs'] {
   const items: RunResponses['runs']['items'][number][] = []
   let bytes = 0
-  for (const position of index.list(filter, limit + 1, journals.isSagaType)) {
+  for (const position of index.list(filter, limit + 1, journals.isRunType)) {
     if (items.length === limit || bytes > maxListedBytes) return { items, more: true }
     const row = position.slice(sortableLength)
     const journal = journals.read(row)
@@ -169,7 +169,7 @@ function listRuns(
 export function runSummary(row: string, journal: StoredJournal): RunSummary {
   return withoutUndefined({
     ...actorIn(row),
-    state: sagaState(journal),
+    state: runState(journal),
     phase: runPhase(journal),
     startedAt: journal.startedAtMs,
     endedAt: journal.endedAtMs,

@@ -7,10 +7,10 @@ import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../../../data/model/actors/keys.ts'
 import { isFields, type Row } from '../../../data/model/actors/row.ts'
 import { decodeRecord, encodeRecord } from '../../../data/model/values/tags.ts'
-import type { SagaEffects, Start } from '../../journal/events.ts'
+import type { RunEffects, Start } from '../../journal/events.ts'
 import type { RunRetention, StepSpec, Ticket } from '../../journal/journal.ts'
 import type { StoredJournal, StoredTrace } from '../../journal/journal-format.ts'
-import { noEffects, startSaga, transition } from '../../journal/transitions.ts'
+import { noEffects, startRun, transition } from '../../journal/transitions.ts'
 import { slotsRow } from '../../queues/model/queue-actor.ts'
 
 export const chunkType = 'synod.chunk'
@@ -208,18 +208,14 @@ export function queueKeyOf({ queueKeys }: Chunk, position: number): string {
  * [JB72] The journal that the job would have. It comes from the same transitions, so `out` receives the timers of that journal.
  * Without `encodedArgs`, its arguments are null.
  */
-export function journalOf(
-  job: ChunkedJob,
-  encodedArgs?: string,
-  out: SagaEffects = noEffects,
-): StoredJournal {
+export function journalOf(job: ChunkedJob, encodedArgs?: string, out: RunEffects = noEffects): StoredJournal {
   const { key, startedAtMs, queuedAt, queueKey, lease, completion } = job
   const { step, hasOnFailure, retention, priority } = job.start
   const { value: args = null, trace } = decodePayload(encodedArgs)
   const definition = [{ ...step, queue: { ...step.queue, key: queueKey } }]
   const start: Start = { args, definition, hasOnFailure, retention, priority, hasGeneratedKey: true }
-  const at = (wallMs: number): SagaEffects => ({ ...out, wallMs, order: () => queuedAt })
-  const journal: StoredJournal = Object.assign(startSaga(start, at(startedAtMs)), {
+  const at = (wallMs: number): RunEffects => ({ ...out, wallMs, order: () => queuedAt })
+  const journal: StoredJournal = Object.assign(startRun(start, at(startedAtMs)), {
     id: key,
     revision: 1,
     startedAtMs,

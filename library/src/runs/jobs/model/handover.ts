@@ -1,5 +1,5 @@
 /** Decides when the active run of a deduplication ID gives way to its successor (../SPEC.md, JB16 and JB17). Pure. */
-import { irreversibleCall, isTerminal, type Journal, outstanding, sagaState } from '../../journal/journal.ts'
+import { irreversibleCall, isTerminal, type Journal, outstanding, runState } from '../../journal/journal.ts'
 import { isFailing } from '../../journal/step-transitions.ts'
 import { hasEnded } from '../../journal/succession.ts'
 import { isCompleted } from '../../workflows/model/state.ts'
@@ -75,5 +75,5 @@ function actionAgainst(active: Journal): Exclude<Handover['action'], 'wait'> {
   const hasChangedActors = active.steps[0]?.isJob && active.transactions !== undefined
   if (active.failure === null && irreversibleCall(active) === undefined && !hasChangedActors)
     return active.workflow?.cancellation === undefined ? 'supersede' : 'force'
-  return sagaState(active) === 'parked' ? 'release' : 'park'
+  return runState(active) === 'parked' ? 'release' : 'park'
 }

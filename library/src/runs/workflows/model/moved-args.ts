@@ -5,7 +5,7 @@ import type { Collection } from '../../../data/collections/model/collection.ts'
 import { collectionLimits, jsonBytes } from '../../../data/collections/model/format.ts'
 import { storedSizeOf } from '../../../data/model/values/tags.ts'
 import { digestOf } from '../../journal/digest.ts'
-import type { SagaEvent } from '../../journal/events.ts'
+import type { RunEvent } from '../../journal/events.ts'
 import { isTerminal, type Journal } from '../../journal/journal.ts'
 import type { StoredJournal } from '../../journal/journal-format.ts'
 import { workflowLimits } from './state.ts'
@@ -23,11 +23,7 @@ export function setArgs(journal: Journal, args: Json): void {
 }
 
 /** Call it after `events` have applied. Only the worker of a run moves its arguments, because it already has a copy. */
-export function moveArgs(
-  journal: StoredJournal,
-  events: readonly SagaEvent[],
-  input: Collection<Json>,
-): void {
+export function moveArgs(journal: StoredJournal, events: readonly RunEvent[], input: Collection<Json>): void {
   const { workflow, args, revision } = journal
   if (!workflow?.mayMoveArgs || workflow.movedArgs !== undefined) return
   if (revision < commitsBeforeMove || isTerminal(journal)) return

@@ -3,7 +3,7 @@ import { type ClusterTime, jumpsOf } from '../../../data/model/environment.ts'
 import { storedSizeOf } from '../../../data/model/values/tags.ts'
 import { jumpToleranceMs } from '../../../data/timers/model/clock-jumps.ts'
 import type { Failed } from '../../journal/events.ts'
-import { type SagaFailure, type StepRecord, sagaLimits } from '../../journal/journal.ts'
+import { runLimits, type SagaFailure, type StepRecord } from '../../journal/journal.ts'
 
 /** The first five keep a journal within the size of a row. */
 export const workflowLimits = {
@@ -255,7 +255,7 @@ export function isCompleted({ state }: Operation): boolean {
 export function isExhausted({ isRunning, failures = 0, maxAttempts, abandoned = [] }: Operation): boolean {
   return (
     !isRunning &&
-    (failures >= (maxAttempts ?? Number.POSITIVE_INFINITY) || abandoned.length >= sagaLimits.maxAbandoned)
+    (failures >= (maxAttempts ?? Number.POSITIVE_INFINITY) || abandoned.length >= runLimits.maxAbandoned)
   )
 }
 

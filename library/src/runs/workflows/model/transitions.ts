@@ -2,7 +2,7 @@ import { assert } from '@synod/runtime/protocol'
 import { storedSizeOf } from '../../../data/model/values/tags.ts'
 import { jumpToleranceMs } from '../../../data/timers/model/clock-jumps.ts'
 import { digestOf } from '../../journal/digest.ts'
-import type { Failed, SagaEffects } from '../../journal/events.ts'
+import type { Failed, RunEffects } from '../../journal/events.ts'
 import {
   isDormant,
   isTerminal,
@@ -83,7 +83,7 @@ export function requestCancellation(journal: WorkflowJournal, cancellation: Saga
 }
 
 /** [WF2] The caller has checked the fence. */
-export function onAdvance(journal: Journal, event: Advance, out: SagaEffects): boolean {
+export function onAdvance(journal: Journal, event: Advance, out: RunEffects): boolean {
   if (!isWorkflow(journal) || journal.lease?.task.steps[0] !== bodyName) return false
   const { workflow } = journal
   if (event.sequence !== workflow.sequence || event.hasFailed !== (journal.failure !== null)) return false
@@ -104,7 +104,7 @@ export function onAdvance(journal: Journal, event: Advance, out: SagaEffects): b
   return true
 }
 
-export function applyAction(journal: WorkflowJournal, action: Action, nowMs: number, out: SagaEffects): void {
+export function applyAction(journal: WorkflowJournal, action: Action, nowMs: number, out: RunEffects): void {
   const { workflow } = journal
   switch (action.type) {
     case 'open':
@@ -179,7 +179,7 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
   }
 }
 
-function onOpen(journal: WorkflowJournal, operation: Operation, nowMs: number, out: SagaEffects): void {
+function onOpen(journal: WorkflowJournal, operation: Operation, nowMs: number, out: RunEffects): void {
   if (operation.queue !== undefined) enqueue(journal, operation, out)
   if (operation.kind !== 'call') beginAttempt(operation, nowMs)
   // New code may continue where the earlier code returned.
@@ -205,7 +205,7 @@ function onDrop(journal: WorkflowJournal): void {
   workflow.open = workflow.open.filter(one => !isDroppable(one))
 }
 
-function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects): void {
+function onRelease(journal: WorkflowJournal, action: Release, out: RunEffects): void {
   const { workflow } = journal
   const body = bodyOf(journal)
   journal.lease = null
@@ -311,7 +311,7 @@ export function wakeBody(journal: Journal): boolean {
 }
 
 /** The timer of the earliest date has fired. */
-export function onDates(journal: Journal, out: SagaEffects): boolean {
+export function onDates(journal: Journal, out: RunEffects): boolean {
   if (!isWorkflow(journal)) return false
   const { workflow } = journal
   const [wallMs, jumpsMs] = [out.wallMs ?? 0, jumpsFor(workflow, out.now)]
@@ -329,7 +329,7 @@ export function onDates(journal: Journal, out: SagaEffects): boolean {
 }
 
 /** [WF8] */
-export function onWorkflowSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
+export function onWorkflowSignal(journal: Journal, signal: Signal, out: RunEffects): boolean {
   if (!isWorkflow(journal) || journal.failure !== null || isTerminal(journal)) return false
   const { workflow } = journal
   if (workflow.hasReturned || isCancelling(journal)) return false
@@ -350,7 +350,7 @@ export function awaitedChild({ workflow }: Journal, suffix: string): Operation |
 export function onChildEnded(
   journal: Journal,
   { suffix, result, error, isCompleted: isDone }: ChildEnded,
-  out: SagaEffects,
+  out: RunEffects,
 ): boolean {
   const operation = awaitedChild(journal, suffix)
   if (operation === undefined || !isWorkflow(journal)) return false
@@ -369,7 +369,7 @@ export function onChildEnded(
 }
 
 /** [SG4] After a takeover. Returns whether an operation has no attempts left. */
-export function revokeOperations({ workflow }: Journal, out: SagaEffects): boolean {
+export function revokeOperations({ workflow }: Journal, out: RunEffects): boolean {
   let isAnyExhausted = false
   for (const operation of workflow?.open.filter(({ isRunning }) => isRunning) ?? []) {
     if (countLoss(operation, 'failures', operation.isOverdue)) isAnyExhausted = true
@@ -380,7 +380,7 @@ export function revokeOperations({ workflow }: Journal, out: SagaEffects): boole
 }
 
 /** [SG15] Returns whether a call was waiting for its retry. */
-export function retryOperations({ workflow }: Journal, out: SagaEffects): boolean {
+export function retryOperations({ workflow }: Journal, out: RunEffects): boolean {
   const waiting = workflow?.open.filter(({ backoffMs }) => backoffMs !== undefined) ?? []
   if (workflow === undefined || waiting.length === 0) return false
   for (const operation of waiting) endBackoff(operation)
@@ -393,7 +393,7 @@ function complete(
   workflow: WorkflowState,
   operation: Operation,
   outcome: Partial<Operation>,
-  out: SagaEffects,
+  out: RunEffects,
 ): void {
   endAttempt(operation, out.wallMs)
   workflow.open = [...workflow.open.filter(one => one !== operation), Object.assign(operation, outcome)]
@@ -411,7 +411,7 @@ function endBackoff(operation: Operation): void {
 }
 
 /** [WT30] A run has one timer for its operations. That must follow the wall clock if any of them awaits a date. */
-function armDates(workflow: WorkflowState, out: SagaEffects): void {
+function armDates(workflow: WorkflowState, out: RunEffects): void {
   const [wallMs, jumpsMs] = [out.wallMs ?? 0, jumpsFor(workflow, out.now)]
   const at = nextDateMs(workflow, jumpsMs)
   const awaitsDate = workflow.open.some(one => one.jumpsMs === undefined && Number.isFinite(dateOf(one, 0)))
