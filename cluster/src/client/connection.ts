@@ -45,7 +45,6 @@ export function graceMsOf(timeoutMs: number): number {
 
 const closed = 'the client was closed'
 
-/** [GW41] */
 type ReportListener = (report: LeaderReport, connection: Connection) => void
 
 export class Connection {

@@ -1,4 +1,4 @@
-/** Keeps a cluster under the launcher away from the backups of production (../launcher/SPEC.md, LA8 and LA9). */
+/** Redirects the backups of a cluster under the launcher. Otherwise a test with production options would take over its bucket. */
 import type { BackupSettings } from './config.ts'
 
 /** Holds the launcher's backup folder. Unlike the launcher's channel, it also reaches workers and child processes. */

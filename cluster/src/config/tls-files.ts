@@ -1,4 +1,4 @@
-/** Reads and parses certificates, keys and CA bundles (node/http/SPEC.md, TL4). */
+/** Reads and parses certificates, keys and CA bundles. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -15,7 +15,7 @@ export interface TlsSettings {
   readonly certFile: string
   readonly keyFile: string
   readonly caFile: string
-  /** A separate certificate for clients. */
+  /** A separate certificate for clients, because public CAs issue neither `clientAuth` nor internal names. */
   readonly serverCertFile?: string | undefined
   readonly serverKeyFile?: string | undefined
   readonly mode: TlsMode

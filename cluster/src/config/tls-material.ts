@@ -1,4 +1,4 @@
-/** Validates TLS files before a process uses them (node/http/SPEC.md, TL4). */
+/** Validates TLS files before a process uses them, because established links would hide a mistake. */
 import type { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import { errorMessage } from '@synod/runtime/errors'

@@ -1,5 +1,5 @@
 /**
- * The certificates of `start --tls`, in the `tls` folder of the data (SPEC.md). The nodes and the dashboard have the
+ * The certificates of `start --tls`, in the `tls` folder of the data. The nodes and the dashboard have the
  * same host names and run as the same user, so they share one certificate.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
@@ -50,7 +50,7 @@ export function certificateHosts(host: string, aliases: readonly string[]): stri
   return [...new Set(['localhost', '127.0.0.1', '::1', ...own, ...aliases])]
 }
 
-/** Creates or renews the CA and the certificate as needed. Throws `Failure` if their files are unusable. */
+/** Creates or renews the CA and the certificate. Throws `Failure` for unusable files, because clients have copies of the CA. */
 export async function ensureCertificates(data: string, hosts: readonly string[]): Promise<void> {
   const [caFiles, nodeFiles] = [filesOf(data, 'ca'), filesOf(data, 'node')]
   let ca = read(caFiles)

@@ -1,4 +1,4 @@
-/** The connection limit of a node (../node/gateway/SPEC.md, GW25). Half of the connections may be client sockets. */
+/** The connection limit of a node. Half of the connections may be client sockets. */
 
 /** Each connection takes some ten kilobytes of memory. */
 const maxByMemory = 16_384

@@ -10,7 +10,7 @@ import { MemberProgram, type MemberSettings, outputLog } from './program.ts'
 
 /** Where `join` serves the paths of its node. */
 const memberPath = '/_synod'
-/** [LA5] */
+/** After this many unexpected exits in a row, a member stays down. */
 const maxFailures = 5
 
 export interface MemberContext {

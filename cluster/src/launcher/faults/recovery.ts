@@ -1,4 +1,4 @@
-/** Decides from one observation whether a cluster has recovered, and which node leads a group (SPEC.md). Pure. */
+/** Decides from one observation whether a cluster has recovered, and which node leads a group. Pure. */
 import type { FaultRequest } from '../../node/admin/faults.ts'
 import type { GroupStatusReport, NodeStatusReport } from '../../node/status/node-status.ts'
 
@@ -37,6 +37,7 @@ export function pendingRecovery(seen: Observation): string | undefined {
     if (report === undefined) return `${id} does not respond: ${problem}`
     const peers = running.filter(peer => areLinked(seen, id, peer.id, canBlock))
     const intact = peers.filter(peer => voters.includes(peer.id) && !peer.report?.waits?.hasLostData)
+    // Without a majority, the node cannot become ready. The first restart after the loss of all nodes must still return.
     if (intact.length <= voters.length / 2) continue
     if (problem !== undefined) return `${id} is not ready: ${problem}`
     const silent = peers.find(peer => {
@@ -64,6 +65,7 @@ function pendingElection(
   return straggler && `${straggler.id} does not follow ${leader}, the leader of ${group.group}`
 }
 
+/** Until the failure detectors react, nodes still name a dead or isolated leader. So the leader itself must confirm its role. */
 export function leaderOf(seen: Observation, group: GroupStatusReport): string | undefined {
   return seen.running.find(node => {
     const followers = reachableMembers(seen, group, node.id).filter(peer => follows(peer, group, node.id))

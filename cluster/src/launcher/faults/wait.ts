@@ -1,4 +1,4 @@
-/** Polls the nodes until a fault has taken effect, or until a group has a leader (SPEC.md). */
+/** Polls the nodes until a fault has taken effect, or until a group has a leader. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { directoryGroup } from '@synod/actors'
 import { errorMessage } from '@synod/runtime/errors'

@@ -1,4 +1,4 @@
-/** How many bytes a node may hold in memory for its clients, over all connections (gateway/SPEC.md, GW20, GW22, GW23). */
+/** How many bytes a node may hold in memory for its clients, over all connections. */
 import { getHeapStatistics } from 'node:v8'
 import { gauge, type Metric } from '../metrics/metric.ts'
 import { BodyQueue } from './body-queue.ts'

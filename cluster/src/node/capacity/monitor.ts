@@ -249,7 +249,7 @@ export class CapacityMonitor implements GossipSubscriber {
     this.#backoffTicks = Math.min(2 * this.#backoffTicks, maxBackoffTicks)
   }
 
-  /** [FU31] */
+  /** [FU31] Notifies each replica whether a majority of its group has disk space. */
   #reportLowDisk(running: Running): void {
     const { node, groups, isReadReplica } = this.#ports
     for (const { group, members } of groups()) {

@@ -1,4 +1,4 @@
-/** Decides from measurements which requests to reject for lack of capacity (SPEC.md). Pure. */
+/** Decides from measurements which requests to reject for lack of capacity (../SPEC.md). Pure. */
 
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CapacityReport, DiskUse, HeapUse } from '../gossip/messages.ts'

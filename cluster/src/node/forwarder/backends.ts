@@ -1,4 +1,7 @@
-/** The servers to which a forwarder may send requests, and their health (SPEC.md, FW5). */
+/**
+ * The servers to which a forwarder may send requests, and their health. They are probed because a paused process accepts
+ * connections, which leaves the outcome of a request unknown.
+ */
 
 /** `degraded`: ready, but some requests will probably wait or fail. `down`: not ready, or not responding. */
 export type Health = 'healthy' | 'degraded' | 'down'

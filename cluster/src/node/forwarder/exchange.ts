@@ -91,7 +91,7 @@ export function exchange(
   })
 }
 
-/** [FW8] A paused process accepts the connection, and never responds. */
+/** A paused process never responds, and a browser opens one WebSocket per host at a time, so it could not reconnect. */
 function failWhenDown(upstream: ClientRequest, isDown: () => Promise<boolean>): void {
   const timer = setTimeout(async () => {
     // Destroying a request that has been upgraded has no effect.

@@ -1,4 +1,4 @@
-/** One address for several equivalent servers. It never repeats a request that may have taken effect (SPEC.md). */
+/** One address for several equivalent servers. It never repeats a request that may have taken effect. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'

@@ -1,4 +1,4 @@
-/** Finds out whether a node, or the member within an application, should receive requests (SPEC.md, FW5 and FW8). */
+/** Finds out whether a node, or the member within an application, should receive requests. */
 import type { Health } from './backends.ts'
 
 /** The part of `/admin/now` that shows whether each replica has a leader. */

@@ -1,6 +1,6 @@
 /**
- * The service address of an application: one HTTP server that forwards requests and WebSockets to its members (SPEC.md, FW6
- * to FW9). It has no routes and no access control of its own.
+ * The service address of an application: one HTTP server that forwards requests and WebSockets to its members.
+ * It has no routes and no access control of its own.
  *
  * @example
  * const service = createService({

@@ -1,4 +1,4 @@
-/** The caller's side of a forwarded WebSocket: the response to its handshake, and then the tunnel (SPEC.md, FW7). */
+/** The caller's side of a forwarded WebSocket: the response to its handshake, and then the tunnel. */
 import { type IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 

@@ -1,5 +1,5 @@
 /**
- * Admission control (SPEC.md, GW1–GW3, GW42, GW43). By Little's law, the wait is the queue length divided by the
+ * Admission control. By Little's law, the wait is the queue length divided by the
  * throughput. So an overloaded node admits only what it can serve within `waitMs` at its best recent rate, and cheaply
  * rejects the rest. A request counts until its response, so the bottleneck may be the CPU, the disk or a remote leader.
  */
@@ -90,7 +90,7 @@ export class Admission {
     return this.#rejected
   }
 
-  /** Those of `refused` that no route has seen. */
+  /** Those of `refused` that no route has seen, and so no other metric reports. */
   get rejectedEarly(): number {
     return this.#rejectedEarly
   }
@@ -142,7 +142,7 @@ export class Admission {
     return now - ticket.enteredAt
   }
 
-  /** [GW43] */
+  /** Allows a burst: clients bring all their open requests to a new leader, whose recent rate is that of an idle follower. */
   onLeaderChange(): void {
     this.#turnTo(this.#now())
     if (!this.#isFlood()) this.#burstLastMs = Number.NEGATIVE_INFINITY
@@ -253,7 +253,10 @@ export class Admission {
     }
   }
 
-  /** [GW42] Failed responses may still raise the limit, because they too free their places. */
+  /**
+   * A second in which requests wait and none succeeds is an outage. It says nothing about capacity, and the backlog needs the
+   * full limit afterwards. Failed responses may still raise the limit, because they too free their places.
+   */
   #discardSecond(): void {
     this.#responses[windowSeconds - 1] = Math.max(...this.#responses.slice(windowSeconds - 1))
     this.#responses[windowSeconds] = 0

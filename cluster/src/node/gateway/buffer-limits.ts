@@ -1,4 +1,4 @@
-/** Reserves buffer space for large HTTP bodies until the response is sent or the client is gone (SPEC.md, GW23). */
+/** Reserves buffer space for large HTTP bodies until the response is sent or the client is gone. */
 import type { ServerResponse } from 'node:http'
 import type { Context } from 'hono'
 import type { BodyQueue } from '../backpressure/body-queue.ts'

@@ -29,7 +29,7 @@ export interface GatewayNode {
   readonly fence?:
     | { readonly reason: string | undefined; whenRenewed?(timeoutMs: number): Promise<number> | undefined }
     | undefined
-  /** Why a request is rejected for lack of capacity (capacity/SPEC.md), or undefined if it is not. */
+  /** Why a request is rejected for lack of capacity (../capacity/), or undefined if it is not. */
   capacityErrorFor?(request: ClientRequest): string | undefined
   /** The node's shard map, while it may lack changes from before the node's start. */
   unconfirmedMap?(): Pick<ShardMap, 'keyspaces'> | undefined

@@ -1,4 +1,4 @@
-/** The keyspace permissions that a request requires (../tokens/SPEC.md). */
+/** The keyspace permissions that a request requires. */
 import {
   anchorKey,
   isRead,

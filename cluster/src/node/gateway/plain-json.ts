@@ -1,4 +1,4 @@
-/** Checks that a JSON text would come back unchanged, and rejects it otherwise (SPEC.md, GW5, GW7). */
+/** Checks that a JSON text would come back unchanged, and rejects it otherwise. */
 import { flawOf, flawText } from '@synod/runtime/protocol'
 
 /** Numbers with fewer digits always come back unchanged. A body without such a run of digits is not parsed twice. */

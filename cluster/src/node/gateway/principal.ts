@@ -1,4 +1,4 @@
-/** The authenticated caller of a request (../tokens/SPEC.md). */
+/** The authenticated caller of a request. */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { TokenRecord } from '@synod/actors'
 

@@ -1,4 +1,4 @@
-/** Records requests (SPEC.md, GW27–GW29). Each gets a trace, and an event number as the cause of all its work. */
+/** Records requests. Each gets a trace, and an event number as the cause of all its work. */
 import { randomInt } from 'node:crypto'
 import { type EdgeRequest, hexOf, type Recorder } from '@synod/runtime/host'
 import type { Principal } from './principal.ts'

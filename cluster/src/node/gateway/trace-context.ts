@@ -1,4 +1,4 @@
-/** The trace of a request: from its caller's `traceparent` (W3C Trace Context), or new. */
+/** The trace of a request: from its caller's `traceparent` (W3C Trace Context), or new. Any request may turn out slow, so each has one. */
 import { randomBytes } from 'node:crypto'
 import { writeHex } from '@synod/runtime/host'
 

@@ -1,5 +1,5 @@
 /**
- * Limits a node's connections (gateway/SPEC.md, GW25), because without file descriptors it could reach neither its
+ * Limits a node's connections, because without file descriptors it could reach neither its
  * files nor the other nodes. When a connection comes at the limit, a waiting one makes room: one that has been silent
  * since the last look at it (the clock algorithm of Corbató, 1968). So nothing has to be recorded for each request.
  */

@@ -1,4 +1,4 @@
-/** An HTTP server for old and odd clients (gateway/SPEC.md, GW6 and from GW13 on). Nodes and launchers use it. */
+/** An HTTP server for old and odd clients. Nodes and launchers use it. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { boundConnections } from './connections.ts'
 import { rejectMalformedInput, rejectTunnel } from './malformed-input.ts'

@@ -1,4 +1,4 @@
-/** The certificate, key and CAs that a process currently uses, reloaded when their files change (SPEC.md, TL5 to TL7). */
+/** The certificate, key and CAs that a process currently uses, reloaded when their files change. */
 import type { X509Certificate } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import { Agent } from 'node:https'
@@ -29,7 +29,7 @@ export const peerProtocol = 'synod-peer'
 
 export class TlsCredentials extends EventEmitter<{ reload: [] }> {
   readonly settings: TlsSettings
-  /** For mutual TLS with other nodes. Undefined in the mode `allow`. */
+  /** For mutual TLS with other nodes. Undefined in the mode `allow`. It has no fallback, which an attacker could force. */
   readonly agent: Agent | undefined
   readonly #log: Log
   readonly #peerSockets = new Set<Duplex>()
@@ -136,7 +136,7 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
     return undefined
   }
 
-  /** [TL6] The connection is closed when a CA is removed from the bundle. */
+  /** [TL6] The connection is closed when a CA is removed from the bundle, so that the peer is verified again. */
   trackPeer(socket: Duplex): Duplex {
     if (socket.destroyed || this.#peerSockets.has(socket)) return socket
     this.#peerSockets.add(socket)
@@ -171,7 +171,7 @@ export function agentOf(open: (options: ConnectionOptions) => TLSSocket): Agent 
   return Object.assign(new Agent(), { createConnection })
 }
 
-/** [TL7] */
+/** A chain expires with its earliest certificate. */
 export function expiryOf(
   certificates: Chain,
 ): Pick<TlsStatus, 'serialNumber' | 'expiresAtMs' | 'isExpiring'> {

@@ -1,4 +1,7 @@
-/** Adds TLS to the server of a node, the dashboard or an application (SPEC.md, TL1 to TL3, TL10, TL11). */
+/**
+ * Adds TLS to the server of a node, the dashboard or an application. One port accepts both TLS and plaintext, so a running
+ * cluster can enable TLS without changing its addresses.
+ */
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { createServer, TLSSocket, Server as TlsServer } from 'node:tls'

@@ -136,7 +136,7 @@ export class MapCache {
     return this.#retryAtMs === undefined ? epoch : this.#storedEpoch
   }
 
-  /** [FU32] */
+  /** [FU32] A full disk only postpones the write. Until it succeeds, peers learn the epoch of the stored map. */
   #store(): void {
     if (performance.now() < (this.#retryAtMs ?? 0)) return
     try {

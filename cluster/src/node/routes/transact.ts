@@ -67,7 +67,7 @@ function ownResults([, ...own]: readonly OperationResult[], count: number): read
   return read !== undefined && 'value' in read ? [{ value: read.value as number }] : own
 }
 
-/** [GW26] */
+/** If the condition were ignored, a write that should only create a key would replace its value. */
 function refuseConditions(c: Context): void {
   const condition = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].find(
     name => c.req.header(name) !== undefined,

@@ -1,5 +1,5 @@
 /**
- * The reading requests of one client (gateway/SPEC.md, GW20). The size of an answer is known only once it is there. So the
+ * The reading requests of one client. The size of an answer is known only once it is there. So the
  * node runs as many reads at a time as would fit if they were like the earlier ones, and the others wait. An answer
  * that still finds no room is dropped and requested again. This is safe: a read changes nothing, and a transaction
  * with a known id does not run again.

@@ -1,4 +1,4 @@
-/** The close codes of client sockets (gateway/SPEC.md, GW4). */
+/** The close codes of client sockets. `ws` itself sends 1002, 1007 and 1008 for invalid frames, and 1009 for oversized ones. */
 export const closeCodes = {
   badFrame: 4001,
   tooManyWaiting: 4002,

@@ -55,7 +55,6 @@ export function serveClients(
   }
 }
 
-/** [GW21] */
 function letGo(clients: readonly ClientSocket[], { requests, answers }: ClientMemory): void {
   for (const client of clients) client.look()
   for (const client of stalledClients(clients, ({ unread }) => unread, answers)) {

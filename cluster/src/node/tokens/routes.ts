@@ -1,4 +1,4 @@
-/** `/admin/tokens`: creates, lists, enables and revokes named tokens through the directory (SPEC.md). */
+/** `/admin/tokens`: creates, lists, enables and revokes named tokens through the directory (../SPEC.md). */
 
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -136,7 +136,6 @@ export async function createToken(
     throw new HttpProblem('the token has no permissions: name keyspaces to read or write, or choose a role')
   if (scope.role !== 'client' && named.length > 0)
     throw new HttpProblem(`the ${scope.role} role cannot be combined with keyspace permissions`)
-  // [TK2]
   await awaitBootstrap(ports.level, deadlineMs)
   const token = generateToken()
   const createdMs = Date.now()
@@ -165,7 +164,7 @@ export async function createToken(
       throw new HttpProblem(
         `there is no keyspace ${JSON.stringify(unknown)}; keyspaces: ${known.sort().join(', ')}`,
       )
-    // [TK15]
+    // [TK15] The new token replaces a disabled one, because scripts register their tokens again after a restore.
     const remaining = disabled.filter(other => !collides(other))
     if (tokens.length + remaining.length >= maxTokens)
       throw conflict(

@@ -1,4 +1,4 @@
-/** Keeps a node's copy of the token table current, and passes it on to peers that lack it (SPEC.md, TK6 and TK7). */
+/** Keeps a node's copy of the token table current, and passes it on to peers that lack it (../SPEC.md, TK6 and TK7). */
 import {
   directoryGroup,
   type MapAnswer,

@@ -41,7 +41,7 @@ export class LaunchedMember {
     this.#server = server
   }
 
-  /** [LA4] The only way in which a member of an application gets faults. */
+  /** Only the launcher can grant faults, because an option or a variable could be copied into a deployment. */
   parts(): Parts {
     const { greeting, send } = this.#channel
     return {

@@ -1,4 +1,4 @@
-/** TLS for a member: the `tls` option, the application's own HTTPS server, or both (node/http/SPEC.md, TL11, TL12). */
+/** TLS for a member: the `tls` option, the application's own HTTPS server, or both. */
 import type { X509Certificate } from 'node:crypto'
 import type { Server } from 'node:http'
 import type { Agent } from 'node:https'

@@ -1,4 +1,4 @@
-/** Counts the requests that get 401 or 403, and audits them at a bounded rate (../../tokens/SPEC.md, TK11 and TK12). */
+/** Counts the requests that get 401 or 403, and audits them at a bounded rate, so that a flood cannot rotate the log. */
 import type { IncomingMessage } from 'node:http'
 import { principalOf, withoutTokens } from '../../gateway/principal.ts'
 import type { Log } from '../../logging/log.ts'
@@ -16,7 +16,7 @@ export interface RejectedResponse {
   readonly tokenName?: string | undefined
 }
 
-/** The rejections with one reason and token. Times are monotonic. */
+/** The rejections with one reason and token, so that a flood hides no others. Times are monotonic. */
 interface Series {
   /** Each entry postpones this by `maxDelayMs`, so the distance from now measures how many were written recently. */
   idleAtMs: number

@@ -1,4 +1,4 @@
-/** A server's copy of the named tokens: verifies them, and closes their connections (../../tokens/SPEC.md). */
+/** A server's copy of the named tokens: verifies them, and closes their connections. */
 
 import { hash, randomBytes } from 'node:crypto'
 import type { Writable } from 'node:stream'
