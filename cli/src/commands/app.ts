@@ -1,4 +1,4 @@
-/** `synod app`: lists, finds, reads and calls the actors of an application (library/src/data/inspection/SPEC.md). */
+/** `synod app`: lists, finds, reads and calls the actors of an application. */
 
 import { randomUUID } from 'node:crypto'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'

@@ -1,4 +1,9 @@
-/** Implements the database operations of Better Auth. Its adapter factory maps names, defaults and joins. */
+/**
+ * Implements the database operations of Better Auth. Its adapter factory maps names, defaults and joins.
+ *
+ * tables.ts derives the actors, search.ts finds rows, and storage.ts changes them. buffered-storage.ts is the storage of a
+ * transaction, and database.ts adds conditions and cascades to either storage.
+ */
 
 import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
 import { printWarning } from '@synod/cluster/config/warnings.ts'

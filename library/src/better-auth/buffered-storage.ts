@@ -1,4 +1,10 @@
-/** [BA5 to BA7] The storage of one Better Auth transaction. It buffers the writes, and checks their conditions again at the commit. */
+/**
+ * The storage of one Better Auth transaction. It buffers the writes, and checks their conditions again at the commit.
+ *
+ * The callback hashes passwords, sets cookies and runs the application's hooks. So it cannot be a transaction body, which may
+ * run again, has a deadline, and cannot call the application. Reads are not validated, as under read committed: Better Auth
+ * guards its own writes.
+ */
 import { inspect } from 'node:util'
 import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import type { Where } from 'better-auth'

@@ -1,4 +1,7 @@
-/** [BA14] Makes the transactions of one process take turns on a row. The commit does not rely on these locks. */
+/**
+ * Serializes the transactions of one process on a row. As in SQL, the loser of a race then sees its guard fail, and Better Auth
+ * can respond with its own error. The commit does not rely on these locks.
+ */
 
 /** The limit is on the wait, because one on each holder would add up along a queue of slow hooks or deadlocks. */
 export const maxLockWaitMs = 5_000

@@ -49,7 +49,7 @@ export function rowActor({ type, indexes, expiryColumn, defaults, publicFields }
     // The initial state is recorded (AP82), so its fields must not change.
     state: (): Record<string, unknown> => ({ id: null, ...defaults }),
     index: Object.fromEntries(declarations) as never,
-    // A bundler must not change the identity of a function.
+    // Members and clients must recognize each other's indexes, even if a bundler has changed the function.
     indexIds: Object.fromEntries(
       indexes
         .filter(({ columns }) => !isFieldList(columns))
@@ -75,12 +75,18 @@ export function rowActor({ type, indexes, expiryColumn, defaults, publicFields }
   return external({ ...defined, publicFields })
 }
 
-/** [BA18] Each adapter, and each copy of this module, has its own definitions. They refer to those of `authActors`. */
+/**
+ * Each adapter, and each copy of this module, has its own definitions. They only refer to those of `authActors`, because two
+ * evaluations of the options may differ, as in a default of `Date.now()`.
+ */
 function external<Type extends Actor>(defined: object): Type {
   return { ...defined, hasExternalSchema: true } as Type
 }
 
-/** A list of fields would take a dot in a column's name for a path, and rejects the other names. */
+/**
+ * The cluster records a list of fields (UQ9), so a release of Better Auth that removes the constraint can still write. But a
+ * list would take a dot in a column's name for a path, and rejects the other names.
+ */
 function isFieldList(columns: readonly string[]): boolean {
   return columns.every(column => /^[^.,]+$/.test(column) && !isTagKey(column))
 }

@@ -1,4 +1,7 @@
-/** [BA19] Gives a sign-up that has lost a race the response that Better Auth would have given a moment later. */
+/**
+ * Gives a sign-up that has lost a race the response that Better Auth would have given a moment later. Depending on its
+ * options, that is a success instead of an error, so that it reveals no address.
+ */
 import type { APIError, GenericEndpointContext } from 'better-auth'
 import type { DBTransactionAdapter } from 'better-auth/adapters'
 import { TransactionConflict } from './storage.ts'

@@ -10,6 +10,7 @@ import { keyOf, type Row, type RowActor, Tombstone } from './rows.ts'
 import { countEntries, type SearchOptions, search } from './search.ts'
 import type { Table } from './tables.ts'
 
+// It is not an `APIError`, because the response to one would include the cookies that the callback has set.
 /** Another request has changed or deleted a row on which a write of Better Auth depends. No changes were applied, so the request can be repeated. */
 export class TransactionConflict extends DefiniteError {
   static override readonly code: string = 'SYNOD_TRANSACTION_CONFLICT'
@@ -140,7 +141,10 @@ function tombstoneOf(tx: Transaction, { type }: RowActor, id: unknown) {
   return isKey(key) ? tx.get(Tombstone, key) : undefined
 }
 
-/** [BA12] Rejects a new reference to a row that was deleted, because the cascade of that deletion may have ended. */
+/**
+ * Rejects a new reference to a row that was deleted, because the cascade of that deletion may have ended. This is no foreign
+ * key: a program may store a reference before its target, as other adapters allow.
+ */
 async function requireParents(tx: Transaction, { table }: Write, before?: Row, after?: Row): Promise<void> {
   for (const { column, actor } of table.parents) {
     const id = after?.[column] ?? null

@@ -1,5 +1,5 @@
 /**
- * The actors of an application, by type and key (library/src/data/inspection/SPEC.md). Keys go in the query or the body, because a
+ * The actors of an application, by type and key. Keys go in the query or the body, because a
  * path cannot hold a key like `..`.
  */
 import { sizeOf } from '@synod/actors'

@@ -1,4 +1,7 @@
-/** [DA6, DA7] Rejects or reports a write through `/kv` or `/tx` that drops data of an application's actor. */
+/**
+ * Rejects or reports a write through `/kv` or `/tx` that drops data of an application's actor. The gateway checks this, because
+ * the results of `apply` must not change (RM10). The write is therefore conditional on the versions that were inspected.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'

@@ -1,4 +1,4 @@
-/** The library's activities in the budget of its process (SPEC.md). */
+/** The library's activities in the budget of its process. */
 
 import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import { Budget, heapShares } from '@synod/runtime/protocol'

@@ -1,4 +1,7 @@
-/** [BW1] Admits the timers of a group's large rows in order. A waiting timer holds no row. */
+/**
+ * Admits the timers of a group's large rows in order, because many actors can share a date. A waiting timer holds no row.
+ * Each group can always fire one timer, so that an unavailable group does not block the others.
+ */
 
 import type { HeapAllowance } from './heap-allowance.ts'
 import { Semaphore, type Waiter } from './semaphore.ts'

@@ -1,4 +1,7 @@
-/** [BW7] Periodically admits waiting work beyond its share of the heap, while the measured heap has space. */
+/**
+ * Periodically admits waiting work beyond its share of the heap, while the measured heap has space. The size estimates are
+ * pessimistic, and running work may be slow, or wait for queued work.
+ */
 import { inEmptyContext } from '@synod/cluster/client/async-context.ts'
 import { oldLimitBytes, oldUsedBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import type { Environment } from '../model/environment.ts'

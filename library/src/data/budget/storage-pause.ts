@@ -1,4 +1,7 @@
-/** [BW4, BW5] Tracks the background work that waits because the cluster rejects writes for lack of space. */
+/**
+ * Tracks the background work that waits because the cluster rejects writes for lack of space. Only the rejected timers wait,
+ * because others may delete data. A call step is postponed, so that it does not repeat external effects while it cannot finish.
+ */
 
 import { Refused } from '@synod/cluster/client/errors.ts'
 import { storageGrowth } from '@synod/cluster/node/capacity/growth.ts'

@@ -1,4 +1,7 @@
-/** [DA12–DA14] Finds actors by an index, with the definition that this member has. */
+/**
+ * Finds actors by an index, with the definition that this member has. An incomplete result must not look complete, so it names
+ * the unreadable actors, and a search fails while its index is being built.
+ */
 import {
   type IndexList,
   type IndexMatch,

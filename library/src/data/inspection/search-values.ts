@@ -1,4 +1,7 @@
-/** [DA12] The index values that a person may mean by a text. An index declares no type, and can hold several. Pure. */
+/**
+ * The index values that a user may mean by a text. An index declares no type, and a wrong guess would look like an empty
+ * result, so a search tries all of them. Pure.
+ */
 
 import { changedInteger } from '@synod/cluster/node/gateway/plain-json.ts'
 import { errorMessage, usageError } from '@synod/runtime/protocol'

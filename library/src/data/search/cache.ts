@@ -1,4 +1,12 @@
-/** [WD1, WD5] The search tables of one application. They share one stream of changes from each group, and one memory limit. */
+/**
+ * The search tables of one application. They share one stream of changes from each group, and one memory limit. A table is a
+ * cache in the process that searches, so nothing is stored or replicated.
+ *
+ * A search includes every write that was acknowledged before its call:
+ * 1. A table follows the changes of its type before it lists the actors.
+ * 2. A search first awaits a read point.
+ * 3. A table is dropped if changes are lost, or if its definition is replaced.
+ */
 
 import { Unavailable } from '@synod/cluster/client/errors.ts'
 import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
@@ -50,7 +58,7 @@ export class SearchCache implements Ranker {
   readonly #indexes = new Map<string, Set<string>>()
   /** Concurrent reads share a read point, so the pages of many builds would all be decoded in one turn. */
   readonly #pageQueues = new Map<Source | undefined, TaskQueue>()
-  /** [WD5] It is not evicted while it is being built. */
+  /** It is not evicted while it is being built, so that builds cannot evict each other forever. */
   #firstBuild: SearchTable | undefined
   #hasEnded = false
 

@@ -1,6 +1,8 @@
 /**
  * An inverted index in memory, ranked by BM25 (Robertson and Zaragoza, _The Probabilistic Relevance Framework_, 2009). Long
  * operations are generators, which yield where the caller may pause. The index must not change during such a pause.
+ *
+ * Scores depend only on the present actors of one prefix, so neither another tenant nor a deleted text affects a result.
  */
 
 import type { Ranked } from '../snapshots/search.ts'

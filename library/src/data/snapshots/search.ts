@@ -1,4 +1,8 @@
-/** `db.search`: a table ranks the keys, and the reader of the query supplies their states (../search/SPEC.md, WD6 and WD7). */
+/**
+ * `db.search`: a table ranks the keys, and the reader of the query supplies their states. The states are part of the query's
+ * snapshot, and contain the words. The choice of hits and their scores may be newer or older than the snapshot, so that
+ * constant writes cannot starve a search. A transaction cannot search, because no group could validate the result.
+ */
 import { inspect } from 'node:util'
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
 import { optionCheck, requireBooleans } from '@synod/cluster/config/unknown-options.ts'

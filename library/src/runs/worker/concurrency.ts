@@ -145,7 +145,10 @@ export class ConcurrencyLimiter {
     if (slots !== undefined) slots.resultBytes = Math.max(bytes, Math.floor(slots.resultBytes * resultDecay))
   }
 
-  /** [BW9] Returns whether the holder has reserved enough for its current size. `isUrgent`: it cannot give up its slot. */
+  /**
+   * Returns whether the holder has reserved enough for its current size. The number of a workflow's parallel calls is unknown
+   * when it is claimed. `isUrgent`: it cannot give up its slot.
+   */
   grow({ name }: Pool, holder: SlotHolder, isUrgent: boolean): boolean {
     const slots = this.#pools.get(name)
     const reserved = slots?.holders.get(holder)

@@ -1,4 +1,4 @@
-/** The option `search` of a definition, and the public types of a search (../SPEC.md). */
+/** The option `search` of a definition, and the public types of a search. */
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor, SearchOf, StateOf } from '../../model/actors/definition.ts'
 import type { Unreadable } from '../../model/reads.ts'
