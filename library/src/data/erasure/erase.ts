@@ -258,7 +258,7 @@ export class Erasure {
       await this.#ports.call(() => this.#ports.journals.command({ type, key }, journal, { events }))
   }
 
-  /** [ER2] */
+  /** [ER2] A batch requires the versions that it has read, so a delayed one cannot delete newer data. */
   async #deleteBatch(
     after: string | undefined,
     caller: Caller,

@@ -37,7 +37,7 @@ export class ErasureResumer {
       const { state } = marker
       isFromBackup = false
       if (state === undefined || !marker.isDue || clusterId() === undefined) return []
-      // [ER12]
+      // [ER12] An erasure that had deleted no rows may have been blocked after the backup.
       isFromBackup = state.phase === 'cancelling' && state.clusterId !== clusterId()
       if (isFromBackup) return marker.delete()
       return marker.isPending ? marker.put({ resumptions: state.resumptions + 1 }) : end(version, caller)

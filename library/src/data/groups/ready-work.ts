@@ -44,7 +44,7 @@ export function nextLoan(previous: Loan | undefined, nowMs: number): Loan {
 }
 
 export class ReadyWork {
-  /** [BW5] */
+  /** Whether no run may start, for example because storage is full. */
   isPaused: () => boolean = () => false
   /** Runs within a turn of the node, so it must only schedule work. */
   onReady: ((type: string, row: string, isAttended: boolean) => void) | undefined

@@ -124,7 +124,7 @@ function conditionsOf(subject: string, range: object, allowsNull: boolean): Inde
   return conditions
 }
 
-/** [OQ3] */
+/** [OQ3] A scalar bound matches only its own type, so that a date in the wrong format does not match everything. */
 function intervalOf(range: IndexRange<IndexedValue>, reverse: boolean): Interval {
   const prefix = encodeElements(range.prefix ?? [])
   let interval = { from: prefix, to: prefix + afterElements, reverse }

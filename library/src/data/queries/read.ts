@@ -42,7 +42,7 @@ export async function readState<On extends Methods, State extends object>(
   return { state: stateWithCounters(actor, key, stored), ageMs: stored.ageMs } as ReadResult<State>
 }
 
-/** [SN6] */
+/** [SN6] An actor exists if its state or one of its counters is stored. */
 export async function exists(
   store: Pick<Store, 'readRows'>,
   actor: Actor,

@@ -135,7 +135,7 @@ async function seekAll(
   return selection
 }
 
-/** [OQ6] */
+/** [OQ6] The member may have another definition, so the caller recomputes the position of each row. */
 function hasPositions(query: Query, items: readonly (Change & { readonly position?: string })[]): boolean {
   if (!isMultiEntry(query)) return items.every(item => positionOf(query, item) === (item.position ?? null))
   // A response is of one snapshot, so each row is evaluated once for all of its entries.

@@ -45,7 +45,7 @@ export interface Item {
 export interface Merged {
   /** In order. */
   readonly items: readonly Item[]
-  /** [OQ7] */
+  /** [OQ7] The actors whose index value cannot be computed. They might belong anywhere in the range. */
   readonly unknown: readonly Unreadable[]
 }
 

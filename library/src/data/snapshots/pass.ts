@@ -254,7 +254,7 @@ export class Pass implements Reader {
     }) as PositionedPage
   }
 
-  /** [SN4] */
+  /** [SN4] A count depends on the entries of its range, or on the actors of its prefix, and is repeated after a change. */
   async count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number> {
     const { actor, index, interval } = query
     const { smallCounts } = this.#cache
@@ -478,7 +478,7 @@ export class Pass implements Reader {
     return this.sources.size === 1 && this.#counted.length === 1 && !isAffected(others, this.#changes)
   }
 
-  /** [SN3] */
+  /** [SN3] One group may have changed if the others were read before its read point. So a busy group cannot starve a query. */
   #isConsistentAcrossGroups(): boolean {
     const reads = this.#snapshotReads
     const [changed, ...alsoChanged] = [...this.#changesBySource()].flatMap(([source, changes]) =>

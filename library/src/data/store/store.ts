@@ -41,7 +41,7 @@ const releaseTimeoutMs = 1_000
 const maxPageRows = 1_000
 /** More concurrency would not raise the throughput. */
 const maxRunningCalls = 1_000
-/** [TB3] */
+/** [TB3] A group counts as available for this long after its last response. */
 const responsiveMs = 200
 /** [TB11] Longer than a failover. */
 const maxSharedMs = 2_000

@@ -146,7 +146,7 @@ export class TimerScheduler {
     return hasMore
   }
 
-  /** [BW4] */
+  /** Retries the timers whose writes were rejected for lack of space. */
   #resumeIfSpaceReturned(): void {
     const before = this.#storageSeverity
     this.#storageSeverity = this.#ports.budget.storage.severity

@@ -27,7 +27,7 @@ export interface WorkPollPorts {
   lanes(): readonly LaneCapacity[]
   /** Calls the listener when a slot becomes free. Returns the function that stops it. */
   onFreeSlot(listener: () => void): () => void
-  /** [SG43] */
+  /** [SG43] New runs must not overtake those that wait in these lanes. */
   onBacklog(lanes: readonly string[]): void
   /** [BW5] Called before the work of each response starts. */
   onStorage(isFull: boolean): void

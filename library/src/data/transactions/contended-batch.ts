@@ -149,7 +149,7 @@ export class ContendedBatch {
       if (batch.add(member.operations)) included.push(member)
       else if (included.length === 0) runAlone(member)
       else {
-        // [TB9]
+        // [TB9] Otherwise each waiting body would run once per batch.
         isClosed = true
         this.#deferred.push(member)
       }

@@ -242,7 +242,7 @@ class Execution<Result> {
     return this.#parts.store.environment.nowMs() >= this.#caller.dueAt
   }
 
-  /** [TB3] */
+  /** [TB3] Undefined if the row must be read from the leader. */
   #local(row: string): Found | undefined {
     const { store, actorCalls } = this.#parts
     return store.isResponsive(row) ? actorCalls.cache.local(row) : undefined

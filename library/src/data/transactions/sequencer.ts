@@ -86,7 +86,7 @@ export class Sequencer {
       }
     }
     if (store.spansGroups(operations)) {
-      // [TB14]
+      // [TB14] A conflict would cost it all its claims, so it also claims the contended rows that it only reads.
       const read = operations.filter(({ op, key }) => op === 'check' && this.#isHot(key, nowMs))
       for (const { key } of read) if (!keys.includes(key)) keys.push(key)
     }

@@ -30,7 +30,7 @@ export function adopt(journal: Journal, definition: readonly StepSpec[]): void {
     if (step.byKey !== spec.byKey) step.byKey = spec.byKey
     if (step.maxAttempts !== spec.maxAttempts) step.maxAttempts = spec.maxAttempts
     if (step.maxUndoAttempts !== spec.maxUndoAttempts) step.maxUndoAttempts = spec.maxUndoAttempts
-    // [SG21]
+    // [SG21] Nothing removes the option, so that older code cannot compensate the run after such a call.
     if (spec.irreversible) step.irreversible = true
   }
 }

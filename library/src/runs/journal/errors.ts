@@ -116,7 +116,7 @@ export function failedStepsIn(error: unknown, depth = 0): string[] {
 /** [SG3] Aborts a transaction whose event the journal did not accept. */
 export class Fenced extends Error {}
 
-/** [WF4] */
+/** [WF4] A workflow's `ctx` was used outside its function, for example in a step. */
 export class MisplacedContext extends TypeError {
   readonly code = 'SYNOD_USAGE'
 

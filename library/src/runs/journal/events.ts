@@ -38,7 +38,7 @@ export interface Claim {
   readonly owner: string
   /** The steps in the worker's code. Empty if it does not define the saga. */
   readonly definition: readonly StepSpec[]
-  /** [SG33] */
+  /** [SG33] Whether the worker's definition has `onFailure`, and so can deliver a report. */
   readonly hasOnFailure?: boolean | undefined
   /** [SG9] The only task for which the worker has capacity; null for none. Default: any. */
   readonly only?: Task | null
@@ -59,7 +59,7 @@ export interface Failed {
   readonly backoffMs: number
   /** The function has thrown an error of its own, or has exceeded its timeout (JB21). */
   readonly isFailure?: boolean | undefined
-  /** [SG40] */
+  /** [SG40] A shutdown has aborted the call. It uses no attempt, unless `maxAttempts` is 1. */
   readonly isShutdown?: boolean | undefined
   /** The service has rejected the call because of its rate limit, so it does not count as an attempt (QU13). */
   readonly isThrottled?: boolean | undefined
@@ -113,7 +113,7 @@ export type TaskOutcome =
   /** The step did not happen, and never will. */
   | { readonly type: 'rejected'; readonly message: string; readonly stack?: string | undefined }
   | Advance
-  /** [WF9] */
+  /** [WF9] A child has tried to deliver its outcome to its parent. */
   | { readonly type: 'notified'; readonly isDelivered: boolean }
   | { readonly type: 'compensated'; readonly steps: readonly string[] }
   | { readonly type: 'reported' }

@@ -125,7 +125,7 @@ export function journalActor(
     dropRecordsIfCompleted(journal)
     const isReady = readinessOf(type, journal) !== undefined
     if (isReady !== (journal.readyAt !== undefined)) journal.readyAt = isReady ? out.order?.() : undefined
-    // [SG42]
+    // [SG42] Workers find a ready run in the index of its lane, so it needs no timer.
     if (isReady) out.cancelTimer('wake')
     if (journal.trace !== undefined && isFinished(journal)) {
       if (journal.workflow ?? journal.failure) journal.traceId = journal.trace.traceparent.split('-')[1]
@@ -354,7 +354,7 @@ export function newJournal(
   return journal
 }
 
-/** [SG24] */
+/** [SG24] Stores a signal that precedes its run, in the row of the future journal. */
 function buffer(
   type: string,
   state: object,
@@ -376,7 +376,6 @@ function buffer(
   return 'buffered'
 }
 
-/** [WF16] */
 function bufferedHistory(
   journal: StoredJournal,
   stored: NonNullable<RunEffects['history']>,
@@ -400,7 +399,7 @@ function fullInbox(type: string, key: string): CapacityExceeded {
   )
 }
 
-/** [SG44] */
+/** [SG44] Runs are listed by these times. */
 function stampTimes(journal: StoredJournal, { wallMs }: RunEffects): void {
   const hasEnded = isTerminal(journal)
   if (hasEnded !== (journal.endedAtMs !== undefined)) journal.endedAtMs = hasEnded ? wallMs : undefined

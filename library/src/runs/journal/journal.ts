@@ -6,7 +6,7 @@ import type { WorkflowState } from '../workflows/model/state.ts'
 import type { RecordedTransaction } from './step-transactions.ts'
 
 export const runLimits = {
-  /** [SG6] */
+  /** [SG6] The default duration of a lease. */
   leaseMs: 10_000,
   /** [SG8] A step may lose its worker this often in a row without any consequence. */
   freeCrashes: 2,
@@ -57,7 +57,7 @@ export interface StepSpec {
   byKey?: boolean | undefined
   maxAttempts?: number | undefined
   maxUndoAttempts?: number | undefined
-  /** [SG21] */
+  /** [SG21] Once this call may have happened, neither the deadline nor `maxAttempts` fails the run. */
   irreversible?: boolean | undefined
   /** [SG5] It is added to no step list. */
   readonly retired?: boolean | undefined
@@ -69,7 +69,7 @@ export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' |
 /** Missing counters are 0. */
 export interface StepRecord extends StepSpec {
   state: StepState
-  /** [SG26] */
+  /** [SG26] The results of `when` and `at` have been recorded. */
   isEvaluated?: true | undefined
   /** [SG27] In Unix milliseconds. */
   atMs?: number | undefined
@@ -105,7 +105,7 @@ export interface StepRecord extends StepSpec {
   isOverdue?: true | undefined
   /** [QU4] When the step reached its queue, as `RunEffects.order`. */
   queuedAt?: number | undefined
-  /** [QU1] */
+  /** [QU1] Set while the step holds a slot of its queue. */
   slot?: 'admitted' | 'running' | undefined
   /** The ticket is for the next attempt to compensate the step, or to resolve its doubt before that (QU8). */
   isUndoQueued?: true | undefined
@@ -154,7 +154,7 @@ export interface Signal {
   readonly value?: Json | undefined
 }
 
-/** [WF9] */
+/** [WF9] The workflow that has started this run, and waits for its outcome. */
 export interface Parent {
   readonly type: string
   readonly key: string
@@ -186,7 +186,7 @@ export interface Journal {
   priority?: number | undefined
   workflow?: WorkflowState | undefined
   parent?: Parent | undefined
-  /** [SG45] */
+  /** [SG45] How often the run has been restarted. */
   restarts?: number | undefined
   withinMs?: number | undefined
   /** [SG44] Of the error that failed the saga, or else of the latest failed attempt. */
@@ -264,7 +264,7 @@ export function isPlain({ kind, hasCondition }: StepSpec): boolean {
   return kind !== 'wait' && hasCondition !== true
 }
 
-/** [SG26] */
+/** [SG26] Whether `when` or `at` must be evaluated before the step starts. */
 export function needsEvaluation({ state, isEvaluated, hasCondition, hasDate }: StepRecord): boolean {
   return state === 'pending' && !isEvaluated && (hasCondition === true || hasDate === true)
 }
@@ -418,7 +418,7 @@ export function hasOutcome(journal: Journal): boolean {
 /** [SG5] Whether code with this definition can do what the step needs next. */
 export function supports(definition: readonly StepSpec[], journal: Journal, step: StepRecord): boolean {
   if (!journal.hasStepList) return false
-  // [WF5]
+  // [WF5] Older code must not claim a workflow that a newer version has started.
   if (journal.workflow !== undefined)
     return (definition[0]?.version ?? 0) >= (journal.steps[0]?.version as number)
   if (step.kind === 'wait' && journal.failure === null && !needsEvaluation(step)) return true
@@ -447,7 +447,7 @@ export function isCompensated({ state }: StepRecord): boolean {
   return state === 'compensated' || state === 'skipped'
 }
 
-/** [WF9] */
+/** [WF9] A child is not finished until its parent has its outcome. */
 export function owesNotice(journal: Journal): boolean {
   return journal.parent !== undefined && !journal.parent.isNotified && isTerminal(journal)
 }

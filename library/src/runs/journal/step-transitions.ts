@@ -21,7 +21,7 @@ export function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cau
   // An evaluation has no effect, so there is no need to wait for it.
   if (journal.lease?.task.type === 'evaluate') journal.lease = null
   closeWaits(journal)
-  // [QU2]
+  // [QU2] An admitted step will not start now, so it frees its slot.
   for (const one of allSteps(journal)) if (one.slot === 'admitted') delete one.slot
   resetReport(journal, runLimits.maxReports)
   delete step.backoffMs
@@ -45,7 +45,7 @@ export function holdCompensations(journal: Journal, before?: Journal): void {
 export function park(journal: Journal, step: StepRecord, cause: ParkCause, message: string): void {
   delete step.backoffMs
   delete step.isUndoQueued
-  // [QU2]
+  // [QU2] A parked run must not hold slots that other runs could use.
   for (const one of [step, ...(journal.workflow?.open ?? [])]) if (one.slot === 'admitted') delete one.slot
   Object.assign(step, { parked: cause, error: message })
   resetReport(journal, runLimits.maxReports)
@@ -107,7 +107,7 @@ export function beginAttempt(step: StepRecord, wallMs: number | undefined): void
     step.times = [...(step.times?.slice(2 - maxTimes) ?? []), wallMs]
 }
 
-/** [QU2] */
+/** [QU2] The commit that ends an attempt also frees its slot. */
 export function endAttempt(step: StepRecord, wallMs: number | undefined): void {
   if (step.slot !== undefined) delete step.slot
   if (step.isUndoQueued) delete step.isUndoQueued
@@ -116,7 +116,7 @@ export function endAttempt(step: StepRecord, wallMs: number | undefined): void {
     step.times = [...step.times, wallMs]
 }
 
-/** [SG44] */
+/** [SG44] Records the time at which an attempt to compensate starts. */
 export function beginUndo(step: StepRecord, wallMs: number | undefined): void {
   if (wallMs !== undefined && step.undo !== undefined && (step.undoTimes?.length ?? 0) % 2 === 0)
     step.undoTimes = [...(step.undoTimes?.slice(2 - maxTimes) ?? []), wallMs]

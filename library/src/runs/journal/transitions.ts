@@ -92,7 +92,7 @@ export function startRun(start: Start, out: RunEffects): Journal {
 export function transition(journal: Journal, event: RunEvent, out: RunEffects): boolean {
   if (event.type === 'restart') return resetForRestart(journal, event, out) && resume(journal, out)
   if (event.type === 'succession') return onSuccession(journal, event, out)
-  // [SG2]
+  // [SG2] Only a restart changes a finished run.
   if (isFinished(journal)) return false
   switch (event.type) {
     case 'wake':
@@ -166,7 +166,7 @@ function onWake(journal: Journal, out: RunEffects): true {
   if (journal.lease === null && !journal.isDue) {
     for (const step of journal.steps) {
       delete step.backoffMs
-      // [WF3]
+      // [WF3] The workflow is replayed after each backoff, so that matching code resumes it.
       if (step.parked === 'replay') delete step.parked
     }
     if (journal.parent?.backoffMs !== undefined) journal.parent = { ...journal.parent, backoffMs: undefined }
@@ -180,7 +180,7 @@ function onWake(journal: Journal, out: RunEffects): true {
   return true
 }
 
-/** [SG22, SG27] */
+/** [SG22, SG27] The timeout of a wait, or the date of a step, has arrived. */
 function onWaitTimer(journal: Journal, out: RunEffects): boolean {
   if (journal.workflow !== undefined && typeof journal.startAtMs !== 'number')
     return onDates(journal, out) && resumeBody(journal, out)
@@ -209,7 +209,7 @@ function resumeBody(journal: Journal, out: RunEffects): true {
   return !wakeBody(journal) || schedule(journal, out)
 }
 
-/** [QU1] */
+/** [QU1] The queue gives a slot to the step with this ticket. */
 function onAdmit(journal: Journal, queuedAt: number, out: RunEffects): boolean {
   const found = ticketsOf(journal).find(
     ({ step, status }) => status === 'waiting' && step.queuedAt === queuedAt,
@@ -220,7 +220,6 @@ function onAdmit(journal: Journal, queuedAt: number, out: RunEffects): boolean {
   return journal.steps.includes(found.step) ? schedule(journal, out) : resumeBody(journal, out)
 }
 
-/** [WF9] */
 function onNotified(journal: Journal, isDelivered: boolean, out: RunEffects): boolean {
   const { parent } = journal
   if (parent === undefined) return false
@@ -237,7 +236,7 @@ function onNotified(journal: Journal, isDelivered: boolean, out: RunEffects): bo
 }
 
 function onDeadline(journal: Journal, { definition }: Abort, out: RunEffects): boolean {
-  // [SG21]
+  // [SG21] Otherwise goods could ship after the payment was refunded.
   if (irreversibleCall(journal, definition) !== undefined) return false
   const error = outstanding(journal)[0]?.error
   return onAbort(journal, 'deadline', `it did not end in time${error === undefined ? '' : `: ${error}`}`, out)
@@ -305,7 +304,7 @@ function onSkip(journal: Journal, out: RunEffects): boolean {
     clearErrors(unconfirmed)
     return resume(journal, out)
   }
-  // [SG33]
+  // [SG33] The operator skips a report that waits for a process with `onFailure`.
   if (awaitsReporter(journal)) {
     journal.lease = null
     resetReport(journal, 0)

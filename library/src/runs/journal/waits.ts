@@ -14,7 +14,7 @@ import { type Journal, needsEvaluation, outstanding, type Signal, type StepRecor
  */
 export type SignalOutcome = 'accepted' | 'buffered' | 'duplicate' | 'conflict' | 'late' | 'unexpected'
 
-/** [SG28] */
+/** [SG28] The recorded signal name decides, and otherwise the step name in the sender's code. */
 export function stepFor({ steps }: Journal, { name, step }: Signal): StepRecord | undefined {
   return (
     steps.find(one => one.signal === name) ?? steps.find(one => one.signal !== undefined && one.name === step)
@@ -25,7 +25,7 @@ function signalFor(journal: Journal, step: StepRecord): Signal | undefined {
   return journal.signals?.find(signal => stepFor(journal, signal) === step)
 }
 
-/** [SG23] */
+/** [SG23] A step accepts one signal, and the sender learns what has become of its own. */
 export function signalOutcome(journal: Journal, signal: Signal): SignalOutcome {
   const step = stepFor(journal, signal)
   if (step === undefined || step.state === 'omitted') return 'unexpected'
@@ -82,7 +82,7 @@ export function closeWaits(journal: Journal): void {
   }
 }
 
-/** [SG27] */
+/** [SG27] A date can move until it has fired, even before the run reaches its step. */
 export function onReschedule(journal: Journal, { step: name, atMs }: Reschedule, out: RunEffects): boolean {
   if (name === undefined) {
     if (typeof journal.startAtMs !== 'number') return false

@@ -55,7 +55,7 @@ export interface Attempt {
   readonly options: StepOptions
 }
 
-/** [SG10] */
+/** [SG10] A shutdown waits this long for a call whose signal it has aborted. */
 const shutdownGraceMs = 1_000
 const shuttingDown = 'its process was shutting down'
 const never = Number.POSITIVE_INFINITY

@@ -35,7 +35,7 @@ interface Slots {
   readonly queue: Map<SlotHolder, Waiter<SlotHolder>>
 }
 
-/** [SG31] */
+/** [SG31] Limits the runs that wait in memory for one step, such as those with an expired lease. */
 export const queueLimits = { sagas: 5_000 }
 
 const defaultConcurrency = 1_000
@@ -79,7 +79,7 @@ export class ConcurrencyLimiter {
     if (holders?.delete(from)) holders.set(to, bytes as number)
   }
 
-  /** [SG43] */
+  /** [SG43] New runs must not overtake the backlog of their lane. */
   hasBacklog({ name }: Pool): boolean {
     for (const lanes of this.#backlogs.values()) if (lanes.includes(name)) return true
     return false

@@ -204,7 +204,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
       const result = { restarted: 0, skipped: 0 }
       await forEach({ ...range, type, state: 'compensated' }, bulkLimits.restarts, async one => {
         try {
-          // [SG46]
+          // [SG46] A bulk restart omits children and cancelled runs.
           const applies = !one.isChild && one.failure?.cause !== 'cancelled'
           if (applies) await restart(one, one.key)
           result[applies ? 'restarted' : 'skipped'] += 1

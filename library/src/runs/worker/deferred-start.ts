@@ -25,7 +25,7 @@ interface SharedCommit extends PromiseWithResolvers<CallResult<StoredJournal>> {
   readonly sinceMs: number
 }
 
-/** [SG37] */
+/** [SG37] A contended change must not prevent the start, which commits alone after this time. */
 const maxDeferredMs = 3_000
 
 export class DeferredStart {

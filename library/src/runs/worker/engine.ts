@@ -194,7 +194,7 @@ export class RunEngine {
     }
   }
 
-  /** [SG41] */
+  /** [SG41] The free slots of each lane, with which this process polls for ready runs. */
   lanes(): LaneCapacity[] {
     if (this.#ports.isWorker === false || this.#shutdownMs !== Number.POSITIVE_INFINITY) return []
     return [...this.#registry.sagas.values()].flatMap(saga =>
@@ -279,7 +279,7 @@ export class RunEngine {
     return true
   }
 
-  /** [SG24] */
+  /** [SG24] Reports the signals whose run has not started within the retention period. */
   async #logExpiredSignals({ type, key }: RunName, before: Row): Promise<void> {
     const { store, log } = this.#ports
     const signals = bufferedSignals(before.state as object)
@@ -466,7 +466,7 @@ export class RunEngine {
     return Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
   }
 
-  /** [SG10] */
+  /** [SG10] Gives running calls time to return, then aborts them, and finally abandons them. */
   async leave(): Promise<void> {
     const workers = (): Promise<void>[] => this.#allWorkers().map(({ ended }) => ended)
     await this.#waitAtMost(shutdown.finishMs, [...workers(), ...this.outcomes.pending])
@@ -497,7 +497,7 @@ export class RunEngine {
     cancel()
   }
 
-  /** [SG14] */
+  /** [SG14] A failure or a parking is reported at least once, so `onFailure` may be called again. */
   async #report(saga: Saga, key: string, journal: StoredJournal, span?: CallSpan): Promise<void> {
     const { type, onFailure } = saga
     const { log } = this.#ports

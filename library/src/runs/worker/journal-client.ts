@@ -20,7 +20,6 @@ import type { DeferredStart } from './deferred-start.ts'
 export interface JournalPorts {
   readonly environment: Environment
   readonly storage: StoragePause
-  /** [SG6] */
   readonly leaseMs: number
   /** The longer lease that a handover needs, while one is announced (CN35). */
   handoverLeaseMs?(): number | undefined
@@ -50,7 +49,7 @@ type Deferred = { flushed?: Promise<void> } & (
   | { readonly start?: undefined; readonly events: readonly RunEvent[] }
 )
 
-/** [SG37] */
+/** [SG37] A deferred write commits alone once the function of the change has waited this long. */
 export const maxDeferralMs = 250
 /** [SG6] A client learns of a cancellation when it renews its lease. */
 const maxRenewIntervalMs = 3_000
@@ -325,7 +324,7 @@ export class JournalClient {
     return after && isTerminal(after) ? { id, events, args } : { id, events }
   }
 
-  /** [BW5] */
+  /** The worker keeps the outcome of its step until it can commit it. */
   async #awaitSpace(rejections: number): Promise<void> {
     const { environment, storage, hasStopped } = this.#ports
     if (!storage.isFull) await environment.sleep(Math.min(commitRetryMs * 2 ** rejections, maxFullRetryMs))

@@ -195,7 +195,7 @@ export class JournalStore {
     return this.#ports.transact(tx => changeChunk(tx, this, chunkKey, change) as Promise<ChunkChanged>)
   }
 
-  /** [QU25] */
+  /** [QU25] The claim that a leader of 0.7.0 has recorded only in the queue's row, as events for the journal. */
   async leasedClaim(tx: Transaction, journal: StoredJournal): Promise<RunEvent[]> {
     const queue = leasingQueue(journal)
     return queue === undefined ? [] : leasedClaim(journal, await tx.get(queueActor, slotsKey(queue)).leases())

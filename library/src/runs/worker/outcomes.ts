@@ -72,7 +72,7 @@ export class Outcomes {
     return Array.from(this.#waiters, ({ promise }) => promise)
   }
 
-  /** [SG10] */
+  /** [SG10] The process leaves, so the callers that still wait cannot learn their outcomes. */
   close(): void {
     this.#isClosed = true
     this.interrupt(leaving)

@@ -57,7 +57,7 @@ export interface RunRequestPorts
 /** Whether a start may claim its first step, must leave it waiting, or replaces a waiting run. */
 type StartMode = 'claim' | 'wait' | 'replace'
 
-/** [SG39] */
+/** [SG39] A local worker reports its commits, so `run` subscribes to the journal only after this time. */
 const maxFollowDelayMs = 500
 /** Leaves space in a key for the suffix of a parked request, and in a message for the remedy. */
 const maxStemLength = 700
@@ -341,7 +341,6 @@ export class RunRequests implements RunCommands {
     return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
   }
 
-  /** [SG23] */
   async signal(
     target: RunTarget,
     name: string,
@@ -361,7 +360,6 @@ export class RunRequests implements RunCommands {
     return outcome
   }
 
-  /** [SG27] */
   async reschedule({ tx, beforeEnd, saga, key }: RunTarget, options: RescheduleOptions): Promise<void> {
     await this.#chunks.promoteIn({ tx, beforeEnd }, key)
     await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)

@@ -92,7 +92,6 @@ export async function sendSignalOnce(
   return signalled
 }
 
-/** [SG27] */
 export async function reschedule(
   { tx, store, saga, key }: Target,
   options: RescheduleOptions,

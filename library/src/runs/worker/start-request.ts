@@ -105,7 +105,7 @@ export function firstTask({ specs }: Saga): Task | undefined {
     : undefined
 }
 
-/** [SG36] */
+/** [SG36] Whether the start may commit together with the first step, which must be a `change`. */
 export function isDeferrable({ args, definition, delayMs, withinMs, atMs }: Start): boolean {
   const first = definition.find(({ retired }) => !retired)?.kind
   return (

@@ -52,7 +52,7 @@ export interface WorkerPorts extends AttemptPorts {
   readonly planner: Planner
   claim(isLastResort: boolean): Claim
   hasRate(queue: string): Promise<boolean>
-  /** [SG14] */
+  /** [SG14] Logs a failure or a parking, and calls `onFailure`. */
   report(journal: StoredJournal, span: CallSpan | undefined): Promise<void>
   /** [WF9] Resolves to false if the parent cannot take the outcome yet. */
   notify(tx: Transaction, journal: StoredJournal): Promise<boolean>
@@ -291,7 +291,7 @@ export class Worker {
     return this.#underLease(fence, new Invocation(client, () => this.#change(task, fence)))
   }
 
-  /** [WF9] */
+  /** [WF9] Delivers the outcome of a child to its parent. */
   async #notify(fence: Fence): Promise<void> {
     const { client } = this
     const notified = (isDelivered: boolean): RunEvent[] =>
@@ -307,7 +307,7 @@ export class Worker {
     }
   }
 
-  /** [SG26] */
+  /** [SG26] Records the results of `when` and `at` before the step starts. */
   #evaluate(task: Task, fence: Fence): Promise<void> {
     const { journal } = this.client
     const step = stepNamed(journal, task.steps[0])
@@ -315,7 +315,7 @@ export class Worker {
     return this.client.commit(this.#eventsFor(evaluate(this.#saga, step, input, this.#key), fence))
   }
 
-  /** [SG3] */
+  /** [SG3] A change commits in one transaction with the journal, so it happens exactly once. */
   async #change(task: Task, fence: Fence): Promise<void> {
     const { client } = this
     const { journal, hasDeferredWrite } = client
@@ -356,7 +356,7 @@ export class Worker {
     }
   }
 
-  /** [SG4, SG7] */
+  /** [SG4, SG7] The claim has recorded the call as in doubt, so a takeover knows that it may have happened. */
   async #call(task: Task, fence: Fence, adopted?: RunningCall): Promise<void> {
     const { client } = this
     const { planner } = this.#ports
@@ -401,7 +401,7 @@ export class Worker {
     return this.client.commit(this.#eventsFor(outcome, fence))
   }
 
-  /** [SG35] */
+  /** [SG35] The result of a call can share the commit of the `change` that follows it. */
   #commitOrDefer(outcome: Succeeded, task: Task, fence: Fence): Promise<void> | undefined {
     const { client } = this
     const { events, claimed } = this.#plan(outcome, fence)

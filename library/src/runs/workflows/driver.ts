@@ -85,7 +85,7 @@ export class Driver {
     const { signals = [], workflow } = this.#run
     if (workflow.writer !== fence.attempt) return
     for (const [message, stack] of this.#warnings) attempts.warn(message, stack)
-    // [WF8]
+    // [WF8] No operation will receive these signals any more.
     if (signals.length > 0 && bodyOf(this.#run).state === 'done')
       attempts.warn(
         `it completed without receiving ${signals.length} signals, the first of which is ${signals[0]?.name}`,
@@ -157,7 +157,7 @@ export class Driver {
     await this.#planner.verify(run, loaded)
     batch.conclude(this.#calls.isBusy(batch.view, loaded.replay), this.#scope.attempts.isLeaving)
     if (batch.view.lease === null) this.#collectWarnings(batch, loaded.replay)
-    // [QU6]
+    // [QU6] The limits of a queue are those that its workers have published.
     for (const { name, queue } of batch.actions.length === 0 ? [] : batch.view.workflow.open) {
       const request = queue && (loaded.replay.pending.get(name) as Pending<'call'> | undefined)
       const publishing = request?.options?.queue && this.#ports.queues.publish(request.options.queue)
@@ -323,7 +323,7 @@ export class Driver {
         this.#problem = `${name}: its body was still computing at its deadline`
       if (isInterruption(error)) throw error
       await client.flush()
-      // [WF4]
+      // [WF4] This is a bug in the workflow, so it parks the run instead of using an attempt.
       if (error instanceof MisplacedContext) {
         this.#problem = `${name}: ${error.message}`
         return
@@ -339,7 +339,7 @@ export class Driver {
     planner.retain(last.after ?? planner.extended({ replay, entries: before.entries }, last.batch.entries))
   }
 
-  /** [WF12] */
+  /** [WF12] A failed workflow cancels its children before it compensates its own steps. */
   async #cancelChildren(batch: Batch): Promise<void> {
     const { workflow } = batch.view
     const children =

@@ -19,7 +19,7 @@ import type { Loaded, ReplayCache } from './replay-cache.ts'
 export interface PlannerPorts extends DriverPorts {
   readonly histories: Histories
   readonly cache: ReplayCache
-  /** [WF4] */
+  /** [WF4] Set in a simulation, which compares each replay with a fresh one. */
   readonly verifiesReplay: boolean
 }
 
@@ -84,7 +84,7 @@ export class WorkflowPlanner implements Planner {
         replay: await Replay.start(saga, key, run, beganMs ?? this.#ports.wallMs(name)),
         entries: [],
       }
-    // [WF16]
+    // [WF16] The last entries are in the journal, and need no read.
     const { recent = [] } = run
     const missing = length - loaded.replay.position
     const entries =
@@ -124,7 +124,7 @@ export class WorkflowPlanner implements Planner {
     return replay
   }
 
-  /** [WF4] */
+  /** [WF4] A fresh replay differs from the continued one if the function is not deterministic. */
   async verify(run: Run, { replay, entries }: Loaded): Promise<void> {
     if (!this.#ports.verifiesReplay || entries === undefined || replay.problem !== undefined) return
     const fresh = await this.replayOf(run, replay.beganMs, entries, replay.unorderedFrom)
@@ -137,7 +137,7 @@ export class WorkflowPlanner implements Planner {
     )
   }
 
-  /** [WF12] */
+  /** [WF12] The compensations of a workflow are functions that only its replay provides. */
   work({ type, steps: [name = ''] }: Task): Work {
     const { replay } = this.#loaded ?? {}
     const request = replay?.compensable.get(name)?.request

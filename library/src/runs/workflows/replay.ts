@@ -240,7 +240,7 @@ export class Replay {
     else this.park(foreignAwait)
   }
 
-  /** [WF4] */
+  /** [WF4] `ctx` works only in the workflow's own function, because a replay does not run its steps. */
   #enter(method: string): void {
     if (currentWorkflow() !== this) throw new MisplacedContext(method)
     if (!this.#isActive) this.park(foreignAwait)

@@ -169,7 +169,6 @@ export class RunningCalls {
         : attempts.failureOf(call, attempt)
       this.reports.push({ type: 'threw', name, failed, error: storedError(call.abortReason ?? call.error) })
     }
-    // [SG7]
     if (call.end === undefined)
       call.ended
         .then(() => client.commit([{ type: 'returned', attempt: step.starts ?? 0, step: name }]))

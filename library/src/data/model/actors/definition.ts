@@ -449,7 +449,6 @@ function withMethods(definition: AnyDefinition): AnyDefinition {
   return Object.assign(copy, { on: recordMethods(copy) })
 }
 
-/** [AP110] */
 function checkNames(definition: AnyDefinition): void {
   const { type, on, schema } = definition
   checkDefinition(definition, `actor type ${type}`)

@@ -105,7 +105,7 @@ function declares({ definition }: Actor, { shapes, initial }: Declared, path: re
   return true
 }
 
-/** [SC5] */
+/** [SC5] A definition must have every recorded field, because the record does not show which ones the rows hold. */
 function fieldMisfits(actor: Actor, declared: Declared, { versions, revision }: History): string[] {
   const stored = storedShapes(actor, versions)
   if (stored === undefined) return []

@@ -233,7 +233,7 @@ export class Agenda {
     this.#scheduled = scheduledIn({ ...this.#scheduled, timers, steady, dates })
   }
 
-  /** [WT7] */
+  /** [WT7] Throws for an invalid date, expression, time zone or option. */
   #dateTimer(name: string, due: Exclude<TimerDue, number>): DateTimer {
     const allowed = 'at' in due ? ['at'] : ['cron', 'timeZone', 'missed']
     const unknown = Object.keys(due).find(option => !allowed.includes(option))

@@ -63,7 +63,7 @@ export interface QueueState extends Published {
   isPaused?: true | undefined
   /** The end of the pause that a step has requested, in Unix milliseconds. */
   throttledUntilMs?: number | undefined
-  /** [QU1] */
+  /** [QU1] An admission requires the value that its leader read before it counted the slots, so that count is an upper bound. */
   sequence: number
   /** All admissions so far. */
   admitted: number
@@ -79,7 +79,7 @@ export interface QueueState extends Published {
   movedAt?: number | undefined
   /** [QU16] The oldest first. */
   grants?: readonly Grant[] | undefined
-  /** [QU25] */
+  /** [QU25] The first claims that a leader of 0.7.0 has recorded only in this row. */
   leases?: readonly QueueLease[] | undefined
   /** The latest workers that have left. Their last polls may still be open. */
   departed?: readonly string[] | undefined

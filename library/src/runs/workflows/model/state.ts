@@ -14,7 +14,7 @@ export const workflowLimits = {
   inboxBytes: 128 << 10,
   nameLength: 100,
   errorLength: 200,
-  /** [WF16] */
+  /** [WF16] The journal holds the last entries of the history, so that a short run writes no further rows. */
   recentBytes: 1_024,
   /** Larger arguments move to a collection (SG48). */
   inlineArgsBytes: 4 << 10,
@@ -232,7 +232,7 @@ export interface Advance {
   readonly actions: readonly Action[]
 }
 
-/** [WF9] */
+/** [WF9] A child delivers its outcome to its parent. */
 export interface ChildEnded {
   readonly type: 'childEnded'
   readonly suffix: string
@@ -251,7 +251,7 @@ export function isCompleted({ state }: Operation): boolean {
   return state === 'done' || state === 'timedOut' || state === 'rejected'
 }
 
-/** [SG4, SG7] */
+/** [SG4, SG7] Whether an operation has used all of its attempts, or has too many abandoned ones. */
 export function isExhausted({ isRunning, failures = 0, maxAttempts, abandoned = [] }: Operation): boolean {
   return (
     !isRunning &&
@@ -304,7 +304,7 @@ export function nextDateMs({ open }: WorkflowState, jumpsMs: number | undefined)
   return Math.min(...open.map(one => dateOf(one, jumpsMs)))
 }
 
-/** [WF3] */
+/** [WF3] A parked workflow is replayed with backoff, until matching code resumes it. */
 export function replayDelayMs({ parks = 1 }: WorkflowState): number {
   return Math.min(5_000 * 2 ** (parks - 1), 600_000)
 }

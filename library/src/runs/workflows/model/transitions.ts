@@ -328,7 +328,7 @@ export function onDates(journal: Journal, out: RunEffects): boolean {
   return due.length > 0
 }
 
-/** [WF8] */
+/** [WF8] A signal stays in the inbox until an operation receives it. */
 export function onWorkflowSignal(journal: Journal, signal: Signal, out: RunEffects): boolean {
   if (!isWorkflow(journal) || journal.failure !== null || isTerminal(journal)) return false
   const { workflow } = journal
