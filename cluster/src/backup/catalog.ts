@@ -223,7 +223,7 @@ function select(path: string, entries: readonly Entry[], atMs?: number, timeline
   throw new Failure([...errors, 'Later restore points may be lost; nothing was changed.', remedy].join('\n'))
 }
 
-/** [BU16] */
+/** [BU16] A restore of the latest state must not silently skip a later point in a corrupt file. */
 function mayHideLaterPoint(entry: Entry, best: RestoreRange, timeline: string | undefined): boolean {
   const { file, begin, damage } = entry
   if (damage === undefined) return false

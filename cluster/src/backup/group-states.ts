@@ -187,7 +187,7 @@ function checkReached(groups: GroupStates['groups'], { cuts }: Pick<Moment, 'cut
 const missingLog = (group: string) =>
   new Failure(`the file lacks a part of ${group} before this restore point`)
 
-/** [BU12] */
+/** [BU12] Each restore point counts as a distinct backup, so it gets its own ID. */
 function headerAt(begin: Begin, { atMs, cuts }: Moment): Begin {
   const id = createHash('sha256')
     .update(`${begin.id} ${JSON.stringify(cuts)}${begin.tokens?.version ?? ''}`)

@@ -14,7 +14,7 @@ import { redactResponses, responseEdits } from './redact.ts'
 import { type Asking, answerMs, ask, askForData, maxTries, pauseMs } from './requests.ts'
 
 export interface SnapshotOptions {
-  /** [BU29] */
+  /** [BU29] Whether stored responses lose their keys and values, which could outlive an erased tenant. */
   readonly redacts: boolean
 }
 
@@ -41,7 +41,7 @@ export async function openSnapshot(
   const cost = ({ node, role }: GroupStatus): number =>
     Number(role === 'leader') - (node === asker.localNode ? 2 : 0)
   found.sort((a, b) => cost(a) - cost(b) || b.applied - a.applied)
-  // [BU28]
+  // [BU28] A lagging replica would copy deleted rows into the file.
   const latest = Math.max(...found.map(({ applied }) => applied))
   // [BU23] If no member has capacity for a new capture, slot 0 shares an existing one, and the log supplies the rest.
   for (const slot of [latest, 0]) {

@@ -32,7 +32,7 @@ export class LeaderTable<Source> {
     return this.#leaders.get(group)
   }
 
-  /** [CL24] */
+  /** [CL24] The backlog of an outage overloads a new leader, but only until it has drained. */
   isRecovering(group: string): boolean {
     return this.#ports.nowMs() - (this.#changedAtMs.get(group) ?? Number.NEGATIVE_INFINITY) < recoveryMs
   }

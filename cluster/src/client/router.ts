@@ -111,7 +111,7 @@ export class Router {
     return undefined
   }
 
-  /** [CL23] */
+  /** [CL23] Moves open requests from outdated nodes to the new leader of their group. */
   #follow(changes: readonly LeaderChange[]): void {
     for (const change of changes) {
       const to = this.toGroup(change.group)
@@ -174,7 +174,7 @@ export class Router {
     if (connection.isOpen) this.#follow(this.#leaders.onRoutes(connection, routes))
   }
 
-  /** [CL16] */
+  /** [CL16] Connects to a node that joined later, because all nodes that the client knew may leave. */
   #addNode(node: string, at: NodeAddress): void {
     const known = this.#joined.get(node)
     const url = urlOfMember(this.#isSecure ? { ...at, isSecure: true } : at)

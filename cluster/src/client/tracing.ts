@@ -161,7 +161,6 @@ export class CallSpan {
     if (this.#span.isRecording()) this.#span.setAttributes(attributes)
   }
 
-  /** [OT2] */
   retry(reason: RetryReason): void {
     if (!this.#span.isRecording()) return
     this.#span.setAttribute('synod.retries', ++this.#retries)

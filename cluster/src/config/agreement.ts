@@ -173,13 +173,13 @@ function drillDiffers(drill: Side, { node, terms }: Side): string | undefined {
   return `give the drill its own members, or remove that option: ${drill.node} is a drill, and ${node} is not`
 }
 
-/** [LV8] */
+/** [LV8] Two clusters with the same name and secret must not mix. */
 function clustersDiffer({ terms: { named: ours } }: Side, { node, terms: { named: theirs } }: Side) {
   if (ours === undefined || theirs === undefined || ours === theirs) return undefined
   return `${node} belongs to another cluster with this name and secret; fix the address, or rename one`
 }
 
-/** [BU30] */
+/** [BU30] Each restore starts a new timeline. A new node has none yet, and adopts that of a peer. */
 function timelinesDiffer(own: Side, other: Side): string | undefined {
   if (own.terms.isNew || other.terms.isNew) return undefined
   const [ours = 'original', theirs = 'original'] = [own.terms.id?.slice(0, 8), other.terms.id?.slice(0, 8)]

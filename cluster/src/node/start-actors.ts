@@ -318,7 +318,7 @@ export async function startActors(
   }
 }
 
-/** [EX41] */
+/** [EX41] A frozen leader never responds, so the session learns of its successor from the local replicas. */
 function followLeaders(running: RunningNode, leaders: LocalLeaders): void {
   const session = address(running.node, 'session', 'main')
   leaders.subscribe((_report, elected) => {
@@ -346,5 +346,5 @@ function briefly(error: unknown): string {
 
 /** [PX31, PX32] A follower lags anyway: it learns with the next heartbeat that the last slot is chosen. */
 const lagging = { lagMs: 20, spareMs: 5 }
-/** [PX64] */
+/** [PX64] The longest time for which a busy leader collects commands for its next slot. */
 const collectMs = 20

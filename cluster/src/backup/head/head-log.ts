@@ -55,7 +55,7 @@ export async function headsIn(storage: ReadableStorage, prefix: string): Promise
   return heads
 }
 
-/** [HD31] */
+/** [HD31] The server ignores conditional writes, so two processes could both hold the claim. */
 export class NoConditionalWrites extends Failure {}
 
 /** Its methods must not overlap. */

@@ -248,7 +248,7 @@ export class BackupFolder {
     return unused
   }
 
-  /** [BU89] */
+  /** [BU89] The expired backups of ancestor timelines that have no restore point after the fork. */
   async #expiredInherited(own: readonly BackupFile[]): Promise<readonly BackupFile[]> {
     const inherited = this.#inherited
     const removable = new Set<InheritedFile>()

@@ -29,7 +29,7 @@ export interface BackupFile {
   readonly base?: DeltaBase | undefined
 }
 
-/** [BU20] */
+/** [BU20] Clusters may share a folder, and each appends to and deletes only its own files. */
 export function isOwnedBy(header: BackupHeader, owner: Owner): boolean {
   const { cluster, clusterId, timeline } = header
   if (cluster !== owner.cluster || timeline?.id !== owner.timelineId) return false

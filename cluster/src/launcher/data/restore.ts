@@ -137,7 +137,6 @@ async function planData(
   }
 }
 
-/** [BU36] */
 function rejectIncomplete(begin: Begin, data: string): void {
   const incomplete = salvageGaps(begin)
   if (incomplete.length > 0 && readLayout(data) !== undefined) {
@@ -149,7 +148,7 @@ function rejectIncomplete(begin: Begin, data: string): void {
   }
 }
 
-/** [BU37] */
+/** [BU37] A restore into a new folder keeps the security settings that the backup has recorded. */
 function withSecurity(begin: Begin, config: ClusterConfig, { inherit, report }: DataOptions): ClusterConfig {
   const original = readLayout(config.data) === undefined ? begin.security : undefined
   let secured = config

@@ -36,7 +36,7 @@ export interface RunAdmin {
   status(id: RunId): Promise<RunDetails | undefined>
   execute(command: RunCommandName, body: RunCommandBody): Promise<RunDetails>
   delete(id: RunId): Promise<boolean>
-  /** [HD32] */
+  /** [HD32] A drill starts with all runs paused. */
   arePaused(): boolean
   resumeAll(): Promise<boolean>
   runs(query: RunQuery): Promise<RunList>

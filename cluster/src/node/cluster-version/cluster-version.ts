@@ -75,7 +75,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     return this.#written === undefined && this.#stored === oldestClusterVersion
   }
 
-  /** [LV9] */
+  /** [LV9] A node that has lost its data may know only itself until the directory has confirmed the members. */
   get #mayMissPeers(): boolean {
     return this.#node?.identity?.amnesiac === true && !this.#ports.areConfirmed()
   }
@@ -194,7 +194,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     this.clusterId.adoptOrCreate(all, this.#mayMissPeers)
   }
 
-  /** [LV1] */
+  /** [LV1] A node never writes a newer version than it has stored, and never returns to an older one. */
   #write(node: Running, wanted: number): void {
     const written = Math.min(wanted, node.storedLevel())
     if (written < node.writtenLevel) return
@@ -252,7 +252,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     return this.report().stored < newestClusterVersion ? clusterVersions.at(-1) : undefined
   }
 
-  /** [LV3] */
+  /** [LV3] A node that was down, or has lost its disk, adopts the version of its peers. */
   #follow(node: Running, highest: number): void {
     const version = Math.min(highest, newestClusterVersion)
     if (version > node.storedLevel()) this.#store(node, version)
@@ -265,7 +265,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     if (node.storedLevel() === newestClusterVersion && !wasNew) this.#ports.onFinalized()
   }
 
-  /** [LV2, LV6] */
+  /** [LV2, LV6] A new cluster needs no rollback window, so it does not wait for an operator. */
   #finalizeWhenDue(node: Running): void {
     const { nowMs, remind, finalizesUpgrade } = this.#ports
     const next = this.#next()

@@ -62,7 +62,7 @@ export interface VersionReport {
   readonly incarnation?: string
   /** The epoch of the stored shard map. */
   readonly map?: number
-  /** [LV20] */
+  /** [LV20] The node has recently served a client that finalizing the upgrade would stop. */
   readonly hasOlderClient?: true
 }
 

@@ -131,7 +131,6 @@ async function afterEffect<Result>(effect: string, steps: () => Promise<Result>)
   }
 }
 
-/** [KS5] */
 async function check(name: string, { level, isEverywhere, isApplication }: KeyspacesPorts): Promise<void> {
   if (isEverywhere || isApplication)
     throw refused('an application stores actors, and does not support keyspace changes')
@@ -153,7 +152,7 @@ function ownerOf(map: ShardMap, name: string): string {
   return typeof groups === 'string' ? groups : name
 }
 
-/** [KS1] */
+/** [KS1] A new keyspace copies the shards of another one, so no group has to be started or moved. */
 function begun(map: ShardMap, name: string, groups: string | undefined, anchors: string): MapKeyspace {
   const isFirst = !hasShop(map) && name < anchors
   const host = groups ?? (isFirst || shardsOf(map, 'kv') === undefined ? anchors : 'kv')

@@ -244,7 +244,7 @@ export class Discovery {
     })
   }
 
-  /** [ME13] */
+  /** [ME13] Accepts a new address only if the member responds there, and no other process has its name. */
   async #verify(claim: AddressClaim): Promise<void> {
     const { member, process } = claim
     const known = this.#member(member.id)

@@ -43,7 +43,7 @@ export type NodeOrder = z.output<typeof schema>
 
 /** A cluster of more nodes has not been tried. Those that have left do not count. */
 const maxNodes = 16
-/** [ME8] */
+/** [ME8] The map remembers this many nodes that have left, in case one returns with its data. */
 const maxDepartedNodes = 32
 
 export interface NodesPorts extends MembersPorts {
@@ -64,7 +64,7 @@ export async function changeNode(c: Context, options: Receiver): Promise<Respons
   return c.json({ node: order.node, ...(await orderNode(order, options, replaces)) })
 }
 
-/** [ME9] */
+/** [ME9] A node of another cluster would get no link, so the members would wait for it permanently. */
 function whyStranger(
   { node, of }: NodeOrder,
   { cluster, level, first, isDrill }: Receiver,

@@ -156,7 +156,7 @@ function partsOf(shard: NamedShard, { survey, scale }: PlanContext): NamedShard[
   ])
 }
 
-/** [BL4] */
+/** [BL4] Clips shards to a range, because the keyspaces of a group move together, range by range. */
 function within(shards: readonly NamedShard[], { from, to }: NamedShard): NamedShard[] {
   return shards
     .filter(shard => shard.from < to && shard.to > from)

@@ -59,7 +59,7 @@ export class Readiness {
     return this.#stalledRebuild() ?? this.#recovery()
   }
 
-  /** [RP28] */
+  /** [RP28] A node is not ready while no member sends the snapshot for a rebuild. */
   #stalledRebuild(): Waits | undefined {
     for (const group of Object.keys(this.#present.now.groups)) {
       const rebuild = pendingRebuild(this.#node.kernel?.state(actorId(replicaType, group)))
