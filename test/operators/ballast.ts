@@ -1,4 +1,4 @@
-/** Large rows that fill the small disks, and give the slow links something to carry (SPEC.md, OS8). */
+/** Large rows that fill the small disks, and give the slow links something to carry. */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { until } from '../processes/cluster.fixture.ts'

@@ -1,4 +1,4 @@
-/** Gives each node of a deployment a small disk, a slow link and a low descriptor limit (SPEC.md, OS8). */
+/** Gives each node of a deployment a small disk, a slow link and a low descriptor limit. */
 import assert from 'node:assert/strict'
 import { get } from 'node:http'
 import { splitEndpoint } from '../../cluster/src/config/endpoint.ts'

@@ -14,7 +14,7 @@ export interface DeploymentOptions {
   readonly env?: Readonly<Record<string, string>>
   /** The CLI that runs the nodes. */
   readonly program?: string
-  /** [OS8] */
+  /** Gives each node a small disk, a slow link and a low descriptor limit. */
   readonly isConstrained?: boolean
 }
 

@@ -148,7 +148,7 @@ export class Workload {
     expectRows(await this.#scan(keyspace), this.#clients, keyspace, problem)
   }
 
-  /** [OS7] */
+  /** The result must contain each write that was acknowledged longer ago than its stated age. */
   async #followerRead({ counter, acknowledged }: Client): Promise<void> {
     const maxAgeMs = acknowledged.length % 2 === 0 ? 0 : 1_000
     const sentAtMs = performance.now()

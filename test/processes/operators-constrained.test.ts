@@ -1,4 +1,7 @@
-/** Sequences with small disks, slow links and a low descriptor limit (../operators/SPEC.md), or that of a replay command. */
+/**
+ * Sequences with small disks, slow links and a low descriptor limit (../operators/README.md), or that of a replay
+ * command.
+ */
 import { test } from 'vitest'
 import { formatSteps, parseSteps } from '../operators/model.ts'
 import { runSequence, testTimeoutMsOf } from '../operators/run-sequence.ts'

@@ -1,4 +1,4 @@
-/** The fixed sequence of the full suite (../operators/SPEC.md). */
+/** The fixed sequence of the full suite (../operators/README.md). */
 import { test } from 'vitest'
 import { formatSteps } from '../operators/model.ts'
 import { runSequence, testTimeoutMsOf } from '../operators/run-sequence.ts'

@@ -1,4 +1,4 @@
-/** One sequence of operator actions (../operators/SPEC.md): the fixed one, or that of a replay command. */
+/** One sequence of operator actions (../operators/README.md): the fixed one, or that of a replay command. */
 import { test } from 'vitest'
 import { formatSteps, parseSteps } from '../operators/model.ts'
 import { runSequence, testTimeoutMsOf } from '../operators/run-sequence.ts'

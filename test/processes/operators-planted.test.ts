@@ -1,4 +1,4 @@
-/** The sequence of the CI suite can fail (../operators/SPEC.md). */
+/** The sequence of the CI suite can fail (../operators/README.md). */
 import { rmSync } from 'node:fs'
 import { assert, expect, test } from 'vitest'
 import { sourceProgram } from '../build/programs.ts'

@@ -1,4 +1,4 @@
-/** Random sequences of operator actions (../operators/SPEC.md). */
+/** Random sequences of operator actions (../operators/README.md). */
 import { test } from 'vitest'
 import { formatSteps } from '../operators/model.ts'
 import { runSequence } from '../operators/run-sequence.ts'

@@ -1,4 +1,4 @@
-/** Runs stages one after another, and summarizes their results. The rules are in `SPEC.md`. */
+/** Runs stages one after another, and summarizes their results. */
 import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** Requests through an entry point: a URL from the user, which may be a port forward or a load balancer (SPEC.md). */
+/** Requests through an entry point: a URL from the user, which may be a port forward or a load balancer. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { anyNode, type RelayError, relayHeaders } from '@synod/cluster/node/http/relay-headers.ts'
 
@@ -64,7 +64,10 @@ export async function delivered(response: Response): Promise<Response> {
   throw error === 'not-sent' ? new NotSent(detail) : new Error(detail)
 }
 
-/** [RT8] Never returns the state of another node, even if some nodes behind the entry point cannot relay. */
+/**
+ * Never returns the state of another node, even if some nodes behind the entry point cannot relay. Otherwise `verify`
+ * would compare a replica with itself.
+ */
 export async function fetchRelayed(entry: string, node: string, request: NodeRequest): Promise<Response> {
   for (let attempt = 1; ; attempt++) {
     const sent = attempt === 1 ? request : closing(request)

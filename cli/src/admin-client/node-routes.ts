@@ -1,5 +1,5 @@
 /**
- * Chooses the route to each node: through an entry point, or to its advertised address (SPEC.md). Callers name a node by
+ * Chooses the route to each node: through an entry point, or to its advertised address. Callers name a node by
  * its advertised URL, and `sendRequest` applies the route. As with the trusted CAs, a process has one table.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -174,6 +174,7 @@ class NodeRoutes {
       fallback = { base, kind: node === undefined ? 'relayed' : 'otherNode' }
       throw new CannotRelay(base)
     })
+    // A DNS lookup that hangs cannot be cancelled, and would delay a command's exit. So commands try the relay first.
     const candidates = this.#prefersDirect ? [direct, ...relayed] : [...relayed, direct]
     return firstRoute(candidates, headers).catch(({ errors }: AggregateError) => {
       const problem = new NotSent(reasonsOf(errors), { cause: errors[0] })
@@ -182,7 +183,10 @@ class NodeRoutes {
     })
   }
 
-  /** [RT6] */
+  /**
+   * Checks the node's name and cluster ID before it sends the token. Behind a tunnel, a loopback address may belong to
+   * another cluster, which accepts local writes without a token. If either ID is unknown, the node must accept the token.
+   */
   async #probeDirect({ id, url }: Member, probe: NodeRequest): Promise<Route> {
     const health = await fetchNode(url, anyNode, { ...probe, path: '/healthz', headers: new Headers() })
     if (!health.ok) throw new Error(await detailOf(health))

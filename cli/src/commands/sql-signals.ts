@@ -1,4 +1,4 @@
-/** [XP13] Lets the process end while SQLite blocks its event loop. */
+/** Lets the process end while SQLite blocks its event loop, because better-sqlite3 cannot interrupt a statement. */
 import { Worker } from 'node:worker_threads'
 import { isIgnored } from '@synod/cluster/process/hangup.ts'
 import { runnersAbove } from '../program/package-runner.ts'

@@ -65,7 +65,6 @@ interface Seen {
   readonly canRollBack?: true
   /** Why nodes have not started their actors, with the remedy. Absent if none waits. */
   readonly waiting?: readonly string[]
-  /** [ME19] */
   readonly unlisted?: Overview['unlisted']
   /** Between nodes with different configurations. */
   readonly disagreements: readonly string[]

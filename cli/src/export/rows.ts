@@ -1,4 +1,4 @@
-/** Reads the rows of a backup (SPEC.md, XP1 and XP4). */
+/** Reads the rows of a backup. */
 
 import type { GroupStates, Keys } from '@synod/cluster/backup/group-states.ts'
 import { clockJumpsIn } from '@synod/library/data/timers/model/clock-jumps.ts'

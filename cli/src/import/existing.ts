@@ -100,6 +100,7 @@ export async function compare(
     if (own === undefined) return 'absent'
     return sameJson(own.value, record.value as Json) ? 'equal' : 'different'
   }
+  // The pending erasure would delete the record.
   if (existing.has(erasureKeyOf(record))) return 'erasing'
   const { counters = {}, replaces } = record.actor
   const names = counterNamesOf(record, staging)

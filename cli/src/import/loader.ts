@@ -1,4 +1,4 @@
-/** Checks the staged records against the cluster, and writes them lane by lane (SPEC.md, IM3, IM4 and IM9). */
+/** Checks the staged records against the cluster, and writes them lane by lane (README.md describes the protocol). */
 import {
   isConstraintKey,
   isFeedKey,
@@ -308,7 +308,7 @@ export class Loader {
   }
 
   async #commit(lane: LaneState, { operations, checkpoint }: Step): Promise<void> {
-    // [IM11]
+    // The shop's totals stay conserved only if the imported goods and money count as coming from outside.
     const writes = shopKeyspaces.includes(lane.keyspace)
       ? operations.map(one => ({ ...one, external: true }))
       : operations

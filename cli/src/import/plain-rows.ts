@@ -221,7 +221,7 @@ export class ActorRows implements PlainRows {
     return this.#record(key, row, parts, line)
   }
 
-  /** [IM21] */
+  /** Each field must have the type of its initial value, unless that is null or the schema returns another type. */
   #checkState(state: object, initial: object): void {
     const schema = this.#actor.definition.schema?.state
     this.#checkTypes([], state, initial, schema && checked(schema, state, 'state'))

@@ -8,7 +8,10 @@ export const dstChoices = ['fail', 'earlier', 'later'] as const
 export const dateUnits = ['seconds', 'milliseconds', 'julian'] as const
 
 export interface TimeOptions {
-  /** Of the times that have no offset. It must pass `isTimeZone`. */
+  /**
+   * Of the times that have no offset. It must pass `isTimeZone`. The local zone says nothing about the data, so it
+   * is no default.
+   */
   readonly timeZone?: string | undefined
   readonly onDst?: (typeof dstChoices)[number] | undefined
   readonly numericDates?: (typeof dateUnits)[number] | undefined

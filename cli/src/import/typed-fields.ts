@@ -13,7 +13,10 @@ export interface TypeOptions extends TimeOptions {
   readonly dates?: readonly string[] | undefined
   readonly bigints?: readonly string[] | undefined
   readonly columns?: ReadonlyMap<string, ColumnType> | undefined
-  /** [IM20] The rows have tags, such as `{ "$bigint": "7" }`. */
+  /**
+   * The rows have tags, such as `{ "$bigint": "7" }`. This is not detected, because an application's objects may
+   * have such keys.
+   */
   readonly tagged?: boolean | undefined
 }
 

@@ -51,7 +51,7 @@ export function judge(
   const crash = Object.values(lesson.troubles).find(({ kind }) => kind === 'dies')
   if (verdict.result !== 'bounded' || crash === undefined) return verdict
 
-  // [LB7]
+  // A longer wait does not make a protocol safe, so look beyond the timeout bound.
   const { states } = verdict
   const isCancelled = (): boolean => ends?.(states) === true
   const forward = new FastForward()
@@ -161,7 +161,7 @@ export interface Costs {
   readonly way: readonly Move<unknown>[]
 }
 
-/** The protocol does not even work when nothing goes wrong. */
+/** The protocol fails without any fault. This is checked first, because a protocol that does nothing is always safe. */
 export class Unfit extends Error {
   override readonly name = 'Unfit'
   /** The steps until then. */

@@ -1,4 +1,7 @@
-/** [OV14–OV16] Schedules consistency checks from an observer's polls: continuously if a page is open, else hourly. */
+/**
+ * [OV14–OV16] Schedules consistency checks from an observer's polls: continuously if a page is open, else hourly
+ * for the alert.
+ */
 import type { NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'
 import type { Finding } from '../verify/finding.ts'
 import { recordComparison, type Send } from '../verify/mismatch.ts'
@@ -230,7 +233,7 @@ export class CheckScheduler {
 
 const is = (wanted: Finding['verdict']) => (finding: Finding) => finding.verdict === wanted
 
-/** The findings behind each check (verify/SPEC.md). */
+/** The findings behind each check. */
 function checksOf(findings: readonly Finding[]): Record<Check, CheckResult> {
   const of = (name: string) => findings.find(({ check }) => check === name)
   const reads = [of('rows')?.verdict, of('reads')?.verdict]

@@ -1,4 +1,4 @@
-/** What the clients of each node get (SPEC.md, OV22 and OV23). */
+/** Which requests each node can serve. Even if every group has a leader, a node may be unable to reach it. */
 import { listed } from '@synod/cluster/text/format.ts'
 import { areConnected, areLinked, inPlace, takesPart } from './majority.ts'
 import type { ClientsView, HealthInput } from './overview.ts'

@@ -11,7 +11,10 @@ type Nodes = Readonly<Record<string, NodeView>>
 type Pair = readonly [string, string]
 type Ends = readonly (NodeStatusReport | undefined)[]
 
-/** [OV38] A round trip is measured at least once a second, so this takes several slow ones in a row. */
+/**
+ * A round trip is measured at least once a second, so this takes several slow ones in a row. Nodes compare each with the
+ * link's own minimum, because a fixed threshold would make every cluster that spans continents unhealthy.
+ */
 const minSlowMs = 3_000
 
 export function linksOf(told: ClusterAnswers, nodes: Nodes, faults: ActiveFaults): Record<string, LinkView> {

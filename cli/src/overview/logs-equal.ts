@@ -1,4 +1,4 @@
-/** Compares the logs of replicas by their digests, as the nodes tell them with each look (SPEC.md, OV14). */
+/** Compares the logs of replicas by their digests, which the nodes report in each poll. */
 import type { MemberStatusReport, NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'
 
 export interface Comparison {

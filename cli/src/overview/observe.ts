@@ -1,7 +1,6 @@
 /**
- * Reads the overview of a running cluster: one request to each node and one to the launcher for each look. A node that
- * is slow to answer holds up nobody: its last answer counts for a while, and then the node counts as silent (SPEC.md,
- * OV10 and OV11).
+ * Reads the overview of a running cluster: one request to each node and one to the launcher for each poll. A slow
+ * node does not delay the poll: its last response counts for a while, and then the node counts as silent.
  */
 import { advertisedNodes } from '@synod/cluster/config/tls-client.ts'
 import type { ClusterView } from '@synod/cluster/launcher/http.ts'

@@ -1,6 +1,6 @@
 /**
- * The overview of a past moment, from the tapes of all nodes and the launcher (SPEC.md, OV17). What each node would have
- * told then is put together again, so that the same rules judge it.
+ * The overview at a past time, from the event logs of all nodes and the launcher. It rebuilds the status report of each
+ * node, so that the same health rules apply.
  */
 import type { FaultOrder } from '@synod/cluster/launcher/faults/fault-requests.ts'
 import { type DelayFigures, longDelays } from '@synod/cluster/node/status/health-rules.ts'

@@ -1,4 +1,4 @@
-/** How nodes come in and leave, and groups move to them: in sentences, for people who watch (SPEC.md, OV26). */
+/** Describes the progress of joining and leaving nodes, and of moving groups. */
 import type { MoveProgress } from '@synod/cluster/node/status/move-progress.ts'
 import type { PlanStatus } from '@synod/cluster/node/status/node-status.ts'
 import { counted, have, listed } from '@synod/cluster/text/format.ts'

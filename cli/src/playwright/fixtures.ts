@@ -47,6 +47,7 @@ class ClusterSlot {
 /** `program`: the file of the `synod` command. */
 export function createTest(program: string): ClusterTest {
   const test = base.extend<TestFixtures, { _clusterSlot: ClusterSlot }>({
+    // All options are test-scoped, because Playwright rejects a worker-scoped option in `describe`.
     app: [undefined, { option: true }],
     nodes: [undefined, { option: true }],
     env: [{}, { option: true }],
@@ -94,7 +95,10 @@ export function createTest(program: string): ClusterTest {
   return mergingEnv(test)
 }
 
-/** [PW6] Playwright replaces the whole value of an option. Only a fixture function receives the value that it overrides. */
+/**
+ * Playwright replaces the whole value of an option, which would drop the variables that keep a program away from real
+ * services. Only a fixture function receives the value that it overrides.
+ */
 function mergingEnv(test: ClusterTest): ClusterTest {
   const { use, extend } = test
   test.use = fixtures => {

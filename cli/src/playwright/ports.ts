@@ -1,4 +1,7 @@
-/** Reserves a block of ports against other workers and test runs on this machine (PW3). */
+/**
+ * Reserves a block of ports against other workers and test runs on this machine. Probing is not enough, because a
+ * killed node's port looks free.
+ */
 import { createServer, type Server } from 'node:net'
 
 const blockSize = 10

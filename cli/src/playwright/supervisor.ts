@@ -1,6 +1,7 @@
 /**
  * The process that owns a test's cluster: its ports, its folder and its launcher. It removes them when the connection to
- * the Playwright worker closes, even if the worker was killed (PW5).
+ * the Playwright worker closes. It is a separate process because a killed worker runs no teardown, and a paused node
+ * notices nothing.
  */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** A fault scenario injects faults, and states the expected outcome of each step (SPEC.md). Needs no Node.js API. */
+/** A fault scenario injects faults, and states the expected outcome of each step. Needs no Node.js API. */
 import type { FaultOrderInput } from '@synod/cluster/launcher/faults/fault-requests.ts'
 import type { Overview } from '../overview/overview.ts'
 

@@ -2,7 +2,7 @@
 export type CheckVerdict = 'ok' | 'violated' | 'unknown'
 
 export interface Finding {
-  /** The property, as named in SPEC.md: `replicas`, `conservation`. */
+  /** The property, such as `replicas` or `conservation`. */
   readonly check: string
   readonly verdict: CheckVerdict
   readonly detail: string

@@ -1,7 +1,10 @@
-/** Records a mismatch between replicas on the nodes, and clears it (SPEC.md, VF13). Browsers load this file too. */
+/** Records a mismatch between replicas on the nodes, and clears it. Browsers load this file too. */
 import type { Finding } from './finding.ts'
 
-/** [VF14] */
+/**
+ * Blames no replica and preserves every copy, because a replica that was copied from a corrupt one forms a
+ * majority with it.
+ */
 export const mismatchRemedy: string =
   'The majority can be wrong, so do not delete or replace a node. To find the correct copy, stop one node at a time, and read ' +
   'its data (synod backup --from FOLDER FILE, then synod export FILE). Then stop all nodes with a wrong copy, move ' +

@@ -1,4 +1,4 @@
-/** The checks that work while the cluster serves writes (SPEC.md, VF9 and VF11). */
+/** The checks that work while the cluster serves writes. */
 
 import { backupRoute, readFrames } from '@synod/cluster/backup/format.ts'
 import { loadGroupStates } from '@synod/cluster/backup/group-states.ts'

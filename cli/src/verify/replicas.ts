@@ -1,6 +1,7 @@
 /**
  * [VF1] Replicas agree: their logs are equal at every common slot, and their states are equal if they have applied
- * the same slot.
+ * the same slot. A digest covers all earlier slots, so one common slot checks the whole prefix. Corrupt rows can make
+ * states differ despite equal logs.
  */
 
 import type { ShardMap } from '@synod/actors'

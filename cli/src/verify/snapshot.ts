@@ -172,7 +172,10 @@ function logOf(
   return { group, node: nodeId(node), ...at, stateHash: null, audit: null }
 }
 
-/** [VF6, VF10] The reasons why the audits are not one consistent cut. Empty if they are. */
+/**
+ * The reasons why the audits are not one consistent cut. Empty if they are. Each group needs a leader, because only leaders
+ * finish transactions, and after a crash only a leader knows all that its group has chosen.
+ */
 export function movedBetween(before: Positions, views: readonly GroupView[], after: Positions): string[] {
   return views.flatMap(({ group, audits }) => {
     const ends = [before.get(group), after.get(group)].filter(end => end !== undefined)

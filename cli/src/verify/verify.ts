@@ -83,7 +83,10 @@ export async function verifyCluster(cluster: Cluster, options: VerifyOptions): P
   }
 }
 
-/** [VF9, VF11] */
+/**
+ * Busy replicas are rarely at the same slot, and a backup reads only one of them. So they are compared at an
+ * agreed slot.
+ */
 async function lookUnderTraffic(
   cluster: Cluster,
   judgeCut: () => Promise<readonly Finding[]>,

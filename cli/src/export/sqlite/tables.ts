@@ -38,7 +38,7 @@ export class Tables {
     return table
   }
 
-  /** [XP12] Throws `Failure` unless such rows are skipped. */
+  /** Throws `Failure` unless such rows are skipped, because a count over an incomplete table looks like any other. */
   reportUnreadable({ type, key, problem, value }: Unreadable): void {
     if (!this.#skipsUnreadable) {
       throw new Failure(

@@ -18,6 +18,7 @@ export function toSql(value: unknown, kinds: Set<Kind>): SqlValue {
   if (kind === 'integer') return BigInt(value as number | boolean)
   if (kind === 'oversized') return String(value)
   if (kind === 'json') return toJson(value)
+  // As text in UTC, a date sorts by time, and SQLite's date functions accept it.
   return isDate(value) ? dateText(value) : (value as SqlValue)
 }
 

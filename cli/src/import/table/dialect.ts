@@ -113,7 +113,10 @@ class Evidence {
     this.#escaped.add('\n')
   }
 
-  /** Any format but CSV needs something that would be an error or a wrong value in CSV. */
+  /**
+   * Any format but CSV needs something that would be an error or a wrong value in CSV: `C:\new` is valid in all of
+   * them.
+   */
   format(): TableFormat {
     const { delimiter } = this.#input
     const mayBeUnquoted = '\t|'.includes(delimiter)

@@ -1,4 +1,4 @@
-/** The problems that follow from the health rules of the nodes (../SPEC.md, OV28 and OV29). */
+/** The problems that follow from the health rules of the nodes. */
 import type { MonitoredAlert } from '@synod/cluster/node/status/health-monitor.ts'
 import { type ActiveAlert, backupGraceSeconds, healthRules } from '@synod/cluster/node/status/health-rules.ts'
 import type { NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'

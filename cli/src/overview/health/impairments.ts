@@ -32,7 +32,7 @@ export function impairments(overview: HealthInput): HealthStatus[] {
   ].filter(status => status !== undefined)
 }
 
-/** OV33 compares nodes with each other, so it does not notice if all disks are slowed. */
+/** `slowNodes` compares nodes with each other, so it does not notice if all disks are slowed. */
 export function delayedCommits(overview: HealthInput): HealthStatus | undefined {
   return injected(overview, ['slow-disk'], {
     trouble: 'slow',

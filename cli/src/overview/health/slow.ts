@@ -1,4 +1,7 @@
-/** Nodes that are slow, or behind the others (../SPEC.md, OV6, OV33 and OV34). */
+/**
+ * Nodes that are slow, or behind the others. A stalled commit needs no comparison, because all disks can stall
+ * together.
+ */
 
 import { type Delay, healthRules, longDelays, slowFactor } from '@synod/cluster/node/status/health-rules.ts'
 import type { NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'

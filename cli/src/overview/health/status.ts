@@ -29,6 +29,7 @@ type Rule = (overview: HealthInput) => HealthStatus | undefined
 
 /** A shorter time without a leader is an election rather than an outage. */
 const maxElectionMs = 1_000
+/** Under load, some transactions are always prepared and about to be decided. */
 const maxDoubtMs = healthRules.TransactionInDoubt.threshold * 1_000
 
 export function healthStatusOf(all: HealthInput): HealthStatus {

@@ -1,4 +1,4 @@
-/** The health status after a failed consistency check (../SPEC.md, OV1). */
+/** The health status after a failed consistency check. */
 
 import type { NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'
 import { capitalized } from '@synod/cluster/text/format.ts'

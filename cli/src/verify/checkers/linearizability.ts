@@ -48,7 +48,7 @@ export function checkLinearizability(
   return unknown ?? { verdict: 'ok', operations: history.length, keys: keys.size }
 }
 
-/** [LC8] */
+/** A read with `ageMs` may take effect up to that long before its call. */
 function backdated(operation: RegisterOperation): RegisterOperation {
   if (operation.op !== 'get' || operation.ageMs === undefined) return operation
   return { ...operation, call: Math.max(0, operation.call - operation.ageMs * 1e6) }

@@ -1,4 +1,4 @@
-/** `/admin/mismatch`: consistency checks report and clear a mismatch between replicas (cli/src/verify/SPEC.md, VF13). */
+/** `/admin/mismatch`: consistency checks report and clear a mismatch between replicas. */
 import { Hono } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'

@@ -1,4 +1,4 @@
-/** Audits a snapshot of a replica in short steps, over one request or many (cli/src/verify/SPEC.md, VF8 and VF12). */
+/** Audits a snapshot of a replica in short steps, over one request or many. */
 import { randomUUID } from 'node:crypto'
 import { setImmediate as nextRound, setTimeout as sleep } from 'node:timers/promises'
 import { type GroupAudit, type GroupQuery, replicaAuditAt, type Walk } from '@synod/actors'

@@ -1,6 +1,6 @@
 /**
  * Relays an HTTP request to the member that its `Synod-Node` header names, so that one reachable address is enough to
- * administer a cluster (cli/src/admin-client/SPEC.md). The path is unchanged, so all access rules apply as usual.
+ * administer a cluster (cli/src/admin-client/README.md). The path is unchanged, so all access rules apply as usual.
  */
 import { createHash } from 'node:crypto'
 import http, { type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'

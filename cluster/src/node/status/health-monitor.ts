@@ -1,5 +1,5 @@
 /**
- * Evaluates the health rules that need a history, on the same metrics that Prometheus scrapes (overview/SPEC.md, OV29).
+ * Evaluates the health rules that need a history, on the same metrics that Prometheus scrapes.
  * It runs in the node, so a single `synod status` learns for how long a condition has held.
  */
 import { counter, gauge, type Metric, type Sample } from '../metrics/metric.ts'

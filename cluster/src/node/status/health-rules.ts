@@ -1,5 +1,5 @@
 /**
- * The conditions and thresholds that the health status shares with the Prometheus alerts (overview/SPEC.md, OV28). Each
+ * The conditions and thresholds that the health status shares with the Prometheus alerts. Each
  * rule has the name of its alert in deploy/prometheus/alerts.yml. Browsers load this file too.
  */
 

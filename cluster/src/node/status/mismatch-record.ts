@@ -1,4 +1,4 @@
-/** Stores the result of a consistency check that found different replicas (cli/src/verify/SPEC.md, VF13). */
+/** Stores the result of a consistency check that found different replicas (cli/src/verify/README.md). */
 import { nanoid } from 'nanoid'
 import { readLayout, storeFacts } from '../../config/stored-layout.ts'
 import type { Log } from '../logging/log.ts'
