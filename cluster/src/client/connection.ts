@@ -31,9 +31,9 @@ export interface NoAnswer {
   readonly isDenied?: boolean
 }
 
-const backoffMs = { first: 20, most: 1_000 } as const
+const backoffMs = { first: 20, max: 1_000 } as const
 /** While a request is open, a node that is silent for longer counts as lost. A busy node still answers a ping. */
-const silenceMs = { ping: 1_000, most: 5_000 } as const
+const silenceMs = { ping: 1_000, max: 5_000 } as const
 /** The slowest line that is allowed for. */
 const slowestBytesPerMs = 32
 /** [CN31] A download is in progress for so long after a read of this size. Pongs are smaller. */
@@ -234,7 +234,7 @@ export class Connection {
   }
 
   #dial(): void {
-    const socket = detached(() => socketTo(this.#url, this.#token, silenceMs.most, this.#tls))
+    const socket = detached(() => socketTo(this.#url, this.#token, silenceMs.max, this.#tls))
     this.#socket = socket
     this.#inFlight.stop()
     this.#inFlight = new InFlight(() => this.#flushSoon())
@@ -287,7 +287,7 @@ export class Connection {
     if (this.#pending.size === 0 || wasAway || bytesRead > this.#bytesHeard) this.#heardAt = now
     this.#bytesHeard = bytesRead
     // The node's pongs wait for our pings, and our pings wait behind the bytes that we send.
-    const allowedMs = silenceMs.most + socket.bufferedAmount / slowestBytesPerMs
+    const allowedMs = silenceMs.max + socket.bufferedAmount / slowestBytesPerMs
     if (now - this.#heardAt > allowedMs) socket.terminate()
     else socket.ping()
   }
@@ -297,7 +297,7 @@ export class Connection {
     this.#outgoing = []
     this.#node = undefined
     this.#retry = setTimeout(() => this.#dial(), this.#backoff * (0.5 + Math.random()))
-    this.#backoff = Math.min(this.#backoff * 2, backoffMs.most)
+    this.#backoff = Math.min(this.#backoff * 2, backoffMs.max)
     this.#changed(this)
   }
 

@@ -70,7 +70,7 @@ const clock = {
 /** A read in the body ends at the deadline with its own error, which should come first. */
 const bodyGraceMs = 20
 /** The pause before an undecided request is sent again. Random, because the node may be busy. */
-const againMs = { first: 10, most: 100 } as const
+const againMs = { first: 10, max: 100 } as const
 
 /** A connection to a cluster, as returned by `connect`. */
 export class Client {
@@ -299,7 +299,7 @@ export class Client {
       if (decision === 'final') return done(answer)
       const isInDoubt = isCommit && decision === 'retryInDoubt'
       const tried = new Set(sending.tried).add(connection)
-      const pauseMs = Math.min(againMs.first * 2 ** sending.attempt, againMs.most)
+      const pauseMs = Math.min(againMs.first * 2 ** sending.attempt, againMs.max)
       // A node that has used all its time leaves too little for a new outcome, but enough to learn a recorded one.
       const reserveMs = wasInDoubt ? 0 : graceMsOf(this.#deadlineMs)
       const isLate = answer.type === 'noAnswer' || performance.now() + pauseMs + reserveMs > until

@@ -50,8 +50,8 @@ export async function transact<T>(
   const attempt = async (ahead: PrefetchedRows) => {
     const tx = new Transaction(inTime, ahead)
     const result = await bodies.run(async () => body(tx), dueAt).finally(() => tx.end())
-    const { operations: most } = defaultSessionLimits
-    return { result, operations: 'error' in result ? tx.checks.slice(0, most) : tx.end() }
+    const { operations: maxOperations } = defaultSessionLimits
+    return { result, operations: 'error' in result ? tx.checks.slice(0, maxOperations) : tx.end() }
   }
   return resultOf(await untilCommitted(attempt, committer))
 }

@@ -92,14 +92,16 @@ export function agreementOf(
   const keyspaces = Object.fromEntries(keyspacesOf(map).map(name => [name, settingsOf(map, name)]))
   const brief = { digest, release, levels: known }
   const full = { ...brief, members, keyspaces }
-  const told = termsFit(JSON.stringify({ ...full, level: newestClusterVersion, reserve })) ? full : brief
+  const fixedTerms = termsFit(JSON.stringify({ ...full, level: newestClusterVersion, reserve }))
+    ? full
+    : brief
   const present = () => {
     const own = version?.announced()
     return { ...(own && { level: own.stored, written: own.written }), named: named() }
   }
   return {
     get terms() {
-      return JSON.stringify({ ...told, ...present(), ...history?.announced() })
+      return JSON.stringify({ ...fixedTerms, ...present(), ...history?.announced() })
     },
     differs(peer, theirs) {
       const terms = termsIn(theirs)

@@ -177,11 +177,11 @@ export function loadClusterConfig(
   const tokenFile = token === undefined ? undefined : pathFrom(folder, token)
   // Each node reads the token itself. A problem with it is reported here, where the user wrote the setting.
   if (tokenFile !== undefined) readToken(tokenFile, setting)
-  const kept = Object.keys(saved)
+  const inherited = Object.keys(saved)
     .filter(name => flags[name as keyof ClusterFlags] === undefined)
-    .flatMap(name => (name === 'access' ? keptAccess(value.access, flags) : [name]))
+    .flatMap(name => (name === 'access' ? inheritedAccess(value.access, flags) : [name]))
   const faultsOff = hadFaults === true && !value.faults ? '; fault injection is off without --faults' : ''
-  const notice = `keeping settings of the last start (--config replaces them): ${kept.join(', ')}${faultsOff}`
+  const notice = `keeping settings of the last start (--config replaces them): ${inherited.join(', ')}${faultsOff}`
   return {
     cluster: value.cluster,
     nodes: value.nodes,
@@ -199,12 +199,12 @@ export function loadClusterConfig(
     jaeger: value.jaeger,
     shop: value.shop,
     unsaid: unsaidOf(value),
-    advice: kept.length > 0 ? notice : undefined,
+    advice: inherited.length > 0 ? notice : undefined,
     ...settle(value, value.nodes, parsed.place, folder),
   }
 }
 
-function keptAccess(
+function inheritedAccess(
   { tokenFile, hosts, requireToken }: ClusterInput['access'],
   flags: ClusterFlags,
 ): string[] {

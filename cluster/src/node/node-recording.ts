@@ -4,11 +4,11 @@ import { type KeepMessage, Recordings, type RunningNode } from '@synod/runtime/h
 import { type ActorType, address, type NodeId } from '@synod/runtime/protocol'
 
 /** `wallMs`: the sender's clock when the message left. */
-type Told = KeepMessage & { readonly node: NodeId; readonly wallMs: number }
-type Keep = (message: Told) => void
+type KeepNotice = KeepMessage & { readonly node: NodeId; readonly wallMs: number }
+type Keep = (message: KeepNotice) => void
 
 /** Passes on the other nodes' requests to keep their stories. It saves nothing. */
-const keeper: ActorType<Keep, Told, Keep> = {
+const keeper: ActorType<Keep, KeepNotice, Keep> = {
   type: 'keeper',
   start: ({ config }) => config,
   receive(keep, event) {
@@ -29,7 +29,7 @@ export class NodeRecording {
   readonly placement = {
     type: keeper,
     name: 'main',
-    config: (message: Told) => this.recordings.keeper.asked(message, this.#lateness(message)),
+    config: (message: KeepNotice) => this.recordings.keeper.asked(message, this.#lateness(message)),
   }
   #running: RunningNode | undefined
 
@@ -41,15 +41,15 @@ export class NodeRecording {
       subjects: messages,
       links: () => this.#running?.links() ?? [],
       tellOthers: message => {
-        const told: Told = { ...message, node, wallMs: Date.now() }
+        const notice: KeepNotice = { ...message, node, wallMs: Date.now() }
         for (const { peer } of this.#running?.links() ?? [])
-          this.#running?.tell(address(peer, keeper.type, 'main'), told)
+          this.#running?.tell(address(peer, keeper.type, 'main'), notice)
       },
     })
   }
 
   /** A busy node reads a message late, and must not take the story for a later one. */
-  #lateness({ node, wallMs }: Told): { readonly minMs: number; readonly maxMs: number } {
+  #lateness({ node, wallMs }: KeepNotice): { readonly minMs: number; readonly maxMs: number } {
     const clock = this.#running?.links().find(({ peer }) => peer === node)?.clock
     const { offsetMs, errorMs } = clock ?? { offsetMs: wallMs - Date.now(), errorMs: 0 }
     const lateMs = Date.now() + offsetMs - wallMs

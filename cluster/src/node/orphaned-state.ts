@@ -104,14 +104,14 @@ export function openStore(config: Node, log: Log, options?: Parameters<typeof op
 }
 
 function discardedFiles(storage: DiskStorage, data: string): string[] {
-  const kept = storage
+  const inUse = storage
     .actors()
     .filter(actor => actor.startsWith(actorId(replicaType, '')))
     .flatMap(actor => {
       const name = fileKeptAtStart(storage.rows(actor), storage.files(actor))
       return name === undefined ? [] : [stateFilePath(data, actor, name)]
     })
-  return stateFilePaths(data).filter(path => !kept.includes(path))
+  return stateFilePaths(data).filter(path => !inUse.includes(path))
 }
 
 /** A reason to wait, for `NodeOptions.initialize`. */

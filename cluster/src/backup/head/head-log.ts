@@ -10,7 +10,7 @@ const folderSuffix = '-head'
 /** Names count down. The newest record is then listed first, before any that are undeleted or have a delete marker. */
 const highestName = 9_999_999_999
 /** A slow reader can still fetch a record that it has just listed. */
-const keptRecords = 8
+const retainedRecords = 8
 /** An append also repeats the deletions that a crash of the previous writer may have omitted. */
 const maxDeletions = 3
 const maxReadAttempts = 5
@@ -94,7 +94,7 @@ export class HeadLog {
     )
     if (isCreated && (await newestNumber(this.#storage, this.#folder)) === next.number) {
       this.head = next
-      await this.#deleteUpTo(next.number - keptRecords)
+      await this.#deleteUpTo(next.number - retainedRecords)
       return true
     }
     await this.read()

@@ -33,7 +33,7 @@ export function salvaged(folder: string, model?: KeyspaceModel): Salvaged {
 }
 
 function salvageFolder(folder: string, model: KeyspaceModel | undefined, isStoreDamaged: boolean): Salvaged {
-  const kept = mapIn(folder)
+  const storedMap = mapIn(folder)
   const scratch = new Scratch()
   let stopped: StoppedNode | undefined
   async function* pieces(frames: Iterable<BackupFrame>): AsyncGenerator<Uint8Array> {
@@ -47,11 +47,11 @@ function salvageFolder(folder: string, model: KeyspaceModel | undefined, isStore
   }
   try {
     stopped = new StoppedNode(folder, scratch, isStoreDamaged)
-    const { frames, ...found } = contentsOf(folder, stopped, kept, model)
+    const { frames, ...found } = contentsOf(folder, stopped, storedMap, model)
     return { ...found, pieces: pieces(frames), close: () => stopped?.close() }
   } catch (error) {
     stopped?.close()
-    const isOfLaterRelease = (kept.written ?? 0) > newestClusterVersion
+    const isOfLaterRelease = (storedMap.written ?? 0) > newestClusterVersion
     if (!isStoreDamaged && !isOfLaterRelease && isStoreDamage(error))
       return salvageFolder(folder, model, true)
     throw scratch.explain(error)

@@ -77,10 +77,10 @@ export function withoutBases<File extends BackupFile>(
   all: readonly BackupFile[],
 ): File[] {
   const deleted = new Map(candidates.map(candidate => [basename(candidate.file), candidate]))
-  const kept = all.filter(({ file }) => !deleted.has(basename(file)))
-  for (const { base } of kept) {
+  const retained = all.filter(({ file }) => !deleted.has(basename(file)))
+  for (const { base } of retained) {
     const needed = base && deleted.get(base.name)
-    if (needed && deleted.delete(base.name)) kept.push(needed)
+    if (needed && deleted.delete(base.name)) retained.push(needed)
   }
   return [...deleted.values()]
 }
@@ -122,9 +122,9 @@ export function expiredInherited(
 ): readonly InheritedFile[] {
   const history = [...inherited, ...own]
   const old = inherited.slice(0, expired(history, settings, corrupt).length)
-  const firstKept = old.findIndex(
+  const firstRetained = old.findIndex(
     ({ begin: { retention } }, at) =>
       retention === undefined || at >= expired(history, retention, corrupt).length,
   )
-  return firstKept === -1 ? old : old.slice(0, firstKept)
+  return firstRetained === -1 ? old : old.slice(0, firstRetained)
 }

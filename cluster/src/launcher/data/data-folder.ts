@@ -276,8 +276,8 @@ function withMade(
   const asking = Object.entries(keyspaces).filter(([name]) => !left.includes(name))
   const fitted = asking.map(([name, asked]) => {
     const made = layout.keyspaces[name]
-    const kept = made === undefined ? [] : (unsaid[name] ?? []).map(setting => [setting, made[setting]])
-    return [name, { ...asked, ...Object.fromEntries(kept) }]
+    const stored = made === undefined ? [] : (unsaid[name] ?? []).map(setting => [setting, made[setting]])
+    return [name, { ...asked, ...Object.fromEntries(stored) }]
   })
   return Object.fromEntries(fitted) as FolderLayout['keyspaces']
 }

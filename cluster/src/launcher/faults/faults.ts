@@ -221,8 +221,8 @@ export class Faults {
     const ended = [...this.#active.values()].filter(which)
     // Before the nodes are asked, so that none gets the rules again if it starts meanwhile.
     for (const { id } of ended) this.#active.delete(id)
-    const told = await Promise.allSettled(ended.map(fault => this.#remove(fault)))
-    const failed = told.find(one => one.status === 'rejected')
+    const removals = await Promise.allSettled(ended.map(fault => this.#remove(fault)))
+    const failed = removals.find(one => one.status === 'rejected')
     if (failed !== undefined) throw failed.reason
   }
 

@@ -148,7 +148,7 @@ export function adminApp(options: AdminOptions): Hono {
   app.get('/recording', c => {
     const dashboard = c.req.query('dashboard')
     // [TK14] Other callers see this address in their error messages.
-    if (dashboard !== undefined && principalIn(c)?.role !== 'viewer') options.dashboard.tell(dashboard)
+    if (dashboard !== undefined && principalIn(c)?.role !== 'viewer') options.dashboard.report(dashboard)
     return sendRecording(c, options.recordings)
   })
   app.get('/requests', async c => json(c, await findRequests(c, options.recordings)))
@@ -310,14 +310,14 @@ async function askGroup(
   c: Context,
   options: AdminOptions,
   query: unknown,
-  told = (result: unknown) => result,
+  present = (result: unknown) => result,
 ): Promise<Response> {
   const group = c.req.param('group') ?? ''
   const missing = missingGroup(c, options, group)
   if (missing !== undefined) return missing
   const answer = await askLearner(options.node, group, query)
   return answer.outcome === 'answered'
-    ? json(c, told(answer.result))
+    ? json(c, present(answer.result))
     : problem(c, 503, 'unavailable', whyNot(answer))
 }
 
@@ -338,16 +338,21 @@ function withoutValues(result: unknown): unknown {
 /** By default the newest slots. `values=false` leaves out what their commands read and write. */
 async function log(c: Context, options: AdminOptions): Promise<Response> {
   const [from, to] = [c.req.query('from'), c.req.query('to')]
-  const told = c.req.query('values') === 'false' ? withoutValues : undefined
+  const present = c.req.query('values') === 'false' ? withoutValues : undefined
   if (from !== undefined || to !== undefined) {
     const first = wholeOr(from, 1)
     const last = Math.min(wholeOr(to, first + 99), first + maxSlots - 1)
-    return askGroup(c, options, { type: 'group.log', from: first, to: last }, told)
+    return askGroup(c, options, { type: 'group.log', from: first, to: last }, present)
   }
   const status = await askLearner(options.node, c.req.param('group') ?? '', { type: 'group.status' })
   const chosen = status.outcome === 'answered' ? ((status.result as { chosen?: number }).chosen ?? 0) : 0
   const count = Math.min(wholeOr(c.req.query('limit'), 20), maxSlots)
-  return askGroup(c, options, { type: 'group.log', from: Math.max(1, chosen - count + 1), to: chosen }, told)
+  return askGroup(
+    c,
+    options,
+    { type: 'group.log', from: Math.max(1, chosen - count + 1), to: chosen },
+    present,
+  )
 }
 
 /** Sends a full backup as one file (../../backup/SPEC.md). */

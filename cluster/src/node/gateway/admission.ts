@@ -269,7 +269,7 @@ export class Admission {
     this.#tookMs = 0
     while (this.#means[0] !== undefined && this.#means[0].second < now - latencyWindowSeconds)
       this.#means.shift()
-    this.#baseLatencyMs = this.#means.reduce((least, { ms }) => Math.min(least, ms), Number.POSITIVE_INFINITY)
+    this.#baseLatencyMs = this.#means.reduce((min, { ms }) => Math.min(min, ms), Number.POSITIVE_INFINITY)
     if (this.#means.length === 0) this.#baseLatencyMs = 0
   }
 }

@@ -6,8 +6,8 @@ const forgetMs = 10_000
 export class DashboardAddress {
   readonly #configured: string | undefined
   readonly #nowMs: () => number
-  #told: string | undefined
-  #toldMs = 0
+  #reported: string | undefined
+  #reportedAtMs = 0
 
   /** `configured`: by a launcher, which has its own. */
   constructor(configured: string | undefined, nowMs: () => number) {
@@ -16,13 +16,13 @@ export class DashboardAddress {
   }
 
   /** A standalone dashboard reports its address when it reads the recording. */
-  tell(url: string): void {
-    this.#told = url
-    this.#toldMs = this.#nowMs()
+  report(url: string): void {
+    this.#reported = url
+    this.#reportedAtMs = this.#nowMs()
   }
 
   /** Undefined if none runs. */
   get url(): string | undefined {
-    return this.#configured ?? (this.#nowMs() - this.#toldMs < forgetMs ? this.#told : undefined)
+    return this.#configured ?? (this.#nowMs() - this.#reportedAtMs < forgetMs ? this.#reported : undefined)
   }
 }

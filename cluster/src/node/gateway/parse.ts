@@ -70,15 +70,15 @@ export function unknownName(what: string, name: unknown, known: readonly string[
 }
 
 function tooSmall({ origin, minimum, inclusive }: RawIssue<z.core.$ZodIssueTooSmall>): string {
-  const least = inclusive === false ? `more than ${minimum}` : `at least ${minimum}`
-  if (origin === 'string') return minimum === 1 ? 'must not be empty' : `must have ${least} characters`
-  return origin === 'array' ? `must have ${least} ${entries(minimum)}` : `must be ${least}`
+  const bound = inclusive === false ? `more than ${minimum}` : `at least ${minimum}`
+  if (origin === 'string') return minimum === 1 ? 'must not be empty' : `must have ${bound} characters`
+  return origin === 'array' ? `must have ${bound} ${entries(minimum)}` : `must be ${bound}`
 }
 
 function tooBig({ origin, maximum, inclusive }: RawIssue<z.core.$ZodIssueTooBig>): string {
-  const most = inclusive === false ? `less than ${maximum}` : `at most ${maximum}`
-  if (origin === 'string') return `must have ${most} characters`
-  return origin === 'array' ? `must have ${most} ${entries(maximum)}` : `must be ${most}`
+  const bound = inclusive === false ? `less than ${maximum}` : `at most ${maximum}`
+  if (origin === 'string') return `must have ${bound} characters`
+  return origin === 'array' ? `must have ${bound} ${entries(maximum)}` : `must be ${bound}`
 }
 
 function entries(count: number | bigint): string {

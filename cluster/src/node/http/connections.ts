@@ -14,8 +14,8 @@ const looks = 64
 
 const byServer = new WeakMap<Server, Connections>()
 
-export function boundConnections(server: Server, most: number = connectionLimit()): void {
-  const connections = new Connections(most)
+export function boundConnections(server: Server, max: number = connectionLimit()): void {
+  const connections = new Connections(max)
   byServer.set(server, connections)
   server.on('connection', (socket: Socket) => connections.enter(socket))
   server.on('upgrade', (_request, socket) => connections.upgrade(socket as Socket))
@@ -32,19 +32,19 @@ export function reserveConnection(server: Server, socket: Socket): () => void {
 }
 
 class Connections {
-  readonly #most: number
+  readonly #max: number
   /** Connections that speak HTTP, the next to be looked at first, each with the bytes received by its last look. */
   readonly #open = new Map<Socket, number>()
   #upgraded = 0
 
-  constructor(most: number) {
-    this.#most = most
+  constructor(max: number) {
+    this.#max = max
   }
 
   enter(socket: Socket, refuse: (socket: Socket) => void = rejectConnection): void {
     // An upgrade that nobody took is read again as a request.
     if (this.#open.has(socket)) return
-    if (this.#open.size + this.#upgraded >= this.#most && !this.#makeRoom()) {
+    if (this.#open.size + this.#upgraded >= this.#max && !this.#makeRoom()) {
       refuse(socket)
       return
     }

@@ -12,7 +12,7 @@ import { awaitBootstrap } from '../members/await-bootstrap.ts'
 import { changeMap } from '../members/directory.ts'
 import type { MembersPorts } from '../members/place.ts'
 import { maxShards, refused } from '../shards/ports.ts'
-import { clear, isEmpty, type RowsPorts, whenKept } from './rows.ts'
+import { clear, isEmpty, type RowsPorts, whenStored } from './rows.ts'
 
 /** `groups`: the keyspace whose groups it shares. */
 const schema = z.strictObject({ groups: z.string().exactOptional() })
@@ -66,7 +66,7 @@ export async function beginKeyspace(
     return ends && { keyspaces: { [name]: stays } }
   })
   await afterEffect(`${name} has been created; repeat the request to wait for all nodes`, () =>
-    whenKept(map, ports),
+    whenStored(map, ports),
   )
   return { keyspace: name, shards: shardsOf(map, name)?.length ?? 0, groups: ownerOf(map, name) }
 }
@@ -89,7 +89,7 @@ export async function endKeyspace(
     })
   if (name === ports.anchors) throw refused(`${name} stores the results of requests with an Idempotency-Key`)
   const remove = async (ending: ShardMap): Promise<KeyspaceEnd> => {
-    await whenKept(ending, ports)
+    await whenStored(ending, ports)
     if (withData) {
       if (!(await clear(name, ports))) return { keyspace: name, isGone: false }
     } else if (!(await isEmpty(name, ports))) {
@@ -103,7 +103,7 @@ export async function endKeyspace(
         ? new HttpProblem(`${cause}; its earlier rows have been deleted`, 504, 'outcome-unknown')
         : refused(cause)
     }
-    await afterEffect(`${name} has been removed`, () => whenKept(last, ports))
+    await afterEffect(`${name} has been removed`, () => whenStored(last, ports))
     return { keyspace: name, isGone: true }
   }
   if (keyspaceIn(await change(() => undefined), name) === undefined) return { keyspace: name, isGone: true }

@@ -12,7 +12,7 @@ import type { Log } from '../logging/log.ts'
 const againMs = 500
 const answerWithinMs = 15_000
 /** The others may elect a leader, or complete their bootstrap, and then take it in. */
-const patienceMs = { refused: 5_000, unanswered: 30_000 }
+const reportAfterMs = { refused: 5_000, unanswered: 30_000 }
 
 /** What the node has learned since its start. */
 export interface Membership {
@@ -53,7 +53,7 @@ export async function announce(
   const beganMs = performance.now()
   /** Member → its last refusal. */
   const last = new Map<string, string>()
-  let isTold = false
+  let isReported = false
   for (let turn = 0; !ended.aborted && !membership.isConfirmed(); turn++) {
     // All configured members may have been replaced since.
     const others = [...members, ...later, ...membership.peers()].filter(({ id }) => id !== node)
@@ -80,9 +80,9 @@ export async function announce(
     if (why !== last.get(member.id)) log(isRefused ? 'warn' : 'info', 'waiting to join the cluster', { why })
     last.set(member.id, why)
     const waitsMs = performance.now() - beganMs
-    if (!isTold && waitsMs > (isRefused ? patienceMs.refused : patienceMs.unanswered)) {
+    if (!isReported && waitsMs > (isRefused ? reportAfterMs.refused : reportAfterMs.unanswered)) {
       hopeless(`waiting to join the cluster: ${why}`)
-      isTold = true
+      isReported = true
     }
     await pause(againMs)
   }

@@ -90,12 +90,12 @@ export function stepsLeft(
 /** From the node with the most groups to the one with the fewest, if that makes them more equal. */
 function evened(groups: readonly GroupConfig[], load: ReadonlyMap<NodeId, number>): Step | undefined {
   const order = [...load].sort(([, one], [, other]) => one - other)
-  const [least, most] = [order[0], order.at(-1)]
-  if (least === undefined || most === undefined || most[1] - least[1] < 2) return undefined
+  const [emptiest, fullest] = [order[0], order.at(-1)]
+  if (emptiest === undefined || fullest === undefined || fullest[1] - emptiest[1] < 2) return undefined
   for (const [giver, count] of order.reverse()) {
-    if (count - least[1] < 2) return undefined
-    const group = groups.find(({ members }) => members.includes(giver) && !members.includes(least[0]))
-    if (group !== undefined) return replaced(group, giver, least[0])
+    if (count - emptiest[1] < 2) return undefined
+    const group = groups.find(({ members }) => members.includes(giver) && !members.includes(emptiest[0]))
+    if (group !== undefined) return replaced(group, giver, emptiest[0])
   }
   return undefined
 }

@@ -84,7 +84,7 @@ function whyStranger(
 /** Throws `HttpProblem` if it is refused, or has to wait. */
 export async function orderNode(
   { node: id, of, readReplica, promote, ...order }: NodeOrder,
-  { node: unbounded, map: kept, first, level, isEverywhere, isApplication = false }: MembersPorts,
+  { node: unbounded, map: cachedMap, first, level, isEverywhere, isApplication = false }: MembersPorts,
   replaces = false,
 ): Promise<MapNode | undefined> {
   const deadlineMs = requestDeadline()
@@ -93,7 +93,7 @@ export async function orderNode(
     throw new HttpProblem('only a new node can become a read replica: synod join --read-replica')
   await awaitBootstrap(level)
   // This node may have been away, or have an emptied disk.
-  const { map: known } = await currentMap(node, kept())
+  const { map: known } = await currentMap(node, cachedMap())
   const ids = nodesIn(known, first)
   if (order.at === undefined && !ids.includes(id as NodeId) && !Object.hasOwn(known.nodes ?? {}, id)) {
     throw new HttpProblem(

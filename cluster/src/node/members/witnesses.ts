@@ -40,19 +40,19 @@ export function awaitedReadReplicas(
 export function nextWitnesses(
   { witnesses, nodes = {}, epoch }: Pick<ShardMap, 'witnesses' | 'nodes' | 'epoch'>,
   first: readonly NodeId[],
-  kept: ReadonlyMap<NodeId, number>,
+  storedEpochs: ReadonlyMap<NodeId, number>,
 ): ShardMap['witnesses'] {
   const leaves = (id: NodeId) => nodes[id]?.leaves === true
   const [now = first, next] = witnesses ?? []
   if (next === undefined) {
     const all = [...new Set([...now, ...first, ...(Object.keys(nodes) as NodeId[])])]
     const stay = all.filter(
-      id => !leaves(id) && !nodes[id]?.readReplica && (now.includes(id) || kept.has(id)),
+      id => !leaves(id) && !nodes[id]?.readReplica && (now.includes(id) || storedEpochs.has(id)),
     )
     return stay.length === now.length && stay.every(id => now.includes(id)) ? undefined : [now, stay]
   }
   // One that leaves and does not answer may be gone for good.
-  const has = (id: NodeId) => (kept.has(id) ? (kept.get(id) ?? 0) >= epoch : leaves(id))
+  const has = (id: NodeId) => (storedEpochs.has(id) ? (storedEpochs.get(id) ?? 0) >= epoch : leaves(id))
   return [...now, ...next].every(has) ? [next] : undefined
 }
 
@@ -68,9 +68,9 @@ export async function changeWitnesses({ node, map, first, level }: MembersPorts)
 
 /** Whether the change of the lists is over, or waits for a node that does not answer. */
 export function areWitnessesSettled({ map, first, level }: Omit<MembersPorts, 'node'>): boolean {
-  const kept = level.storedMapEpochs()
+  const storedEpochs = level.storedMapEpochs()
   const { witnesses = [] } = map()
   if (map().nodes === undefined) return true
-  if (nextWitnesses(map(), first, kept) !== undefined) return false
-  return witnesses.length < 2 || witnesses.flat().some(id => !kept.has(id))
+  if (nextWitnesses(map(), first, storedEpochs) !== undefined) return false
+  return witnesses.length < 2 || witnesses.flat().some(id => !storedEpochs.has(id))
 }

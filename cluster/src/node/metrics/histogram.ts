@@ -47,14 +47,14 @@ export class Histogram {
   /** How many durations each bucket has, and at the end their sum in milliseconds. */
   readonly #counts: Float64Array
   /** Of these counts, how many `lately` has told. */
-  readonly #told: Float64Array
+  readonly #reported: Float64Array
   #longestMs = 0
 
   constructor(bounds: readonly number[] = requestBounds) {
     this.#bounds = bounds
     this.#boundsMs = Float64Array.from([...bounds.map(seconds => seconds * 1000), Number.POSITIVE_INFINITY])
     this.#counts = new Float64Array(bounds.length + 2)
-    this.#told = new Float64Array(bounds.length + 2)
+    this.#reported = new Float64Array(bounds.length + 2)
   }
 
   record(ms: number): void {
@@ -69,8 +69,8 @@ export class Histogram {
 
   /** The durations since the last call. There must be one caller only. */
   lately(): Lately {
-    const counts = this.#counts.map((count, at) => count - (this.#told[at] ?? 0)).subarray(0, -1)
-    this.#told.set(this.#counts)
+    const counts = this.#counts.map((count, at) => count - (this.#reported[at] ?? 0)).subarray(0, -1)
+    this.#reported.set(this.#counts)
     const longestMs = this.#longestMs
     this.#longestMs = 0
     return { counts, boundsMs: this.#boundsMs, longestMs }

@@ -47,9 +47,9 @@ const counters: readonly Row<`${string}_total`>[] = [
 
 export function linkMetrics(links: readonly LinkStatus[]): readonly Metric[] {
   /** Without the peers of which there is no value yet. */
-  const each = (told: Row[2]): Sample[] =>
+  const each = (read: Row[2]): Sample[] =>
     links.flatMap(link => {
-      const value = told(link)
+      const value = read(link)
       return value === undefined ? [] : [{ labels: { peer: link.peer }, value }]
     })
   return [

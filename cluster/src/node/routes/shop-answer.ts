@@ -28,10 +28,10 @@ export async function serveShop(
   // [SV9] A batch writes its rows again until its second record exists.
   const isBatch = 'type' in asked && asked.type === 'batchInit'
   const id = first && isBatch ? { ...first, sequence: first.sequence + 1 } : first
-  const told = await admitRetries(c, node, { id, deadlineMs }, via =>
+  const reply = await admitRetries(c, node, { id, deadlineMs }, via =>
     askActor<ServiceAnswer>(via, tag, message, open),
   )
-  return readResponse(c, node, bytesOf(told), () => responseOf(c, shopAnswer(told, open)))
+  return readResponse(c, node, bytesOf(reply), () => responseOf(c, shopAnswer(reply, open)))
 }
 
 /** An order may have thousands of items. */

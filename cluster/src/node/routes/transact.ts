@@ -31,9 +31,9 @@ export async function transact(
   if (keyed.status !== 'answered') return keyed
   const under = keyed.result
   if (under !== undefined && operations.length === maxOperations) {
-    const most = maxOperations - 1
+    const max = maxOperations - 1
     throw new HttpProblem(
-      `${operations.length} operations: at most ${most} fit in a transaction with an Idempotency-Key`,
+      `${operations.length} operations: at most ${max} fit in a transaction with an Idempotency-Key`,
     )
   }
   const all = anchored(node.anchors, under?.id, operations)

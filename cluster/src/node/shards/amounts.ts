@@ -51,9 +51,9 @@ export class Amounts {
   /** The most at one position. Keys with the same position never part. */
   peak(range: KeyRange): number {
     const { sums, first, end } = this.#within(range)
-    let most = 0
-    for (let at = first; at < end; at++) most = Math.max(most, (sums[at + 1] ?? 0) - (sums[at] ?? 0))
-    return most
+    let max = 0
+    for (let at = first; at < end; at++) max = Math.max(max, (sums[at + 1] ?? 0) - (sums[at] ?? 0))
+    return max
   }
 
   #within({ keyspace, from, to }: KeyRange) {

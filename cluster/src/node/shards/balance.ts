@@ -34,7 +34,7 @@ export interface NodeBalance extends NodeLoad {
 }
 
 /** [BL1] Less is not worth a move, unless somebody asks for it. */
-const least = {
+const minLoad = {
   on: { work: 500, bytes: 32e6 },
   now: { work: 10, bytes: 1e5 },
 } as const satisfies Record<string, NodeLoad>
@@ -94,7 +94,7 @@ export function judge(survey: Survey, ports: ShardsPorts): RebalancePlan {
     survey,
     nodes,
     room: ports.room,
-    least: least[map.balance === 'now' ? 'now' : 'on'],
+    minLoad: minLoad[map.balance === 'now' ? 'now' : 'on'],
   })
   const isFixed = ports.isApplication || nodes.length < fewestNodes || map.moves !== undefined
   return isFixed ? { ...judgement, step: undefined } : judgement
@@ -120,7 +120,7 @@ function hotKeys({ map, heat }: Survey): string[] {
   return shards.flatMap(shard => {
     const all = heat.sum(...shards.filter(({ group }) => group === shard.group))
     const share = heat.peak(shard) / all
-    if (all < least.now.work || share < hotShare) return []
+    if (all < minLoad.now.work || share < hotShare) return []
     return `One key or prefix in shard ${shard.shard} receives ${Math.round(100 * share)}% of the writes to its group: moving shards cannot spread that load.`
   })
 }

@@ -41,7 +41,7 @@ export interface PlanInput extends Pick<ShardsPorts, 'room'> {
   /** Without those being decommissioned. */
   readonly nodes: readonly NodeId[]
   /** The cluster counts as balanced while all nodes are below this load. */
-  readonly least: NodeLoad
+  readonly minLoad: NodeLoad
 }
 
 /** Half of the gain from equalizing two nodes that differ by a third. */
@@ -57,9 +57,9 @@ interface Candidate {
 type PlanContext = PlanInput & { readonly loads: NodeLoads; readonly scale: LoadScale }
 
 export function planRebalancing(input: PlanInput): RebalancePlan {
-  const { survey, nodes, least } = input
+  const { survey, nodes, minLoad } = input
   const loads = loadsOfNodes(nodes, survey)
-  const context = { ...input, loads, scale: new LoadScale(loads, least) }
+  const context = { ...input, loads, scale: new LoadScale(loads, minLoad) }
   const unequal = context.scale.unequal(loads)
   const groups = Object.values(survey.map.groups).filter(({ group }) => takesShards(survey.map, group))
   const surplus = groups.filter(group => isSurplus(group, groups, nodes))

@@ -48,9 +48,9 @@ export class Surveyor {
     const sizes = await (wanted === 'none'
       ? sizesIn(this.#node, [])
       : this.#measured(map, groups, wanted === 'fresh'))
-    const told = await Promise.all(groups.map(group => ask<Heated>(this.#node, group, { type: 'heat' })))
-    const leaders = new Map(told.map(({ group, leader }) => [group, leader]))
-    return { map, ...sizes, heat: new Amounts(told.flatMap(({ marks }) => marks)), leaders }
+    const responses = await Promise.all(groups.map(group => ask<Heated>(this.#node, group, { type: 'heat' })))
+    const leaders = new Map(responses.map(({ group, leader }) => [group, leader]))
+    return { map, ...sizes, heat: new Amounts(responses.flatMap(({ marks }) => marks)), leaders }
   }
 
   /** Marks name positions and no groups, so they hold after a move. But rows that move may be counted twice, or never. */

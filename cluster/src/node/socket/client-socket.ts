@@ -340,11 +340,11 @@ export class ClientSocket {
 
   #ended(open: OpenRequest, answer: SessionAnswer | SocketFailure): unknown {
     if (answer.type === 'transacted') open.transaction ??= answer.id
-    const told = concluded(open, answer, this.#door.node.dashboard?.url)
+    const response = concluded(open, answer, this.#door.node.dashboard?.url)
     if (this.#socket.readyState !== this.#socket.OPEN) open.outcome = 'gone'
     this.#door.node.edge.end(open)
     const isCommit = answer.type === 'transacted' && answer.outcome.status === 'committed'
-    return isCommit && this.#isBrief ? answer.outcome.results : told
+    return isCommit && this.#isBrief ? answer.outcome.results : response
   }
 
   /** Each answered request frees an equal part of the waiting bytes. */

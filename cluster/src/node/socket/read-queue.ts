@@ -19,13 +19,13 @@ export interface Read {
   /** Whether it waited for room or for other reads. */
   hasWaited: boolean
   /** The room reserved for its answer. */
-  kept: number
+  reservedBytes: number
 }
 
 /** The room for a client's unread answers and for those to come. */
 export const windowBytes = 8 * 1024 * 1024
-/** `first`: the estimate before any answer. `least`: the smallest estimate, for an answer without values. */
-const guessBytes = { first: 64 * 1024, least: 64 } as const
+/** `first`: the estimate before any answer. `min`: the smallest estimate, for an answer without values. */
+const guessBytes = { first: 64 * 1024, min: 64 } as const
 /** How many keys may be requested before the next response, or before this time has passed. */
 const slowStart = { keys: 64, waitMs: 20 } as const
 
@@ -58,7 +58,7 @@ export class ReadQueue {
 
   add(number: number, request: SessionRequest, open: OpenRequest): void {
     const due = performance.now() + request.deadlineMs
-    const read: Read = { number, request, open, due, wasAnswered: false, hasWaited: false, kept: 0 }
+    const read: Read = { number, request, open, due, wasAnswered: false, hasWaited: false, reservedBytes: 0 }
     if (this.#later.size === 0 && this.#keepRoom(read)) this.#ports.ask(read, request.deadlineMs)
     else this.#wait(read)
   }
@@ -70,9 +70,9 @@ export class ReadQueue {
   admits(read: Read, bytes: number, readBytes: number = bytes): boolean {
     // The client is gone, so nobody will read it.
     if (this.#stopped) return true
-    this.#release(read.kept)
+    this.#release(read.reservedBytes)
     this.#keysSinceResponse = 0
-    this.#expected = Math.max(readBytes, Math.floor(this.#expected * 0.9), guessBytes.least)
+    this.#expected = Math.max(readBytes, Math.floor(this.#expected * 0.9), guessBytes.min)
     const fits = bytes <= smallBytes || this.#fits(bytes)
     if (!fits) {
       read.wasAnswered = true
@@ -87,8 +87,8 @@ export class ReadQueue {
    * none.
    */
   postpone(read: Read): boolean {
-    if (this.#stopped || this.#held === read.kept) return false
-    this.#release(read.kept)
+    if (this.#stopped || this.#held === read.reservedBytes) return false
+    this.#release(read.reservedBytes)
     this.#isRefused = true
     this.#wait(read)
     return true
@@ -138,7 +138,7 @@ export class ReadQueue {
     const bytes = this.#expected
     const waiting = this.#held + this.#ports.buffered()
     if ((waiting > 0 && waiting + bytes > windowBytes) || !this.#take(bytes)) return false
-    read.kept = bytes
+    read.reservedBytes = bytes
     if (this.#ports.hasSlowStart && read.request.type === 'read')
       this.#keysSinceResponse += read.request.keys.length
     return true

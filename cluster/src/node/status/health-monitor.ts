@@ -189,10 +189,10 @@ export class HealthMonitor {
 
   #range(name: AlertName, values: Values, atMs: number): readonly Values[] {
     const { windowSeconds = 0 }: HealthRule = healthRules[name]
-    const kept = (this.#history.get(name) ?? []).filter(point => atMs - point.atMs < windowSeconds * 1_000)
-    kept.push({ atMs, values })
-    this.#history.set(name, kept)
-    return kept.map(point => point.values)
+    const recent = (this.#history.get(name) ?? []).filter(point => atMs - point.atMs < windowSeconds * 1_000)
+    recent.push({ atMs, values })
+    this.#history.set(name, recent)
+    return recent.map(point => point.values)
   }
 }
 

@@ -213,10 +213,10 @@ export class Access {
 /** [TK1] Keyspace permissions are checked when the request has been parsed (../../gateway/node.ts). */
 function denyNamed({ name, role }: Principal, caller: Caller, audience: Audience): Denied | undefined {
   const isChange = changes(caller, audience)
-  const least =
+  const minRole =
     audience === 'clients' ? 'client' : isChange ? 'operator' : audience === 'metrics' ? 'metrics' : 'viewer'
-  if (role === least || role === 'operator' || (role === 'viewer' && !isChange)) return undefined
-  const required = least === 'client' ? 'keyspace permissions' : `the ${least} role`
+  if (role === minRole || role === 'operator' || (role === 'viewer' && !isChange)) return undefined
+  const required = minRole === 'client' ? 'keyspace permissions' : `the ${minRole} role`
   return { status: 403, detail: `token ${name} has the ${role} role, and this request requires ${required}` }
 }
 
