@@ -67,7 +67,7 @@ import {
 import { type QueueControl, queueControl } from '../runs/jobs/queue-control.ts'
 import { type ScheduleControl, scheduleControl } from '../runs/jobs/schedules.ts'
 import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '../runs/journal/definition.ts'
-import { type RunCall, type SagaControl, sagaControl } from '../runs/worker/control.ts'
+import { type RunCall, runControl, type SagaControl } from '../runs/worker/control.ts'
 import type { Emitted, StreamOptions } from '../runs/workflows/histories.ts'
 import type { Emitting, ReadableResult, WorkflowTypes } from '../runs/workflows/model/definition.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
@@ -90,7 +90,7 @@ export class Application {
     this.#wiring = new Wiring(ports, this)
     const run: RunCall = (name, key, call) => withCallSite(() => this.#wiring.calls.run(name, key, call))
     const { pacer } = this.#wiring
-    this.sagas = pacer.paceMethods(sagaControl(this.#wiring, run))
+    this.sagas = pacer.paceMethods(runControl(this.#wiring, run))
     this.queues = pacer.paceMethods(queueControl(this.#wiring, run))
     this.schedules = pacer.paceMethods(scheduleControl(this.#wiring, run))
     const { constraints: record, registry, listPorts: lists } = this.#wiring
@@ -160,7 +160,7 @@ export class Application {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const run = (caller: Caller): Promise<ResultsOf<Saga<Of>>> =>
       this.#wiring.runRequests.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
-    const cost = { argumentBytes: argumentBytesOf(args), kind: 'saga' } as const
+    const cost = { argumentBytes: argumentBytesOf(args), kind: 'run' } as const
     return withCallSite(() => this.#wiring.calls.run(typeOf('run', saga), key, run, cost, `${saga.type} run`))
   }
 
@@ -215,7 +215,7 @@ export class Application {
     const { calls, runRequests } = this.#wiring
     const wait = (): Promise<RunResult<Of>> => runRequests.result({ type, key }) as Promise<RunResult<Of>>
     return runHandle({ type, key }, this.sagas, () =>
-      withCallSite(() => calls.run(`${type} result`, key, wait, { kind: 'saga' })),
+      withCallSite(() => calls.run(`${type} result`, key, wait, { kind: 'run' })),
     )
   }
 

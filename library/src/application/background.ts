@@ -214,7 +214,7 @@ export class BackgroundWork {
       this.#memberWorkers.invite(group, type)
       this.onWorkerWanted(group, type)
     }
-    ready.isPaused = () => runPause.isActive || budget.storage.pauses('sagas')
+    ready.isPaused = () => runPause.isActive || budget.storage.pauses('runs')
     offers.isStorageFull = () => budget.storage.rejectsNewData
     ready.onReady = (type, row, isAttended) => {
       if (!leads() || runPause.isActive) return
@@ -275,8 +275,8 @@ export class BackgroundWork {
 
   /** In a client. */
   poll(group: Group): void {
-    const { actors, sagas } = this.#ports.registry
-    this.#poll(group, () => [...sagas.keys(), ...actors.keys()])
+    const { actors, runTypes } = this.#ports.registry
+    this.#poll(group, () => [...runTypes.keys(), ...actors.keys()])
   }
 
   /** [CN15] */
@@ -286,7 +286,9 @@ export class BackgroundWork {
 
   #runs(type: string): boolean {
     const { isWorker, registry } = this.#ports
-    return internalTypes.includes(type) || registry.actors.has(type) || (isWorker && registry.sagas.has(type))
+    return (
+      internalTypes.includes(type) || registry.actors.has(type) || (isWorker && registry.runTypes.has(type))
+    )
   }
 
   #poll(group: Group, types: WorkPollPorts['types']): void {
@@ -308,7 +310,7 @@ export class BackgroundWork {
         // A member knows its own capacity, and would keep an outdated report when it stops polling.
         if (!this.#hasStarted) budget.storage.isReportedFull = isFull
       },
-      activeSagas: () => engine.activeCount,
+      activeRuns: () => engine.activeCount,
       fire: async ({ row, kept }) => {
         await group.timeFor(kept, { dueAt: await begin() })
         return this.#fire(row, kept)
@@ -340,11 +342,11 @@ export class BackgroundWork {
   #skips(group: Group, row: string, due: readonly string[], overdueMs: number): boolean {
     const { engine, budget, registry, runPause } = this.#ports
     const type = codeTypeOf(row)
-    if (runPause.isActive && registry.sagas.has(type)) return true
+    if (runPause.isActive && registry.runTypes.has(type)) return true
     const needsCode = !due.some(name => timersWithoutCode.includes(name))
     if (needsCode && !this.#runs(type) && group.offers.has(type, row)) return true
     if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
-    if (registry.sagas.has(type) && budget.storage.pauses('sagas')) return true
+    if (registry.runTypes.has(type) && budget.storage.pauses('runs')) return true
     if (!engine.hasWorker(row)) return false
     group.offers.offer(type, row)
     return true
@@ -362,7 +364,7 @@ export class BackgroundWork {
       group.journals.isJournal(row, stored) &&
       dueTimers(stored, group.now).every(name => name === timerNames.wake)
     const { storage } = this.#ports.budget
-    if (storage.isFull && isRunDue() && storage.pauses('sagas')) return undefined
+    if (storage.isFull && isRunDue() && storage.pauses('runs')) return undefined
     if (
       !unattended &&
       isRunDue() &&

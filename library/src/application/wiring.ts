@@ -469,7 +469,7 @@ export class Wiring {
       bodies: new Bodies(environment, deadlineMs, bodyGraceMs),
       largeStates: new LargeStateQueues(environment, 'transactions'),
       catchUp: readPoints.all,
-      sagas: this.runRequests,
+      runs: this.runRequests,
     }
     this.erasure = {
       activity: budget.erasure,
@@ -703,7 +703,7 @@ export class Wiring {
       groups: this.groups,
       settings: this.retention,
       actorCalls: this.actorCalls,
-      definitionOf: type => this.registry.sagas.get(type)?.specs,
+      definitionOf: type => this.registry.runTypes.get(type)?.specs,
       get: (actor, key) => this.#internalRef(actor, key),
       read: rows => this.#readRows(rows),
       defer: this.store.defer,

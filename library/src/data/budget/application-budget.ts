@@ -9,7 +9,7 @@ import { StoragePause } from './storage-pause.ts'
 
 export interface ApplicationBudget {
   readonly timers: HeapAllowance
-  readonly sagas: HeapAllowance
+  readonly runs: HeapAllowance
   readonly storage: StoragePause
   readonly cleanup: SharedActivity
   readonly erasure: SharedActivity
@@ -21,7 +21,7 @@ export function applicationBudget(nodeBudget?: Budget, capacityError?: CapacityC
   const activities = (nodeBudget ?? new Budget({ heapBytes: () => backgroundBytes })).of('')
   return {
     timers: new HeapAllowance('timers of large actors', activities, backgroundBytes / 4),
-    sagas: new HeapAllowance('steps of large sagas', activities, (3 * backgroundBytes) / 4),
+    runs: new HeapAllowance('steps of large sagas', activities, (3 * backgroundBytes) / 4),
     storage: new StoragePause(activities, capacityError),
     cleanup: new SharedActivity('collection cleanup', activities),
     erasure: new SharedActivity('erasure', activities),

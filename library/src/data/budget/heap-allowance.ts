@@ -3,7 +3,7 @@ import type { Activities } from '@synod/runtime/protocol'
 
 /** Rows up to this heap size are limited only by their number. */
 export const smallRowBytes = 8 << 10
-/** [BW7] The hard limit, as a multiple of the allowance. It is low, because each lease renewal rewrites a saga. */
+/** [BW7] The hard limit, as a multiple of the allowance. It is low, because each lease renewal rewrites a journal. */
 const maxOvercommit = 2
 
 export class HeapAllowance {

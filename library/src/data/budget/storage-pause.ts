@@ -21,7 +21,7 @@ export function isCausedByFullStorage(error: unknown, depth = maxCauses): boolea
 }
 
 /** The writes that each kind of work needs. */
-const growthOfWork = { sagas: storageGrowth.backlog, timers: storageGrowth.rows } as const
+const growthOfWork = { runs: storageGrowth.backlog, timers: storageGrowth.rows } as const
 type Work = keyof typeof growthOfWork
 
 export class StoragePause {
@@ -39,7 +39,7 @@ export class StoragePause {
 
   /** Whether storage is too full even for the runs that it already has (FU35). */
   get isFull(): boolean {
-    return this.#lacksSpace('sagas')
+    return this.#lacksSpace('runs')
   }
 
   get rejectsNewData(): boolean {

@@ -111,7 +111,7 @@ export class CallRunner {
     const usage = stats && named && !runKinds.has(named.kind) ? new CallMeter(stats, named) : undefined
     const start = async (open?: OpenRequest): Promise<Result> =>
       call({ dueAt: await begin(waitedMs), open, spans: span && [span], usage })
-    const role = details?.isBackground ? 'background' : details?.kind === 'saga' ? 'openEnded' : undefined
+    const role = details?.isBackground ? 'background' : details?.kind === 'run' ? 'openEnded' : undefined
     return log === undefined
       ? start()
       : log.run(name, key, start, span, usage, details?.label ?? labelOf(named), role)

@@ -120,7 +120,7 @@ test('[CQ3] the wait counts toward the deadline, and a shutdown awaits waiting c
 
 test('[CQ4] calls that wait for sagas do not block other calls', () => {
   const { call, started } = setUp()
-  for (const name of 'abc') void call(name, { kind: 'saga' })
+  for (const name of 'abc') void call(name, { kind: 'run' })
   void call('d')
   expect(started()).toBe('ad')
 })
@@ -128,10 +128,10 @@ test('[CQ4] calls that wait for sagas do not block other calls', () => {
 test('[CQ4] long sagas do not starve later ones that fit into the heap', async () => {
   const { call, tick, started, state } = setUp()
   state.heapShare = 0.4
-  for (const name of 'ab') void call(name, { kind: 'saga' })
+  for (const name of 'ab') void call(name, { kind: 'run' })
   await tick()
   expect(started()).toBe('ab')
-  for (const name of 'cde') void call(name, { kind: 'saga' })
+  for (const name of 'cde') void call(name, { kind: 'run' })
   await tick()
   expect(started()).toBe('ab')
 })

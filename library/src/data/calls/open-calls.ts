@@ -25,7 +25,7 @@ export interface OpenCallsPorts {
 export interface CallCost {
   readonly argumentBytes?: number
   /** Both take twice the memory of other calls. A saga may depend on later calls. */
-  readonly kind?: 'transaction' | 'saga'
+  readonly kind?: 'transaction' | 'run'
   /** [AP15] No caller waits for it, and another process repeats it if necessary. */
   readonly isBackground?: true
 }
@@ -85,7 +85,7 @@ type Call<Result> = (waitedMs: number) => Promise<Result>
 export class OpenCalls {
   readonly #ports: OpenCallsPorts
   readonly #calls: Lane
-  readonly #sagas: Lane
+  readonly #runs: Lane
   readonly #ended = Promise.withResolvers<void>()
   #count = 0
   /** The part of `#count` that has started at once, and is background work. */
@@ -101,12 +101,12 @@ export class OpenCalls {
   constructor(ports: OpenCallsPorts) {
     this.#ports = ports
     this.#calls = new Lane(ports)
-    this.#sagas = new Lane(ports)
+    this.#runs = new Lane(ports)
   }
 
   run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
     if (this.#isOver) return this.#ports.pacer.pace(() => Promise.reject(unavailable(hasLeft)))
-    const lane = cost?.kind === 'saga' ? this.#sagas : this.#calls
+    const lane = cost?.kind === 'run' ? this.#runs : this.#calls
     const weight = cost?.kind === undefined ? 1 : 2
     const limit = Math.min(maxCalls, Math.floor(this.#ports.heap.limitBytes / heapBytesPerCall / weight))
     const bytes = weight * baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
@@ -207,10 +207,10 @@ export class OpenCalls {
     this.#rejection = undefined
     const { heap } = this.#ports
     const usedBytes = heap.oldUsedBytes()
-    for (const lane of [this.#calls, this.#sagas]) {
+    for (const lane of [this.#calls, this.#runs]) {
       const hasSpace =
         usedBytes < shares.startBelow * heap.limitBytes ||
-        (lane === this.#sagas && usedBytes + lane.waitingBytes < shares.allRunsFitBelow * heap.limitBytes)
+        (lane === this.#runs && usedBytes + lane.waitingBytes < shares.allRunsFitBelow * heap.limitBytes)
       const maxBytes = lane.weight + (hasSpace ? shares.addedPerTick * heap.limitBytes : 0)
       this.#expire(lane)
       lane.admit(() => lane.weight < Math.max(maxBytes, shares.reserved * heap.limitBytes))
@@ -222,7 +222,7 @@ export class OpenCalls {
   #isHeapFull(): boolean {
     const { heap } = this.#ports
     const usedBytes = heap.usedBytes()
-    const estimatedBytes = (this.#calls.waitingBytes + this.#sagas.waitingBytes) / runningFactor
+    const estimatedBytes = (this.#calls.waitingBytes + this.#runs.waitingBytes) / runningFactor
     this.#minUsedBytes = estimatedBytes === 0 ? usedBytes : Math.min(this.#minUsedBytes, usedBytes)
     const waitingBytes = Math.min(estimatedBytes, usedBytes - this.#minUsedBytes)
     return (

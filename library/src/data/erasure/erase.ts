@@ -76,7 +76,7 @@ export class Erasure {
   #isResumed = false
   #deletedRows = 0
   #hasCancelled = false
-  #sagaWaits = 0
+  #runWaits = 0
   /** The IDs of the journals that it last waited for. */
   #awaited: readonly string[] = []
 
@@ -211,9 +211,9 @@ export class Erasure {
   /** [ER3] An actor or a saga can start a saga on a page that was already scanned, so several pages are scanned again. */
   async #awaitAllRuns(): Promise<void> {
     for (let sweep = 0; sweep < maxPasses; sweep++) {
-      const waits = this.#sagaWaits
+      const waits = this.#runWaits
       const pages = await this.#eachPage((after, caller) => this.#awaitRuns(after, caller))
-      if (pages === 1 || (sweep > 0 && waits === this.#sagaWaits)) return
+      if (pages === 1 || (sweep > 0 && waits === this.#runWaits)) return
     }
   }
 
@@ -226,7 +226,7 @@ export class Erasure {
       const page = await this.#marker.commit(caller, () => this.#prepareCancellation(after, caller))
       const open = page.rows.filter(hasOpenRun)
       if (open.length === 0) return page
-      this.#sagaWaits += 1
+      this.#runWaits += 1
       this.#awaited = open.flatMap(({ journal }) => journal?.id ?? [])
       const running = open.filter(isRunning)
       if (running.length > 0 && !this.#cancelsRuns) throw this.#blocked(open)

@@ -45,7 +45,7 @@ export class FeedHost {
   /** [CF2] Only a worker records its feeds, so that a command which merely loads the code changes nothing. */
   declare(): void {
     const { registry, lists, caller, isWorker, warn, retry } = this.#ports
-    const feeds = [...registry.sagas.values()].flatMap(({ feed }) => feed ?? [])
+    const feeds = [...registry.runTypes.values()].flatMap(({ feed }) => feed ?? [])
     if (!isWorker || feeds.length === 0) return
     const declarations = feeds.map(feed => {
       let attempts = 0

@@ -16,7 +16,7 @@ export const workLimits = {
   /** [BW1] Their heap size. The last row of each type may exceed it. */
   batchBytes: 2 << 20,
   /** A client takes only ready sagas (SG41) while it has this many sagas in progress. */
-  activeSagas: 1_000,
+  activeRuns: 1_000,
 } as const
 
 interface Queue {

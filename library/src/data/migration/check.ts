@@ -71,8 +71,10 @@ const maxUncheckedTypes = 100
 
 export async function check(ports: CheckPorts, options: DataCheckOptions = {}): Promise<DataCheck> {
   requireKnownOptions('check', options, ['actors', 'runs', ...scanOptionNames])
-  const { actors: given = [...ports.registry.actors.values()], runs = [...ports.registry.sagas.values()] } =
-    options
+  const {
+    actors: given = [...ports.registry.actors.values()],
+    runs = [...ports.registry.runTypes.values()],
+  } = options
   // These copies read the data even if they do not fit it, so no call may share them.
   const actors = given.map(actor => withEarlierDefaults(actor, {}))
   const scanner = new Scanner(ports, options, 'checking')

@@ -120,12 +120,12 @@ export class JournalIndex {
 
   /** All unfinished sagas. `nowMs`: by the clock of the group. */
   *open(nowMs: number): Generator<OpenRun> {
-    for (const sagaClass of this.classes()) yield* this.sagasOf(sagaClass, nowMs)
+    for (const runClass of this.classes()) yield* this.runsOf(runClass, nowMs)
   }
 
   /** The stuck ones first. Reads only the journals that the caller consumes. */
-  *sagasOf(sagaClass: RunCount, nowMs: number): Generator<OpenRun> {
-    for (const row of this.#changeStream.runs?.openRows(sagaClass) ?? []) {
+  *runsOf(runClass: RunCount, nowMs: number): Generator<OpenRun> {
+    for (const row of this.#changeStream.runs?.openRows(runClass) ?? []) {
       const kept = this.#changeStream.kept(row)?.row
       const journal = kept === undefined ? this.current(row) : this.decode(row, kept)
       const name = actorIn(row)
@@ -133,7 +133,7 @@ export class JournalIndex {
       const stalled = stalledMs(journal, kept?.timers?.[timerNames.wake], nowMs)
       yield {
         ...name,
-        state: sagaClass.state,
+        state: runClass.state,
         phase: runPhase(journal),
         waitingFor: waitingFor(journal) ?? '',
         stalledMs: stalled,
@@ -142,8 +142,8 @@ export class JournalIndex {
     }
   }
 
-  stuckCount(sagaClass: RunCount, nowMs: number): number {
-    return this.#changeStream.runs?.stuckCount(sagaClass, nowMs - stuckAfterMs) ?? 0
+  stuckCount(runClass: RunCount, nowMs: number): number {
+    return this.#changeStream.runs?.stuckCount(runClass, nowMs - stuckAfterMs) ?? 0
   }
 }
 

@@ -169,10 +169,10 @@ async function commitBatch(
       if (taken === undefined) continue
       if (isMessage(taken)) messages.push(taken)
       else {
-        const saga = registry.sagas.get(taken.type)
-        if (saga === undefined)
+        const runType = registry.runTypes.get(taken.type)
+        if (runType === undefined)
           throw usageError(`run type ${taken.type} is not registered: add it to \`runs\``)
-        await tx.run(saga, taken.key, taken.args as never, storedRequest)
+        await tx.run(runType, taken.key, taken.args as never, storedRequest)
       }
     }
     // The rows are read concurrently. The methods of one actor still run in the order of their calls.

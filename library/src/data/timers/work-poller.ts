@@ -22,7 +22,7 @@ export interface WorkPollPorts {
     request(): Pick<WorkQuery, 'worker' | 'grantee' | 'journalVersion'>
     receive(response: WorkResponse): Promise<void>
   }
-  activeSagas(): number
+  activeRuns(): number
   isPaused?(): boolean
   lanes(): readonly LaneCapacity[]
   /** Calls the listener when a slot becomes free. Returns the function that stops it. */
@@ -66,7 +66,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
       announceAt = environment.nowMs() + announceMs
       void remote.round(group, { type: 'work', types, limit: 0 })
     }
-    const limit = Math.max(0, workLimits.activeSagas - ports.activeSagas())
+    const limit = Math.max(0, workLimits.activeRuns - ports.activeRuns())
     const lanes = ports.lanes()
     const next = Promise.withResolvers<void>()
     let isOpen = true

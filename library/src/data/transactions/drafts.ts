@@ -64,7 +64,7 @@ interface WriteBuffer {
 
 export interface RunTarget {
   readonly tx: Transaction
-  readonly saga: Saga
+  readonly runType: Saga
   readonly key: string
   /** Registers work that starts if `tx` commits. */
   afterCommit(work: () => void): void
@@ -99,7 +99,7 @@ export interface DraftPorts {
   readonly lists: QueryPorts['lists']
   readonly taking: Taking
   readonly registry: Registry
-  readonly sagas: RunCommands
+  readonly runs: RunCommands
   readonly caller: Caller
   readonly backlogs: TransactionBacklogs
   /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
@@ -333,35 +333,35 @@ export class Drafts implements Transaction {
     if (this.#hasEnded) throw usageError('this transaction has ended: await everything in its body')
   }
 
-  async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
+  async run<Of extends Steps>(runType: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
     const [args, options] = input as [args?: object, options?: RunOptions]
-    const { sagas, caller } = this.#ports
-    await this.#paced(sagas.start(this.target(saga, key), args, options, caller.spans?.[0]))
+    const { runs, caller } = this.#ports
+    await this.#paced(runs.start(this.target(runType, key), args, options, caller.spans?.[0]))
   }
 
-  start<Of extends Steps>(saga: Saga<Of>, ...[args, options]: StartInput<Of>): Promise<string> {
-    const { sagas, caller } = this.#ports
+  start<Of extends Steps>(runType: Saga<Of>, ...[args, options]: StartInput<Of>): Promise<string> {
+    const { runs, caller } = this.#ports
     return this.#paced(
-      sagas.enqueue(this.target(saga, ''), args as object | undefined, options, caller.spans?.[0]),
+      runs.enqueue(this.target(runType, ''), args as object | undefined, options, caller.spans?.[0]),
     )
   }
 
-  signal(saga: Saga, key: string, name: string, ...[value, options]: unknown[]): Promise<SignalOutcome> {
+  signal(runType: Saga, key: string, name: string, ...[value, options]: unknown[]): Promise<SignalOutcome> {
     return this.#paced(
-      this.#ports.sagas.signal(this.target(saga, key), name, value, options as SignalOptions | undefined),
+      this.#ports.runs.signal(this.target(runType, key), name, value, options as SignalOptions | undefined),
     )
   }
 
-  reschedule(saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
-    return this.#paced(this.#ports.sagas.reschedule(this.target(saga, key), options))
+  reschedule(runType: Saga, key: string, options: RescheduleOptions): Promise<void> {
+    return this.#paced(this.#ports.runs.reschedule(this.target(runType, key), options))
   }
 
-  target(saga: Saga, key: string): RunTarget {
+  target(runType: Saga, key: string): RunTarget {
     const beforeEnd = (buffer: WriteBuffer): void => {
       this.#requireOpen()
       this.#buffer = buffer
     }
-    return { tx: this, saga, key, beforeEnd, afterCommit: work => void this.afterCommit.push(work) }
+    return { tx: this, runType, key, beforeEnd, afterCommit: work => void this.afterCommit.push(work) }
   }
 
   /** [TB4] Counters and the search of `take` do not reflect the uncommitted writes of a batch. */

@@ -33,7 +33,7 @@ import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'sagas'> {
+export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'runs'> {
   readonly delivery?: Delivery | undefined
   readonly store: Store
   readonly sequencer: Sequencer
@@ -249,7 +249,7 @@ class Execution<Result> {
   }
 
   async #attempt(ahead: PrefetchedRows, guess?: DraftPorts['guess']): Promise<Run<Result>> {
-    const { store, bodies, groups, lists, sagas, registry } = this.#parts
+    const { store, bodies, groups, lists, runs, registry } = this.#parts
     const [caller, taking] = [this.#caller, this.#taking]
     const claimed = this.#claimed
     this.#claimed = undefined
@@ -305,7 +305,7 @@ class Execution<Result> {
       groups,
       lists,
       taking,
-      sagas,
+      runs,
       registry,
       caller,
     })

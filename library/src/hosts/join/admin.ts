@@ -41,7 +41,7 @@ import { SagaCommandRejected } from '../../runs/journal/errors.ts'
 import { nounOf } from '../../runs/journal/journal.ts'
 import { statusOf } from '../../runs/journal/status.ts'
 import type { SignalOutcome } from '../../runs/journal/waits.ts'
-import { sagaControl } from '../../runs/worker/control.ts'
+import { runControl } from '../../runs/worker/control.ts'
 import { countRuns, listRuns } from '../../runs/worker/run-list.ts'
 import { sendSignal, sendSignalOnce } from '../../runs/worker/signals.ts'
 import { applicationMetrics } from './metrics.ts'
@@ -50,7 +50,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   const { groups, remote, points, listPorts } = app.wiring
   const ports = { ...listPorts, remote, points }
   // The polls of a dashboard must not displace the application's own calls from the traces.
-  const unrecorded = sagaControl(app.wiring, (_name, _key, call) => app.wiring.calls.unrecorded(call))
+  const unrecorded = runControl(app.wiring, (_name, _key, call) => app.wiring.calls.unrecorded(call))
   const replicas = (query: SagaQuery, select = matching): ReplicaRuns[] =>
     groups.all
       .filter(({ isHere, journals }) => isHere && journals.isReady)
@@ -167,7 +167,7 @@ function actorService(app: Application): ActorService {
       throw new HttpProblem(detail, 404, 'not-found')
     },
     indexes: async type =>
-      registry.sagas.has(type) ? { indexes: [], publicFields: null } : listIndexes(definitionOf(type)),
+      registry.runTypes.has(type) ? { indexes: [], publicFields: null } : listIndexes(definitionOf(type)),
     find: query => read(app, caller => findActors(ports, definitionOf(query.type), query, caller)),
     entries: ({ type, key, collection: field, after, ...options }) =>
       read(app, async caller => {
@@ -190,12 +190,12 @@ async function signal(app: Application, body: SignalBody): Promise<SignalOutcome
   const { type, key, name, id } = body
   const value = body.tagged ? untag(body.value, 'the value') : body.value
   const { registry, journals: store, once } = app.wiring
-  const saga =
-    registry.sagas.get(type) ??
+  const runType =
+    registry.runTypes.get(type) ??
     (await withHttpErrors('read', () => definitionFromJournal(app, { type, key })))
   return app.transaction(async tx => {
-    const target = { tx, store, saga, key }
-    const { outcome } = await (saga.workflow === undefined
+    const target = { tx, store, runType, key }
+    const { outcome } = await (runType.workflow === undefined
       ? sendSignal(target, name, value)
       : sendSignalOnce(target, once, name, value, id === undefined ? {} : { id }))
     return outcome
@@ -243,7 +243,7 @@ function matching(
     if (done !== true && (state !== 'stuck' || saga.isStuck)) heads.unshift({ saga, rest })
   }
   for (const one of classes.toReversed())
-    if (state !== 'stuck' || one.stuck > 0) pull(journals.sagasOf(one, nowMs))
+    if (state !== 'stuck' || one.stuck > 0) pull(journals.runsOf(one, nowMs))
   const sagas: OpenRun[] = []
   while (sagas.length < limit) {
     const next = heads.sort((one, other) => byUrgency(one.saga, other.saga)).shift()

@@ -113,16 +113,16 @@ export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleCon
   return {
     async set(given, options) {
       const where = `the schedule of ${typeOf('schedules.set', given)}`
-      const saga = ports.registry.require(given)
+      const runType = ports.registry.require(given)
       requireKnownOptions(where, options ?? null, ['cron', 'timeZone', 'overlap', 'name', 'args'])
       const { cron, timeZone = 'UTC', overlap = 'skip', name = defaultName } = options
-      const key = checkedKey(saga.type, name)
+      const key = checkedKey(runType.type, name)
       if (!['skip', 'wait', 'allow'].includes(overlap))
         throw usageError(`${where}: overlap is ${inspect(overlap)}: use 'skip', 'wait' or 'allow'`)
       scheduleOf(`of ${where}`, { cron, timeZone })
-      const args = checkedStart(saga, name, options.args as object | undefined).args as object
+      const args = checkedStart(runType, name, options.args as object | undefined).args as object
       await run(
-        `${saga.type} schedule`,
+        `${runType.type} schedule`,
         name,
         ports.transact(tx => tx.get(scheduleActor, key).set({ cron, timeZone, overlap, args })),
       )
@@ -217,8 +217,8 @@ export async function startDueRun(
   key: string,
 ): Promise<string | undefined> {
   const { type, name } = parseScheduleKey(key)
-  const saga = registry.sagas.get(type)
-  if (saga === undefined)
+  const runType = registry.runTypes.get(type)
+  if (runType === undefined)
     throw usageError(
       `${type} has a schedule, but this process does not define it: add it to \`runs\`, or call schedules.remove`,
     )
@@ -241,7 +241,7 @@ export async function startDueRun(
     return undefined
   }
   const runKey = runKeyOf(name, dueAtMs)
-  await tx.run(saga, runKey, schedule.args as never, storedRequest)
+  await tx.run(runType, runKey, schedule.args as never, storedRequest)
   await row.conclude(runKey)
   return undefined
 }

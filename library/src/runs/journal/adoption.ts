@@ -1,8 +1,8 @@
-/** The part of the saga state machine that reconciles a journal with the deployed definition. Pure. */
+/** The part of a run's state machine that reconciles a journal with the deployed definition. Pure. */
 import { completeStepList } from '../../upgrade/step-list.ts'
 import { isPlain, type Journal, type StepRecord, type StepSpec } from './journal.ts'
 
-/** [SG5, SG17] Takes from the worker's code what may change while the saga runs. */
+/** [SG5, SG17] Takes from the worker's code what may change while the run is in progress. */
 export function adopt(journal: Journal, definition: readonly StepSpec[]): void {
   if (journal.workflow !== undefined || definition[0]?.kind === 'workflow') return
   if (!journal.hasStepList) {

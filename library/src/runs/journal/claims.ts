@@ -1,4 +1,4 @@
-/** The part of the saga state machine that grants, extends and revokes leases. Pure. */
+/** The part of a run's state machine that grants, extends and revokes leases. Pure. */
 
 import { revokeOperations } from '../workflows/model/transitions.ts'
 import { adopt } from './adoption.ts'
@@ -60,7 +60,7 @@ export function onClaim(stored: Journal, claim: Claim, out: RunEffects): boolean
   const task = nextTask(journal)
   if (task?.steps.some(name => !supports(claim.definition, journal, stepNamed(journal, name)))) return false
   if (task?.type === 'report' && journal.isReportDeferred && defersReport(journal, claim)) return false
-  // [SG5] The timer must stay due, or a leader without the code would hide the saga from a process that has it.
+  // [SG5] The timer must stay due, or a leader without the code would hide the run from a process that has it.
   const needsOtherCode =
     task === undefined && outstanding(journal).some(({ parked }) => parked === 'definition')
   if (needsOtherCode && stored.lease === null && claim.isLastResort !== true) return false

@@ -1,4 +1,4 @@
-/** The errors of sagas. */
+/** The errors of runs. */
 
 import { inspect, types } from 'node:util'
 import { DefiniteError, IndefiniteError, SynodError } from '@synod/cluster/client/errors.ts'

@@ -6,7 +6,7 @@ import { messageOf } from './errors.ts'
 import type { Evaluated } from './events.ts'
 import type { StepRecord } from './journal.ts'
 
-/** Never throws. The saga must support the step (SG5). */
+/** Never throws. The definition must support the step (SG5). */
 export function evaluate({ steps }: Saga, record: StepRecord, input: never, key: string): Evaluated {
   const { name, hasCondition, hasDate, atMs } = record
   const step = steps[name] as Steps[string]

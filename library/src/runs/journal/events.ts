@@ -1,4 +1,4 @@
-/** The inputs and effects of the saga state machine (transitions.ts). */
+/** The inputs and effects of the state machine of a run (transitions.ts). */
 import type { Json } from '@synod/runtime/protocol'
 import type { Period } from '../../data/idempotency/model/records.ts'
 import type { ClusterTime } from '../../data/model/environment.ts'
@@ -36,13 +36,13 @@ export interface Fence {
 export interface Claim {
   readonly type: 'claim'
   readonly owner: string
-  /** The steps in the worker's code. Empty if it does not define the saga. */
+  /** The steps in the worker's code. Empty if it does not define the run. */
   readonly definition: readonly StepSpec[]
   /** [SG33] Whether the worker's definition has `onFailure`, and so can deliver a report. */
   readonly hasOnFailure?: boolean | undefined
   /** [SG9] The only task for which the worker has capacity; null for none. Default: any. */
   readonly only?: Task | null
-  /** [SG5] No other process has claimed the saga for a long time, so steps that this one lacks are parked. */
+  /** [SG5] No other process has claimed the run for a long time, so steps that this one lacks are parked. */
   readonly isLastResort?: boolean
   /** Default: `runLimits.leaseMs`. */
   readonly leaseMs?: number | undefined
@@ -118,7 +118,7 @@ export type TaskOutcome =
   | { readonly type: 'compensated'; readonly steps: readonly string[] }
   | { readonly type: 'reported' }
 
-/** [SG21] An event that fails a saga unless it is too late for that. */
+/** [SG21] An event that fails a run unless it is too late for that. */
 export interface Abort {
   /** The steps in the code of the process that applies the event, if it has them. */
   readonly definition?: readonly StepSpec[] | undefined
@@ -127,7 +127,7 @@ export interface Abort {
 export interface Cancel extends Abort {
   readonly type: 'cancel'
   readonly message: string
-  /** Sent by `erase`, so no operator has examined this saga. */
+  /** Sent by `erase`, so no operator has examined this run. */
   readonly isAutomatic?: boolean | undefined
   /** Does not wait for the function of a workflow to unwind. */
   readonly force?: boolean | undefined
@@ -151,7 +151,7 @@ export type Succession = { readonly type: 'succession' } & (
 )
 
 /** [SG15] Operator or application. */
-export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' } | Restart
+export type OperatorCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' } | Restart
 
 export type RunEvent =
   | Claim
@@ -174,7 +174,7 @@ export type RunEvent =
   | { readonly type: 'signal'; readonly signal: Signal }
   | Reschedule
   | Succession
-  | SagaCommand
+  | OperatorCommand
 
 /** `wake` ends the initial delay, a lease, or a backoff. `wait` is a date, or the timeout of a signal. */
 export type RunTimer = 'wake' | 'deadline' | 'wait'
@@ -184,7 +184,7 @@ export interface RunEffects {
   /** [WT27] A delay includes downtime, unless it is a lease. */
   setTimer(name: RunTimer, due: number | { readonly at: number }, isLease?: boolean): void
   cancelTimer(name: RunTimer | 'expire'): void
-  /** Starts the retention period of the saga's key. */
+  /** Starts the retention period of the run's key. */
   retain(period: Period): void
   /** The cluster's wall clock. Previews and models have none. */
   readonly wallMs?: number | undefined

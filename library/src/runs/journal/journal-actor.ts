@@ -55,10 +55,10 @@ export interface StartRequest extends Start {
 }
 
 export interface EventBatch {
-  /** The events apply only to the saga with this id. */
+  /** The events apply only to the run with this id. */
   readonly id: string
   readonly events: readonly RunEvent[]
-  /** [SG36] Applies first, unless the key has a saga. */
+  /** [SG36] Applies first, unless the key has a run. */
   readonly start?: StartRequest | undefined
   /** [SG35] An earlier batch, which may have been applied already. */
   readonly deferred?: readonly RunEvent[] | undefined

@@ -1,4 +1,4 @@
-/** The state of one saga (../worker/SPEC.md), and what follows from it. Pure; transitions.ts changes it. */
+/** The state of one run (../worker/SPEC.md), and what follows from it. Pure; transitions.ts changes it. */
 
 import type { StepState } from '@synod/cluster/node/admin/saga-messages.ts'
 import type { Json } from '@synod/runtime/protocol'

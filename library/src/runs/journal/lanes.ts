@@ -20,7 +20,7 @@ import {
 import { isEncodedJournal, journalIn, type StoredJournal, timerNames } from './journal-format.ts'
 import type { JournalHead } from './journal-head.ts'
 
-/** Starts with the saga type and a space. Undefined if the task needs the code of several steps, or of none. */
+/** Starts with the run type and a space. Undefined if the task needs the code of several steps, or of none. */
 export function laneName(
   type: string,
   action: Task['type'],
@@ -52,7 +52,7 @@ export interface Readiness {
   readonly step: StepRecord
 }
 
-/** Undefined unless the saga is ready. */
+/** Undefined unless the run is ready. */
 export function readinessOf(type: string, journal: Journal): Readiness | undefined {
   if (!journal.isDue || journal.lease !== null || !journal.hasStepList) return undefined
   const task = nextTask(journal)

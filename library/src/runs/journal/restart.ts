@@ -1,4 +1,4 @@
-/** [SG45] The part of the saga state machine that prepares a compensated saga for another run. Pure. */
+/** [SG45] The part of a run's state machine that prepares a compensated run for a restart. Pure. */
 
 import { setArgs } from '../workflows/model/moved-args.ts'
 import { workflowLimits } from '../workflows/model/state.ts'

@@ -86,9 +86,9 @@ export function requireResult(
 }
 
 /** [SG13] The event for a call that has returned. Never throws, because the call has happened. */
-export function callSucceeded(saga: Saga, journal: Journal, step: string, value: unknown): Succeeded {
+export function callSucceeded(runType: Saga, journal: Journal, step: string, value: unknown): Succeeded {
   try {
-    return { type: 'succeeded', result: requireResult(saga, journal, step, value) }
+    return { type: 'succeeded', result: requireResult(runType, journal, step, value) }
   } catch (error) {
     return { type: 'succeeded', resultError: messageOf(error), result: jsonForm(journal, value) }
   }

@@ -1,4 +1,4 @@
-/** The part of the saga state machine that decides what a run waits for next. Pure. */
+/** The part of a run's state machine that decides what it waits for next. Pure. */
 
 import { replayDelayMs } from '../workflows/model/state.ts'
 import type { RunEffects } from './events.ts'

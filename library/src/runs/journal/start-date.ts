@@ -1,4 +1,4 @@
-/** The part of the saga state machine that remembers when a run may start (../jobs/SPEC.md, JB20). Pure. */
+/** The part of a run's state machine that remembers when it may start (../jobs/SPEC.md, JB20). Pure. */
 import type { RunEffects, Start } from './events.ts'
 import type { Journal } from './journal.ts'
 

@@ -1,4 +1,4 @@
-/** [SG15] A saga as applications and operators see it. */
+/** [SG15] A run as applications and operators see it. */
 
 import type { StepStatus } from '@synod/cluster/node/admin/saga-messages.ts'
 import type { Json } from '@synod/runtime/protocol'

@@ -1,4 +1,4 @@
-/** [OT5] The spans of a saga's steps, and the trace context that its journal stores for them. */
+/** [OT5] The spans of a run's steps, and the trace context that its journal stores for them. */
 
 import {
   type Attributes,
@@ -17,7 +17,7 @@ import type { StoredJournal, StoredTrace } from './journal-format.ts'
 
 /** The limit that W3C Trace Context recommends. */
 const maxTraceStateLength = 512
-/** [OT10] The longest chain of sagas in one trace. */
+/** [OT10] The longest chain of runs in one trace. */
 const maxDepth = 8
 const depthKey = createContextKey('synod saga depth')
 
@@ -48,7 +48,7 @@ export function restoredSpan(stored: StoredTrace): CallSpan {
 export interface StepOrigin {
   /** The context of the call that started the saga, with its baggage. Only the first worker has it. */
   readonly context?: Context | undefined
-  /** Whether that call waits for the saga. */
+  /** Whether that call waits for the run. */
   readonly isAwaited?: boolean | undefined
 }
 
@@ -84,8 +84,8 @@ export function startStepSpan(
   return span
 }
 
-function spanName(saga: string, { type, steps }: Task): string {
-  if (type === 'report') return `${saga} onFailure`
-  if (steps.length > 1) return `${saga} undo`
-  return `${saga}.${steps[0]}${type === 'execute' ? '' : ' undo'}`
+function spanName(runType: string, { type, steps }: Task): string {
+  if (type === 'report') return `${runType} onFailure`
+  if (steps.length > 1) return `${runType} undo`
+  return `${runType}.${steps[0]}${type === 'execute' ? '' : ' undo'}`
 }

@@ -16,7 +16,7 @@ import { closeWaits } from './waits.ts'
 export function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cause'], message: string): void {
   if (journal.failure !== null) return
   journal.failure = { step: step.name, message, cause }
-  // A report in progress describes the saga before this failure, so it must not count for it.
+  // A report in progress describes the run before this failure, so it must not count for it.
   if (journal.lease?.task.type === 'report') journal.lease = null
   // An evaluation has no effect, so there is no need to wait for it.
   if (journal.lease?.task.type === 'evaluate') journal.lease = null
@@ -31,7 +31,7 @@ export function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cau
   if (cause !== 'cancelled') holdCompensations(journal)
 }
 
-/** [SG32] For a failed saga. Compensations that were held or approved in the journal `before` stay as they are. */
+/** [SG32] For a failed run. Compensations that were held or approved in the journal `before` stay as they are. */
 export function holdCompensations(journal: Journal, before?: Journal): void {
   const call = irreversibleCall(journal)
   if (call === undefined) return

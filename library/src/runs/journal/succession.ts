@@ -1,4 +1,4 @@
-/** The part of the saga state machine that orders the runs of a deduplication ID (../jobs/SPEC.md, JB15 to JB18). Pure. */
+/** The part of a run's state machine that orders the runs of a deduplication ID (../jobs/SPEC.md, JB15 to JB18). Pure. */
 import type { RunEffects, Succession } from './events.ts'
 import { isTerminal, type Journal, outstanding } from './journal.ts'
 import { resume, schedule } from './scheduling.ts'

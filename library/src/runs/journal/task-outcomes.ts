@@ -1,4 +1,4 @@
-/** The part of the saga state machine that records the outcome of a task. Pure. */
+/** The part of a run's state machine that records the outcome of a task. Pure. */
 
 import type { Evaluated, Failed, Overdue, RunEffects, Succeeded, TaskOutcome } from './events.ts'
 import {
@@ -98,7 +98,7 @@ function onSucceeded(journal: Journal, step: StepRecord, { result, resultError }
   conclude(step, 'done')
   Object.assign(step, { result, resultError })
   if (resultError === undefined || step.undo === undefined || journal.failure !== null) return
-  // A later compensation would lack its input, so the saga stops here (SG13).
+  // A later compensation would lack its input, so the run stops here (SG13).
   step.isUnconfirmed = true
 }
 

@@ -1,4 +1,4 @@
-/** The saga state machine (../worker/SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (../worker/worker.ts). */
+/** The state machine of a run (../worker/SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (../worker/worker.ts). */
 
 import { setArgs } from '../workflows/model/moved-args.ts'
 import { newWorkflow } from '../workflows/model/state.ts'
@@ -175,7 +175,7 @@ function onWake(journal: Journal, out: RunEffects): true {
       return schedule(journal, out)
   }
   journal.isDue = true
-  // The timer stays due until a claim, so that processes keep finding the saga.
+  // The timer stays due until a claim, so that processes keep finding the run.
   out.setTimer('wake', 0)
   return true
 }
@@ -249,7 +249,7 @@ function onCancel(
 ): boolean {
   const call = irreversibleCall(journal, definition)
   if (call !== undefined) {
-    // [SG21] A saga that lacks only a worker resumes without an operator.
+    // [SG21] A run that lacks only a worker resumes without an operator.
     const parked = outstanding(journal)[0]?.parked
     if (isAutomatic || parked === undefined || parked === 'definition' || journal.failure !== null)
       return false

@@ -1,4 +1,4 @@
-/** The part of the saga state machine that matches signals to steps, and starts and ends waits. Pure. */
+/** The part of a run's state machine that matches signals to steps, and starts and ends waits. Pure. */
 import type { Reschedule, RunEffects } from './events.ts'
 import { type Journal, needsEvaluation, outstanding, type Signal, type StepRecord } from './journal.ts'
 

@@ -54,9 +54,9 @@ export class WorkerAnnouncer {
     const { process, node, groups, registry, environment, isWorker, workerId, leaseMs } = this.#ports
     this.#dueMs = environment.nowMs() + announceIntervalMs
     const types: WorkerType[] = [
-      ...(isWorker ? [...registry.sagas.values()] : []).map(saga => ({
-        type: saga.type,
-        kind: runKind(saga),
+      ...(isWorker ? [...registry.runTypes.values()] : []).map(runType => ({
+        type: runType.type,
+        kind: runKind(runType),
       })),
       ...Array.from(registry.actors.keys(), type => ({ type, kind: 'actor' as const })),
     ]

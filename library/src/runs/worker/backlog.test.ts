@@ -4,9 +4,9 @@ import { queueLimits } from './concurrency.ts'
 import { withService } from './sagas.fixture.ts'
 
 test('[SG30, SG31] a backlog beyond the queue stays in its rows, is counted without reads, and completes', () => {
-  const { sagas } = queueLimits
-  queueLimits.sagas = 3
-  onTestFinished(() => void Object.assign(queueLimits, { sagas }))
+  const { runs } = queueLimits
+  queueLimits.runs = 3
+  onTestFinished(() => void Object.assign(queueLimits, { runs }))
   return withService(async service => {
     const gate = Promise.withResolvers<void>()
     const call = vi.fn(() => gate.promise)

@@ -1,9 +1,9 @@
-/** [SG34] Gives the workers of a saga the async context of the `run` that has started it, and still waits for it. */
+/** [SG34] Gives the workers of a run the async context of the `run` call that has started it, and still waits for it. */
 import { type AsyncContext, currentContext } from '@synod/cluster/client/async-context.ts'
 import { detached, withoutSpan } from '@synod/cluster/client/tracing.ts'
 
 export interface AwaitingCaller {
-  /** Call it before a start commits, because a worker can receive the saga before the caller has its response. */
+  /** Call it before a start commits, because a worker can receive the run before the caller has its response. */
   starts(journalId: string): void
   end(): void
 }

@@ -15,7 +15,7 @@ export interface ChunkStartPorts extends ChunkWriterPorts {
   readonly defer: Defer
   clusterVersion(): number
   /** Resolves once the queue of a job has its limits, and the clock of its group is known. */
-  prepare(saga: Saga): Promise<void>
+  prepare(runType: Saga): Promise<void>
   transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
 }
 
@@ -36,15 +36,15 @@ export class ChunkStarts {
     this.#ports = ports
   }
 
-  accepts(saga: Saga, options: StartOptions): boolean {
-    return mayShareChunk(saga, options) && supports(this.#ports.clusterVersion(), 'chunks')
+  accepts(runType: Saga, options: StartOptions): boolean {
+    return mayShareChunk(runType, options) && supports(this.#ports.clusterVersion(), 'chunks')
   }
 
   /** Resolves to the key of the job. */
   startIn(target: Pick<RunTarget, 'tx' | 'beforeEnd'>, job: NewJob): Promise<string> {
     return inCallOrder(target.tx, {
       name: '',
-      prepared: this.#ports.prepare(job.saga),
+      prepared: this.#ports.prepare(job.runType),
       prefetch: async () => undefined,
       write: async () => this.#writerOf(target).add([job])[0] as string,
     })
@@ -59,25 +59,25 @@ export class ChunkStarts {
   }
 
   /** Starts all of these jobs of one type, or none. Resolves to their keys. */
-  start(saga: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
+  start(runType: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
     const [job] = jobs
-    if (job === undefined || jobs.length > 1) return this.#commit(saga, jobs, caller)
+    if (job === undefined || jobs.length > 1) return this.#commit(runType, jobs, caller)
     const { promise, resolve, reject } = Promise.withResolvers<string[]>()
     const single = { promise, resolve, reject, job, caller }
-    if (this.#singles.get(saga)?.push(single) === undefined) {
-      this.#singles.set(saga, [single])
-      this.#ports.defer(() => this.#flush(saga))
+    if (this.#singles.get(runType)?.push(single) === undefined) {
+      this.#singles.set(runType, [single])
+      this.#ports.defer(() => this.#flush(runType))
     }
     return promise
   }
 
-  #flush(saga: Saga): void {
-    const singles = this.#singles.get(saga) ?? []
-    this.#singles.delete(saga)
+  #flush(runType: Saga): void {
+    const singles = this.#singles.get(runType) ?? []
+    this.#singles.delete(runType)
     for (const batch of batchesOf(singles, chunkLimits.jobs)) {
       const caller = callerOf(batch)
       this.#commit(
-        saga,
+        runType,
         batch.map(({ job }) => job),
         caller,
       )
@@ -90,8 +90,8 @@ export class ChunkStarts {
     }
   }
 
-  async #commit(saga: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
-    await this.#ports.prepare(saga)
+  async #commit(runType: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
+    await this.#ports.prepare(runType)
     return this.#ports.transact(async tx => {
       const writer = new ChunkWriter(tx, this.#ports)
       const keys = writer.add(jobs)

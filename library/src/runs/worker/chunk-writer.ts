@@ -24,7 +24,7 @@ import { grantLimits, isGrantable } from '../queues/model/grants.ts'
 
 /** A start that was validated, and fits into a chunk. */
 export interface NewJob {
-  readonly saga: Saga
+  readonly runType: Saga
   readonly start: Start
   readonly encodedArgs: string
 }
@@ -37,9 +37,9 @@ export function mayShareChunk({ specs: [step], steps }: Saga, options: StartOpti
 }
 
 /** Undefined if the arguments are too large. */
-export function newJob(saga: Saga, start: Start, span: CallSpan | undefined): NewJob | undefined {
+export function newJob(runType: Saga, start: Start, span: CallSpan | undefined): NewJob | undefined {
   const encodedArgs = encodePayload({ value: start.args, trace: span && storedTraceOf(span) })
-  return encodedArgs.length <= grantLimits.jobBytes ? { saga, start, encodedArgs } : undefined
+  return encodedArgs.length <= grantLimits.jobBytes ? { runType, start, encodedArgs } : undefined
 }
 
 export interface ChunkWriterPorts {
@@ -82,12 +82,12 @@ export class ChunkWriter {
   }
 
   #add(job: NewJob, queue: string, wallMs: number): string {
-    const { saga, start, encodedArgs } = job
+    const { runType, start, encodedArgs } = job
     const { operations } = defaultSessionLimits
     if (++this.#jobs > operations)
       throw new Refused('tooLarge', 0, `a transaction can start at most ${operations} runs`)
     const last = this.#chunks.findLast(
-      ({ first }) => first.saga === saga && first.start.priority === start.priority,
+      ({ first }) => first.runType === runType && first.start.priority === start.priority,
     )
     const fits =
       last &&
@@ -136,7 +136,7 @@ function headOf({ first, wallMs, orders, queueKeys, argsLength }: OpenChunk): Ch
   const queuedAt = orders[0] as number
   return {
     start: {
-      type: first.saga.type,
+      type: first.runType.type,
       step: { ...step, queue: { ...step.queue, key: '' } },
       hasOnFailure,
       retention,

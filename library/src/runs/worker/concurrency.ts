@@ -17,7 +17,7 @@ export interface Pool {
 }
 
 export interface SlotHolder {
-  /** The heap size of the saga's arguments and results. */
+  /** The heap size of the run's arguments and results. */
   readonly payloadBytes: number
   /** A slot was handed to this holder. */
   wake(): void
@@ -36,7 +36,7 @@ interface Slots {
 }
 
 /** [SG31] Limits the runs that wait in memory for one step, such as those with an expired lease. */
-export const queueLimits = { sagas: 5_000 }
+export const queueLimits = { runs: 5_000 }
 
 const defaultConcurrency = 1_000
 const resultDecay = 0.9
@@ -55,13 +55,13 @@ export class ConcurrencyLimiter {
     this.#allowance = allowance
   }
 
-  /** [BW2] Large sagas that wait for memory leave the other slots to small ones. */
+  /** [BW2] Large runs that wait for memory leave the other slots to small ones. */
   freeSlots({ name, size }: Pool): number {
     const slots = this.#pools.get(name)
     return Math.max(0, size - (slots?.holders.size ?? 0) - (slots?.queue.size ?? 0))
   }
 
-  /** For a saga that has not waited in its lane. */
+  /** For a run that has not waited in its lane. */
   hasFreeSlot(pool: Pool): boolean {
     const slots = this.#pools.get(pool.name)
     return (slots?.holders.size ?? 0) < pool.size && !slots?.queue.size && !this.hasBacklog(pool)
@@ -99,7 +99,7 @@ export class ConcurrencyLimiter {
   /** Whether the holder is queued, and the queue exceeds its limit. */
   isOverflow(name: string, holder: SlotHolder): boolean {
     const queue = this.#pools.get(name)?.queue
-    return queue !== undefined && queue.size > queueLimits.sagas && queue.has(holder)
+    return queue !== undefined && queue.size > queueLimits.runs && queue.has(holder)
   }
 
   /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */
@@ -109,7 +109,7 @@ export class ConcurrencyLimiter {
     slots.size = pool.size
     if (holders.has(holder)) return true
     const bytes = weightOf(slots, holder)
-    // A small saga may overtake large ones that only wait for memory.
+    // A small run may overtake large ones that only wait for memory.
     if ((queue.size === 0 || bytes === 0) && this.#mayStart(slots, bytes)) {
       semaphore.cancel(queue.get(holder))
       semaphore.acquire(bytes)
@@ -229,25 +229,25 @@ function weightOf({ isWeightless, resultBytes }: Slots, holder: SlotHolder): num
 }
 
 /** @internal */
-export function poolOf(saga: Saga, task: Task): Pool {
-  const { type, specs, workflow } = saga
+export function poolOf(runType: Saga, task: Task): Pool {
+  const { type, specs, workflow } = runType
   const spec = (
     workflow === undefined ? specs.find(({ name }) => name === task.steps[0]) : specs[0]
   ) as StepSpec
   const own: Task = workflow === undefined ? task : { type: 'execute', steps: [spec.name] }
-  const size = workOf(saga, own).concurrency ?? defaultConcurrency
+  const size = workOf(runType, own).concurrency ?? defaultConcurrency
   return { name: laneName(type, own.type, spec) ?? `${type} rollback ${spec.name}`, size }
 }
 
 const lanesByRun = new WeakMap<Saga, readonly Pool[]>()
 
 /** [SG41] A pool has the name of its lane. */
-export function lanesOf(saga: Saga): readonly Pool[] {
-  return getOrCreate(lanesByRun, saga, () =>
-    saga.specs.flatMap(spec =>
+export function lanesOf(runType: Saga): readonly Pool[] {
+  return getOrCreate(lanesByRun, runType, () =>
+    runType.specs.flatMap(spec =>
       (spec.undo === undefined ? (['execute'] as const) : (['execute', 'compensate'] as const))
-        .filter(type => laneName(saga.type, type, spec) !== undefined)
-        .map(type => poolOf(saga, { type, steps: [spec.name] })),
+        .filter(type => laneName(runType.type, type, spec) !== undefined)
+        .map(type => poolOf(runType, { type, steps: [spec.name] })),
     ),
   )
 }

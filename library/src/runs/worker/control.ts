@@ -9,7 +9,7 @@ import type { Caller } from '../../data/model/environment.ts'
 import type { Saga } from '../journal/definition.ts'
 import { obstacleTexts } from '../journal/deletion.ts'
 import { messageOf, SagaCommandRejected } from '../journal/errors.ts'
-import type { Restart, SagaCommand } from '../journal/events.ts'
+import type { OperatorCommand, Restart } from '../journal/events.ts'
 import { nounOf } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { type SagaStatus, type StepStatus, statusOf } from '../journal/status.ts'
@@ -147,7 +147,7 @@ export interface ControlPorts extends RunListPorts, DeletionPorts {
 
 const bulkLimits = { restarts: 64, replays: 4, problems: 100 } as const
 
-export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
+export function runControl(ports: ControlPorts, run: RunCall): SagaControl {
   const { journals: store, histories } = ports
   /** A run that changes meanwhile moves to the front of the list, so it is not visited twice. */
   const forEach = async (
@@ -179,7 +179,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
       return execute(store, { type, key }, { type: 'restart', from })
     })
   }
-  const send = ({ type }: SagaType, key: string, command: SagaCommand): Promise<SagaStatus> =>
+  const send = ({ type }: SagaType, key: string, command: OperatorCommand): Promise<SagaStatus> =>
     run(`${type} ${command.type}`, key, () => execute(store, { type, key }, command))
   return {
     status: ({ type }, key) =>
@@ -276,7 +276,7 @@ async function resolveFrom(
   )
 }
 
-const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
+const preconditions: Readonly<Record<OperatorCommand['type'], string>> = {
   cancel:
     'cancel applies only until it completes or its irreversible step starts. Wait until such a step ends or is parked, which maxAttempts ensures',
   retry: 'retry applies only to steps that are parked or waiting for a retry',
@@ -285,7 +285,7 @@ const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
   skip: 'skip applies only to compensations that are parked or waiting for a retry, or to a step that a restart has parked',
 }
 
-async function execute(store: JournalStore, name: RunName, command: SagaCommand): Promise<SagaStatus> {
+async function execute(store: JournalStore, name: RunName, command: OperatorCommand): Promise<SagaStatus> {
   const { type, key } = name
   checkKey(type, key)
   const found = await store.readWithArgs(name)

@@ -1,4 +1,4 @@
-/** [SG36–SG38] The start of a saga that commits with its first change, or else alone, and what its caller is told. */
+/** [SG36–SG38] The start of a run that commits with its first change, or else alone, and the result for its caller. */
 import type { CallResult } from '@synod/cluster/client/bodies.ts'
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import { requireNotErased, requireRunNotErased } from '../../data/erasure/model/tombstones.ts'

@@ -27,7 +27,7 @@ import type { JournalStore, RunName } from './journal-store.ts'
 export interface DeletionPorts {
   readonly store: Store
   readonly journals: JournalStore
-  readonly registry: { readonly sagas: ReadonlyMap<string, { readonly specs: readonly StepSpec[] }> }
+  readonly registry: { readonly runTypes: ReadonlyMap<string, { readonly specs: readonly StepSpec[] }> }
   readonly histories: {
     entries(name: RunName, run: StoredJournal & WorkflowJournal, from: number): AsyncIterable<HistoryEntry>
   }
@@ -147,7 +147,7 @@ async function readRuns<Name extends RunName>(
 
 /** The compensations of a workflow are in its history. The version of its row also covers that collection. */
 async function examine(ports: DeletionPorts, { name, journal }: Candidate): Promise<Obstacle | undefined> {
-  const obstacle = obstacleOf(journal, ports.registry.sagas.get(name.type)?.specs)
+  const obstacle = obstacleOf(journal, ports.registry.runTypes.get(name.type)?.specs)
   if (obstacle !== undefined || !isWorkflow(journal) || isTerminal(journal)) return obstacle
   for await (const entry of ports.histories.entries(name, journal, 0))
     if (owesCompensation(entry)) return 'compensation'

@@ -1,4 +1,4 @@
-/** Gives a worker to the sagas that this process has started, or whose timer it fires. */
+/** Gives a worker to the runs that this process has started, or whose timer it fires. */
 
 import type { Attributes } from '@opentelemetry/api'
 import { type CallSpan, inSpan, isTracing } from '@synod/cluster/client/tracing.ts'
@@ -56,7 +56,7 @@ export interface RunEnginePorts extends WorkerOptions {
   readonly queues: Pick<QueueStore, 'publish' | 'hasRate'>
   throttle(queue: string, delayMs: number): Promise<void>
   workflowPlanner(workflow: Saga, key: string, client: JournalClient): Planner
-  readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
+  readonly budget: Pick<ApplicationBudget, 'runs' | 'storage'>
   readonly log: Log
   isNodeFenced?(): boolean
   readonly runPause: Pick<RunPause, 'isActive'>
@@ -83,9 +83,9 @@ export interface RunEnginePorts extends WorkerOptions {
   ): Promise<Result>
 }
 
-/** A saga that may need a worker. */
+/** A run that may need a worker. */
 export interface Assignment extends StepOrigin {
-  readonly saga: Saga
+  readonly runType: Saga
   readonly key: string
   readonly journal: StoredJournal
   readonly owner: string
@@ -120,7 +120,7 @@ const publishCheckMs = 5_000
 export class RunEngine {
   readonly outcomes: Outcomes
   readonly callers = new CallerContexts()
-  /** By saga type. */
+  /** By run type. */
   readonly counters = new Map<string, RunCounters>()
   readonly #ports: RunEnginePorts
   readonly #registry: Registry
@@ -141,7 +141,7 @@ export class RunEngine {
     this.#registry = registry
     this.#ports = ports
     this.#settings = workerSettings(ports)
-    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
+    this.limiter = new ConcurrencyLimiter(ports.budget.runs, ports.environment)
     this.#quarantine = new Quarantine(ports.environment)
     this.overdueLeases = new OverdueLeases({
       environment: ports.environment,
@@ -151,10 +151,10 @@ export class RunEngine {
       sender: ports.renewalSender,
     })
     this.outcomes = new Outcomes(ports.store, ports.environment)
-    for (const type of registry.sagas.keys()) this.#countersOf(type)
+    for (const type of registry.runTypes.keys()) this.#countersOf(type)
   }
 
-  /** The sagas that have a worker in this process. */
+  /** The runs that have a worker in this process. */
   get activeCount(): number {
     return this.#workers.size
   }
@@ -186,7 +186,7 @@ export class RunEngine {
     // Polls follow each other quickly, also while the cluster is unavailable.
     if (environment.nowMs() < this.#publishAtMs) return
     this.#publishAtMs = environment.nowMs() + publishCheckMs
-    for (const queue of new Set([...this.#registry.sagas.values()].flatMap(queuesOf))) {
+    for (const queue of new Set([...this.#registry.runTypes.values()].flatMap(queuesOf))) {
       queues.publish(queue)?.catch((error: unknown) => {
         if (!this.#hasStopped)
           log('warn', `the limits of queue ${queue.name} will be stored later: ${messageOf(error)}`)
@@ -197,10 +197,10 @@ export class RunEngine {
   /** [SG41] The free slots of each lane, with which this process polls for ready runs. */
   lanes(): LaneCapacity[] {
     if (this.#ports.isWorker === false || this.#shutdownMs !== Number.POSITIVE_INFINITY) return []
-    return [...this.#registry.sagas.values()].flatMap(saga =>
-      lanesOf(saga).map(pool => ({
+    return [...this.#registry.runTypes.values()].flatMap(runType =>
+      lanesOf(runType).map(pool => ({
         name: pool.name,
-        version: saga.workflow?.version ?? 0,
+        version: runType.workflow?.version ?? 0,
         // The leader subtracts the ready steps from this, but waiting suspects use no capacity.
         free: this.limiter.freeSlots(pool) + this.#quarantine.waitingIn(pool.name),
       })),
@@ -225,17 +225,17 @@ export class RunEngine {
     return journal !== undefined && (!journal.isDue || readinessOf(type, journal) !== undefined)
   }
 
-  canRunFirstStep(saga: Saga): boolean {
-    const task = firstTask(saga)
-    return task !== undefined && this.canRun(saga, task)
+  canRunFirstStep(runType: Saga): boolean {
+    const task = firstTask(runType)
+    return task !== undefined && this.canRun(runType, task)
   }
 
-  canRun(saga: Saga, task: Task): boolean {
+  canRun(runType: Saga, task: Task): boolean {
     return (
       this.#ports.isWorker !== false &&
       !this.#ports.runPause.isActive &&
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
-      this.limiter.hasFreeSlot(poolOf(saga, task))
+      this.limiter.hasFreeSlot(poolOf(runType, task))
     )
   }
 
@@ -260,13 +260,13 @@ export class RunEngine {
       return true
     }
     const isLastResort = overdueMs('wake') > runLimits.definitionWaitMs
-    const saga =
-      this.#registry.sagas.get(name.type) ??
+    const runType =
+      this.#registry.runTypes.get(name.type) ??
       (isLastResort && !awaitsReporter(journal) ? { type: name.type, steps: {}, specs: [] } : undefined)
-    if (saga !== undefined) {
+    if (runType !== undefined) {
       this.assign(
         {
-          saga,
+          runType,
           key: name.key,
           journal,
           owner: environment.unique(),
@@ -296,19 +296,19 @@ export class RunEngine {
     onOutcome: (leased: LeasedChunk) => void,
   ): LeasedChunk | undefined {
     if (this.#isNodeFenced) return undefined
-    const { saga, chunkKey, fence } = granted
+    const { runType, chunkKey, fence } = granted
     const renewalDueMs = sinceMs + renewIntervalOf(Math.min(durationMs, this.#settings.leaseMs))
     return new LeasedChunk(
       { ...granted, renewalDueMs },
       {
-        ...this.#callPorts(saga),
+        ...this.#callPorts(runType),
         limiter: this.limiter,
         replica: this.#ports.store.locate({ type: chunkType, key: chunkKey }).group.journals,
         active: this.#chunks,
-        startSpan: (journal, task) => this.#startSpan(saga, journal, task, {}),
+        startSpan: (journal, task) => this.#startSpan(runType, journal, task, {}),
         handOver: (journal, adopted) =>
           this.#startWorker({
-            saga,
+            runType,
             key: journal.id,
             journal,
             owner: fence.owner,
@@ -318,39 +318,39 @@ export class RunEngine {
           }),
         onOutcome,
         onCompleted: count => {
-          this.#countersOf(saga.type).completed += count
+          this.#countersOf(runType.type).completed += count
         },
       },
     )
   }
 
-  #callPorts(saga: Saga): CallPorts {
+  #callPorts(runType: Saga): CallPorts {
     const { environment, transactions, pacer, traced } = this.#ports
-    const label = labelOf(runName(saga))
+    const label = labelOf(runName(runType))
     return {
       environment,
       transactions,
       pacer,
       overdueLeases: this.overdueLeases,
-      stats: this.#statsOf(saga),
+      stats: this.#statsOf(runType),
       traced: (step, key, span, run) => inSpan(span, () => traced(step, key, run, span, label)),
     }
   }
 
-  #startSpan(saga: Saga, journal: StoredJournal, task: Task, origin: StepOrigin): CallSpan | undefined {
+  #startSpan(runType: Saga, journal: StoredJournal, task: Task, origin: StepOrigin): CallSpan | undefined {
     const { spanAttributes } = this.#ports
     if (spanAttributes === undefined || !isTracing()) return undefined
-    return startStepSpan(saga.type, journal, task, origin, {
+    return startStepSpan(runType.type, journal, task, origin, {
       ...spanAttributes,
-      ...originAttributes(runName(saga)),
+      ...originAttributes(runName(runType)),
     })
   }
 
   assign(assignment: Assignment, isLastResort = false): void {
-    const { saga, key, journal, owner, isPulled = false } = assignment
-    if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
+    const { runType, key, journal, owner, isPulled = false } = assignment
+    if (this.#ports.isWorker === false && this.#registry.runTypes.has(runType.type)) return
     if (this.#ports.runPause.isActive && journal.lease?.owner !== owner) return
-    const current = this.#workers.get(rowKey(saga.type, key))
+    const current = this.#workers.get(rowKey(runType.type, key))
     if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
       if (current === undefined || !isPulled || current.worker.client.isAheadOf(journal)) return
       // The hint must not be lost, because the leader would wait before it sends the row again.
@@ -361,15 +361,15 @@ export class RunEngine {
   }
 
   #startWorker(assignment: Assignment, isLastResort = false): JournalClient {
-    const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred, adopted } = assignment
+    const { runType, key, journal, owner, sinceMs, context, isAwaited, deferred, adopted } = assignment
     const { store, environment, log, transaction } = this.#ports
-    const name = { type: saga.type, key }
+    const name = { type: runType.type, key }
     const { row, group } = store.locate(name)
     const onError = (error: unknown): void => {
       const text = `its journal could not be updated, and another worker will retry: ${messageOf(error)}`
-      log('warn', `${nounOf(client.journal)} ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
+      log('warn', `${nounOf(client.journal)} ${runType.type} ${key}: ${text}`, { saga: runType.type, key })
     }
-    const label = labelOf(runName(saga))
+    const label = labelOf(runName(runType))
     const client = new JournalClient(
       {
         environment,
@@ -392,25 +392,25 @@ export class RunEngine {
       deferred,
     )
     client.isInChunk = assignment.isInChunk === true
-    const worker = new Worker(saga, key, client, {
-      ...this.#callPorts(saga),
+    const worker = new Worker(runType, key, client, {
+      ...this.#callPorts(runType),
       log,
       limiter: this.limiter,
       quarantine: this.#quarantine,
-      isExclusive: saga.exclusiveAttempts === true,
+      isExclusive: runType.exclusiveAttempts === true,
       planner:
-        saga.workflow === undefined
-          ? stepListPlanner(saga, key)
-          : this.#ports.workflowPlanner(saga, key, client),
-      claim: isOverdue => this.claimFor(saga, owner, isOverdue),
+        runType.workflow === undefined
+          ? stepListPlanner(runType, key)
+          : this.#ports.workflowPlanner(runType, key, client),
+      claim: isOverdue => this.claimFor(runType, owner, isOverdue),
       throttle: this.#ports.throttle,
       hasRate: queue => this.#ports.queues.hasRate(queue),
       storage: this.#ports.budget.storage,
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,
-      startSpan: task => this.#startSpan(saga, client.journal, task, { context, isAwaited }),
-      report: (failed, span) => this.#report(saga, key, failed, span),
-      count: event => void this.#countersOf(saga.type)[event]++,
+      startSpan: task => this.#startSpan(runType, client.journal, task, { context, isAwaited }),
+      report: (failed, span) => this.#report(runType, key, failed, span),
+      count: event => void this.#countersOf(runType.type)[event]++,
       onError,
     })
     const unsubscribe = store.subscribe(name, newer => client.observe(newer))
@@ -498,8 +498,8 @@ export class RunEngine {
   }
 
   /** [SG14] A failure or a parking is reported at least once, so `onFailure` may be called again. */
-  async #report(saga: Saga, key: string, journal: StoredJournal, span?: CallSpan): Promise<void> {
-    const { type, onFailure } = saga
+  async #report(runType: Saga, key: string, journal: StoredJournal, span?: CallSpan): Promise<void> {
+    const { type, onFailure } = runType
     const { log } = this.#ports
     const status = statusOf(type, key, journal)
     const { state, failure, waitingFor } = status
@@ -509,8 +509,8 @@ export class RunEngine {
     const isCounted = journal.isReportDeferred === true
     if (failure !== undefined && !isCounted) this.#countersOf(type).failed += 1
     if (isParked && !isCounted) this.#countersOf(type).parked += 1
-    if (isParked && !isCounted) this.#statsOf(saga)?.onError(`parked at ${waitingFor}`)
-    else if (!isCounted) this.#statsOf(saga)?.onOutcome(journal)
+    if (isParked && !isCounted) this.#statsOf(runType)?.onError(`parked at ${waitingFor}`)
+    else if (!isCounted) this.#statsOf(runType)?.onOutcome(journal)
     const fields = { saga: type, key, state, ...(status.stack && { stack: status.stack }) }
     const texts = [
       ...(failure === undefined ? [] : [`failed at step ${failure.step}: ${failure.message}`]),
@@ -536,10 +536,10 @@ export class RunEngine {
     }
   }
 
-  #statsOf(saga: Saga): RunStats | undefined {
+  #statsOf(runType: Saga): RunStats | undefined {
     const { stats } = this.#ports
     // A feed counts the calls of its own function.
-    return stats && saga.feed === undefined ? new RunStats(stats, runName(saga)) : undefined
+    return stats && runType.feed === undefined ? new RunStats(stats, runName(runType)) : undefined
   }
 
   #countersOf(type: string): RunCounters {

@@ -72,7 +72,7 @@ export class GrantedJobs {
     const worker = this.#worker
     this.#hasLeft = true
     if (worker === undefined) return
-    const used = [...registry.sagas.values()].filter(({ workflow }) => !workflow).flatMap(queuesOf)
+    const used = [...registry.runTypes.values()].filter(({ workflow }) => !workflow).flatMap(queuesOf)
     const depart = async (queue: string): Promise<void> => {
       const grants = await queues.depart(queue, worker, { dueAt: environment.nowMs() + maxWaitMs })
       for (const grant of grants) this.#accept(queue, grant, new Map())
@@ -107,12 +107,12 @@ export class GrantedJobs {
   ): RunName[] {
     const { engine, outcomes } = this.#ports
     const [chunkKey, chunk, fence] = [chunkKeyIn(row) as string, chunkIn(item?.kept), fenceOf(grant)]
-    const saga = this.#runnable(type)
+    const runType = this.#runnable(type)
     const held = new Set(chunk?.leases.find(({ owner }) => owner === fence.owner)?.positions)
     const leased =
-      saga &&
+      runType &&
       chunk &&
-      engine.leaseChunk({ saga, chunkKey, chunk, fence }, grant, one => outcomes.add(queue, one))
+      engine.leaseChunk({ runType, chunkKey, chunk, fence }, grant, one => outcomes.add(queue, one))
     return positions.flatMap((position, at) => {
       const args = item?.args?.[at]
       return args && held.has(position) && leased?.start(position, args)
@@ -124,18 +124,18 @@ export class GrantedJobs {
   /** The code of this process may differ from that which has started the job, for example with `maxAttempts: 1`. */
   #runnable(type: string): Saga | undefined {
     const { engine, registry } = this.#ports
-    const saga = registry.sagas.get(type)
-    const step = saga?.specs[0]
-    if (saga === undefined || step === undefined || !isGrantable(step) || this.#hasLeft) return undefined
-    return engine.canRun(saga, { type: 'execute', steps: [step.name] }) ? saga : undefined
+    const runType = registry.runTypes.get(type)
+    const step = runType?.specs[0]
+    if (runType === undefined || step === undefined || !isGrantable(step) || this.#hasLeft) return undefined
+    return engine.canRun(runType, { type: 'execute', steps: [step.name] }) ? runType : undefined
   }
 
   #start(grant: Grant, { type, key }: RunName, journal: StoredJournal, item?: WorkItem): boolean {
     const { engine, journals } = this.#ports
-    const [saga, fence] = [this.#runnable(type), fenceOf(grant)]
-    if (saga === undefined || !holdsLease(journal, fence) || journal.failure !== null) return false
+    const [runType, fence] = [this.#runnable(type), fenceOf(grant)]
+    if (runType === undefined || !holdsLease(journal, fence) || journal.failure !== null) return false
     const isInChunk = item === undefined && placeOf(key) !== undefined
-    engine.assign({ saga, key, journal, owner: fence.owner, sinceMs: grant.sinceMs, isInChunk })
+    engine.assign({ runType, key, journal, owner: fence.owner, sinceMs: grant.sinceMs, isInChunk })
     if (item?.grantedVersion !== undefined)
       journals.remember(item.row, { row: item.kept, version: item.grantedVersion })
     return true

@@ -41,7 +41,7 @@ export interface JournalStorePorts {
   readonly groups: Groups
   readonly settings: Retention
   readonly actorCalls: Pick<ActorCalls, 'cache' | 'mayExist'>
-  /** The steps of a saga type in the code of this process. */
+  /** The steps of a run type in the code of this process. */
   definitionOf(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
   transact<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result>
@@ -139,7 +139,7 @@ export class JournalStore {
     return !found.includes(true) && settings.hasCapacity(this.locate(name).group)
   }
 
-  /** [SG39] Remembers what this process reads and writes of a saga. Returns the function that stops it. */
+  /** [SG39] Remembers what this process reads and writes of a run. Returns the function that stops it. */
   pin(name: RunName): () => void {
     const rows = this.locate(name).group.isHere ? [] : rowsOf(name)
     const unpins = rows.map(row => this.#ports.actorCalls.cache.pinned.pin(row))

@@ -44,7 +44,7 @@ export interface LeasedChunkPorts extends CallPorts {
 }
 
 export interface ChunkGrant {
-  readonly saga: Saga
+  readonly runType: Saga
   readonly chunkKey: string
   /** As of the grant. */
   readonly chunk: Chunk
@@ -80,17 +80,17 @@ export class LeasedChunk {
     this.#grant = grant
     this.#ports = ports
     this.#task = { type: 'execute', steps: [grant.chunk.start.step.name] }
-    this.#work = workOf(grant.saga, this.#task)
-    this.#pool = poolOf(grant.saga, this.#task)
+    this.#work = workOf(grant.runType, this.#task)
+    this.#pool = poolOf(grant.runType, this.#task)
   }
 
   /** Returns false if the job must wait for something, which only an ordinary worker can do. */
   start(position: number, encodedArgs: string): boolean {
-    const { saga, chunkKey, chunk, fence, renewalDueMs } = this.#grant
+    const { runType, chunkKey, chunk, fence, renewalDueMs } = this.#grant
     const ports = this.#ports
     if (ports.environment.nowMs() >= renewalDueMs || !ports.limiter.fitsAtOnce(this.#pool)) return false
     const { step } = chunk.start
-    const run = { type: saga.type, key: jobKey(chunkKey, position) }
+    const run = { type: runType.type, key: jobKey(chunkKey, position) }
     const attempt = new RunningAttempt(
       { run, journalId: run.key, fence, step, key: stepKey(run, step), epoch: undefined },
       () => this.#handOver(job),
@@ -108,7 +108,7 @@ export class LeasedChunk {
     ports.limiter.acquire(this.#pool, job)
     this.#jobs.set(position, job)
     this.#stopWatching ??= this.#watch()
-    job.call.start(job, `${saga.type}.${step.name}`, context =>
+    job.call.start(job, `${runType.type}.${step.name}`, context =>
       this.#work.call?.(decodePayload(encodedArgs).value as never, attempt.key, context),
     )
     return true

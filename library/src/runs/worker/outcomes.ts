@@ -1,4 +1,4 @@
-/** The callers of `run`: each waits until its saga has an outcome, whichever process works on it. */
+/** The callers of `run`: each waits until its run has an outcome, whichever process works on it. */
 
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import { ResultExpired } from '../../data/idempotency/model/records.ts'
@@ -10,7 +10,7 @@ import { resultOfRun } from '../journal/run-outcome.ts'
 import { waitingFor } from '../journal/status.ts'
 import type { JournalStore, RunName } from './journal-store.ts'
 
-/** [SG39] A worker in this process, whose commits report the progress of the saga. */
+/** [SG39] A worker in this process, whose commits report the progress of the run. */
 export interface LocalWorker {
   readonly ended: Promise<void>
   /** How long changes by other processes may go unnoticed. */
@@ -35,7 +35,7 @@ export class Outcomes {
   async of(name: RunName, started: StoredJournal, worker?: LocalWorker): Promise<unknown> {
     const journal = hasOutcome(started) ? started : await this.#wait(name, started, worker)
     const { failure } = journal
-    const saga = `${nounOf(journal)} ${name.type} ${name.key}`
+    const subject = `${nounOf(journal)} ${name.type} ${name.key}`
     if (failure !== null && journal.supersededBy !== undefined) {
       // Its successor does the work, as if the two requests had been merged (JB17).
       const next = { type: name.type, key: journal.supersededBy }
@@ -58,9 +58,9 @@ export class Outcomes {
       throw new Undone(failure.message, failure.step, pending, options)
     }
     if (!isTerminal(journal)) {
-      throw new SagaParked(`${saga} is parked until it is retried or cancelled (${waitingFor(journal)})`)
+      throw new SagaParked(`${subject} is parked until it is retried or cancelled (${waitingFor(journal)})`)
     }
-    if (journal.argsDigest !== undefined) throw new ResultExpired(saga)
+    if (journal.argsDigest !== undefined) throw new ResultExpired(subject)
     return resultOfRun(journal)
   }
 
@@ -90,7 +90,7 @@ export class Outcomes {
   ): Promise<StoredJournal> {
     if (this.#isClosed) throw unknownOutcome(leaving)
     const waiter = Promise.withResolvers<StoredJournal>()
-    // The saga has started, so no error may claim that nothing happened.
+    // The run has started, so no error may claim that nothing happened.
     const giveUp = (error: unknown): void =>
       waiter.reject(
         unknownOutcome(error instanceof Unavailable ? 'the cluster is unavailable' : messageOf(error)),

@@ -32,11 +32,11 @@ export interface Planner {
   close?(): void
 }
 
-export function stepListPlanner(saga: Saga, key: string): Planner {
+export function stepListPlanner(runType: Saga, key: string): Planner {
   return {
-    work: task => workOf(saga, task),
-    input: (journal, step, unstored) => inputFor(saga, journal, step, unstored),
-    idempotencyKey: step => stepKey({ type: saga.type, key }, step),
+    work: task => workOf(runType, task),
+    input: (journal, step, unstored) => inputFor(runType, journal, step, unstored),
+    idempotencyKey: step => stepKey({ type: runType.type, key }, step),
   }
 }
 

@@ -72,9 +72,9 @@ export class RunRequests implements RunCommands {
     this.#registry = registry
     this.#engine = engine
     this.#ports = ports
-    const prepare = async (saga: Saga): Promise<void> => {
-      await this.#publishQueues(saga)
-      for (const { name } of queuesOf(saga)) await ports.syncClock(slotsRow(name))
+    const prepare = async (runType: Saga): Promise<void> => {
+      await this.#publishQueues(runType)
+      for (const { name } of queuesOf(runType)) await ports.syncClock(slotsRow(name))
     }
     this.#chunks = new ChunkStarts({ ...ports, prepare })
   }
@@ -88,15 +88,15 @@ export class RunRequests implements RunCommands {
     options?: RunOptions,
   ): Promise<unknown> {
     const { store } = this.#ports
-    const saga = this.#registry.require(requested)
-    const start = { ...checkedStart(saga, key, args, options), isAwaited: !saga.specs[0]?.isJob }
-    checkKey(saga.type, key)
-    if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
-    const name = { type: saga.type, key }
+    const runType = this.#registry.require(requested)
+    const start = { ...checkedStart(runType, key, args, options), isAwaited: !runType.specs[0]?.isJob }
+    checkKey(runType.type, key)
+    if (queuesOf(runType).length > 0) await this.#publishQueues(runType)
+    const name = { type: runType.type, key }
     const { row } = store.locate(name)
     const awaiting = this.#engine.callers.register()
     try {
-      const journal = await this.#startAwaited(caller, awaiting, saga, key, start)
+      const journal = await this.#startAwaited(caller, awaiting, runType, key, start)
       const ended = this.#engine.workerEnded(row)
       const followAfterMs = Math.min(maxFollowDelayMs, start.withinMs ?? maxFollowDelayMs)
       // No `await`, which would retain the journal.
@@ -110,24 +110,24 @@ export class RunRequests implements RunCommands {
   async #startAwaited(
     caller: Caller,
     awaiting: AwaitingCaller,
-    saga: Saga,
+    runType: Saga,
     key: string,
     start: Start,
   ): Promise<StoredJournal> {
     const { store, transact, environment } = this.#ports
-    const name = { type: saga.type, key }
+    const name = { type: runType.type, key }
     const unpin = store.pin(name)
     try {
       const deferUntilMs = environment.nowMs() + maxDeferralMs
       const isReady = (): boolean =>
         environment.nowMs() <= deferUntilMs &&
-        this.#engine.canRunFirstStep(saga) &&
+        this.#engine.canRunFirstStep(runType) &&
         !this.#engine.hasWorker(store.locate(name).row)
-      // Other sagas may take the last slot during the read.
+      // Other runs may take the last slot during the read.
       if (isDeferrable(start) && isReady() && (await store.isUnused(name, caller)) && isReady())
-        return await this.#startWithFirstChange(caller, awaiting, saga, key, start)
+        return await this.#startWithFirstChange(caller, awaiting, runType, key, start)
       const started = await transact(async tx => {
-        const assignment = await this.#startIn({ tx }, saga, key, start, caller.spans?.[0])
+        const assignment = await this.#startIn({ tx }, runType, key, start, caller.spans?.[0])
         awaiting.starts(assignment.owner)
         return assignment
       }, caller)
@@ -142,7 +142,7 @@ export class RunRequests implements RunCommands {
   #startWithFirstChange(
     caller: Caller,
     awaiting: AwaitingCaller,
-    saga: Saga,
+    runType: Saga,
     key: string,
     start: Start,
   ): Promise<StoredJournal> {
@@ -152,14 +152,14 @@ export class RunRequests implements RunCommands {
     const request = {
       ...start,
       id: owner,
-      claim: this.#engine.claimFor(saga, owner),
+      claim: this.#engine.claimFor(runType, owner),
       trace: span && storedTraceOf(span),
     }
-    const deferred = new DeferredStart(this.#ports, { type: saga.type, key }, request, caller)
+    const deferred = new DeferredStart(this.#ports, { type: runType.type, key }, request, caller)
     const journal = newJournal(request, noEffects)
     awaiting.starts(owner)
     this.#engine.assign({
-      saga,
+      runType,
       key,
       owner,
       sinceMs,
@@ -171,7 +171,7 @@ export class RunRequests implements RunCommands {
     return span === undefined ? deferred.committed : deferred.committed.then(stored => linked(span, stored))
   }
 
-  /** Starts a saga in a transaction, or finds the one with this key. */
+  /** Starts a run in a transaction, or finds the one with this key. */
   async start(
     target: RunTarget,
     args?: object,
@@ -179,34 +179,39 @@ export class RunRequests implements RunCommands {
     span?: CallSpan,
     parent?: Parent,
   ): Promise<void> {
-    const saga = this.#require('run', target.saga)
-    const start = checkedStart(saga, target.key, args, options)
-    if (queuesOf(saga).length > 0) await this.#publishQueues(saga)
+    const runType = this.#require('run', target.runType)
+    const start = checkedStart(runType, target.key, args, options)
+    if (queuesOf(runType).length > 0) await this.#publishQueues(runType)
     const started = await this.#startIn(
       target,
-      saga,
+      runType,
       target.key,
       parent ? { ...start, parent } : start,
       span,
     ).catch((error: unknown) => {
       const isKeyUsed = error instanceof KeyErased || Object(error).code === 'SYNOD_KEY_REUSED'
       if (options !== storedRequest || !isKeyUsed) throw error
-      return this.#park({ ...target, saga }, start, error instanceof KeyErased, span)
+      return this.#park({ ...target, runType }, start, error instanceof KeyErased, span)
     })
     // [SG41] Children go through their lane, so that a fan-out uses all workers.
-    if (parent !== undefined && readinessOf(saga.type, started.journal) !== undefined) return
+    if (parent !== undefined && readinessOf(runType.type, started.journal) !== undefined) return
     target.afterCommit(() => this.#engine.assign(started))
   }
 
   /** [JB60] The new key extends the requested one, so that the run belongs to the same tenant. */
-  #park({ tx, saga, key }: RunTarget, start: Start, isErased: boolean, span?: CallSpan): Promise<Assignment> {
+  #park(
+    { tx, runType, key }: RunTarget,
+    start: Start,
+    isErased: boolean,
+    span?: CallSpan,
+  ): Promise<Assignment> {
     const stem = key.slice(0, maxStemLength).toWellFormed()
     const cause = isErased ? 'before its tenant was erased' : 'with other arguments'
     const parkReason =
       `the requested key ${stem} was already used ${cause}, so this run has not begun. ` +
       'Use retry to run it under its new key, or cancel it'
     const ownKey = `${stem}/parked-${this.#ports.environment.unique()}`
-    return this.#startIn({ tx }, saga, ownKey, { ...start, parkReason }, span, 'wait')
+    return this.#startIn({ tx }, runType, ownKey, { ...start, parkReason }, span, 'wait')
   }
 
   #require(method: string, given: Saga): Saga {
@@ -220,35 +225,35 @@ export class RunRequests implements RunCommands {
     inputs: readonly (readonly [args?: object, options?: StartOptions])[],
     caller: Caller,
   ): Promise<string[]> {
-    const saga = this.#require('start', requested)
-    const jobs = inputs.every(([, options = {}]) => this.#mayShareChunk(saga, options))
+    const runType = this.#require('start', requested)
+    const jobs = inputs.every(([, options = {}]) => this.#mayShareChunk(runType, options))
       ? inputs.map(([args, options]) =>
-          newJob(saga, checkedStart(saga, '', args, undefined, options?.priority), caller.spans?.[0]),
+          newJob(runType, checkedStart(runType, '', args, undefined, options?.priority), caller.spans?.[0]),
         )
       : [undefined]
-    if (!jobs.includes(undefined)) return this.#chunks.start(saga, jobs as NewJob[], caller)
+    if (!jobs.includes(undefined)) return this.#chunks.start(runType, jobs as NewJob[], caller)
     return this.#ports.transact(
       tx => Promise.all(inputs.map(input => tx.start(requested, ...(input as [never])))),
       caller,
     )
   }
 
-  #mayShareChunk(saga: Saga, options: StartOptions): boolean {
+  #mayShareChunk(runType: Saga, options: StartOptions): boolean {
     requireKnownOptions('start', options, startOptionNames)
-    return this.#chunks.accepts(saga, options)
+    return this.#chunks.accepts(runType, options)
   }
 
   /** Implements `tx.start`, and resolves to the key of the run. */
   async enqueue(
-    { tx, saga: requested, afterCommit, beforeEnd }: Omit<RunTarget, 'key'>,
+    { tx, runType: requested, afterCommit, beforeEnd }: Omit<RunTarget, 'key'>,
     args?: object,
     options: StartOptions = {},
     span?: CallSpan,
   ): Promise<string> {
     const { environment, store } = this.#ports
     const type = typeOf('start', requested)
-    const saga = this.#registry.require(requested)
-    const mayShareChunk = this.#mayShareChunk(saga, options)
+    const runType = this.#registry.require(requested)
+    const mayShareChunk = this.#mayShareChunk(runType, options)
     const { key: given, priority, dedupe, debounce, maxWaitMs, ...timing } = options
     const names = Object.entries({ key: given, dedupe, debounce }).filter(([, name]) => name !== undefined)
     if (names.length > 1) throw usageError(`the start of ${type}: use only one of key, dedupe and debounce`)
@@ -259,15 +264,18 @@ export class RunRequests implements RunCommands {
         throw usageError(`the start of ${type}: maxWaitMs needs the option debounce`)
     }
     const startAs = async (key: string, start: Start, mode: StartMode): Promise<string> => {
-      const started = await this.#startIn({ tx, beforeEnd }, saga, key, start, span, mode)
+      const started = await this.#startIn({ tx, beforeEnd }, runType, key, start, span, mode)
       afterCommit(() => this.#engine.assign(started))
       return key
     }
     const id = dedupe ?? debounce
     // The prefix keeps a command line from taking a generated key for an option.
     const key = given ?? `${id === undefined ? '' : `${id}/`}r${environment.unique()}`
-    const start = { ...checkedStart(saga, key, args, timing, priority), hasGeneratedKey: given === undefined }
-    const job = mayShareChunk ? newJob(saga, start, span) : undefined
+    const start = {
+      ...checkedStart(runType, key, args, timing, priority),
+      hasGeneratedKey: given === undefined,
+    }
+    const job = mayShareChunk ? newJob(runType, start, span) : undefined
     if (job !== undefined) return this.#chunks.startIn({ tx, beforeEnd }, job)
     const read = async (one: string): Promise<void> => {
       await Promise.all([requireNotErased(tx, type, one), tx.get(store.actor(type), one).read()])
@@ -275,7 +283,7 @@ export class RunRequests implements RunCommands {
     if (id === undefined) {
       return inCallOrder(tx, {
         name: `${type} ${key}`,
-        prepared: this.#publishQueues(saga),
+        prepared: this.#publishQueues(runType),
         prefetch: () => read(key),
         write: () => startAs(key, start, 'claim'),
       })
@@ -286,13 +294,13 @@ export class RunRequests implements RunCommands {
     const name = dedupeKey(type, id)
     return inCallOrder(tx, {
       name,
-      prepared: this.#publishQueues(saga),
+      prepared: this.#publishQueues(runType),
       prefetch: async () => read((await latestRunOf(tx, store, name)).joinableKey ?? key),
       async write() {
         const latest = await latestRunOf(tx, store, name)
         const { joinableKey } = latest
         // A saga or workflow can wait for days, so with `dedupe` its successor does not wait.
-        const isOrdered = debounce !== undefined || saga.specs[0]?.isJob
+        const isOrdered = debounce !== undefined || runType.specs[0]?.isJob
         if (joinableKey === undefined) {
           const waiting = isOrdered
             ? await follow(tx, store, latest, key, debounce === undefined ? 'dedupe' : 'debounce')
@@ -300,7 +308,7 @@ export class RunRequests implements RunCommands {
           await startAs(key, { ...start, maxWaitMs, predecessor: waiting?.after }, 'wait')
           await tx.get(dedupeActor, name).set({ run: { type, key }, waiting })
         } else if (debounce !== undefined) {
-          const replacement = checkedStart(saga, joinableKey, start.args as object, timing, priority)
+          const replacement = checkedStart(runType, joinableKey, start.args as object, timing, priority)
           await startAs(joinableKey, { ...replacement, maxWaitMs, hasGeneratedKey: true }, 'replace')
         }
         return joinableKey ?? key
@@ -319,7 +327,7 @@ export class RunRequests implements RunCommands {
 
   async #startIn(
     target: StartTarget,
-    saga: Saga,
+    runType: Saga,
     key: string,
     start: Start,
     span?: CallSpan,
@@ -328,17 +336,24 @@ export class RunRequests implements RunCommands {
     const [{ environment, store }, { tx }] = [this.#ports, target]
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
     const claim =
-      mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(saga)
-        ? this.#engine.claimFor(saga, owner)
+      mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(runType)
+        ? this.#engine.claimFor(runType, owner)
         : undefined
     const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
     if (placeOf(key) !== undefined) await this.#chunks.promoteIn(target, key)
-    await requireRunNotErased(tx, store.actor(saga.type), key)
+    await requireRunNotErased(tx, store.actor(runType.type), key)
     const journal = linked(
       span,
-      await tx.get(store.actor(saga.type), key)[mode === 'replace' ? 'replace' : 'start'](request),
+      await tx.get(store.actor(runType.type), key)[mode === 'replace' ? 'replace' : 'start'](request),
     )
-    return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
+    return {
+      runType,
+      key,
+      owner,
+      sinceMs,
+      journal,
+      context: journal.id === owner ? span?.context : undefined,
+    }
   }
 
   async signal(
@@ -349,43 +364,47 @@ export class RunRequests implements RunCommands {
   ): Promise<SignalOutcome> {
     const { store, environment, once } = this.#ports
     const { tx, key } = target
-    const saga = this.#require('signal', target.saga)
-    const own = { tx, store, saga, key }
-    const { outcome, journal } = await (saga.workflow && options
+    const runType = this.#require('signal', target.runType)
+    const own = { tx, store, runType, key }
+    const { outcome, journal } = await (runType.workflow && options
       ? sendSignalOnce(own, once, name, value, options)
       : sendSignal(own, name, value))
     if (outcome !== 'accepted' || journal === undefined) return outcome
-    const assignment = { saga, key, journal, owner: environment.unique(), sinceMs: environment.nowMs() }
+    const assignment = { runType, key, journal, owner: environment.unique(), sinceMs: environment.nowMs() }
     target.afterCommit(() => this.#engine.assign(assignment))
     return outcome
   }
 
-  async reschedule({ tx, beforeEnd, saga, key }: RunTarget, options: RescheduleOptions): Promise<void> {
+  async reschedule({ tx, beforeEnd, runType, key }: RunTarget, options: RescheduleOptions): Promise<void> {
     await this.#chunks.promoteIn({ tx, beforeEnd }, key)
-    await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
+    await reschedule(
+      { tx, store: this.#ports.store, runType: this.#require('reschedule', runType), key },
+      options,
+    )
   }
 
   /** [QU6] The limits are stored before the run starts, because no worker may have published them yet. */
-  async #publishQueues(saga: Saga): Promise<void> {
+  async #publishQueues(runType: Saga): Promise<void> {
     try {
-      for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)
+      for (const queue of queuesOf(runType)) await this.#ports.queues.publish(queue)
     } catch (error) {
       if (!(error instanceof IndefiniteError)) throw error
       throw new Unavailable(
-        `the limits of a queue of ${saga.type} could not be stored in time; the run did not start`,
+        `the limits of a queue of ${runType.type} could not be stored in time; the run did not start`,
       )
     }
   }
 
   /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
-  #canStartAtOnce(saga: Saga): boolean {
+  #canStartAtOnce(runType: Saga): boolean {
     return (
-      this.#engine.canRunFirstStep(saga) && workOf(saga, firstTask(saga) as Task).concurrency === undefined
+      this.#engine.canRunFirstStep(runType) &&
+      workOf(runType, firstTask(runType) as Task).concurrency === undefined
     )
   }
 }
 
-/** [OT5] Links the span of a call to the one that started the saga. */
+/** [OT5] Links the span of a call to the one that started the run. */
 function linked(span: CallSpan | undefined, journal: StoredJournal): StoredJournal {
   if (journal.trace !== undefined) span?.link(spanContextOf(journal.trace), 'saga_start')
   return journal

@@ -22,21 +22,21 @@ import type { JournalStore } from './journal-store.ts'
 interface Target {
   readonly tx: Transaction
   readonly store: JournalStore
-  readonly saga: Saga
+  readonly runType: Saga
   readonly key: string
 }
 
 /** [SG23] The default value distinguishes a signal from a timeout. */
 export async function sendSignal(
-  { tx, store, saga, key }: Target,
+  { tx, store, runType, key }: Target,
   name: string,
   given: unknown = true,
 ): Promise<Signalled> {
-  const { type, specs } = saga
+  const { type, specs } = runType
   if (typeof name !== 'string') throw usageError(`the name of a signal of ${type} must be a string`)
   const what = `the value of signal ${name} of ${type}`
   const value = requireStorable(
-    saga.workflow === undefined ? given : checkedSignal(saga, name, given, what),
+    runType.workflow === undefined ? given : checkedSignal(runType, name, given, what),
     what,
   ) as Json
   if (storedSizeOf(value) > runLimits.maxSignalBytes) {
@@ -46,7 +46,7 @@ export async function sendSignal(
       `${what} exceeds ${runLimits.maxSignalBytes} bytes, and was not sent: send a reference instead`,
     )
   }
-  if (saga.workflow !== undefined) {
+  if (runType.workflow !== undefined) {
     await requireRunNotErased(tx, store.actor(type, true), key)
     return await tx.get(store.actor(type), key).signal({ name, value, digest: '' })
   }
@@ -77,14 +77,14 @@ export async function sendSignalOnce(
   value: unknown,
   options: SignalOptions,
 ): Promise<Signalled> {
-  const { tx, saga, key } = target
+  const { tx, runType, key } = target
   requireKnownOptions('signal', options, ['id'])
   if (options.id === undefined) return sendSignal(target, name, value)
   if (typeof options.id !== 'string')
-    throw usageError(`the id of signal ${name} of ${saga.type} must be a string`)
+    throw usageError(`the id of signal ${name} of ${runType.type} must be a string`)
   const record = tx.get(
     records,
-    `${key.split('/')[0]}/signal.${digestOf([saga.type, key, name, options.id])}`,
+    `${key.split('/')[0]}/signal.${digestOf([runType.type, key, name, options.id])}`,
   )
   if ((await record.admit()) !== undefined) return { journal: undefined, outcome: 'duplicate' }
   const signalled = await sendSignal(target, name, value)
@@ -93,12 +93,12 @@ export async function sendSignalOnce(
 }
 
 export async function reschedule(
-  { tx, store, saga, key }: Target,
+  { tx, store, runType, key }: Target,
   options: RescheduleOptions,
 ): Promise<void> {
   checkRescheduleOptions(options)
-  const { type } = saga
-  const subject = `${runName(saga).kind} ${type} ${key}`
+  const { type } = runType
+  const subject = `${runName(runType).kind} ${type} ${key}`
   const atMs = unixMsOf(`the option \`at\` for ${subject}`, options?.at)
   const journal = await tx.get(store.actor(type), key).read()
   if (journal === undefined) {

@@ -19,13 +19,13 @@ import { maxDeferralMs } from './journal-client.ts'
 
 /** Throws a `TypeError` for invalid parameters, `Invalid` if the schema rejects the arguments, and `Refused` if the arguments are too large. */
 export function checkedStart(
-  saga: Saga,
+  runType: Saga,
   key: string,
   given: object = {},
   options: RunOptions = {},
   priority?: number,
 ): Start {
-  const { type, specs, retention } = saga
+  const { type, specs, retention } = runType
   if (priority !== undefined) checkPriority(`the start of ${type}`, priority)
   checkRunOptions(options)
   const { delayMs, withinMs, at } = options
@@ -33,9 +33,10 @@ export function checkedStart(
   if (withinMs !== undefined) milliseconds('withinMs', withinMs, { least: 0 })
   const atMs = at === undefined ? undefined : unixMsOf(`the start date of ${type}`, at)
   if (at !== undefined && delayMs !== undefined)
-    throw usageError(`${runName(saga).kind} ${type}: use either delayMs or \`at\``)
+    throw usageError(`${runName(runType).kind} ${type}: use either delayMs or \`at\``)
   const args = requireStorable(given, `the arguments of ${type}`) as Json
-  const maxBytes = saga.workflow === undefined ? maxPayloadBytes(specs.length) : workflowLimits.payloadBytes
+  const maxBytes =
+    runType.workflow === undefined ? maxPayloadBytes(specs.length) : workflowLimits.payloadBytes
   if (storedSizeOf(args) > maxBytes) {
     throw new Refused(
       'tooLarge',
@@ -43,14 +44,14 @@ export function checkedStart(
       `the arguments of ${type} exceed ${maxBytes} bytes; the run did not start`,
     )
   }
-  const parsed = parsedForStart(saga, args, options)
+  const parsed = parsedForStart(runType, args, options)
   const definition = specs.some(({ queue }) => queue)
-    ? specs.map(spec => withTicket(saga, spec, key, parsed, priority))
+    ? specs.map(spec => withTicket(runType, spec, key, parsed, priority))
     : specs
   return {
     args,
     definition,
-    hasOnFailure: saga.onFailure !== undefined,
+    hasOnFailure: runType.onFailure !== undefined,
     delayMs,
     withinMs,
     atMs,
@@ -60,9 +61,13 @@ export function checkedStart(
 }
 
 /** Undefined if the arguments are invalid, but the run must start anyway. */
-function parsedForStart(saga: Saga, args: Json, options: RunOptions): { readonly args: unknown } | undefined {
+function parsedForStart(
+  runType: Saga,
+  args: Json,
+  options: RunOptions,
+): { readonly args: unknown } | undefined {
   try {
-    return { args: parseArgs(saga, args) }
+    return { args: parseArgs(runType, args) }
   } catch (error) {
     if (options === storedRequest) return undefined
     throw error
@@ -70,16 +75,16 @@ function parsedForStart(saga: Saga, args: Json, options: RunOptions): { readonly
 }
 
 function withTicket(
-  saga: Saga,
+  runType: Saga,
   spec: StepSpec,
   key: string,
   parsed: { readonly args: unknown } | undefined,
   override?: number,
 ): StepSpec {
   if (spec.queue === undefined || spec.retired) return spec
-  const { type, steps, argsSchema } = saga
+  const { type, steps, argsSchema } = runType
   const { queue, queueKey, priority } = steps[spec.name] as Step
-  const where = `${runName(saga).kind} ${type}, step ${spec.name}`
+  const where = `${runName(runType).kind} ${type}, step ${spec.name}`
   // `queueKey` may rely on the schema, so a run that is about to fail gets a key of its own.
   if (parsed === undefined) return { ...spec, queue: ticketFor(where, queue as Queue, key, override) }
   const input = (argsSchema === undefined ? copyValue(parsed.args) : parsed.args) as never

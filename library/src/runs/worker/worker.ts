@@ -1,6 +1,6 @@
 /**
- * Runs the user's code for one saga: claims a task, performs it, and records the outcome, for as long as a task is due.
- * It decides nothing about the saga itself; ../journal/transitions.ts does.
+ * Executes the user's code for one run: claims a task, performs it, and records the outcome, for as long as a task is due.
+ * It decides nothing about the run itself; ../journal/transitions.ts does.
  */
 import { heapSizeOf } from '@synod/actors'
 import { type CallSpan, inSpan } from '@synod/cluster/client/tracing.ts'
@@ -76,7 +76,7 @@ const never = Number.POSITIVE_INFINITY
 
 export class Worker {
   readonly client: JournalClient
-  readonly #saga: Saga
+  readonly #runType: Saga
   readonly #key: string
   readonly #ports: WorkerPorts
   readonly #attempts: Attempts
@@ -85,17 +85,17 @@ export class Worker {
   /** [SG13] By step. */
   readonly #unstored = new Map<string, unknown>()
   readonly #suspect: Suspect
-  /** The journal's attempt counter when the saga last had its turn in its lane. A claim ends that turn. */
+  /** The journal's attempt counter when the run last had its turn in its lane. A claim ends that turn. */
   #pulledAttempt: number | undefined
-  /** Whether this worker waits for a slot or for the quarantine. It will try to claim the saga afterwards. */
+  /** Whether this worker waits for a slot or for the quarantine. It will try to claim the run afterwards. */
   #isWaiting = false
 
-  constructor(saga: Saga, key: string, client: JournalClient, ports: WorkerPorts) {
-    this.#saga = saga
+  constructor(runType: Saga, key: string, client: JournalClient, ports: WorkerPorts) {
+    this.#runType = runType
     this.#key = key
     this.client = client
     this.#ports = ports
-    this.#attempts = new Attempts({ type: saga.type, key }, client, ports, () => this.#onOverdue())
+    this.#attempts = new Attempts({ type: runType.type, key }, client, ports, () => this.#onOverdue())
     this.#suspect = {
       lane: '',
       // Until its claim commits, the journal may not show the crash.
@@ -134,7 +134,7 @@ export class Worker {
 
   /** Supervises a call that is already running, even if its lease has ended. Pass the result to `run`. */
   async adopt({ call, holder }: AdoptedCall, task: Task, fence: Fence): Promise<void> {
-    const pool = poolOf(this.#saga, task)
+    const pool = poolOf(this.#runType, task)
     this.#pools.add(pool.name)
     this.#ports.limiter.transfer(pool, holder, this.client)
     // The function may have caused the adoption before its first `await`.
@@ -158,7 +158,7 @@ export class Worker {
     if (claimed === undefined) return false
     const pools = this.#poolsFor(claimed)
     this.#releaseExcept(pools)
-    const waitsInLane = !isPulled && readinessOf(this.#saga.type, this.client.journal) !== undefined
+    const waitsInLane = !isPulled && readinessOf(this.#runType.type, this.client.journal) !== undefined
     if (waitsInLane && (this.#wouldOvertake(pools) || !this.#acquire(pools))) return false
     // No `await`, which would retain `claimed`.
     if (this.#acquire(pools))
@@ -215,12 +215,12 @@ export class Worker {
     const { limiter, quarantine } = this.#ports
     return 'size' in pool
       ? limiter.isOverflow(pool.name, this.client)
-      : quarantine.waitingCount > queueLimits.sagas
+      : quarantine.waitingCount > queueLimits.runs
   }
 
   /** A call that outlives its timeout must not keep others waiting. The other steps of a workflow still need its slot. */
   #onOverdue(): void {
-    if (this.#saga.workflow === undefined) this.#releaseExcept([])
+    if (this.#runType.workflow === undefined) this.#releaseExcept([])
     else this.#ports.quarantine.leave(this.#suspect)
   }
 
@@ -257,7 +257,7 @@ export class Worker {
     const { attempt, failure, workflow } = client.journal
     // [BW2] Later runs reserve for a history like this one.
     if (workflow !== undefined && task.type === 'execute')
-      this.#ports.limiter.recordResult(poolOf(this.#saga, task), workflow.bytes + client.callBytes)
+      this.#ports.limiter.recordResult(poolOf(this.#runType, task), workflow.bytes + client.callBytes)
     // [BW9] Its next claim reserves again.
     if (client.callBytes > 0 && client.journal.lease === null) this.#releaseExcept([])
     client.callBytes = 0
@@ -274,7 +274,7 @@ export class Worker {
       const eventsFor = (outcome: TaskOutcome): RunEvent[] => this.#eventsFor(outcome, fence)
       const reserve = (bytes: number, isUrgent: boolean): boolean => {
         client.callBytes = Math.max(client.callBytes, bytes)
-        return this.#ports.limiter.grow(poolOf(this.#saga, task), client, isUrgent)
+        return this.#ports.limiter.grow(poolOf(this.#runType, task), client, isUrgent)
       }
       return this.#underLease(
         fence,
@@ -297,7 +297,7 @@ export class Worker {
     const notified = (isDelivered: boolean): RunEvent[] =>
       this.#eventsFor({ type: 'notified', isDelivered }, fence)
     try {
-      await client.commitWith(`${this.#saga.type} notify`, undefined, async tx =>
+      await client.commitWith(`${this.#runType.type} notify`, undefined, async tx =>
         notified(await this.#ports.notify(tx, client.journal)),
       )
     } catch (error) {
@@ -311,8 +311,8 @@ export class Worker {
   #evaluate(task: Task, fence: Fence): Promise<void> {
     const { journal } = this.client
     const step = stepNamed(journal, task.steps[0])
-    const input = inputFor(this.#saga, journal, step.name, this.#unstored)
-    return this.client.commit(this.#eventsFor(evaluate(this.#saga, step, input, this.#key), fence))
+    const input = inputFor(this.#runType, journal, step.name, this.#unstored)
+    return this.client.commit(this.#eventsFor(evaluate(this.#runType, step, input, this.#key), fence))
   }
 
   /** [SG3] A change commits in one transaction with the journal, so it happens exactly once. */
@@ -324,7 +324,7 @@ export class Worker {
     let culprits = task.steps
     const span = this.#ports.startSpan(task)
     try {
-      await client.commitWith(`${this.#saga.type}${isForward ? `.${first}` : ' undo'}`, span, async tx => {
+      await client.commitWith(`${this.#runType.type}${isForward ? `.${first}` : ' undo'}`, span, async tx => {
         let value: unknown
         for (const name of task.steps) {
           culprits = [name]
@@ -335,7 +335,7 @@ export class Worker {
         }
         culprits = task.steps
         if (!isForward) return this.#eventsFor({ type: 'compensated', steps: task.steps }, fence)
-        const result = requireResult(this.#saga, journal, first, value)
+        const result = requireResult(this.#runType, journal, first, value)
         return this.#eventsFor({ type: 'succeeded', result }, fence)
       })
       span?.end()
@@ -392,7 +392,7 @@ export class Worker {
   #commitOutcome(outcome: TaskOutcome, task: Task, fence: Fence): Promise<void> | undefined {
     if (outcome.type === 'succeeded') {
       const bytes = heapSizeOf(outcome.result)
-      const stepPool = poolOf(this.#saga, task)
+      const stepPool = poolOf(this.#runType, task)
       this.#ports.limiter.recordResult(stepPool, bytes)
       const pool = bytes > smallRowBytes ? resultPool(stepPool, bytes) : undefined
       if (pool === undefined) return this.#commitOrDefer(outcome, task, fence)
@@ -417,12 +417,12 @@ export class Worker {
     return this.client.commit(this.#eventsFor(fromBuffer(outcome), fence))
   }
 
-  /** [SG11] Releases what the saga holds, without waiting for its running call. */
+  /** [SG11] Releases what the run holds, without waiting for its running call. */
   #startRollback(fence: Fence): Invocation | undefined {
     const { journal } = this.client
     const steps = pendingRollback(journal)
     if (steps.length === 0 || !this.client.holds(fence)) return undefined
-    if (!steps.every(step => supports(this.#saga.specs, journal, step))) return undefined
+    if (!steps.every(step => supports(this.#runType.specs, journal, step))) return undefined
     return new Invocation(this.client, async () => {
       if (!steps.every(isRunnable)) await this.#ports.environment.sleep(this.client.renewIntervalMs)
       await this.#change({ type: 'compensate', steps: steps.map(({ name }) => name) }, fence)
@@ -434,7 +434,7 @@ export class Worker {
     const [name = ''] = task.steps
     if (end !== undefined && 'value' in end) {
       if (task.type !== 'execute') return { type: 'compensated', steps: task.steps }
-      const succeeded = callSucceeded(this.#saga, this.client.journal, name, end.value)
+      const succeeded = callSucceeded(this.#runType, this.client.journal, name, end.value)
       if (succeeded.resultError === undefined) return succeeded
       this.#unstored.set(name, end.value)
       this.#attempts.warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)
@@ -461,7 +461,7 @@ export class Worker {
   async #report(task: Task, fence: Fence): Promise<void> {
     const { environment, report } = this.#ports
     const isCompleted = runState(this.client.journal) === 'completed'
-    const span = isCompleted ? undefined : this.#saga.onFailure && this.#ports.startSpan(task)
+    const span = isCompleted ? undefined : this.#runType.onFailure && this.#ports.startSpan(task)
     const delivery = new Invocation(this.client, () => inSpan(span, () => report(this.client.journal, span)))
     await this.#underLease(fence, delivery, environment.nowMs() + runLimits.leaseMs)
     span?.end()
@@ -481,7 +481,7 @@ export class Worker {
   #poolsFor(journal: Journal): Requirement[] {
     const task = journal.lease?.task
     if (task === undefined || task.steps.length === 0 || task.type === 'evaluate') return []
-    const [gapMs, pool] = [gapMsOf(journal), poolOf(this.#saga, task)]
+    const [gapMs, pool] = [gapMsOf(journal), poolOf(this.#runType, task)]
     return gapMs === undefined ? [pool] : [{ name: quarantineName, gapMs, lane: pool.name }, pool]
   }
 

@@ -467,7 +467,13 @@ export class Batch {
       const suffix = childSuffix({ id: this.view.id, epoch: this.view.workflow.epoch }, name)
       this.children.push({ suffix, generation, request })
       this.bytes += storedBytes(request.args as Json)
-      return { name, kind: 'child', state: 'waiting', child: { type: request.saga.type, suffix }, generation }
+      return {
+        name,
+        kind: 'child',
+        state: 'waiting',
+        child: { type: request.runType.type, suffix },
+        generation,
+      }
     }
     const { undo, undoOptions, maxAttempts } = request.options
     const compensation =
@@ -507,7 +513,7 @@ export class Batch {
   }
 
   #release(isLeaving: boolean): Release | undefined {
-    const { ending, problem, changes, pending, saga } = this.#replay
+    const { ending, problem, changes, pending, runType } = this.#replay
     const { open, hasCancelledChildren, cancellation, undoneFrom } = this.view.workflow
     if (isStopping(this.view)) {
       if (open.length === 0) return this.#replay.compensable.nextBatch(undoneFrom)
@@ -529,6 +535,6 @@ export class Batch {
     if (changes.size > 0 || (lacksChildren && hasSpace)) return isLeaving ? { type: 'yield' } : undefined
     if (this.isThrottled) return { type: 'yield' }
     if (ending === undefined || ending.type === 'fail' || lacksChildren) return { type: 'suspend' }
-    return ending.type === 'complete' ? ending : { ...ending, version: saga.workflow?.version as number }
+    return ending.type === 'complete' ? ending : { ...ending, version: runType.workflow?.version as number }
   }
 }

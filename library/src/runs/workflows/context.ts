@@ -57,14 +57,14 @@ export type Request = Pick<HistoryEntry, 'id' | 'undoes'> &
       }
     | {
         readonly kind: 'child'
-        readonly saga: Saga
+        readonly runType: Saga
         readonly args: object
         readonly options: RunOptions | undefined
       }
   )
 
 export interface ContextPorts {
-  readonly saga: Saga
+  readonly runType: Saga
   readonly run: RunIdentity
   readonly version: number
   /** That of the start replaces those of the steps. */
@@ -104,9 +104,9 @@ export interface Context {
 }
 
 export function contextFor(ports: ContextPorts): Context {
-  const { saga, run, version, enter, request, now, uuid, continueAs } = ports
+  const { runType, run, version, enter, request, now, uuid, continueAs } = ports
   const undoables = new WeakMap<Promise<unknown>, () => Promise<void>>()
-  const children = new WeakMap<Promise<unknown>, { readonly name: string; readonly saga: Saga }>()
+  const children = new WeakMap<Promise<unknown>, { readonly name: string; readonly runType: Saga }>()
   const undoing = new Set<string>()
   const undoable = (given: string, operation: Undoable): Promise<never> => {
     const { name, promise } = request(given, operation)
@@ -131,7 +131,7 @@ export function contextFor(ports: ContextPorts): Context {
       throw usageError(
         `the name in ctx.${method} is ${inspect(name)}: use 1 to ${workflowLimits.nameLength} characters`,
       )
-    return `workflow ${saga.type}, ${method} ${name}`
+    return `workflow ${runType.type}, ${method} ${name}`
   }
   const ctx: Context['ctx'] = {
     key: run.key,
@@ -198,7 +198,7 @@ export function contextFor(ports: ContextPorts): Context {
       options: OperationOptions & { readonly timeoutMs?: number; readonly at?: Date | number } = {},
     ) {
       const accepts = [names].flat()
-      const { signals } = saga.workflow ?? {}
+      const { signals } = runType.workflow ?? {}
       for (const name of accepts.length === 0 ? [''] : accepts) {
         const where = named('receive', name)
         if (signals !== undefined && !Object.hasOwn(signals, name))
@@ -236,11 +236,11 @@ export function contextFor(ports: ContextPorts): Context {
       const started = request(name, {
         kind: 'child',
         id: checkedId(where, id),
-        saga: child,
+        runType: child,
         args: requireStorable(args, `the arguments of child ${name}`) as object,
         options,
       })
-      children.set(started.promise, { name: started.name, saga: child })
+      children.set(started.promise, { name: started.name, runType: child })
       return started.promise
     },
     signal(promise, name, value = true, options = {}) {
@@ -252,7 +252,7 @@ export function contextFor(ports: ContextPorts): Context {
       const copy = requireStorable(value, `the value of signal ${name}`)
       const body = async (tx: Transaction): Promise<void> => {
         const outcome = await tx.signal(
-          child.saga as Workflow,
+          child.runType as Workflow,
           run.key + childSuffix(run, child.name),
           name,
           copy,
@@ -273,7 +273,7 @@ export function contextFor(ports: ContextPorts): Context {
     continueAs(args = {}) {
       enter('continueAs')
       const next = requirePayload(args, 'the argument of ctx.continueAs') as Json
-      parseArgs(saga, next)
+      parseArgs(runType, next)
       continueAs(next)
       return new Promise(() => undefined)
     },
@@ -285,7 +285,7 @@ type Undoable = Extract<Request, { readonly kind: 'call' | 'change' }>
 
 /** Waits for the outcome of an operation, and then runs its `undo` as an operation of its own (WF21). */
 async function compensate(
-  { saga, run, request, compensable, isCancelled }: ContextPorts,
+  { runType, run, request, compensable, isCancelled }: ContextPorts,
   name: string,
   operation: Undoable,
   outcome: Promise<unknown>,
@@ -309,7 +309,7 @@ async function compensate(
     return request('undo', { ...target, kind: 'change', body, undo: undefined }).promise
   }
   const { undo, undoOptions, queue } = operation.options
-  const key = idempotencyKeyOf(saga.type, run, entry)
+  const key = idempotencyKeyOf(runType.type, run, entry)
   // The keys are those of the step, as when the failure of the run compensates it.
   const idempotencyKey = uniqueKeyOf(run.id, key)
   const call = async ({ signal, attempt }: WorkflowStepContext): Promise<void> =>

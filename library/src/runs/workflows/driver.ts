@@ -61,8 +61,8 @@ export class Driver {
     this.#planner = planner
     this.#scope = scope
     this.#ports = ports
-    this.#name = { type: planner.saga.type, key: planner.key }
-    this.#calls = new RunningCalls(planner, scope, ports.pacer, planner.saga.workflow?.emits)
+    this.#name = { type: planner.runType.type, key: planner.key }
+    this.#calls = new RunningCalls(planner, scope, ports.pacer, planner.runType.workflow?.emits)
     const { beganMs, length } = this.#run.workflow
     this.#firstPosition = beganMs === undefined ? 0 : length + 1
   }
@@ -231,11 +231,11 @@ export class Driver {
       span,
       client.commitWith(`${parent.type} advance`, span, async tx => {
         await Promise.all(
-          batch.children.map(({ suffix, generation, request: { saga, args, options } }) =>
+          batch.children.map(({ suffix, generation, request: { runType, args, options } }) =>
             generation
-              ? restartChild(journals, tx, { type: saga.type, key: parent.key + suffix }, args as Json)
+              ? restartChild(journals, tx, { type: runType.type, key: parent.key + suffix }, args as Json)
               : runRequests.start(
-                  (tx as Drafts).target(saga, parent.key + suffix),
+                  (tx as Drafts).target(runType, parent.key + suffix),
                   args,
                   options,
                   span,

@@ -173,22 +173,22 @@ export class Histories {
   }
 
   /** [WF5] Resolves to why this code cannot continue the run, if it cannot. */
-  async check(saga: Saga, key: string): Promise<string | undefined> {
-    const name = { type: saga.type, key }
+  async check(runType: Saga, key: string): Promise<string | undefined> {
+    const name = { type: runType.type, key }
     const run = (await this.#ports.journals.readWithArgs(name)) as Run | undefined
     if (run === undefined || isTerminal(run)) return undefined
     if ((run as Journal).workflow === undefined) return 'it was started as a saga'
     if (lacksArgs(run)) return 'its arguments are lost'
     const { version = 1 } = bodyOf(run)
-    if (version > (saga.workflow?.version ?? 0))
+    if (version > (runType.workflow?.version ?? 0))
       return `it has version ${version}, which is newer than this code`
-    const replay = await Replay.start(saga, key, run, run.workflow.beganMs ?? run.startedAtMs ?? 0)
+    const replay = await Replay.start(runType, key, run, run.workflow.beganMs ?? run.startedAtMs ?? 0)
     try {
       for await (const entry of this.entries(name, run, 0)) await replay.deliver(entry)
     } catch (error) {
       const current = (await this.#ports.journals.read(name)) as Run | undefined
       if (current?.revision === run.revision || !(error instanceof Unavailable)) throw error
-      return this.check(saga, key)
+      return this.check(runType, key)
     }
     replay.checkOpen(run.workflow.open)
     for (const [id, { request }] of replay.compensable) {

@@ -28,19 +28,19 @@ const retained = { entries: 32, verifiedEntries: 100, bytes: 64 << 10 } as const
 const retryMs = 500
 
 export class WorkflowPlanner implements Planner {
-  readonly saga: Saga
+  readonly runType: Saga
   readonly key: string
   readonly #client: JournalClient
   readonly #ports: PlannerPorts
   /** Undefined while the replay may have seen entries that are not stored. */
   #loaded: Loaded | undefined
 
-  constructor(saga: Saga, key: string, client: JournalClient, ports: PlannerPorts) {
-    this.saga = saga
+  constructor(runType: Saga, key: string, client: JournalClient, ports: PlannerPorts) {
+    this.runType = runType
     this.key = key
     this.#client = client
     this.#ports = ports
-    this.#loaded = ports.cache.take(`${saga.type}/${key}`)
+    this.#loaded = ports.cache.take(`${runType.type}/${key}`)
   }
 
   get #run(): Run {
@@ -70,18 +70,18 @@ export class WorkflowPlanner implements Planner {
   }
 
   async #catchUp(run: Run): Promise<Loaded> {
-    const { saga, key } = this
-    const name = { type: saga.type, key }
+    const { runType, key } = this
+    const name = { type: runType.type, key }
     const { length, open, beganMs } = run.workflow
     if (lacksArgs(run))
       throw new DefiniteError(
-        `the arguments of workflow ${saga.type} ${key} are lost: restore a backup, or cancel the run`,
+        `the arguments of workflow ${runType.type} ${key} are lost: restore a backup, or cancel the run`,
       )
     await this.#ports.syncClock(name)
     let loaded = this.#loaded
-    if (loaded?.replay.saga !== saga || !loaded.replay.continues(run))
+    if (loaded?.replay.runType !== runType || !loaded.replay.continues(run))
       loaded = {
-        replay: await Replay.start(saga, key, run, beganMs ?? this.#ports.wallMs(name)),
+        replay: await Replay.start(runType, key, run, beganMs ?? this.#ports.wallMs(name)),
         entries: [],
       }
     // [WF16] The last entries are in the journal, and need no read.
@@ -118,7 +118,7 @@ export class WorkflowPlanner implements Planner {
     entries: readonly HistoryEntry[],
     unorderedFrom?: number,
   ): Promise<Replay> {
-    const replay = await Replay.start(this.saga, this.key, run, beganMs)
+    const replay = await Replay.start(this.runType, this.key, run, beganMs)
     replay.unorderedFrom ??= unorderedFrom
     for (const entry of entries) await replay.deliver(entry)
     return replay
@@ -167,7 +167,7 @@ export class WorkflowPlanner implements Planner {
   }
 
   idempotencyKey(step: StepRecord): string {
-    return idempotencyKeyOf(this.saga.type, { key: this.key, epoch: this.#run.workflow.epoch }, step)
+    return idempotencyKeyOf(this.runType.type, { key: this.key, epoch: this.#run.workflow.epoch }, step)
   }
 
   close(): void {
@@ -179,6 +179,6 @@ export class WorkflowPlanner implements Planner {
       isTerminal(this.#run)
     )
       return
-    this.#ports.cache.put(`${this.saga.type}/${this.key}`, loaded, this.#client.payloadBytes)
+    this.#ports.cache.put(`${this.runType.type}/${this.key}`, loaded, this.#client.payloadBytes)
   }
 }

@@ -79,7 +79,7 @@ export function identityOf({ id, workflow: { epoch, start }, restarts = 0 }: Run
 }
 
 export class Replay {
-  readonly saga: Saga
+  readonly runType: Saga
   readonly identity: string
   readonly beganMs: number
   /** By ID, in the order of the requests. Transactions are separate, because they are never open. */
@@ -145,9 +145,9 @@ export class Replay {
   #isActive = false
   #isOrdered = true
 
-  private constructor(saga: Saga, run: Run, beganMs: number) {
+  private constructor(runType: Saga, run: Run, beganMs: number) {
     const { start, confirmed, restart, checkedFrom = 0 } = run.workflow
-    this.saga = saga
+    this.runType = runType
     this.identity = identityOf(run)
     this.beganMs = beganMs
     this.earlier = new EarlierRuns(run.workflow)
@@ -160,8 +160,8 @@ export class Replay {
   }
 
   /** Runs the function until it first blocks. */
-  static async start(saga: Saga, key: string, run: Run, beganMs: number): Promise<Replay> {
-    const replay = new Replay(saga, run, beganMs)
+  static async start(runType: Saga, key: string, run: Run, beganMs: number): Promise<Replay> {
+    const replay = new Replay(runType, run, beganMs)
     await replay.#activate(() => detached(() => asWorkflow(replay, () => void replay.#run(key, run))))
     return replay
   }
@@ -181,7 +181,7 @@ export class Replay {
   async #run(key: string, { id, args, priority, steps: [body], workflow: { epoch } }: Run): Promise<void> {
     let uuids = 0
     const { ctx, undoing } = contextFor({
-      saga: this.saga,
+      runType: this.runType,
       run: { key, id, epoch },
       version: body?.version as number,
       priority,
@@ -204,8 +204,8 @@ export class Replay {
     })
     this.#undoing = undoing
     try {
-      const value = await this.saga.workflow?.run(ctx, copyValue(args) as never)
-      const result = requirePayload(value, `the result of workflow ${this.saga.type}`)
+      const value = await this.runType.workflow?.run(ctx, copyValue(args) as never)
+      const result = requirePayload(value, `the result of workflow ${this.runType.type}`)
       this.#end({ type: 'complete', result })
     } catch (error) {
       if (isRunFailure(error)) return this.#end({ type: 'throw', error })
@@ -570,7 +570,7 @@ export class Replay {
     const isSame =
       request?.kind === kind &&
       (request.kind !== 'wait' || request.accepts?.join() === accepts?.join()) &&
-      (request.kind !== 'child' || request.saga.type === child?.type)
+      (request.kind !== 'child' || request.runType.type === child?.type)
     if (isSame) return request
     this.#dismissConfirmation()
     const detail = child?.type ?? accepts?.join(' or ')
@@ -600,7 +600,11 @@ export class Replay {
         describe(
           one.kind,
           id,
-          one.kind === 'child' ? one.saga.type : one.kind === 'wait' ? one.accepts?.join(' or ') : undefined,
+          one.kind === 'child'
+            ? one.runType.type
+            : one.kind === 'wait'
+              ? one.accepts?.join(' or ')
+              : undefined,
         ),
       )
     return `requests ${names.join(', ') || 'nothing'}${all.length > 3 ? ` and ${all.length - 3} more` : ''}`

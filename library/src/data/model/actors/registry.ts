@@ -24,7 +24,7 @@ type Defined = Actor | Saga
 export class Registry {
   /** The latest definition of each type. */
   readonly actors = new Map<string, Actor>()
-  readonly sagas = new Map<string, Saga>()
+  readonly runTypes = new Map<string, Saga>()
   readonly #queues = new Map<string, Queue>()
   /** Weak, so that an earlier definition lasts only as long as a module can still use it. */
   readonly #registered = new WeakSet<Defined | Queue>()
@@ -41,7 +41,7 @@ export class Registry {
   /** Registers all of them, or none. Omitted types stay registered. Returns whether a latest definition has changed. */
   register(all: readonly Defined[], queues: readonly Queue[] = []): boolean {
     for (const next of all) {
-      if (!(isActor(next) ? this.sagas : this.actors).has(next.type)) continue
+      if (!(isActor(next) ? this.runTypes : this.actors).has(next.type)) continue
       throw new DefinitionConflict(
         `the type ${next.type} cannot be both an actor and a run: rename one, or restart the process if it has changed`,
       )
@@ -51,7 +51,7 @@ export class Registry {
     for (const next of [...all, ...bound, ...queues]) this.#registered.add(next)
     for (const next of bound) {
       if (isActor(next)) this.actors.set(next.type, next)
-      else this.sagas.set(next.type, next)
+      else this.runTypes.set(next.type, next)
     }
     for (const queue of queues) this.#queues.set(queue.name, queue)
     return isChanged
@@ -98,7 +98,7 @@ export class Registry {
   }
 
   #latest({ type }: Defined): Defined | undefined {
-    return this.actors.get(type) ?? this.sagas.get(type)
+    return this.actors.get(type) ?? this.runTypes.get(type)
   }
 }
 
