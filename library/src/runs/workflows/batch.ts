@@ -6,7 +6,7 @@ import { fromBuffer } from '../../data/model/values/tags.ts'
 import { copyValue } from '../../data/model/values/value.ts'
 import { messageOf } from '../journal/errors.ts'
 import type { Failed } from '../journal/events.ts'
-import { copyJournal, isSafeToRepeat } from '../journal/journal.ts'
+import { copyJournal, isSafeToRepeat, type SagaFailure } from '../journal/journal.ts'
 import { endAttempt } from '../journal/step-transitions.ts'
 import { noEffects } from '../journal/transitions.ts'
 import { storedBytes } from './context.ts'
@@ -356,9 +356,14 @@ export class Batch {
   async #deliverCancellation(): Promise<void> {
     const { open, cancellation } = this.view.workflow
     if (!isCancelling(this.view) || !open.every(one => this.#isShielded(one)) || this.isFull) return
+    const { step, message } = cancellation as SagaFailure
+    const { isUnwound, problem } = this.#replay
+    // An operation that was open shows that earlier code went further, perhaps into a `try` block.
+    if (isUnwound && this.#run.workflow.open.length === 0)
+      return this.add({ type: 'fail', step, error: { name: 'Error', ...problem, message } })
     await this.close(
       { name: cancellationId, kind: 'wait', state: 'waiting' },
-      { state: 'rejected', thrown: { name: 'Cancelled', message: cancellation?.message as string } },
+      { state: 'rejected', thrown: { name: 'Cancelled', message } },
     )
   }
 
@@ -525,8 +530,7 @@ export class Batch {
       const hint = cancellation
         ? '. The run is already cancelled: to omit its cleanup, cancel it with force'
         : ''
-      const isUnwound = !cancellation && open.length === 0 && this.#replay.isUnwound
-      return { type: 'park', error: { ...problem, message: problem.message + hint }, isUnwound }
+      return { type: 'park', error: { ...problem, message: problem.message + hint } }
     }
     const hasSpace = this.#hasSpace
     const countOf = (all: Iterable<{ readonly kind: string }>): number =>

@@ -170,8 +170,6 @@ export interface WorkflowState {
   hasCancelledChildren?: true | undefined
   /** [WF3] Consecutive replays that parked the run. */
   parks?: number | undefined
-  /** [WF20] The `sequence` of the batch that parked the run after its function had thrown, with no operation left. */
-  unwoundAt?: number | undefined
   /** [LQ60] The length of the stream at the latest `continueAs`. Step IDs start again there. 0.7.0 does not update it. */
   epochStream?: { readonly epoch: number; readonly start: number } | undefined
   /** `start`: the index of the first value that is still stored. */
@@ -208,7 +206,7 @@ export type Release =
   | { readonly type: 'suspend' }
   /** Another worker must continue. */
   | { readonly type: 'yield' }
-  | { readonly type: 'park'; readonly error: StoredError; readonly isUnwound?: boolean }
+  | { readonly type: 'park'; readonly error: StoredError }
   | { readonly type: 'complete'; readonly result: Json | undefined }
   | { readonly type: 'continue'; readonly args: Json; readonly version: number }
   | {

@@ -70,7 +70,7 @@ export function isStopping(journal: Journal): boolean {
 /** Whether a cancellation or deadline must pass through the function (WF20). One that never ran has nothing to clean up. */
 export function unwindsOnCancel(journal: Journal): journal is WorkflowJournal {
   // An earlier cancellation has advanced the sequence of a restarted run, even if that has not begun.
-  if (isDormant(journal) || journal.workflow?.unwoundAt === journal.workflow?.sequence) return false
+  if (isDormant(journal)) return false
   return isWorkflow(journal) && bodyOf(journal).unwindOnCancel === true && journal.workflow.sequence > 0
 }
 
@@ -222,7 +222,6 @@ function onRelease(journal: WorkflowJournal, action: Release, out: RunEffects): 
     if (reports !== undefined) journal.reportAttemptsLeft = reports
     workflow.conflict = action.error.name === confirmableError ? String(action.error.code) : undefined
     workflow.parks = (workflow.parks ?? 0) + 1
-    if (action.isUnwound) workflow.unwoundAt = workflow.sequence
     return
   }
   // [WF4] The step that parked the run may only be waiting for its queue.
