@@ -191,6 +191,7 @@ export type {
   RestartOptions,
   RestartResult,
   SagaControl,
+  SkipOptions,
 } from './runs/worker/control.ts'
 export type { RunList, RunListOptions, TimeRange } from './runs/worker/run-list.ts'
 export type { Emitted, StreamOptions } from './runs/workflows/histories.ts'

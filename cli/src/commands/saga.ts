@@ -38,6 +38,7 @@ import { clusterSubcommand, type QueryCommandOptions } from '../program/query-co
 import { rejectTags } from './app.ts'
 import { printQueues } from './queue.ts'
 
+const append = (step: string, earlier: readonly string[] = []): string[] => [...earlier, step]
 const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'] as const
 
 interface Options
@@ -46,6 +47,7 @@ interface Options
   readonly state?: (typeof listStates)[number]
   readonly limit: number
   readonly force?: true
+  readonly step?: readonly string[]
   readonly reason?: string
   readonly dryRun?: true
   readonly id?: string
@@ -61,7 +63,7 @@ type Action<Own = object> = (
 const summaries: Readonly<Record<RunCommandName, string>> = {
   cancel: 'fail the run, and compensate its steps',
   retry: 'run its parked or failing steps now',
-  skip: 'skip parked or failing compensations that you have settled manually, or confirm that a restart may reuse the earlier result of a step',
+  skip: 'skip parked compensations that you have settled manually, or confirm that a restart may reuse the earlier result of a step',
   restart: 'start a failed run again, or all that failed in a time range',
 }
 const signalTexts: Readonly<Record<SignalResult['outcome'], string>> = {
@@ -134,25 +136,21 @@ export const saga: CommandDefinition = {
       )
     for (const name of ['cancel', 'retry', 'skip'] as const) {
       const own = subcommand(command, `${name} <type> <key>`, summaries[name], async (options, id) => {
-        show(
-          await commandRun(await findCluster(options), name, {
-            ...id,
-            reason: options.reason,
-            force: options.force,
-          }),
-          options,
-        )
+        const { reason, force, step: steps } = options
+        show(await commandRun(await findCluster(options), name, { ...id, reason, force, steps }), options)
       })
       if (name === 'cancel')
         own
           .option('--reason <text>', 'recorded as the cause of the failure')
           .option('--force', 'do not wait for the finally blocks of a workflow')
+      if (name === 'skip')
+        own.option('--step <name>', 'only this one, also while it waits for a retry (repeatable)', append)
     }
     subcommand(command, 'restart <type> [key]', summaries.restart, restart)
       .option(
         '--from <step>',
         'also repeat this step, whose result was wrong; a name, or an ID such as poll#3 (repeatable)',
-        (step: string, earlier: readonly string[] = []) => [...earlier, step],
+        append,
       )
       .option(
         '--since <time>',

@@ -42,6 +42,7 @@ const sagaSchema = runIdSchema.extend({
   reason: z.string().optional(),
   force: z.boolean().optional(),
   from: z.array(z.string()).optional(),
+  steps: z.array(z.string()).optional(),
 })
 const signalSchema = runIdSchema.extend({
   name: z.string(),

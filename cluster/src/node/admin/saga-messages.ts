@@ -28,6 +28,8 @@ export interface RunCommandBody extends RunId {
   readonly reason?: string | undefined
   /** For `cancel` only: does not wait for the `finally` blocks of a workflow. */
   readonly force?: boolean | undefined
+  /** For `skip` only: the steps whose compensations it may skip. */
+  readonly steps?: readonly string[] | undefined
   /** For `restart` only: the steps that must run again. */
   readonly from?: string | readonly string[] | undefined
 }

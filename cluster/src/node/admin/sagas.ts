@@ -64,7 +64,7 @@ const stepName = z.string().min(1)
 const commandSchemas: Readonly<Record<RunCommandName, z.ZodType<RunCommandBody>>> = {
   cancel: idSchema.extend({ reason: z.string().min(1).max(1_000).optional(), force: z.boolean().optional() }),
   retry: idSchema,
-  skip: idSchema,
+  skip: idSchema.extend({ steps: z.array(stepName).optional() }),
   restart: idSchema.extend({
     from: z
       .union([stepName, z.array(stepName).min(1)], 'must be the name of a step, or a list of names')
@@ -158,8 +158,8 @@ export function runRoutes({ sagas, log }: RunRoutePorts): Hono {
   for (const command of runCommands) {
     app.post(`/${command}`, async c => {
       const body = parse(commandSchemas[command], await jsonBody(c))
-      const { reason, force, from } = body
-      const { isJob } = await logRequest(command, body, { reason, force, from })
+      const { reason, force, from, steps } = body
+      const { isJob } = await logRequest(command, body, { reason, force, from, steps })
       return c.json<object>({ ...(await admin().execute(command, body)), isJob })
     })
   }

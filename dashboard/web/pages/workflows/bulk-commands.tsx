@@ -95,11 +95,7 @@ export function BulkCommands({ filter, selection, listedMs, select }: Props): Re
           title={`${texts[confirming].label} ${isAll ? 'all matching runs, on all pages' : counted(selection.length, 'selected run')}?`}
           description={`${texts[confirming].effect} This cannot be undone. Keep this page open until the command has finished.`}
           close={() => setConfirming(undefined)}
-          action={
-            <Button kind="danger" onClick={() => start(confirming)}>
-              {texts[confirming].label} runs
-            </Button>
-          }
+          actions={{ [`${texts[confirming].label} runs`]: { onClick: () => start(confirming) } }}
         />
       )}
     </div>

@@ -1,19 +1,35 @@
-/** The frame of a dialog that changes runs or a queue. */
+/** The parts of a command that changes runs or a queue: its request, and its dialog. */
 import { AlertDialog } from '@base-ui/react/alert-dialog'
-import type { ReactNode } from 'react'
+import { type ComponentProps, type ReactNode, useState } from 'react'
 import { Button } from '../../components/button.tsx'
+import { useReport } from '../../components/report.tsx'
+import { useWhyNot } from '../../feed/access.ts'
+
+export const field = 'mt-1 min-h-[26px] w-full rounded-control border border-edge px-2 py-0.5'
+
+/** Returns the function that sends a request, and the properties that disable buttons meanwhile, and for a viewer. */
+export function useCommands(): [(request: () => Promise<void>) => void, ComponentProps<typeof Button>] {
+  const report = useReport()
+  const title = useWhyNot()
+  const [isSending, setSending] = useState(false)
+  const send = (request: () => Promise<void>): void => {
+    setSending(true)
+    report(() => request().finally(() => setSending(false)))
+  }
+  return [send, { disabled: title !== undefined || isSending, title }]
+}
 
 interface Props {
   readonly subject: string
   readonly title: string
   readonly description: string
-  /** The button that confirms. */
-  readonly action: ReactNode
+  /** The buttons that confirm, by label. Their default kind is `danger`. */
+  readonly actions: Readonly<Record<string, ComponentProps<typeof Button>>>
   readonly children?: ReactNode
   close(): void
 }
 
-export function CommandDialog({ subject, title, description, action, children, close }: Props): ReactNode {
+export function CommandDialog({ subject, title, description, actions, children, close }: Props): ReactNode {
   return (
     <AlertDialog.Root open onOpenChange={isOpen => isOpen || close()}>
       <AlertDialog.Portal>
@@ -25,7 +41,11 @@ export function CommandDialog({ subject, title, description, action, children, c
           {children}
           <div className="mt-4 flex flex-wrap justify-end gap-2">
             <Button onClick={close}>Back</Button>
-            {action}
+            {Object.entries(actions).map(([label, props]) => (
+              <Button key={label} kind="danger" {...props}>
+                {label}
+              </Button>
+            ))}
           </div>
         </AlertDialog.Popup>
       </AlertDialog.Portal>

@@ -1,8 +1,7 @@
 /** Overrides the limits of a queue. */
 import { type ReactNode, useId, useState } from 'react'
 import type { QueueRow } from '../../../server/workflows/workflows.view.ts'
-import { Button } from '../../components/button.tsx'
-import { CommandDialog } from './command-dialog.tsx'
+import { CommandDialog, field } from './command-dialog.tsx'
 
 interface Props {
   readonly queue: QueueRow
@@ -19,7 +18,8 @@ export function LimitsDialog({ queue: { name, limits, overrides }, save, close }
   const [entered, setEntered] = useState<Partial<Record<Field, number>>>({})
   const { concurrency, perKey, count = limits.rate?.count, perMs = limits.rate?.perMs } = entered
   const hasRate = (entered.count ?? entered.perMs) !== undefined
-  const field = (id: Field, label: string, current: number | undefined, isNeeded = false): ReactNode => (
+  const isEmpty = !hasRate && (concurrency ?? perKey) === undefined
+  const input = (id: Field, label: string, current: number | undefined, isNeeded = false): ReactNode => (
     <label>
       {label}
       <input
@@ -27,7 +27,7 @@ export function LimitsDialog({ queue: { name, limits, overrides }, save, close }
         min={1}
         required={isNeeded && current === undefined}
         placeholder={String(current ?? 'no limit')}
-        className="mt-1 h-[26px] w-full rounded-control border border-edge px-2"
+        className={field}
         onChange={({ target }) =>
           setEntered({ ...entered, [id]: target.value === '' ? undefined : target.valueAsNumber })
         }
@@ -40,21 +40,10 @@ export function LimitsDialog({ queue: { name, limits, overrides }, save, close }
       title="Override limits"
       description="An override outlasts deployments until you remove it. An empty field keeps its current value."
       close={close}
-      action={
-        <>
-          <Button disabled={overrides === undefined} onClick={() => save(null)}>
-            Remove overrides
-          </Button>
-          <Button
-            kind="main"
-            type="submit"
-            form={formId}
-            disabled={!hasRate && (concurrency ?? perKey) === undefined}
-          >
-            Save
-          </Button>
-        </>
-      }
+      actions={{
+        'Remove overrides': { kind: 'plain', disabled: overrides === undefined, onClick: () => save(null) },
+        Save: { kind: 'main', type: 'submit', form: formId, disabled: isEmpty },
+      }}
     >
       <form
         id={formId}
@@ -68,10 +57,10 @@ export function LimitsDialog({ queue: { name, limits, overrides }, save, close }
           })
         }}
       >
-        {field('concurrency', 'Steps at once', limits.concurrency)}
-        {field('perKey', 'Steps per key', limits.perKey?.concurrency)}
-        {field('count', 'Attempts per period', limits.rate?.count, hasRate)}
-        {field('perMs', 'Period in milliseconds', limits.rate?.perMs, hasRate)}
+        {input('concurrency', 'Steps at once', limits.concurrency)}
+        {input('perKey', 'Steps per key', limits.perKey?.concurrency)}
+        {input('count', 'Attempts per period', limits.rate?.count, hasRate)}
+        {input('perMs', 'Period in milliseconds', limits.rate?.perMs, hasRate)}
       </form>
     </CommandDialog>
   )

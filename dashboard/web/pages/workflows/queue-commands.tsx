@@ -4,40 +4,26 @@ import type { ValueOf } from '../../../server/views/index.ts'
 import type { QueueRow } from '../../../server/workflows/workflows.view.ts'
 import { Button } from '../../components/button.tsx'
 import { counted } from '../../components/numbers.ts'
-import { useReport } from '../../components/report.tsx'
-import { useWhyNot } from '../../feed/access.ts'
 import { act, useView } from '../../feed/index.ts'
-import { CommandDialog } from './command-dialog.tsx'
+import { CommandDialog, useCommands } from './command-dialog.tsx'
 import { LimitsDialog } from './limits-dialog.tsx'
 
 type Drain = ValueOf<'queueDrain'>
 
 export function QueueCommands({ queue }: { readonly queue: QueueRow }): ReactNode {
   const { name, depth, isPaused, throttledUntil } = queue
-  const report = useReport()
-  const disabledReason = useWhyNot()
-  const [isSending, setSending] = useState(false)
+  const [request, availability] = useCommands()
   const [dialog, setDialog] = useState<'limits' | 'drain'>()
   const [drain, setDrain] = useState<Drain>()
   const close = (): void => setDialog(undefined)
   const send = (command: 'pause' | 'resume' | 'limit' | 'drain', limits?: QueueRow['limits'] | null): void =>
-    report(async () => {
+    request(async () => {
       close()
-      setSending(true)
-      try {
-        const response = await act<Drain | undefined>('POST', `/api/queues/${command}`, { name, limits })
-        if (command === 'drain') setDrain(response)
-      } finally {
-        setSending(false)
-      }
+      const response = await act<Drain | undefined>('POST', `/api/queues/${command}`, { name, limits })
+      if (command === 'drain') setDrain(response)
     })
   const button = (label: string, onClick: () => void): ReactNode => (
-    <Button
-      aria-label={`${label}: ${name}`}
-      disabled={disabledReason !== undefined || isSending}
-      title={disabledReason}
-      onClick={onClick}
-    >
+    <Button aria-label={`${label}: ${name}`} {...availability} onClick={onClick}>
       {label}
     </Button>
   )
@@ -61,11 +47,7 @@ export function QueueCommands({ queue }: { readonly queue: QueueRow }): ReactNod
           title="Drain the queue?"
           description={`${counted(depth, 'step is', 'steps are')} waiting for a slot. The waiting runs are cancelled, and their finished steps are compensated. The drain continues if you leave this page, and cannot be undone.`}
           close={close}
-          action={
-            <Button kind="danger" onClick={() => send('drain')}>
-              Drain
-            </Button>
-          }
+          actions={{ Drain: { onClick: () => send('drain') } }}
         />
       )}
     </div>

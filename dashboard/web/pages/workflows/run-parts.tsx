@@ -4,6 +4,7 @@ import { Link, useSearch } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { SagaStep, SagaView } from '../../../server/actors/saga.ts'
 import { counted } from '../../components/numbers.ts'
+import { Fact } from '../../components/panel.tsx'
 import { type Level, Sign } from '../../components/sign.tsx'
 
 export type RunName = Pick<SagaView, 'type' | 'key'>
@@ -83,4 +84,9 @@ export function JsonText({ text }: { readonly text: string }): ReactNode {
   return (
     <StoredText text={text.length <= maxInlineLength ? text : JSON.stringify(JSON.parse(text), null, 2)} />
   )
+}
+
+export function jsonFact(name: string, text: string | undefined): ReactNode {
+  const value = text !== undefined && <JsonText text={text} />
+  return value && <Fact name={name}>{value}</Fact>
 }

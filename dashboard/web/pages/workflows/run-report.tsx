@@ -10,7 +10,7 @@ import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { maxWindowMs } from '../../time-selection/selection.ts'
 import { RunCommands } from './run-commands.tsx'
-import { JsonText, link, parseRunId, RunLink, StateSign, StoredText } from './run-parts.tsx'
+import { JsonText, jsonFact, link, parseRunId, RunLink, StateSign, StoredText } from './run-parts.tsx'
 import { TimeChart } from './time-chart.tsx'
 
 export function RunReport({ id }: { readonly id: string }): ReactNode {
@@ -90,11 +90,7 @@ function Facts({ run }: { readonly run: RunView }): ReactNode {
   const result = run.steps.find(({ kind }) => kind === 'workflow')?.result
   return (
     <dl>
-      {run.progress !== undefined && (
-        <Fact name="Progress">
-          <JsonText text={run.progress} />
-        </Fact>
-      )}
+      {jsonFact('Progress', run.progress)}
       {parent !== undefined && (
         <Fact name="Parent">
           <RunLink run={parent} />
@@ -113,16 +109,8 @@ function Facts({ run }: { readonly run: RunView }): ReactNode {
       <Fact name="Arguments">
         {args === undefined ? 'The arguments and results have expired.' : <JsonText text={args} />}
       </Fact>
-      {result !== undefined && (
-        <Fact name="Result">
-          <JsonText text={result} />
-        </Fact>
-      )}
-      {unusedSignals !== undefined && (
-        <Fact name="Unused signals">
-          <JsonText text={unusedSignals} />
-        </Fact>
-      )}
+      {jsonFact('Result', result)}
+      {jsonFact('Unused signals', unusedSignals)}
       {startedAt !== undefined && <Fact name="Start">{dateTime(startedAt)}</Fact>}
       {endedAt !== undefined && (
         <Fact name="End">

@@ -2,10 +2,9 @@
 import type { SignalResult } from '@synod/cli'
 import { type ReactNode, useId, useState } from 'react'
 import type { SagaView } from '../../../server/actors/saga.ts'
-import { Button } from '../../components/button.tsx'
 import { Problem } from '../../components/panel.tsx'
 import { act } from '../../feed/index.ts'
-import { CommandDialog } from './command-dialog.tsx'
+import { CommandDialog, field } from './command-dialog.tsx'
 
 interface Props {
   readonly saga: SagaView
@@ -21,7 +20,7 @@ const outcomes: Readonly<Record<SignalResult['outcome'], string>> = {
   late: 'was ignored: the wait or the run has ended',
   unexpected: 'was ignored: the run has no step for it',
 }
-const field = 'mt-1 w-full rounded-control border border-edge px-2 py-1 font-code'
+const code = `${field} font-code`
 
 export function SignalDialog({ saga, sent, close }: Props): ReactNode {
   const { type, key, signals = [], workflow } = saga
@@ -51,20 +50,11 @@ export function SignalDialog({ saga, sent, close }: Props): ReactNode {
       title="Send signal"
       description="The run receives it like a signal from the application. This cannot be undone."
       close={close}
-      action={
-        <Button kind="main" disabled={name === '' || isSending} onClick={() => void send()}>
-          Send signal
-        </Button>
-      }
+      actions={{ 'Send signal': { kind: 'main', disabled: name === '' || isSending, onClick: send } }}
     >
       <label className="mt-3 block">
         Name
-        <input
-          className={field}
-          list={listId}
-          value={name}
-          onChange={({ target }) => setName(target.value)}
-        />
+        <input className={code} list={listId} value={name} onChange={({ target }) => setName(target.value)} />
       </label>
       <datalist id={listId}>
         {signals.map(signal => (
@@ -74,7 +64,7 @@ export function SignalDialog({ saga, sent, close }: Props): ReactNode {
       <label className="mt-3 block">
         Value as JSON (optional)
         <textarea
-          className={field}
+          className={code}
           rows={4}
           spellCheck={false}
           value={text}

@@ -1,11 +1,11 @@
-/** The steps of a run on one time axis. A row expands to its attempts, result and error. */
+/** The steps of a run on one time  A row expands to its attempts, result and error. */
 import { type ReactNode, useState } from 'react'
 import type { SagaStep } from '../../../server/actors/saga.ts'
 import type { RunView } from '../../../server/workflows/workflows.view.ts'
 import { dateTime, durationText, exactTime } from '../../components/numbers.ts'
 import { Empty, Fact } from '../../components/panel.tsx'
 import { type Bar, barsOf, undoBarsOf } from './bars.ts'
-import { JsonText, RunLink, StoredText, stepStateText } from './run-parts.tsx'
+import { jsonFact, RunLink, StoredText, stepStateText } from './run-parts.tsx'
 
 interface Row {
   readonly id: string
@@ -13,7 +13,8 @@ interface Row {
   readonly bars: readonly Bar[]
 }
 
-interface Axis {
+interface Chart {
+  readonly hasRunFailed: boolean
   readonly fromMs: number
   readonly spanMs: number
 }
@@ -51,7 +52,7 @@ export function TimeChart({ run }: { readonly run: RunView }): ReactNode {
   if (rows.length === 0) return <Empty title="No operations are stored." />
   const bars = rows.flatMap(row => row.bars)
   const fromMs = Math.min(...bars.map(bar => bar.fromMs))
-  const axis = { fromMs, spanMs: Math.max(1, ...bars.map(({ toMs }) => toMs - fromMs)) }
+  const spanMs = Math.max(1, ...bars.map(({ toMs }) => toMs - fromMs))
   return (
     <div className="my-2">
       <div className={`${grid} min-h-7 border-rule2 border-b text-ink2 text-label`}>
@@ -62,7 +63,7 @@ export function TimeChart({ run }: { readonly run: RunView }): ReactNode {
           ) : (
             <>
               <span>{exactTime(fromMs)}</span>
-              <span>+{durationText(axis.spanMs)}</span>
+              <span>+{durationText(spanMs)}</span>
             </>
           )}
         </span>
@@ -71,7 +72,7 @@ export function TimeChart({ run }: { readonly run: RunView }): ReactNode {
       </div>
       <ol aria-label="Steps">
         {rows.map(row => (
-          <StepRow key={row.id} row={row} axis={axis} hasRunFailed={run.failure !== undefined} />
+          <StepRow key={row.id} {...{ ...row, fromMs, spanMs }} hasRunFailed={run.failure !== undefined} />
         ))}
       </ol>
       <p className="flex flex-wrap gap-x-4 pt-2 text-ink2 text-label">
@@ -89,18 +90,9 @@ function barText({ kind, fromMs, toMs, isOpen }: Bar): string {
   return `${exactTime(fromMs)} ${kind}, ${durationText(toMs - fromMs)}${isOpen ? ', unfinished' : ''}`
 }
 
-function StepRow({
-  row,
-  axis,
-  hasRunFailed,
-}: {
-  readonly row: Row
-  readonly axis: Axis
-  readonly hasRunFailed: boolean
-}): ReactNode {
-  const { id, step, bars } = row
+function StepRow({ id, step, bars, fromMs, spanMs, hasRunFailed }: Row & Chart): ReactNode {
   const [isExpanded, setExpanded] = useState(false)
-  const percent = (ms: number): string => `${(100 * ms) / axis.spanMs}%`
+  const percent = (ms: number): string => `${(100 * ms) / spanMs}%`
   const [first, last] = [bars[0], bars.at(-1)]
   return (
     <li className="border-rule border-b">
@@ -128,7 +120,7 @@ function StepRow({
               key={at}
               title={barText(bar)}
               className={`absolute min-w-[3px] ${looks[bar.kind]}`}
-              style={{ left: percent(bar.fromMs - axis.fromMs), width: percent(bar.toMs - bar.fromMs) }}
+              style={{ left: percent(bar.fromMs - fromMs), width: percent(bar.toMs - bar.fromMs) }}
             />
           ))}
         </span>
@@ -146,12 +138,12 @@ function StepRow({
           )}
         </span>
       </div>
-      {isExpanded && <StepFacts row={row} />}
+      {isExpanded && <StepFacts step={step} bars={bars} />}
     </li>
   )
 }
 
-function StepFacts({ row: { step, bars } }: { readonly row: Row }): ReactNode {
+function StepFacts({ step, bars }: Omit<Row, 'id'>): ReactNode {
   const { queue, signal, at, child, result, error, stack } = step
   return (
     <dl className="bg-wash px-3">
@@ -166,11 +158,7 @@ function StepFacts({ row: { step, bars } }: { readonly row: Row }): ReactNode {
           <RunLink run={child} />
         </Fact>
       )}
-      {result !== undefined && (
-        <Fact name="Result">
-          <JsonText text={result} />
-        </Fact>
-      )}
+      {jsonFact('Result', result)}
       {error !== undefined && (
         <Fact name="Error">
           {error}

@@ -81,11 +81,10 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
       status: id => forRun(id, 'read', () => readStatus(app, id)).then(withTags),
       execute: (command, body) =>
         forRun(body, 'write', () => {
-          const { key, reason, force, from } = body
+          const { key, reason, force, from, steps } = body
           if (command === 'cancel') return app.sagas.cancel(body, key, reason, { force })
-          return command === 'restart'
-            ? app.sagas.restart(body, key, { from })
-            : app.sagas[command](body, key)
+          if (command === 'skip') return app.sagas.skip(body, key, { steps })
+          return command === 'restart' ? app.sagas.restart(body, key, { from }) : app.sagas.retry(body, key)
         }).then(withTags),
       arePaused: () => app.wiring.runPause.isActive,
       resumeAll: () => withHttpErrors('write', () => app.sagas.resumeAll()),

@@ -150,8 +150,13 @@ export type Succession = { readonly type: 'succession' } & (
   | { readonly change: 'parked'; readonly message: string }
 )
 
+export interface Skip {
+  readonly type: 'skip'
+  readonly steps?: readonly string[] | undefined
+}
+
 /** [SG15] Operator or application. */
-export type OperatorCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' } | Restart
+export type OperatorCommand = Cancel | { readonly type: 'retry' } | Skip | Restart
 
 export type RunEvent =
   | Claim

@@ -15,7 +15,7 @@ import {
 } from '../workflows/model/transitions.ts'
 import { activeSteps } from './adoption.ts'
 import { extendLease, onClaim, onDecline, onRelease } from './claims.ts'
-import type { Abort, Cancel, Fence, RunEffects, RunEvent, Start } from './events.ts'
+import type { Abort, Cancel, Fence, RunEffects, RunEvent, Skip, Start } from './events.ts'
 import {
   allSteps,
   awaitsReporter,
@@ -110,7 +110,7 @@ export function transition(journal: Journal, event: RunEvent, out: RunEffects): 
     case 'retry':
       return onRetry(journal, out)
     case 'skip':
-      return onSkip(journal, out)
+      return event.steps?.length ? skipCompensations(journal, event, out) : onSkip(journal, event, out)
     case 'claim':
       return onClaim(journal, event, out)
     case 'returned':
@@ -291,7 +291,7 @@ function onRetry(journal: Journal, out: RunEffects): boolean {
   return schedule(journal, out)
 }
 
-function onSkip(journal: Journal, out: RunEffects): boolean {
+function onSkip(journal: Journal, skip: Skip, out: RunEffects): boolean {
   // The operator confirms the operation that a restart could not identify (WF17).
   if (journal.workflow?.conflict !== undefined && journal.steps[0]?.parked === 'replay') {
     journal.workflow.confirmed = [...(journal.workflow.confirmed ?? []), journal.workflow.conflict]
@@ -310,9 +310,15 @@ function onSkip(journal: Journal, out: RunEffects): boolean {
     resetReport(journal, 0)
     return schedule(journal, out)
   }
-  const parked = outstanding(journal).filter(step => step.parked !== undefined)
-  const failing = outstanding(journal).filter(step => journal.lease === null && step.backoffMs !== undefined)
-  const steps = parked.length > 0 ? parked : failing
+  return skipCompensations(journal, skip, out)
+}
+
+/** [SG15] */
+function skipCompensations(journal: Journal, { steps: names }: Skip, out: RunEffects): boolean {
+  const steps = outstanding(journal).filter(({ name, parked, backoffMs }) => {
+    if (parked !== undefined) return names?.includes(name) ?? true
+    return names?.includes(name) && journal.lease === null && backoffMs !== undefined
+  })
   if (journal.failure === null || steps.length === 0) return false
   for (const step of steps) conclude(step, 'skipped')
   return schedule(journal, out)

@@ -55,6 +55,12 @@ export interface CancelOptions {
   readonly force?: boolean | undefined
 }
 
+/** The options of `sagas.skip`. */
+export interface SkipOptions {
+  /** Skips only the compensations of these steps, like `charge#1`, if they are parked or wait for a retry. Default: all parked ones. */
+  readonly steps?: readonly string[] | undefined
+}
+
 /** The result of `sagas.restartAll`. */
 export interface RestartResult {
   /** How many runs it has restarted. */
@@ -82,11 +88,11 @@ export interface SagaControl {
   /** Runs the steps that are parked or waiting for a retry now. Parked steps get all their attempts again. */
   retry(saga: SagaType, key: string): Promise<SagaStatus>
   /**
-   * Marks the parked compensations as skipped, or else those that wait for a retry. Use it after you have settled them by other means.
+   * Marks the parked compensations as skipped. Use it after you have settled them by other means.
    * In a final state, it waives an `onFailure` call that no process has the code for. After a restart, it confirms that
    * the step that has parked the run is still valid.
    */
-  skip(saga: SagaType, key: string): Promise<SagaStatus>
+  skip(saga: SagaType, key: string, options?: SkipOptions): Promise<SagaStatus>
   /** Runs a compensated saga or workflow again. Steps that still have their effect are not repeated, and compensated or skipped calls get new keys. */
   restart(saga: SagaType, key: string, options?: RestartOptions): Promise<SagaStatus>
   /** Restarts the runs of a type that failed in a time range. After an error, call it again with the same `until`. */
@@ -196,7 +202,11 @@ export function runControl(ports: ControlPorts, run: RunCall): SagaControl {
       return send(saga, key, { type: 'cancel', message: messageOf(reason), force: options.force === true })
     },
     retry: (saga, key) => send(saga, key, { type: 'retry' }),
-    skip: (saga, key) => send(saga, key, { type: 'skip' }),
+    async skip(saga, key, options = {}) {
+      requireKnownOptions('skip', options, ['steps'])
+      if (!Array.isArray(options.steps ?? [])) throw usageError('steps must be a list of names')
+      return send(saga, key, { type: 'skip', steps: options.steps })
+    },
     restart,
     async restartAll({ type }, range = {}) {
       checkType(type)
@@ -282,7 +292,7 @@ const preconditions: Readonly<Record<OperatorCommand['type'], string>> = {
   retry: 'retry applies only to steps that are parked or waiting for a retry',
   restart:
     'restart applies only to a failed or cancelled run that has its arguments and has reported its failure, and a child restarts with its parent',
-  skip: 'skip applies only to compensations that are parked or waiting for a retry, or to a step that a restart has parked',
+  skip: 'skip applies only to parked compensations, to those that it names while they wait for a retry, or to a step that a restart has parked',
 }
 
 async function execute(store: JournalStore, name: RunName, command: OperatorCommand): Promise<SagaStatus> {

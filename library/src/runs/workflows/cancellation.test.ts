@@ -106,6 +106,23 @@ test.each(['cancelled', 'deadline'])('[WF20] %s: a run whose function has thrown
   }),
 )
 
+test('[WF20] a cancellation that follows the fix of a bug runs the cleanup of the corrected code', () =>
+  withCluster(async cluster => {
+    const version = (check: () => unknown) =>
+      unwinding(ctx =>
+        book(ctx, 'held')
+          .then(check)
+          .then(() => ctx.receive('never').finally(() => book(ctx, 'cleaned'))),
+      )
+    cluster.deploy(version(bug))
+    await cluster.start()
+    await cluster.settles('parked')
+    cluster.deploy(version(() => undefined))
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('compensated')
+    expect(await cluster.ledger()).toEqual(['held', 'cleaned', '-cleaned', '-held'])
+  }))
+
 test.each(['a deployment', 'force'])(
   '[WF20, SG15] a run whose cleanup a bug prevents names the remedy, and ends after %s',
   remedy =>
@@ -144,9 +161,33 @@ test('[SG15] skip ends a run whose compensation keeps failing', () =>
     await cluster.start()
     await cluster.until(async () => (await cluster.status())?.waitingFor?.includes('a bug'))
     expect(applicableCommands(await cluster.settles('compensating'))).toEqual(['retry', 'skip'])
-    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.app.sagas.skip(flows, 'a', { steps: ['charge#1'] })
     await cluster.settles('compensated')
     expect(await cluster.ledger()).toEqual(['held', '-held'])
+  }))
+
+test('[SG15] a skip that follows a retry does not drop another compensation', () =>
+  withCluster(async cluster => {
+    const refund = vi.fn(async () => undefined).mockImplementationOnce(decline)
+    const undoOptions = { backoff: { initialMs: 60_000 } }
+    cluster.deploy(
+      unwinding(async ctx => {
+        await ctx.step('reserve', () => 1, { undo: bug, undoOptions })
+        await ctx.step('charge', () => 1, { undo: refund, undoOptions: { maxAttempts: 1 } })
+        await decline()
+      }),
+    )
+    await cluster.start()
+    await cluster.until(async () => (await cluster.status())?.waitingFor?.includes('declined'))
+    await cluster.app.sagas.retry(flows, 'a')
+    await cluster.until(async () => (await cluster.status())?.waitingFor?.includes('a bug'))
+    await cluster.settles('compensating')
+    for (const steps of [undefined, [], ['charge#1']])
+      await expect(cluster.app.sagas.skip(flows, 'a', { steps })).rejects.toThrow('no changes were applied')
+    await expect(cluster.app.sagas.skip(flows, 'a', { steps: 'reserve#1' as never })).rejects.toThrow(
+      'a list',
+    )
+    expect((await cluster.settles('compensating')).waitingFor).toContain('reserve#1')
   }))
 
 test('[SG15] the offered commands end a run whose code was removed', () =>
