@@ -152,8 +152,7 @@ export class BufferedStorage implements Storage {
   }
 
   #changedIn({ actor: { type } }: Table): Map<unknown, Row | undefined> {
-    const changed = getOrCreate(this.#changed, type, () => new Map<unknown, Row | undefined>())
-    return changed
+    return getOrCreate(this.#changed, type, () => new Map<unknown, Row | undefined>())
   }
 
   #requireOpen(): void {

@@ -1,7 +1,7 @@
 /** Keeps a client and the client of Better Auth on the same user. It imports nothing from Better Auth, which is optional. */
 import { backoffMs } from './connection.ts'
 import { internalsOf } from './extensions.ts'
-import { signedOut, tabs } from './tabs.ts'
+import { signedOut, tabsOf } from './tabs.ts'
 import type { ClientControl } from './types.ts'
 
 interface Session {
@@ -30,12 +30,13 @@ interface AuthResponse {
  * const authClient = createAuthClient({ plugins: [followSession(client)] })
  */
 export function followSession(client: ClientControl): { readonly id: 'synod' } {
-  const { identity, restart } = internalsOf(client)
+  const own = internalsOf(client).client
   let session: SessionAtom
   let refetch: () => void
   /** Null if the user is signed out, and undefined until that is known. */
   let userId: string | null | undefined
   let lastIdentity: string | undefined
+  let onVerified: (() => void) | undefined
   let failures = 0
   let timer: ReturnType<typeof setTimeout> | undefined
 
@@ -53,8 +54,16 @@ export function followSession(client: ClientControl): { readonly id: 'synod' } {
     else {
       const previous = userId
       userId = data?.user.id ?? null
-      if (previous !== undefined && previous !== userId) restart()
+      own.verifyUser = verifyUser
+      if (previous !== undefined && previous !== userId) own.reconnect(false)
+      else onVerified?.()
     }
+  }
+
+  /** [LQ61] A redirect may have replaced the cookie before the handshake. `refetch` aborts any earlier request. */
+  function verifyUser(callback: () => void): void {
+    onVerified = callback
+    refetch()
   }
 
   function onIdentity(current: string | undefined): void {
@@ -79,8 +88,8 @@ export function followSession(client: ClientControl): { readonly id: 'synod' } {
       session = store.atoms.session
       refetch = () => store.notify('$sessionSignal')
       session.listen(onSession)
-      identity.subscribe(onIdentity)
-      tabs.listen(refetch)
+      own.identity.subscribe(onIdentity)
+      tabsOf().listen(refetch)
       return {}
     },
   }

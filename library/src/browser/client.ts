@@ -6,7 +6,7 @@ import { Mutations } from './mutations.ts'
 import { Observable } from './observable.ts'
 import { encode, type Failure, type ServerMessage, type Welcome } from './protocol.ts'
 import { type State, Subscriptions } from './subscriptions.ts'
-import { credentialsChanged, signedOut, type Tabs } from './tabs.ts'
+import { credentialsChanged, pageOpened, signedOut, type Tabs } from './tabs.ts'
 import {
   type ConnectionState,
   idle,
@@ -18,12 +18,14 @@ import {
 
 const closed: Failure = { code: 'CLOSED', message: 'the client is closed' }
 
-class Client {
+export class Client {
   readonly status = new Observable(idle)
   /** The outcome of the last handshake: the user, or `signedOut`. Undefined at first, and after `reconnect`. */
   readonly identity = new Observable<string | undefined>(undefined)
   readonly subscriptions: Subscriptions
   readonly initialData: InitialData
+  /** Calls back if the page has the same user as before the handshake. `followSession` provides it. */
+  verifyUser: ((onVerified: () => void) => void) | undefined
   readonly #connection: Connection
   readonly #mutations: Mutations
   readonly #timeoutMs: number
@@ -40,6 +42,7 @@ class Client {
     this.#timeoutMs = timeoutMs
     this.#tabs = transport.tabs
     this.#stopListening = transport.tabs?.listen(message => this.#onOtherTab(message))
+    transport.tabs?.post(pageOpened)
     this.#connection = new Connection(transport, token, {
       onMessage: (message, text) => this.#receive(message, text),
       onDisconnect: refusal => this.#onDisconnect(refusal),
@@ -88,7 +91,13 @@ class Client {
   mutate(name: string, args: string, update: OptimisticUpdate | undefined): Promise<unknown> {
     if (this.#refusal === closed) throw new LiveError(closed)
     this.#connection.resume()
-    return this.#mutations.add(name, args, this.#user, update)
+    const isUserKnown = this.#mutations.user ?? this.verifyUser
+    return this.#mutations.add(
+      name,
+      args,
+      isUserKnown ? undefined : this.#tabs?.lastUser() || undefined,
+      update,
+    )
   }
 
   /** Without `isReported`, the other tabs learn only the outcome of the handshake. */
@@ -98,6 +107,7 @@ class Client {
     this.#mutations.onReconnect()
     this.#forgetUser()
     this.identity.set(undefined)
+    this.#tabs?.lastUser('')
     if (isReported) this.#tabs?.post(credentialsChanged)
     else this.#connection.start()
   }
@@ -107,10 +117,11 @@ class Client {
     this.#connection.stop(closed)
   }
 
-  /** [LQ61] `#user` stays until the next `welcome`, because this page still calls mutations for that user. */
+  /** [LQ61] The user stays until the next `welcome`, because this page still calls mutations for that user. */
   #onOtherTab(message: string): void {
     const { isStarted } = this.#connection
-    if (message === this.identity.state()) return
+    if (message === pageOpened) this.#mutations.onPageOpened()
+    if (message === pageOpened || message === this.identity.state()) return
     this.#connection.stop()
     if (message === credentialsChanged) {
       this.#mutations.onReconnect()
@@ -123,10 +134,11 @@ class Client {
   #onIdentified(identity: string): void {
     if (this.identity.state() === undefined) this.#tabs?.post(identity)
     this.identity.set(identity)
+    this.#tabs?.lastUser(identity === signedOut ? '' : identity)
   }
 
   #forgetUser(): void {
-    this.#user = this.#refusal = undefined
+    this.#user = this.#mutations.user = this.#refusal = undefined
     this.#forgetResults()
   }
 
@@ -186,11 +198,17 @@ class Client {
     }
   }
 
-  #onWelcome({ user }: Welcome): void {
+  #onWelcome(welcome: Welcome): void {
+    const { user } = welcome
+    const onVerified = (): void => {
+      if (this.#connection.welcome === welcome) this.#mutations.onWelcome(user)
+      this.#flushSoon()
+    }
     if (this.#refusal !== undefined || user !== (this.#user ?? user)) this.#forgetUser()
     this.#user = user
     this.#onIdentified(user)
-    this.#mutations.onWelcome(user)
+    if (this.verifyUser && this.#mutations.user === undefined) this.verifyUser(onVerified)
+    else onVerified()
     this.#flushSoon()
   }
 
@@ -209,10 +227,7 @@ export function clientOver<Api>(transport: Transport, options: SessionOptions): 
   const client = new Client(transport, options)
   const internalsFor = (name: string): Internals => ({
     name,
-    connection: client.status,
-    initialData: client.initialData,
-    identity: client.identity,
-    restart: () => client.reconnect(false),
+    client,
     mutate: async (args, update) => client.mutate(name, encode(args), update),
   })
   const refTo = (name: string, own = internalsFor(name)): QueryRef<unknown, unknown> =>

@@ -1,6 +1,5 @@
 /** Features that are functions instead of members of a client, because the members are the application's queries and mutations. */
-import type { InitialData } from './initial-data.ts'
-import type { Observable } from './observable.ts'
+import type { Client } from './client.ts'
 import { decode, encode } from './protocol.ts'
 import type { ClientControl, ConnectionRef, OptimisticStore } from './types.ts'
 
@@ -8,10 +7,7 @@ export type OptimisticUpdate = (store: OptimisticStore) => void
 
 export interface Internals {
   readonly name: string
-  readonly connection: ConnectionRef
-  readonly initialData: InitialData
-  readonly identity: Observable<string | undefined>
-  restart(): void
+  readonly client: Client
   mutate(args: unknown, update?: OptimisticUpdate): Promise<unknown>
 }
 
@@ -27,7 +23,7 @@ export function internalsOf(target: object): Internals {
 
 /** Returns the connection of a client, to show its state and its last error. In React, use `useConnection`. */
 export function connectionOf(client: ClientControl): ConnectionRef {
-  return internalsOf(client).connection
+  return internalsOf(client).client.status
 }
 
 /**

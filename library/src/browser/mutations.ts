@@ -1,21 +1,19 @@
 /** The open mutations of a client, in the order of their calls (../live/SPEC.md, LQ6 and LQ23). */
 import { backoffMs, type Connection } from './connection.ts'
 import type { OptimisticUpdate } from './extensions.ts'
-import type { Failure, Outcome, Welcome } from './protocol.ts'
+import type { Failure, MutateRequest, Outcome, Welcome } from './protocol.ts'
 import type { Subscriptions } from './subscriptions.ts'
 import { LiveError } from './types.ts'
 
-interface Mutation {
-  readonly key: string
-  readonly name: string
-  readonly args: string
-  readonly sequence: number
+interface Mutation extends Pick<MutateRequest, 'key' | 'name' | 'args' | 'sequence'> {
   /** By its optimistic update, or as the server has reported. */
   isOrdered: boolean
   readonly calledMs: number
   dueMs: number
   /** The user for whom it was called. Undefined until the first `welcome`. */
   user: string | undefined
+  /** The user who had last connected in this browser at the time of the call. */
+  readonly lastUser: string | undefined
   expiresAt: number
   phase: 'queued' | 'sent' | 'backoff'
   isInDoubt: boolean
@@ -29,6 +27,8 @@ const otherUser: Failure = { code: 'UNAUTHENTICATED', message: 'the user has cha
 const randomKey = (): string => crypto.randomUUID?.() ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
 
 export class Mutations {
+  /** The user for whom the page calls mutations, once that is known. */
+  user: string | undefined
   readonly #connection: Connection
   readonly #subscriptions: Subscriptions
   readonly #timeoutMs: number
@@ -53,7 +53,7 @@ export class Mutations {
   add(
     name: string,
     args: string,
-    user: string | undefined,
+    lastUser: string | undefined,
     update: OptimisticUpdate | undefined,
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
@@ -70,7 +70,8 @@ export class Mutations {
         name,
         args,
         sequence,
-        user,
+        user: this.user,
+        lastUser,
         isOrdered: update !== undefined,
         calledMs,
         dueMs,
@@ -94,10 +95,10 @@ export class Mutations {
     })
   }
 
-  flush({ maxMutations }: Welcome): void {
+  flush({ maxMutations, user }: Welcome): void {
     let count = 0
     for (const mutation of this.#open.values()) {
-      if (++count > maxMutations) break
+      if (++count > maxMutations || mutation.user !== user) break
       if (mutation.phase === 'queued') this.#send(mutation)
     }
   }
@@ -124,7 +125,13 @@ export class Mutations {
     setTimeout(resend, backoffMs(mutation.retries++))
   }
 
+  /** [LQ61] The new page may follow a sign-in, so the next handshake no longer shows who has called. */
+  onPageOpened(): void {
+    for (const mutation of this.#open.values()) mutation.user ??= mutation.lastUser
+  }
+
   onWelcome(user: string): void {
+    this.user = user
     for (const mutation of this.#open.values()) {
       mutation.user ??= user
       if (mutation.user !== user) this.#abandon(mutation, otherUser)
@@ -160,20 +167,9 @@ export class Mutations {
     const connection = this.#connection
     const { key, name, args, isInDoubt, sequence, isOrdered } = mutation
     const expiresAt = Math.min(mutation.expiresAt, connection.keysExpireAt)
-    const error =
-      connection.nowMs() > mutation.dueMs
-        ? connection.timeoutOf(name)
-        : connection.request({
-            type: 'mutate',
-            key,
-            name,
-            args,
-            expiresAt,
-            isInDoubt,
-            client: this.#client,
-            sequence,
-            isOrdered,
-          })
+    const request = { key, name, args, expiresAt, isInDoubt, client: this.#client, sequence, isOrdered }
+    const isLate = connection.nowMs() > mutation.dueMs
+    const error = isLate ? connection.timeoutOf(name) : connection.request({ type: 'mutate', ...request })
     if (error === undefined) Object.assign(mutation, { expiresAt, phase: 'sent' })
     else this.#abandon(mutation, error)
   }

@@ -104,10 +104,10 @@ function useInitialData<Data>(
   // The server and hydration use the second function, so they agree whatever the client has done before.
   const isShown = useSyncExternalStore(
     ignoreChanges,
-    () => state.isLoading && !!own?.initialData.accepts(own.name, String(key), initial.data),
+    () => state.isLoading && !!own?.client.initialData.accepts(own.name, String(key), initial.data),
     () => applies,
   )
-  useEffect(() => own?.initialData.consume(own.name, String(key), initial.data), [own, key, initial])
+  useEffect(() => own?.client.initialData.consume(own.name, String(key), initial.data), [own, key, initial])
   return useMemo(
     () => (isShown ? { ...state, data: initial.data, isLoading: false } : state),
     [isShown, state, initial],

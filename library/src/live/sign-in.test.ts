@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { connectionOf } from '../browser/index.ts'
+import { connectionOf, followSession } from '../browser/index.ts'
 import type { Tabs } from '../browser/tabs.ts'
 import { type LiveCaller, PublicError, query } from '../index.ts'
 import { auction, observe, playLive, sleep } from './live.fixture.ts'
@@ -159,8 +159,13 @@ test('[LQ27] an outage of the session store forces a refresh of the token at mos
 /** Each call of the result opens another tab of one browser. */
 function browser(): () => Tabs {
   const listeners = new Map<Tabs, (message: string) => void>()
+  let lastUser = ''
   return () => {
     const tab: Tabs = {
+      lastUser(user = lastUser) {
+        lastUser = user
+        return user
+      },
       post(message) {
         for (const [other, listener] of listeners) if (other !== tab) setTimeout(listener, 0, message)
       },
@@ -227,6 +232,67 @@ test.each([true, false])(
       },
       { authenticate },
     ),
+)
+
+test.each([
+  { last: 'ann', caller: 'ann', opened: 'bob', outcome: 'UNAUTHENTICATED' },
+  { last: 'ann', caller: 'ann', opened: 'ann', outcome: 1 },
+  { last: 'ann', caller: 'bob', opened: undefined, outcome: 1 },
+  { last: '', caller: 'bob', opened: 'bob', outcome: 1 },
+])(
+  '[LQ6, LQ61] after a connection as "$last", a tab of $caller queues its first mutation, and a page opens as $opened: $outcome',
+  ({ last, caller, opened, outcome }) =>
+    playLive(
+      auction,
+      async ({ connect }) => {
+        let cookie = last
+        const newTab = browser()
+        const open = () => connect(0, { token: () => cookie }, newTab())
+        const [closed] = open()
+        observe(closed.whoami)
+        await sleep(2_000)
+        closed.$close()
+        cookie = caller
+        const [client, network] = open()
+        network.carry = async () => false
+        const call = client.raise('a').catch(({ code }) => code)
+        await sleep(2_000)
+        cookie = opened ?? cookie
+        if (opened) open()
+        await sleep(100)
+        network.carry = async () => true
+        expect(await call).toBe(outcome)
+        expect(await client.raise('a')).toBe(outcome === 1 ? 2 : 1)
+      },
+      { authenticate },
+    ),
+)
+
+test.each([
+  ['ann', 1],
+  ['bob', 'UNAUTHENTICATED'],
+])('[LQ6, LQ61] with followSession, the first mutation of ann meets the cookie of %s: %s', (next, outcome) =>
+  playLive(
+    auction,
+    async ({ connect }) => {
+      let cookie = 'ann'
+      const [client, network] = connect(0, { token: () => cookie })
+      const listeners: ((session: object) => void)[] = []
+      const session = { get: () => ({}), set() {}, listen: listeners.push.bind(listeners) }
+      const notify = () => setTimeout(listeners[0] as () => void, 500, { data: { user: { id: cookie } } })
+      Object(followSession(client)).getActions(undefined, { atoms: { session }, notify })
+      notify()
+      await sleep(1_000)
+      network.carry = async () => false
+      const call = client.raise('a').catch(({ code }) => code)
+      await sleep(2_000)
+      cookie = next
+      network.carry = async () => true
+      expect(await call).toBe(outcome)
+      expect(await client.raise('a')).toBe(outcome === 1 ? 2 : 1)
+    },
+    { authenticate },
+  ),
 )
 
 test('[LQ61] a new tab does not disturb one of the same user, and only once one of another user', () =>

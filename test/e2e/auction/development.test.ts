@@ -185,6 +185,35 @@ test('[LQ61] without followSession, $reconnect in one tab changes the user of th
   await expect(firstLot(sue)).toContainText('highest by bob')
 })
 
+for (const plugins of ['[followSession(client)]', '[]'])
+  test(`[LQ61] the queued mutation of a tab that has never connected does not follow a redirect, with the plugins ${plugins}`, async ({
+    browser,
+  }) => {
+    const file = join(project.folder, 'web/client.ts')
+    writeFileSync(file, readFileSync(file, 'utf8').replace('[followSession(client)]', plugins))
+    await (await signUp(browser, url, 'bob')).close()
+    const first = await signUp(browser, url, 'ann')
+    const second = await first.context().newPage()
+    let isReachable = false
+    await second.routeWebSocket('**/live', socket =>
+      isReachable ? socket.connectToServer() : socket.close(),
+    )
+    await second.goto(url)
+    await second.getByText('Sign out ann').waitFor()
+    await second.evaluate(`import('/client.ts').then(({ client }) => {
+      window.outcome = client.sell({ title: 'Atlas', category: 'Art', minutes: 60 }).catch(error => error.message)
+    })`)
+
+    const data = { email: 'bob@example.com', password: 'the password of bob' }
+    await first.request.post(`${url}/api/auth/sign-in/email`, { headers: { Origin: url }, data })
+    // The plugin needs no other page to detect the change.
+    if (plugins === '[]') await first.reload().then(() => first.getByText('Sign out bob').waitFor())
+    isReachable = true
+    expect(await second.evaluate('window.outcome')).toBe(
+      'the user has changed since the call; no changes were applied',
+    )
+  })
+
 test('a page that cannot read its session waits, and does not offer a sign-up', async ({ browser }) => {
   const page = await signUp(browser, url, 'ann')
   let failures = 0
