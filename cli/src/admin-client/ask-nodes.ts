@@ -35,7 +35,7 @@ export async function stoppedNodes({ launcher, token }: FoundCluster): Promise<R
 export async function askAll<Answer>(found: FoundCluster, path: string): Promise<NodeAnswer<Answer>[]> {
   const stopped = await stoppedNodes(found)
   const refusals: Failure[] = []
-  const told = await Promise.all(
+  const responses = await Promise.all(
     found.nodes.map(async ({ id, url }) => {
       const state = stopped.get(id)
       if (state !== undefined) return { id, url, problem: state }
@@ -51,8 +51,8 @@ export async function askAll<Answer>(found: FoundCluster, path: string): Promise
     }),
   )
   const [refusal] = refusals
-  if (refusal !== undefined && refusals.length === told.length) throw refusal
-  return told
+  if (refusal !== undefined && refusals.length === responses.length) throw refusal
+  return responses
 }
 
 /** Throws `Failure` if there is no such node, or if it does not answer. */
@@ -129,12 +129,12 @@ export async function refuseUnknownGroup(found: FoundCluster, group: string): Pr
 }
 
 export function answered<Answer>(
-  told: readonly NodeAnswer<Answer>[],
+  responses: readonly NodeAnswer<Answer>[],
 ): (NodeAt & { readonly answer: Answer })[] {
-  return told.filter(one => 'answer' in one)
+  return responses.filter(one => 'answer' in one)
 }
 
 /** One line for each node that did not answer. */
-export function problems(told: readonly NodeAnswer<unknown>[]): string {
-  return told.flatMap(one => ('problem' in one ? [`${one.id}: ${one.problem}\n`] : [])).join('')
+export function problems(responses: readonly NodeAnswer<unknown>[]): string {
+  return responses.flatMap(one => ('problem' in one ? [`${one.id}: ${one.problem}\n`] : [])).join('')
 }

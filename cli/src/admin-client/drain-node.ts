@@ -27,11 +27,11 @@ export async function drainNode(
   for (;;) {
     await followPlan(found, tell)
     const map = await askAny<ShardMap>(found, '/map')
-    const kept = Object.values(map.groups).filter(({ members }) => members.includes(node as NodeId))
-    if (kept.length === 0) return map
+    const remaining = Object.values(map.groups).filter(({ members }) => members.includes(node as NodeId))
+    if (remaining.length === 0) return map
     deadline ??= performance.now() + takersWithinMs
     if (performance.now() < deadline) continue
-    const groups = listed(kept.map(({ group }) => group))
+    const groups = listed(remaining.map(({ group }) => group))
     throw new Failure(
       whyOnlyCopy(map, node) ??
         `${node} still hosts ${groups}, because no other node can take over: start or add a node, and the replicas move automatically`,

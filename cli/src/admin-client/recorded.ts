@@ -62,10 +62,10 @@ export class RecordedCluster implements Recorded {
   }
 
   async find(query: RequestQuery): Promise<Found> {
-    const told = await askAll<NodeRequests>(this.#found, `/requests?${parametersOf(query)}`)
-    const silent = told.filter(one => 'problem' in one)
+    const responses = await askAll<NodeRequests>(this.#found, `/requests?${parametersOf(query)}`)
+    const silent = responses.filter(one => 'problem' in one)
     const others = await this.#findInFiles(silent, query)
-    const answers = answered(told).map(({ answer }) => answer)
+    const answers = answered(responses).map(({ answer }) => answer)
     const since = answers.flatMap(({ sinceMs }) => sinceMs ?? [])
     return {
       ...joinFound([...answers, others], query),
@@ -99,8 +99,11 @@ export class RecordedCluster implements Recorded {
 
   /** How far the clocks of the others are ahead of a node's. Without an answer, they count as equal. */
   async #clocksOf(node: string): Promise<Readonly<Record<string, { offsetMs: number } | null>>> {
-    const told = await askAll<{ clocks: Record<string, { offsetMs: number } | null> }>(this.#found, '/status')
-    return answered(told).find(({ id }) => id === node)?.answer.clocks ?? {}
+    const responses = await askAll<{ clocks: Record<string, { offsetMs: number } | null> }>(
+      this.#found,
+      '/status',
+    )
+    return answered(responses).find(({ id }) => id === node)?.answer.clocks ?? {}
   }
 
   /** Nodes that are down still have their files, which a launcher can read. */

@@ -21,11 +21,11 @@ export const actors = queryCommand<Options, readonly NodeAnswer<readonly ActorRo
       .option('--type <type>', 'only actors of this type'),
   async fetch(found, { node, type }) {
     const nodes = node === undefined ? found.nodes : [nodeNamed(found, node)]
-    const told = await askAll<readonly ActorRow[]>({ ...found, nodes }, '/actors')
-    if (type === undefined) return told
-    const all = answered(told).flatMap(one => one.answer)
+    const responses = await askAll<readonly ActorRow[]>({ ...found, nodes }, '/actors')
+    if (type === undefined) return responses
+    const all = answered(responses).flatMap(one => one.answer)
     if (all.length > 0) refuseUnknownType(type, all)
-    return told.map(one =>
+    return responses.map(one =>
       'answer' in one ? { ...one, answer: one.answer.filter(actor => actor.type === type) } : one,
     )
   },

@@ -74,7 +74,7 @@ async function showFile(file: string, options: Options): Promise<void> {
   show(select(events, options, fromMs).slice(-options.limit), options)
 }
 
-async function follow(first: FoundCluster, options: Options, told: Set<string>): Promise<never> {
+async function follow(first: FoundCluster, options: Options, printed: Set<string>): Promise<never> {
   let found = first
   let blocks: Block[] = []
   for (;;) {
@@ -83,8 +83,8 @@ async function follow(first: FoundCluster, options: Options, told: Set<string>):
     const nowMs = Date.now()
     blocks = newestBlocks([...blocks, ...(await fetchEventLogs(found, nowMs - contextMs))], nowMs - contextMs)
     const news = select(clusterEvents(eventLogNotes(blocks)), options, nowMs - contextMs / 2)
-    const settled = news.filter(({ id, atMs }) => atMs < nowMs - settleMs && !told.has(id))
-    for (const { id } of settled) told.add(id)
+    const settled = news.filter(({ id, atMs }) => atMs < nowMs - settleMs && !printed.has(id))
+    for (const { id } of settled) printed.add(id)
     show(settled, options)
   }
 }

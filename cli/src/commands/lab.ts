@@ -78,7 +78,7 @@ async function act(name: string | undefined, protocol: string | undefined, optio
     return judged(lesson, key, one, options)
   })
   endProgress()
-  if (options.json === true) printJson(told(lesson, rows))
+  if (options.json === true) printJson(tableJson(lesson, rows))
   else show(lesson, rows)
   if (options.protocol !== undefined && rows.some(({ verdicts }) => !Object.values(verdicts).every(passes))) {
     process.exitCode = exitCode.failed
@@ -193,7 +193,7 @@ function tell({ words, steps, way }: Harm): void {
   print(`   ${colour.red('✕')}  ${words}`)
 }
 
-function told({ name, version }: Lesson, rows: readonly Row[]) {
+function tableJson({ name, version }: Lesson, rows: readonly Row[]) {
   return {
     lesson: name,
     version,

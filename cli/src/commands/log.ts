@@ -59,10 +59,10 @@ export const log = queryCommand<Options, GroupLog>({
 })
 
 async function fromAnyMember(found: FoundCluster, group: string, path: string): Promise<GroupLog> {
-  const told = await askAll<GroupLog>(found, path)
-  const longest = answered(told).toSorted((a, b) => b.answer.chosen - a.answer.chosen)[0]
+  const responses = await askAll<GroupLog>(found, path)
+  const longest = answered(responses).toSorted((a, b) => b.answer.chosen - a.answer.chosen)[0]
   if (longest !== undefined) return longest.answer
-  const problem = told.map(one => ('problem' in one ? one.problem : '')).find(text => text !== '')
+  const problem = responses.map(one => ('problem' in one ? one.problem : '')).find(text => text !== '')
   throw new Failure(problem ?? `no node has a replica of group ${group}`, exitCode.failed)
 }
 

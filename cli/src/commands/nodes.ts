@@ -40,8 +40,8 @@ export const nodes = queryCommand<object, readonly Seen[]>({
     const rows = seen.flatMap(({ status }) =>
       'answer' in status ? [{ id: status.id, ...status.answer }] : [],
     )
-    const links = seen.flatMap(({ links: told }) =>
-      'answer' in told ? told.answer.map(link => ({ id: told.id, ...link })) : [],
+    const links = seen.flatMap(({ links: response }) =>
+      'answer' in response ? response.answer.map(link => ({ id: response.id, ...link })) : [],
     )
     const nodeTable = table(rows, [
       { title: 'node', value: row => row.id },

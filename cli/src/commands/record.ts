@@ -68,8 +68,8 @@ async function act(file: string, options: Options): Promise<void> {
 async function valuesSince(found: FoundCluster, fromMs: number): Promise<readonly Uint8Array[]> {
   const { loggedValues } = await import('../admin-client/logged-values.ts')
   const { fetchRecordings } = await import('../admin-client/fetch-recordings.ts')
-  const kept = await fetchRecordings(found, () => ({ file: 'values', fromMs }))
-  return [...(await loggedValues(found, fromMs)), ...kept.flatMap(({ bytes }) => bytes ?? [])]
+  const recordings = await fetchRecordings(found, () => ({ file: 'values', fromMs }))
+  return [...(await loggedValues(found, fromMs)), ...recordings.flatMap(({ bytes }) => bytes ?? [])]
 }
 
 async function hidingNames(): Promise<(block: Uint8Array) => Uint8Array> {

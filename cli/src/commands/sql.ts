@@ -53,12 +53,12 @@ async function act(
   command: Command,
 ): Promise<void> {
   if (statement.trim() === '') throw new Failure('the statement is empty', exitCode.usage)
-  const isKept = source !== undefined && source !== '-' && fileKind(source) !== 'other'
-  const copy = isKept ? openKept(source, command) : await createNew(source, options)
+  const isSaved = source !== undefined && source !== '-' && fileKind(source) !== 'other'
+  const copy = isSaved ? openSaved(source, command) : await createNew(source, options)
   try {
     const { at, warnings } = copy.describe()
     if (source !== undefined || options.keep !== undefined)
-      printError(describeAge(Date.parse(at), isKept ? source : options.keep))
+      printError(describeAge(Date.parse(at), isSaved ? source : options.keep))
     const warn = (warning: string): void => printError(`warning: ${warning}`)
     for (const warning of warnings) warn(warning)
     restoreDefaultSignals()
@@ -70,7 +70,7 @@ async function act(
   }
 }
 
-function openKept(file: string, command: Command): Copy {
+function openSaved(file: string, command: Command): Copy {
   if (fileKind(file) !== 'export')
     throw new Failure(`${resolve(file)} is a SQLite database, but not an export of Synod`, exitCode.usage)
   const ignored = command.options.find(

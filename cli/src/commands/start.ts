@@ -317,8 +317,8 @@ function summary(running: RunningCluster) {
   const { dashboard, dashboardProblem, shop = null, service, nodes, data, trouble, caFile } = running
   const [page, link] = dashboardProblem === undefined ? [dashboard, linkOf(running)] : [null, null]
   // A node that died a moment ago has no process. Its 0 would mean the caller's own group to `kill`.
-  const told = nodes.map(({ id, url, process: { pid } }) => ({ id, url, pid: pid === 0 ? null : pid }))
-  return { dashboard: page, link, shop, service, nodes: told, data, trouble, caFile }
+  const members = nodes.map(({ id, url, process: { pid } }) => ({ id, url, pid: pid === 0 ? null : pid }))
+  return { dashboard: page, link, shop, service, nodes: members, data, trouble, caFile }
 }
 
 function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): string {

@@ -79,7 +79,7 @@ interface Seen {
 }
 
 /** Reported by the nodes, with or without a launcher. */
-type ToldByNodes =
+type ReportedByNodes =
   | 'verdict'
   | 'health'
   | 'progress'
@@ -318,11 +318,14 @@ function lastBackup({ backup }: Overview): string | null {
   return `${failed}${duration(Math.max(0, Date.now() - atMs))} old, on ${node}: ${file}`
 }
 
-function orNone(told: CapacityStatus | undefined, say: (told: CapacityStatus) => string): string | null {
-  return told === undefined ? null : say(told)
+function orNone(
+  capacity: CapacityStatus | undefined,
+  say: (capacity: CapacityStatus) => string,
+): string | null {
+  return capacity === undefined ? null : say(capacity)
 }
 
-async function fromLauncher(found: FoundCluster, url: string): Promise<Omit<Seen, ToldByNodes>> {
+async function fromLauncher(found: FoundCluster, url: string): Promise<Omit<Seen, ReportedByNodes>> {
   const view = (await getJson(`${url}/api/cluster`, found.token)) as ClusterView
   const faults = view.faultsAllowed ? view.faults.map(fault => fault.text) : null
   return { cluster: view.cluster, data: view.data, faults, dashboard: troubleOf(view), nodes: view.nodes }
@@ -335,9 +338,9 @@ function troubleOf({ dashboard }: ClusterView): string | null {
 }
 
 /** Lists each pair of nodes once, with the reason why their link is down. */
-function disagreementsIn(told: readonly NodeAnswer<readonly LinkStatus[]>[]): string[] {
+function disagreementsIn(responses: readonly NodeAnswer<readonly LinkStatus[]>[]): string[] {
   const found = new Map<string, string>()
-  for (const { id, answer: links } of answered(told)) {
+  for (const { id, answer: links } of answered(responses)) {
     for (const link of links) {
       if (link.state === 'connected' || link.lastCloseCause !== 'disagree') continue
       found.set([id, link.peer].sort().join(' – '), String(link.lastClose).replace(/^.*?disagree: /, ''))
@@ -355,21 +358,21 @@ interface NodeStatusAnswer {
 }
 
 /** For a cluster without a launcher, whose nodes run on separate machines. */
-async function fromNodes(found: FoundCluster): Promise<Omit<Seen, ToldByNodes>> {
-  const told = await askAll<NodeStatusAnswer>(found, '/status')
-  const nodes = told.map(one => {
+async function fromNodes(found: FoundCluster): Promise<Omit<Seen, ReportedByNodes>> {
+  const responses = await askAll<NodeStatusAnswer>(found, '/status')
+  const nodes = responses.map(one => {
     const { id, url } = one
     if ('problem' in one) return { id, url, pid: null, restarts: null, state: 'down', detail: one.problem }
     const { pid, ready } = one.answer
     return { id, url, pid, restarts: null, state: ready ? 'ready' : 'joining', detail: '' }
   })
-  const known = told.flatMap(one => ('answer' in one ? [one.answer.cluster] : []))
-  return { cluster: known[0] ?? 'unknown', data: null, faults: faultsOf(told), dashboard: null, nodes }
+  const known = responses.flatMap(one => ('answer' in one ? [one.answer.cluster] : []))
+  return { cluster: known[0] ?? 'unknown', data: null, faults: faultsOf(responses), dashboard: null, nodes }
 }
 
 /** Nodes know only the message rules. Only a launcher knows the other faults. */
-function faultsOf(told: readonly NodeAnswer<NodeStatusAnswer>[]): readonly string[] | null {
-  const counts = told.flatMap(one => ('answer' in one && one.answer.faults !== null ? [one] : []))
+function faultsOf(responses: readonly NodeAnswer<NodeStatusAnswer>[]): readonly string[] | null {
+  const counts = responses.flatMap(one => ('answer' in one && one.answer.faults !== null ? [one] : []))
   if (counts.length === 0) return null
   return counts.flatMap(({ id, answer }) => (answer.faults ? [`${answer.faults} on messages at ${id}`] : []))
 }

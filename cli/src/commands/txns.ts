@@ -13,11 +13,11 @@ export const txns = queryCommand<object, readonly GroupTransactions[]>({
   examples: ['txns', 'txns orders.0', 'txns --json'],
   define: command => command.argument('[group]', 'only transactions of this group'),
   async fetch(found, _options, [group]) {
-    const told = await askAll<readonly GroupRow[]>(found, '/groups')
-    if (answered(told).length === 0) throw new Failure(problems(told).trimEnd())
+    const responses = await askAll<readonly GroupRow[]>(found, '/groups')
+    if (answered(responses).length === 0) throw new Failure(problems(responses).trimEnd())
     if (group === 'directory')
       throw new Failure('the directory group does not run transactions', exitCode.usage)
-    const wanted = summarize(told).filter(
+    const wanted = summarize(responses).filter(
       one => one.group === (group ?? one.group) && one.group !== 'directory',
     )
     if (group !== undefined && wanted.length === 0) await refuseUnknownGroup(found, group)

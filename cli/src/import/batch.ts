@@ -182,10 +182,10 @@ export class Batch {
     return writes
   }
 
-  /** One for each generation of `heads` that `kept` lacks. */
-  #markers(record: ImportRecord, heads: Heads, kept?: Heads): Operation[] {
+  /** One for each generation of `heads` that `retained` lacks. */
+  #markers(record: ImportRecord, heads: Heads, retained?: Heads): Operation[] {
     return Object.entries(heads)
-      .filter(([field, { generation }]) => headIn(kept, field)?.generation !== generation)
+      .filter(([field, { generation }]) => headIn(retained, field)?.generation !== generation)
       .map(([field, head]) =>
         garbageMarker({ ...actorNameOf(record), field }, head, this.#input.clock(record).timeMs),
       )
@@ -213,9 +213,9 @@ function replacement(
   replaces: readonly string[] | undefined,
 ): Row | undefined {
   if (row !== undefined && replaces !== undefined) {
-    const kept = Object.entries(stored.collections ?? {}).filter(([field]) => !replaces.includes(field))
-    const collections = { ...Object.fromEntries(kept), ...row.collections }
-    return { ...row, ...scheduledIn(stored), ...(kept.length > 0 && { collections }) }
+    const retained = Object.entries(stored.collections ?? {}).filter(([field]) => !replaces.includes(field))
+    const collections = { ...Object.fromEntries(retained), ...row.collections }
+    return { ...row, ...scheduledIn(stored), ...(retained.length > 0 && { collections }) }
   }
   const { outbox, state, form = 1 } = stored
   if (outbox === undefined) return row
@@ -225,6 +225,6 @@ function replacement(
   )
   const added = runs.filter(({ type, key }) => !outbox.some(one => one.type === type && one.key === key))
   // The messages of the input are older, and must wait for the import.
-  const kept = outbox.filter(({ id }) => !imported.some(one => one.id === id))
-  return { ...row, outbox: [...imported, ...kept, ...added] }
+  const retained = outbox.filter(({ id }) => !imported.some(one => one.id === id))
+  return { ...row, outbox: [...imported, ...retained, ...added] }
 }

@@ -20,12 +20,17 @@ export async function repeatedMessages(
       const given = staging.get(keyspace, key)
       const absent: ImportRecord = { keyspace, key, line: 0, value: undefined, actor: {} }
       const stored = storedRowOf(sender, existing)?.outbox?.find(({ id }) => id === message.id)
-      return { line: sender.line, message, stored, kept: given && !maySkip(given) ? [] : [given ?? absent] }
+      return {
+        line: sender.line,
+        message,
+        stored,
+        notOverwritten: given && !maySkip(given) ? [] : [given ?? absent],
+      }
     }),
   )
   if (messages.length === 0) return []
-  const keys = messages.flatMap(({ kept, stored }) =>
-    relevantKeys(kept, staging, undefined).concat(stored?.importRow ?? []),
+  const keys = messages.flatMap(({ notOverwritten, stored }) =>
+    relevantKeys(notOverwritten, staging, undefined).concat(stored?.importRow ?? []),
   )
   const found = await readExisting(target, keyspace, [...new Set(keys)])
   const problems = []
@@ -33,7 +38,7 @@ export async function repeatedMessages(
     line,
     message,
     stored,
-    kept: [receiver],
+    notOverwritten: [receiver],
   } of messages) {
     const twice = `${describeRequest(message)} could be delivered twice`
     if (stored !== undefined && !found.has(stored.importRow ?? ''))

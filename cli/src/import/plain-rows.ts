@@ -121,7 +121,7 @@ export interface ActorRowOptions extends TypeOptions {
   /** False for a `recordedActor`. */
   readonly isComplete: boolean
   readonly replacesExisting: boolean
-  readonly keptCounters: Fields
+  readonly recordedCounters: Fields
   readonly staging: Staging
   readonly reporter: Reporter
 }
@@ -260,7 +260,7 @@ export class ActorRows implements PlainRows {
     let counters: Record<string, number> | undefined
     // [SC9] A new actor that lacked a counter would get the value with which that counter was first added.
     for (const [name, { initial: value }] of initial.counters)
-      if (!this.#options.replacesExisting && (this.#options.keptCounters[name] ?? value) !== value)
+      if (!this.#options.replacesExisting && (this.#options.recordedCounters[name] ?? value) !== value)
         counters = { ...counters, [name]: value }
     for (const [name, value] of Object.entries(given)) {
       const counter = initial.counters.get(name)

@@ -300,7 +300,7 @@ async function plainRowsFor(
       key,
       isComplete: actor !== undefined,
       replacesExisting: options.onConflict === 'replace',
-      keptCounters: versions.at(-1)?.counters ?? {},
+      recordedCounters: versions.at(-1)?.counters ?? {},
       staging,
       reporter,
     })

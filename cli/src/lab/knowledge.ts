@@ -21,14 +21,16 @@ export function knowledgeOf(
   if (node === undefined || state === undefined) return undefined
   const rows = [...node.rows.rows(actorOf(actor)).entries()]
   const onDisk = Object.fromEntries(rows.map(([key, value]) => [key, textOf(value)]))
-  const told = Object.entries(type.describe(state) ?? {}).map(([key, value]) => [key, textOf(value)] as const)
+  const described = Object.entries(type.describe(state) ?? {}).map(
+    ([key, value]) => [key, textOf(value)] as const,
+  )
   // The step that is on the disk, under whatever name, is in memory, too.
   const known = Object.values(onDisk)
   const isNew = ([key, text]: readonly [string, string]) =>
     text !== '' &&
     onDisk[key] === undefined &&
     !(key === 'step' && known.some(one => one.split(' ').includes(text)))
-  return { onDisk, inMemory: Object.fromEntries(told.filter(isNew)) }
+  return { onDisk, inMemory: Object.fromEntries(described.filter(isNew)) }
 }
 
 /** Of an object, the values; of a list of numbers by name, the names, too. */

@@ -9,7 +9,7 @@ const machines = ['first', 'second', 'third'] as const
 const file = 'quorums/copies.ts'
 
 /** What the customers know. */
-interface Told {
+interface Observed {
   readonly isConfirmed: boolean
   /** Bob looked after the change was confirmed, so he must see it. */
   readonly isLate: boolean
@@ -73,15 +73,15 @@ export const quorums: Lesson = {
   stories: { 'three-sell-two': 'Oversell without transactions' },
   machinesOf: () => machines,
   model: (type, trouble) => modelOf(type, trouble) as unknown as SearchModel<unknown>,
-  isDecided: ({ ghost }) => (ghost as Told).isConfirmed,
-  isOver: ({ ghost }) => (ghost as Told).isConfirmed && (ghost as Told).price !== undefined,
+  isDecided: ({ ghost }) => (ghost as Observed).isConfirmed,
+  isOver: ({ ghost }) => (ghost as Observed).isConfirmed && (ghost as Observed).price !== undefined,
   holdsWell: (world, type) =>
     assert(quorums.isOver(world, type), 'without faults, a client gets no response'),
   phaseOf: step => (step === 12 ? 'done' : 'open'),
   endOf: (_machine, step) => `has ${step}`,
 }
 
-function modelOf(type: AnyActorType, trouble?: Trouble): SearchModel<Told> {
+function modelOf(type: AnyActorType, trouble?: Trouble): SearchModel<Observed> {
   const waitingIn = (world: World) =>
     machines.map(machine => {
       const state = world.state(actorOn(quorums, type, machine))
@@ -130,9 +130,9 @@ function modelOf(type: AnyActorType, trouble?: Trouble): SearchModel<Told> {
 }
 
 /** A step answers one customer at most. */
-function remember(told: Told, { step, outside: [answer] }: Seen<Told>): Told {
+function remember(observed: Observed, { step, outside: [answer] }: Seen<Observed>): Observed {
   const isLook = step.kind === 'deliver' && nameOf(step.flight) === 'look'
-  const known = isLook ? { ...told, isLate: told.isConfirmed } : told
+  const known = isLook ? { ...observed, isLate: observed.isConfirmed } : observed
   if (answer === undefined) return known
   const { type, value } = answer.message as { readonly type: string; readonly value: number }
   return type === 'done' ? { ...known, isConfirmed: true } : { ...known, price: value }

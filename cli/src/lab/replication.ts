@@ -16,7 +16,7 @@ const customers = [
 ] as const
 
 /** What the customers were told. */
-interface Told {
+interface Observed {
   readonly paid: number
   readonly answers: number
 }
@@ -106,10 +106,10 @@ export const replication: Lesson = {
   // The search passes the memory of the rules only to the model itself.
   model: (type, trouble) =>
     modelOf(replication.machinesOf(type), type, trouble) as unknown as SearchModel<unknown>,
-  isDecided: world => toldIn(world).paid > 0,
-  isOver: world => toldIn(world).answers === customers.length,
+  isDecided: world => observedIn(world).paid > 0,
+  isOver: world => observedIn(world).answers === customers.length,
   holdsWell(world) {
-    const { paid, answers } = toldIn(world)
+    const { paid, answers } = observedIn(world)
     assert(answers === customers.length, `without faults, ${answers} of the two customers get a response`)
     assert(paid > 0, 'without faults, no payment succeeds')
   },
@@ -117,17 +117,17 @@ export const replication: Lesson = {
   endOf: (_machine, step) => `has ${step} left`,
 }
 
-function toldIn({ ghost }: World): Told {
-  return ghost as Told
+function observedIn({ ghost }: World): Observed {
+  return ghost as Observed
 }
 
-function modelOf(machines: readonly string[], type: AnyActorType, trouble?: Trouble): SearchModel<Told> {
-  const described = (world: World<Told>) =>
+function modelOf(machines: readonly string[], type: AnyActorType, trouble?: Trouble): SearchModel<Observed> {
+  const described = (world: World<Observed>) =>
     machines.flatMap(machine => {
       const state = world.state(actorOn(replication, type, machine))
       return state === undefined ? [] : [type.describe(state) as unknown as Described]
     })
-  const assertNothingLost = (world: World<Told>): void =>
+  const assertNothingLost = (world: World<Observed>): void =>
     assert(
       described(world).every(({ serves, step }) => !serves || step <= opening - world.ghost.paid),
       'an acknowledged write is lost',
@@ -175,14 +175,14 @@ function modelOf(machines: readonly string[], type: AnyActorType, trouble?: Trou
 }
 
 /** Messages to a machine that is gone leave the model, too. */
-function remember(told: Told, { outside }: Seen<Told>): Told {
+function remember(observed: Observed, { outside }: Seen<Observed>): Observed {
   const answers = outside.flatMap(({ message }) => {
     const { type, amount = 0 } = message as { readonly type: string; readonly amount?: number }
     return type === 'paid' || type === 'refused' ? [amount] : []
   })
-  if (answers.length === 0) return told
+  if (answers.length === 0) return observed
   return {
-    paid: answers.reduce((sum, amount) => sum + amount, told.paid),
-    answers: told.answers + answers.length,
+    paid: answers.reduce((sum, amount) => sum + amount, observed.paid),
+    answers: observed.answers + answers.length,
   }
 }

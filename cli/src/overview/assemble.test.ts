@@ -4,7 +4,7 @@ import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { type ClusterAnswers, overviewOf } from './assemble.ts'
 import { isDown } from './majority.ts'
-import { nodeNow, toldBy } from './node-status.fixture.ts'
+import { nodeNow, pollOf } from './node-status.fixture.ts'
 
 const [n1, n2, n3] = [nodeNow('n1'), nodeNow('n2'), nodeNow('n3')]
 
@@ -29,17 +29,17 @@ function launcher(states: Partial<Record<string, NodeStatus['state']>>, ...order
 test('[OV12] the leader is who says so; of two, the one with the higher ballot', () => {
   const successor = nodeNow('n2', { member: { role: 'leader', leader: nodeId('n2'), ballot: '10.n2.1-a' } })
   const old = nodeNow('n1', { member: { ballot: '9.n1.1-a' } })
-  expect(overviewOf(toldBy({ n1: old, n2: successor, n3 })).groups['kv.0']).toMatchObject({
+  expect(overviewOf(pollOf({ n1: old, n2: successor, n3 })).groups['kv.0']).toMatchObject({
     leader: 'n2',
     ballot: '10.n2.1-a',
   })
   // Its followers still name it, but the launcher knows better.
-  const { groups } = overviewOf(toldBy({ n1: undefined, n2, n3 }, launcher({ n1: 'killed' })))
+  const { groups } = overviewOf(pollOf({ n1: undefined, n2, n3 }, launcher({ n1: 'killed' })))
   expect(groups['kv.0']).not.toHaveProperty('leader')
 })
 
 test('[OV12] a leader that is too busy to answer us still leads those that hear it', () => {
-  const overview = overviewOf(toldBy({ n1: undefined, n2, n3 }))
+  const overview = overviewOf(pollOf({ n1: undefined, n2, n3 }))
   expect(overview.nodes.n1).toMatchObject({ state: 'silent', detail: 'does not answer', hears: 2 })
   expect(overview.groups['kv.0']?.leader).toBe('n1')
   expect(overview.verdict.trouble).toBe('none')
@@ -48,18 +48,18 @@ test('[OV12] a leader that is too busy to answer us still leads those that hear 
 test('[OV13] a group has been without a leader since the last member lost it', () => {
   const lost = (node: string, leaderlessForMs: number) =>
     nodeNow(node, { member: { role: 'follower', leader: null, leaderlessForMs } })
-  const first = overviewOf(toldBy({ n1: undefined, n2: lost('n2', 3_000), n3: lost('n3', 2_000) }))
+  const first = overviewOf(pollOf({ n1: undefined, n2: lost('n2', 3_000), n3: lost('n3', 2_000) }))
   expect(first.groups['kv.0']?.leaderlessSinceMs).toBe(998_000)
   // Nobody is left to ask.
   const silence = { n1: undefined, n2: undefined, n3: undefined }
-  const second = overviewOf(toldBy(silence, { before: first, atMs: 1_005_000 }))
+  const second = overviewOf(pollOf(silence, { before: first, atMs: 1_005_000 }))
   expect(second.groups['kv.0']).toMatchObject({ leaderlessSinceMs: 998_000, chosen: 7 })
   expect(second.verdict.trouble).toBe('unheard')
 })
 
 test('members that lack slots are listed, and a member that cannot catch up counts as behind', () => {
   const late = nodeNow('n3', { member: { applied: 4, behindForMs: 2_500 } })
-  const overview = overviewOf(toldBy({ n1, n2, n3: late }))
+  const overview = overviewOf(pollOf({ n1, n2, n3: late }))
   expect(overview.groups['kv.0']?.behind).toEqual({ n3: 3 })
   expect(overview.nodes.n3?.behindSinceMs).toBe(997_500)
   expect(overview.verdict.headline).toBe('n3 is lagging.')
@@ -67,8 +67,8 @@ test('members that lack slots are listed, and a member that cannot catch up coun
 
 test('the launcher knows the process of a node, and the node whether it takes part', () => {
   const joining = nodeNow('n2', { now: { ready: false } })
-  const told = toldBy({ n1: undefined, n2: joining, n3 }, launcher({ n1: 'paused', n3: 'starting' }))
-  const { nodes } = overviewOf(told)
+  const poll = pollOf({ n1: undefined, n2: joining, n3 }, launcher({ n1: 'paused', n3: 'starting' }))
+  const { nodes } = overviewOf(poll)
   expect(nodes.n1).toMatchObject({ state: 'paused', sinceMs: 990_000 })
   expect([nodes.n2?.state, nodes.n3?.state]).toEqual(['starting', 'ready'])
 })
@@ -77,24 +77,24 @@ test('[OV25] a node without a group joins while it starts, and has left if it wa
   const n4 = nodeNow('n4', { now: { ready: false, groups: n1.groups } })
   const nodes = [...n1.nodes, { id: 'n4', url: '', leaves: true as const }]
   const leaves = nodeNow('n1', { now: { nodes } })
-  expect(overviewOf(toldBy({ n1, n2, n3, n4 })).nodes.n4?.change).toBe('joins')
-  expect(overviewOf(toldBy({ n1: leaves, n2, n3, n4 })).nodes.n4?.change).toBe('left')
+  expect(overviewOf(pollOf({ n1, n2, n3, n4 })).nodes.n4?.change).toBe('joins')
+  expect(overviewOf(pollOf({ n1: leaves, n2, n3, n4 })).nodes.n4?.change).toBe('left')
   // The others have forgotten it, and its launcher has not.
-  const forgotten = overviewOf(toldBy({ n1, n2, n3, n4: undefined }))
+  const forgotten = overviewOf(pollOf({ n1, n2, n3, n4: undefined }))
   expect([forgotten.nodes.n4?.change, forgotten.verdict.headline, forgotten.progress]).toEqual([
     'left',
     'Healthy.',
     undefined,
   ])
-  expect(overviewOf(toldBy({ n1, n2, n3 })).nodes.n3).not.toHaveProperty('change')
+  expect(overviewOf(pollOf({ n1, n2, n3 })).nodes.n3).not.toHaveProperty('change')
   const starting = nodeNow('n3', { now: { ready: false } })
-  expect(overviewOf(toldBy({ n1, n2, n3: starting })).verdict.headline).toBe('One node is down.')
+  expect(overviewOf(pollOf({ n1, n2, n3: starting })).verdict.headline).toBe('One node is down.')
 })
 
 test('a partition cuts links, and one way makes one end deaf', () => {
   const cut = (sides: string[][], oneWay: boolean) => {
     const order = { kind: 'partition', sides: sides.map(side => side.map(nodeId)), oneWay } as const
-    return overviewOf(toldBy({ n1, n2, n3 }, launcher({}, order))).links
+    return overviewOf(pollOf({ n1, n2, n3 }, launcher({}, order))).links
   }
   expect(cut([['n1', 'n2'], ['n3']], false)).toMatchObject({
     'n1-n2': { rttMs: 0.5 },
@@ -108,14 +108,14 @@ test('a partition cuts links, and one way makes one end deaf', () => {
 
 test('a link is silent if an end does not hear the other, or cannot', () => {
   const deaf = nodeNow('n2', { now: { links: { n1: { rttMs: 0.5 }, n3: { silentForMs: 4_000 } } } })
-  expect(overviewOf(toldBy({ n1, n2: deaf, n3 })).links['n2-n3']).toEqual({
+  expect(overviewOf(pollOf({ n1, n2: deaf, n3 })).links['n2-n3']).toEqual({
     between: ['n2', 'n3'],
     silent: true,
     sinceMs: 996_000,
     messagesPerSecond: 0,
     groups: {},
   })
-  const { links, nodes } = overviewOf(toldBy({ n1: undefined, n2, n3 }, launcher({ n1: 'killed' })))
+  const { links, nodes } = overviewOf(pollOf({ n1: undefined, n2, n3 }, launcher({ n1: 'killed' })))
   expect(links['n1-n2']).toMatchObject({ silent: true, sinceMs: 990_000 })
   expect(nodes.n2?.hears).toBe(1)
 })
@@ -130,7 +130,7 @@ test('figures are sums of the last second, or of as long as a node stood still',
   })
   const busy = nodeNow('n2', { now: { second: second(1_000) } })
   const late = nodeNow('n3', { now: { second: second(2_000) } })
-  const { figures, groups, links, nodes } = overviewOf(toldBy({ n1, n2: busy, n3: late }))
+  const { figures, groups, links, nodes } = overviewOf(pollOf({ n1, n2: busy, n3: late }))
   expect(figures).toEqual({
     checkoutsPerSecond: 60,
     requestsPerSecond: 63,
@@ -149,36 +149,36 @@ test('[BU7] the newest backup counts, wherever it lies, and a failure of any nod
     const backup = { everyMs: 1_000, atMs, file: `/${node}`, ...(problem !== undefined && { problem }) }
     return nodeNow(node, { now: { backup } })
   }
-  expect(overviewOf(toldBy({ n1, n2, n3 }))).not.toHaveProperty('backup')
-  expect(overviewOf(toldBy({ n1: saving('n1', 5, 'no room'), n2: saving('n2', 9), n3 })).backup).toEqual({
+  expect(overviewOf(pollOf({ n1, n2, n3 }))).not.toHaveProperty('backup')
+  expect(overviewOf(pollOf({ n1: saving('n1', 5, 'no room'), n2: saving('n2', 9), n3 })).backup).toEqual({
     atMs: 9,
     node: 'n2',
     file: '/n2',
     problem: 'no room',
   })
   const none = nodeNow('n1', { now: { backup: { everyMs: 1_000 } } })
-  expect(overviewOf(toldBy({ n1: none, n2, n3 })).backup).toEqual({})
+  expect(overviewOf(pollOf({ n1: none, n2, n3 })).backup).toEqual({})
 })
 
 test('[BU26] a stale backup is a problem even if no node reports one', () => {
-  const told = toldBy({
+  const poll = pollOf({
     n1: nodeNow('n1', { now: { backup: { everyMs: 1_000, atMs: 0, file: '/a' } } }),
     n2,
     n3,
   })
-  expect(overviewOf({ ...told, atMs: 61_500 }).backup).not.toHaveProperty('problem')
-  expect(overviewOf({ ...told, atMs: 61_501 }).backup?.problem).toContain('no recent full backup')
+  expect(overviewOf({ ...poll, atMs: 61_500 }).backup).not.toHaveProperty('problem')
+  expect(overviewOf({ ...poll, atMs: 61_501 }).backup?.problem).toContain('no recent full backup')
 })
 
 test('[OV3] a group whose members name a leader that does not lead is not healthy', () => {
-  const told = toldBy({ n1: nodeNow('n1', { member: { role: 'candidate' } }), n2, n3 })
-  const before = overviewOf(told)
+  const poll = pollOf({ n1: nodeNow('n1', { member: { role: 'candidate' } }), n2, n3 })
+  const before = overviewOf(poll)
   expect(before.verdict.trouble).toBe('electing')
-  expect(overviewOf({ ...told, before, atMs: told.atMs + 1_001 }).verdict.level).toBe('bad')
+  expect(overviewOf({ ...poll, before, atMs: poll.atMs + 1_001 }).verdict.level).toBe('bad')
 })
 
 const everyMessage = { probability: 1, seed: 1 }
-const withFaults = (...orders: FaultOrder[]) => overviewOf(toldBy({ n1, n2, n3 }, launcher({}, ...orders)))
+const withFaults = (...orders: FaultOrder[]) => overviewOf(pollOf({ n1, n2, n3 }, launcher({}, ...orders)))
 
 test('[OV37] the round trip of a link includes the delay of each direction, and the status names the fault', () => {
   const { links, verdict } = withFaults(
@@ -214,19 +214,19 @@ test('[OV22, OV37] a node that loses every message is isolated, and no relay rep
 test('[OV37] a rule that was sent directly to a node counts once, and offers no remedy', () => {
   const rule = { id: '0', action: 'delay', delayMs: 200, jitterMs: 0, ...everyMessage } as const
   const nodes = { n1, n2: nodeNow('n2', { now: { faults: [rule, { ...rule, id: 'other', to: 'n1' }] } }), n3 }
-  const { links, faults, verdict } = overviewOf(toldBy(nodes))
+  const { links, faults, verdict } = overviewOf(pollOf(nodes))
   expect(Object.keys(faults)).toEqual(['0 on n2'])
   expect(links).toMatchObject({ 'n1-n2': { rttMs: 200.5 }, 'n1-n3': { rttMs: 0.5 } })
   expect(verdict).toMatchObject({ headline: 'Messages are delayed.', wayOut: [] })
   const order = { kind: 'delay', ...everyMessage, to: 'n2', delayMs: 200, jitterMs: 0 } as const
-  expect(overviewOf(toldBy(nodes, launcher({}, order))).links['n1-n2']?.rttMs).toBe(200.5)
+  expect(overviewOf(pollOf(nodes, launcher({}, order))).links['n1-n2']?.rttMs).toBe(200.5)
 })
 
 test('[OV38] a link is slow if both ends have measured unusually long round trips for three seconds', () => {
   const headline = (...slowForMs: number[]) => {
     const end = (id: string, peer: string, index: number) =>
       nodeNow(id, { now: { links: { [peer]: { rttMs: 300, slowForMs: slowForMs[index] ?? 0 } } } })
-    return overviewOf(toldBy({ n1: end('n1', 'n2', 0), n2: end('n2', 'n1', 1), n3 })).verdict.headline
+    return overviewOf(pollOf({ n1: end('n1', 'n2', 0), n2: end('n2', 'n1', 1), n3 })).verdict.headline
   }
   expect([headline(), headline(3_000, 100), headline(3_000, 3_000)]).toEqual([
     'Healthy.',
@@ -237,9 +237,9 @@ test('[OV38] a link is slow if both ends have measured unusually long round trip
 
 test('[OV39] a node is down unless it starts, responds, or is heard by a node that responds', () => {
   const lost = (id: string) => nodeNow(id, { now: { links: { n1: { silentForMs: 10 } } } })
-  expect(isDown(overviewOf(toldBy({ n1: undefined, n2, n3 })), 'n1')).toBe(false)
-  expect(isDown(overviewOf(toldBy({ n1: undefined, n2: lost('n2'), n3: lost('n3') })), 'n1')).toBe(true)
-  expect(isDown(overviewOf(toldBy({ n1: undefined, n2, n3 }, launcher({ n1: 'starting' }))), 'n1')).toBe(
+  expect(isDown(overviewOf(pollOf({ n1: undefined, n2, n3 })), 'n1')).toBe(false)
+  expect(isDown(overviewOf(pollOf({ n1: undefined, n2: lost('n2'), n3: lost('n3') })), 'n1')).toBe(true)
+  expect(isDown(overviewOf(pollOf({ n1: undefined, n2, n3 }, launcher({ n1: 'starting' }))), 'n1')).toBe(
     false,
   )
 })

@@ -15,7 +15,7 @@ import { replicaSetsOf } from './replica-sets.ts'
 import { unlistedOf } from './unlisted.ts'
 
 /** In the order of the configuration. */
-export interface NodeTold {
+export interface PolledNode {
   readonly id: string
   readonly url: string
   /** Absent if the node does not answer. */
@@ -26,7 +26,7 @@ export interface NodeTold {
 
 export interface ClusterAnswers {
   readonly atMs: number
-  readonly nodes: readonly NodeTold[]
+  readonly nodes: readonly PolledNode[]
   /** Absent if the nodes have no common launcher, or if it does not answer. */
   readonly launcher?: Pick<ClusterView, 'cluster' | 'faultsAllowed' | 'faults' | 'nodes'>
   readonly proof?: ChecksView
@@ -37,13 +37,13 @@ export interface ClusterAnswers {
 /** Replication to a read replica is asynchronous, so it always lags a little. */
 const normalLagMs = 1_000
 
-export function overviewOf(told: ClusterAnswers): Overview {
-  const { atMs, launcher, proof, before } = told
-  const answers = told.nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
-  const states = Object.fromEntries(told.nodes.map((node, place) => [node.id, stateOf(told, node, place)]))
-  const faults = faultsOf(told)
-  const links = linksOf(told, states, faults)
-  const groups = groupsOf(told, states, answers)
+export function overviewOf(poll: ClusterAnswers): Overview {
+  const { atMs, launcher, proof, before } = poll
+  const answers = poll.nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
+  const states = Object.fromEntries(poll.nodes.map((node, place) => [node.id, stateOf(poll, node, place)]))
+  const faults = faultsOf(poll)
+  const links = linksOf(poll, states, faults)
+  const groups = groupsOf(poll, states, answers)
   const nodes = Object.fromEntries(
     Object.entries(states).map(([id, node]) => {
       const role = readReplicaOf(id, groups, answers, before) ?? changeOf(id, node, groups, answers)
@@ -101,12 +101,12 @@ function changeOf(
 ): Pick<NodeView, 'change'> {
   const all = Object.values(groups)
   const hasGroup = all.length === 0 || all.some(({ members }) => members.includes(id))
-  const told = answers.flatMap(({ nodes }) => nodes.filter(node => node.id === id))
-  if (told.some(({ leaves }) => leaves)) return { change: hasGroup ? 'leaves' : 'left' }
+  const listings = answers.flatMap(({ nodes }) => nodes.filter(node => node.id === id))
+  if (listings.some(({ leaves }) => leaves)) return { change: hasGroup ? 'leaves' : 'left' }
   if (hasGroup) return {}
   if (state === 'starting') return { change: 'joins' }
   // The others forget one that has left and is away. Only its launcher still knows it.
-  return answers.length > 0 && told.length === 0 ? { change: 'left' } : {}
+  return answers.length > 0 && listings.length === 0 ? { change: 'left' } : {}
 }
 
 /** All nodes say the same, up to a second apart. */
@@ -115,8 +115,12 @@ function fullnessOf(answers: readonly NodeStatusReport[]): Pick<Overview, 'full'
   return full === undefined ? {} : { full }
 }
 
-function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTold, place: number): NodeView {
-  const { id, url, now, problem, rejects } = told
+function stateOf(
+  { atMs, nodes, launcher, before }: ClusterAnswers,
+  response: PolledNode,
+  place: number,
+): NodeView {
+  const { id, url, now, problem, rejects } = response
   const launched = launcher?.nodes.find(node => node.id === id)
   const state = inWord(launched?.state, now)
   const detail = launched?.detail || (state === 'silent' ? problem : now?.waits?.why)
@@ -170,7 +174,7 @@ function inWord(
 }
 
 /** As the node's peers say. */
-function silentSince(id: string, nodes: readonly NodeTold[], atMs: number): number | undefined {
+function silentSince(id: string, nodes: readonly PolledNode[], atMs: number): number | undefined {
   const times = nodes.flatMap(({ now }) => now?.links[id]?.silentForMs ?? [])
   return times.length === 0 ? undefined : atMs - Math.max(...times)
 }

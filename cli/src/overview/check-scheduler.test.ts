@@ -3,7 +3,7 @@ import type { Finding } from '../verify/finding.ts'
 import { worst } from '../verify/finding.ts'
 import type { VerifyOptions } from '../verify/verify.ts'
 import { CheckScheduler } from './check-scheduler.ts'
-import { nodeNow, toldBy } from './node-status.fixture.ts'
+import { nodeNow, pollOf } from './node-status.fixture.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -44,7 +44,7 @@ function watched() {
       }
       return [id, silent.includes(id) ? undefined : nodeNow(id, { member: own })] as const
     })
-    return scheduler.look(toldBy(Object.fromEntries(nodes)).nodes)
+    return scheduler.look(pollOf(Object.fromEntries(nodes)).nodes)
   }
   const watch = async (seconds: number) => {
     for (let quarter = 0; quarter < 4 * seconds; quarter++) {
@@ -265,7 +265,7 @@ test('[VF13] a recorded mismatch is checked again without new commands, until it
   const failsAfter = async (seconds: number) => {
     for (let second = 0; second < seconds; second++) {
       await vi.advanceTimersByTimeAsync(1_000)
-      scheduler.look(toldBy({ n1: nodeNow('n1', { now }) }).nodes)
+      scheduler.look(pollOf({ n1: nodeNow('n1', { now }) }).nodes)
     }
     return [scheduler.hasFailed, now.mismatch !== undefined]
   }

@@ -8,7 +8,7 @@ import { recordComparison, type Send } from '../verify/mismatch.ts'
 import type { Download } from '../verify/online.ts'
 import type { Cluster } from '../verify/snapshot.ts'
 import type { Verification, VerifyOptions } from '../verify/verify.ts'
-import type { NodeTold } from './assemble.ts'
+import type { PolledNode } from './assemble.ts'
 import { IdleDetector } from './idle-detector.ts'
 import { compareLogs } from './logs-equal.ts'
 import { checks as allChecks, type Check, type CheckResult, type ChecksView } from './overview.ts'
@@ -78,7 +78,7 @@ export class CheckScheduler {
   }
 
   /** Processes a poll, starts a check if one is due, and returns the latest results. */
-  look(nodes: readonly NodeTold[]): ChecksView {
+  look(nodes: readonly PolledNode[]): ChecksView {
     const responses = nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
     this.#compare(nodes, responses)
     this.#followRecords(nodes)
@@ -94,7 +94,7 @@ export class CheckScheduler {
     }
   }
 
-  #startIfDue(nodes: readonly NodeTold[]): void {
+  #startIfDue(nodes: readonly PolledNode[]): void {
     const now = performance.now()
     if (this.#isRunning) return
     if (this.#checkedActivity === this.#activity) {
@@ -111,7 +111,7 @@ export class CheckScheduler {
       void this.#checkOnline(nodes)
   }
 
-  async #checkOnline(nodes: readonly NodeTold[]): Promise<void> {
+  async #checkOnline(nodes: readonly PolledNode[]): Promise<void> {
     const [beganAt, beganMs, { commands }] = [performance.now(), Date.now(), this.#idle]
     this.#isRunning = true
     try {
@@ -129,7 +129,7 @@ export class CheckScheduler {
   }
 
   /** [VF13] `nodes`: their responses before the check started. */
-  async #record(nodes: readonly NodeTold[], findings: readonly Finding[]): Promise<void> {
+  async #record(nodes: readonly PolledNode[], findings: readonly Finding[]): Promise<void> {
     const { recording } = this.#verifier
     if (recording === undefined) return
     const checked = nodes.flatMap(({ id, url, now }) =>
@@ -139,7 +139,7 @@ export class CheckScheduler {
   }
 
   /** [VF13] When another check has cleared the record, this one's results are obsolete. */
-  #followRecords(nodes: readonly NodeTold[]): void {
+  #followRecords(nodes: readonly PolledNode[]): void {
     const before = this.#recordedOn
     this.#recordedOn = nodes
       .filter(({ id, now }) => (now ? now.mismatch : before.includes(id)))
@@ -150,7 +150,7 @@ export class CheckScheduler {
     if (failed.length === 1 && failed[0] === 'replicas equal') this.#view = { checks: checksOf([]) }
   }
 
-  #compare(nodes: readonly NodeTold[], responses: readonly NodeStatusReport[]): void {
+  #compare(nodes: readonly PolledNode[], responses: readonly NodeStatusReport[]): void {
     const { difference, equal } = compareLogs(responses)
     if (difference !== undefined && this.#difference === undefined) {
       this.#difference = { detail: difference, violatedMs: Date.now() }
@@ -163,7 +163,7 @@ export class CheckScheduler {
     return `${this.#idle.changes} moves, ${this.#idle.reconnects} returns`
   }
 
-  async #checkIdle(nodes: readonly NodeTold[]): Promise<void> {
+  async #checkIdle(nodes: readonly PolledNode[]): Promise<void> {
     const [beganAt, activity] = [performance.now(), this.#activity]
     const { changes, ledForMs, commands } = this.#idle
     this.#isRunning = true
@@ -186,7 +186,7 @@ export class CheckScheduler {
   }
 
   /** With `changes`, requests fail once the cluster is no longer idle. Unresponsive nodes are not queried. */
-  #cluster(nodes: readonly NodeTold[], changes?: number): Cluster {
+  #cluster(nodes: readonly PolledNode[], changes?: number): Cluster {
     return {
       nodes,
       get: (url, timeoutMs = responseTimeoutMs) => {
@@ -246,7 +246,7 @@ function checksOf(findings: readonly Finding[]): Record<Check, CheckResult> {
   }
 }
 
-function rowsIn(nodes: readonly NodeTold[]): number {
+function rowsIn(nodes: readonly PolledNode[]): number {
   const rows: Record<string, number> = {}
   for (const { group, member } of nodes.flatMap(({ now }) => now?.groups ?? []))
     rows[group] = Math.max(rows[group] ?? 0, member?.keys ?? 0)

@@ -61,12 +61,12 @@ const troubles = {
 
 /** `n1: 12 rejected due to overload, 3 pending for more than a second`. Empty if all were served in time. */
 export function whatClientsMiss({ nodes }: Pick<HealthInput, 'nodes'>): string {
-  const told = inPlace(nodes).flatMap(([id, { clients = {} }]) => {
+  const sentences = inPlace(nodes).flatMap(([id, { clients = {} }]) => {
     const parts = Object.entries(troubles).flatMap(([kind, words]) => {
       const count = clients[kind as keyof typeof troubles] ?? 0
       return count === 0 ? [] : [`${count} ${words}`]
     })
     return parts.length === 0 ? [] : [`${id}: ${parts.join(', ')}`]
   })
-  return told.join('; ')
+  return sentences.join('; ')
 }

@@ -17,14 +17,14 @@ interface Member extends MemberStatusReport {
 }
 
 export function groupsOf(
-  told: ClusterAnswers,
+  poll: ClusterAnswers,
   nodes: Nodes,
   answers: readonly NodeStatusReport[],
 ): Record<string, GroupView> {
   const known = answers[0]?.groups
-  if (known === undefined) return unheard(told)
+  if (known === undefined) return unheard(poll)
   return Object.fromEntries(
-    known.map((group, place) => [group.group, groupOf(told, nodes, membersOf(group, answers), group, place)]),
+    known.map((group, place) => [group.group, groupOf(poll, nodes, membersOf(group, answers), group, place)]),
   )
 }
 
@@ -46,7 +46,7 @@ function unheard({ atMs, before }: ClusterAnswers): Record<string, GroupView> {
 }
 
 function groupOf(
-  told: ClusterAnswers,
+  poll: ClusterAnswers,
   nodes: Nodes,
   heard: readonly Member[],
   { group, members }: GroupStatusReport,
@@ -58,7 +58,7 @@ function groupOf(
     .map(({ node, applied }) => [node, chosen - applied])
   const leader = leaderAmong(heard) ?? followed(nodes, heard)
   const { inDoubt = 0, oldestDoubtMs = 0 }: Partial<Member> = leader ?? {}
-  const leaderlessSinceMs = leader === undefined ? leaderlessSince(told, group, heard) : undefined
+  const leaderlessSinceMs = leader === undefined ? leaderlessSince(poll, group, heard) : undefined
   return {
     place,
     members,

@@ -17,17 +17,17 @@ type Ends = readonly (NodeStatusReport | undefined)[]
  */
 const minSlowMs = 3_000
 
-export function linksOf(told: ClusterAnswers, nodes: Nodes, faults: ActiveFaults): Record<string, LinkView> {
-  const ids = told.nodes.map(({ id }) => id)
+export function linksOf(poll: ClusterAnswers, nodes: Nodes, faults: ActiveFaults): Record<string, LinkView> {
+  const ids = poll.nodes.map(({ id }) => id)
   const pairs = ids.flatMap((one, at) => ids.slice(at + 1).map((other): Pair => [one, other]))
-  return Object.fromEntries(pairs.map(pair => [pair.join('-'), linkOf(told, nodes, faults, pair)]))
+  return Object.fromEntries(pairs.map(pair => [pair.join('-'), linkOf(poll, nodes, faults, pair)]))
 }
 
-function linkOf(told: ClusterAnswers, nodes: Nodes, faults: ActiveFaults, between: Pair): LinkView {
-  const ends = between.map(id => told.nodes.find(node => node.id === id)?.now)
+function linkOf(poll: ClusterAnswers, nodes: Nodes, faults: ActiveFaults, between: Pair): LinkView {
+  const ends = between.map(id => poll.nodes.find(node => node.id === id)?.now)
   const orders = Object.values(faults).map(({ order }) => order)
   const state =
-    cutOf(faults, between) ?? silenceOf(told, nodes, between, ends) ?? qualityOf(orders, between, ends)
+    cutOf(faults, between) ?? silenceOf(poll, nodes, between, ends) ?? qualityOf(orders, between, ends)
   return { between, ...messages(between, ends, state), ...state }
 }
 

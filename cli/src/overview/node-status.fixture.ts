@@ -1,7 +1,7 @@
 /** Answers of the nodes n1, n2 and n3, which all take part in one group. */
 
 import type { MemberStatusReport, NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'
-import type { ClusterAnswers, NodeTold } from './assemble.ts'
+import type { ClusterAnswers, PolledNode } from './assemble.ts'
 
 const ids = ['n1', 'n2', 'n3']
 const urlOf = (id: string) => `http://${id}`
@@ -42,14 +42,14 @@ export function nodeNow(node: string, { member = {}, now = {} }: Changes = {}): 
 }
 
 /** `nodes`: the answers; undefined for a node that does not answer. */
-export function toldBy(
+export function pollOf(
   nodes: Readonly<Record<string, NodeStatusReport | undefined>>,
   more: Partial<ClusterAnswers> = {},
 ): ClusterAnswers {
-  const told = Object.entries(nodes).map(([id, now]): NodeTold => {
+  const responses = Object.entries(nodes).map(([id, now]): PolledNode => {
     return now === undefined
       ? { id, url: urlOf(id), problem: 'does not answer' }
       : { id, url: urlOf(id), now }
   })
-  return { atMs: 1_000_000, nodes: told, ...more }
+  return { atMs: 1_000_000, nodes: responses, ...more }
 }

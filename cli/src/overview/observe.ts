@@ -5,12 +5,12 @@
 import { advertisedNodes } from '@synod/cluster/config/tls-client.ts'
 import type { ClusterView } from '@synod/cluster/launcher/http.ts'
 import type { NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'
-import { type NodeTold, overviewOf } from './assemble.ts'
+import { overviewOf, type PolledNode } from './assemble.ts'
 import { type DebouncedStatus, debounceStatus } from './health/debounce.ts'
 import { Latest, type Read } from './latest.ts'
 import type { ChecksView, Overview } from './overview.ts'
 
-type NodeAt = Pick<NodeTold, 'id' | 'url'>
+type NodeAt = Pick<PolledNode, 'id' | 'url'>
 
 export interface Sources {
   /** One is enough: the others are learned from its answer, or from the launcher. */
@@ -22,7 +22,7 @@ export interface Sources {
   /** Called with the nodes that a server lists, before they get a request. */
   onNodes?(sourceUrl: string, nodes: readonly NodeAt[]): void
   /** Learns from each look. */
-  readonly proof?: { look(nodes: readonly NodeTold[]): ChecksView }
+  readonly proof?: { look(nodes: readonly PolledNode[]): ChecksView }
 }
 
 /** A node that hangs is asked again then. */
@@ -86,9 +86,9 @@ export class ClusterObserver {
     return (await this.#launcher.read(ask, withinMs)).value
   }
 
-  async #askNodes(launcher: ClusterView | undefined, withinMs: number): Promise<readonly NodeTold[]> {
-    const told = await Promise.all(
-      this.#nodes.map(async (node): Promise<NodeTold> => {
+  async #askNodes(launcher: ClusterView | undefined, withinMs: number): Promise<readonly PolledNode[]> {
+    const responses = await Promise.all(
+      this.#nodes.map(async (node): Promise<PolledNode> => {
         const state = launcher?.nodes.find(({ id }) => id === node.id)?.state
         // They answer nothing. A paused one would even hold on to each request.
         if (state === 'killed' || state === 'paused') return node
@@ -97,9 +97,9 @@ export class ClusterObserver {
       }),
     )
     // A node that starts with an empty disk knows only the founding members.
-    const source = told.find(({ now }) => now?.ready) ?? told.find(({ now }) => now !== undefined)
+    const source = responses.find(({ now }) => now?.ready) ?? responses.find(({ now }) => now !== undefined)
     const all = source?.now && advertisedNodes(source.url, source.now)
-    if (launcher !== undefined || source === undefined || all === undefined) return told
+    if (launcher !== undefined || source === undefined || all === undefined) return responses
     if (all.length > 1) this.#sources.onNodes?.(source.url, all)
     const before = this.#reported
     this.#reported = all
@@ -107,7 +107,7 @@ export class ClusterObserver {
       // [ME13] A given URL is kept until the cluster reports a move.
       const moved = all.filter(({ id, url }) => before.some(node => node.id === id && node.url !== url))
       this.#nodes = this.#nodes.map(node => moved.find(({ id }) => id === node.id) ?? node)
-      return told
+      return responses
     }
     // An application with one process does not know its own address.
     this.#nodes = all.length === 1 ? all.map(node => ({ ...node, url: source.url })) : all

@@ -10,7 +10,7 @@ import type {
   NodeStatusReport,
 } from '@synod/cluster/node/status/node-status.ts'
 import type { ClusterHistory, Downtime, EventLogNote, Fault, Leadership } from '@synod/cluster/recording'
-import { type ClusterAnswers, type NodeTold, overviewOf } from './assemble.ts'
+import { type ClusterAnswers, overviewOf, type PolledNode } from './assemble.ts'
 import { orderOf } from './faults.ts'
 import { healthStatusOf } from './health/status.ts'
 import { inPlace } from './majority.ts'
@@ -46,7 +46,7 @@ export function overviewAt({ present: now, ...others }: Recorded, atMs: number):
   const recorded = { ...others, present: membersAt(now, others.past, atMs) }
   const { present, past } = recorded
   const downs = past.downs.filter(isAt(atMs))
-  const nodes = inPlace(present.nodes).map(([id, { url }]): NodeTold => {
+  const nodes = inPlace(present.nodes).map(([id, { url }]): PolledNode => {
     const now = nodeAt(recorded, id, atMs)
     return { id, url, ...(now === undefined ? { problem: 'no recorded data' } : { now }) }
   })
@@ -91,7 +91,7 @@ function isAt(atMs: number) {
 
 type Launcher = NonNullable<ClusterAnswers['launcher']>
 
-function processAt({ id, url }: NodeTold, downs: readonly Downtime[]): Launcher['nodes'][number] {
+function processAt({ id, url }: PolledNode, downs: readonly Downtime[]): Launcher['nodes'][number] {
   const down = downs.find(({ node }) => node === id)
   // A node without a report is silent, unless its launcher knows more.
   const state =

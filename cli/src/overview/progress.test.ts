@@ -60,13 +60,13 @@ test('[OV26] what stands still has a reason', () => {
 })
 
 test('[OV27] a node that may be dead, or has joined by a typing error, is told with the command that ends it', () => {
-  const told = (nodes: number, ...changes: readonly ReturnType<typeof down>[]) =>
+  const textOf = (nodes: number, ...changes: readonly ReturnType<typeof down>[]) =>
     healthStatusOf(overviewWith(nodes, ...on('n1', 'n2', 'n3'), ...changes)).requests
-  expect(told(3, down('n2', 'silent'))).toMatch(
+  expect(textOf(3, down('n2', 'silent'))).toMatch(
     / If n2 is permanently lost, replace it \(synod replace n2\)\.$/,
   )
-  expect(told(4, down('n4', 'silent'))).toMatch(/replace n4\) or decommission it \(synod drain n4\)\.$/)
-  expect(told(4, down('n2', 'silent'), down('n4', 'stopped'))).not.toContain('drain')
-  expect(told(3, down('n2', 'killed'))).not.toContain('replace')
-  expect(told(4, down('n2', 'silent'), change('n2', 'leaves'))).not.toContain('replace')
+  expect(textOf(4, down('n4', 'silent'))).toMatch(/replace n4\) or decommission it \(synod drain n4\)\.$/)
+  expect(textOf(4, down('n2', 'silent'), down('n4', 'stopped'))).not.toContain('drain')
+  expect(textOf(3, down('n2', 'killed'))).not.toContain('replace')
+  expect(textOf(4, down('n2', 'silent'), change('n2', 'leaves'))).not.toContain('replace')
 })

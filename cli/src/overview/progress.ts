@@ -32,14 +32,16 @@ export function moveText({ shard, group, done, more, waits }: MoveProgress): str
 
 function moves(overview: HealthInput, { next, left, problem }: PlanStatus = { left: 0 }): string[] {
   const now = inPlace(overview.groups).filter(([, { changes }]) => changes)
-  const told = now.map(([group, { members }]) => {
+  const sentences = now.map(([group, { members }]) => {
     const away = members.filter(id => !takesPart(overview, id))
     return `${group} is moving to ${listed(members)}${away.length === 0 ? '' : `, waiting for ${listed(away)}`}`
   })
-  if (problem !== undefined && next !== undefined) return [...told, `${next.group} cannot move: ${problem}`]
-  if (told.length === 0 && next !== undefined) told.push(`${next.group} is moving to ${listed(next.members)}`)
+  if (problem !== undefined && next !== undefined)
+    return [...sentences, `${next.group} cannot move: ${problem}`]
+  if (sentences.length === 0 && next !== undefined)
+    sentences.push(`${next.group} is moving to ${listed(next.members)}`)
   const more = now.length === 0 ? left - 1 : left
-  return more > 0 ? [...told, `${counted(more, 'more change')} pending`] : told
+  return more > 0 ? [...sentences, `${counted(more, 'more change')} pending`] : sentences
 }
 
 /** What stands still, and why. */
@@ -50,8 +52,8 @@ function stays({ nodes, groups }: HealthInput, plan: PlanStatus | undefined): st
   if (isAlone && Object.keys(nodes).length === 2)
     return ['Groups are not replicated until the cluster has three nodes']
   return inPlace(nodes).flatMap(([id, { change }]) => {
-    const kept = all.filter(([, { members, changes }]) => members.includes(id) && !changes)
-    if (change !== 'leaves' || kept.length === 0) return []
-    return [`${id} still hosts ${listed(kept.map(([group]) => group))}: no other node can take over`]
+    const remaining = all.filter(([, { members, changes }]) => members.includes(id) && !changes)
+    if (change !== 'leaves' || remaining.length === 0) return []
+    return [`${id} still hosts ${listed(remaining.map(([group]) => group))}: no other node can take over`]
   })
 }

@@ -2,7 +2,7 @@ import type { ReplicaSetStatus } from '@synod/cluster/node/status/node-status.ts
 import { expect, test } from 'vitest'
 import { overviewOf } from './assemble.ts'
 import { healthStatusOf } from './health/status.ts'
-import { nodeNow, toldBy } from './node-status.fixture.ts'
+import { nodeNow, pollOf } from './node-status.fixture.ts'
 import { down, leaderless, nowMs, overviewWith, partition, replicaSet } from './overview.fixture.ts'
 import { canRead, canWrite, spareIn } from './replica-sets.ts'
 
@@ -53,7 +53,7 @@ test('[OV19] a replica that has lost its memory votes for writes only', () => {
 })
 
 test('[OV19] each node tells of its own replica, and a set that is gone is no longer shown', () => {
-  const told = (keys: number): ReplicaSetStatus => ({
+  const statusWith = (keys: number): ReplicaSetStatus => ({
     set: 'presence.0',
     votes: { n1: 1, n2: 1, n3: 1 },
     read: 2,
@@ -62,7 +62,9 @@ test('[OV19] each node tells of its own replica, and a set that is gone is no lo
   })
   const node = (id: string, ...replicaSets: readonly ReplicaSetStatus[]) =>
     nodeNow(id, { now: { replicaSets } })
-  const overview = overviewOf(toldBy({ n1: node('n1', told(3)), n2: node('n2', told(4)), n3: undefined }))
+  const overview = overviewOf(
+    pollOf({ n1: node('n1', statusWith(3)), n2: node('n2', statusWith(4)), n3: undefined }),
+  )
   expect(overview.replicaSets).toEqual({
     'presence.0': {
       place: 1,
@@ -75,7 +77,7 @@ test('[OV19] each node tells of its own replica, and a set that is gone is no lo
       },
     },
   })
-  const unheard = toldBy({ n1: undefined }, { before: overview })
+  const unheard = pollOf({ n1: undefined }, { before: overview })
   expect(overviewOf(unheard).replicaSets).toEqual(overview.replicaSets)
-  expect(overviewOf(toldBy({ n1: node('n1') }, { before: overview }))).not.toHaveProperty('replicaSets')
+  expect(overviewOf(pollOf({ n1: node('n1') }, { before: overview }))).not.toHaveProperty('replicaSets')
 })

@@ -14,12 +14,12 @@ export function replicaSetsOf(
   answers: readonly NodeStatusReport[],
   place: number,
 ): Record<string, ReplicaSetView> | undefined {
-  const told = Map.groupBy(
+  const reported = Map.groupBy(
     answers.flatMap(({ node, replicaSets = [] }) => replicaSets.map(own => ({ ...own, node }))),
     ({ set }) => set,
   )
-  if (told.size === 0) return undefined
-  const sets = [...told].flatMap(([name, all], at): [string, ReplicaSetView][] => {
+  if (reported.size === 0) return undefined
+  const sets = [...reported].flatMap(([name, all], at): [string, ReplicaSetView][] => {
     const [first] = all
     if (first === undefined) return []
     const { votes, read, write, eventual } = first

@@ -84,8 +84,8 @@ export function createTest(program: string): ClusterTest {
         try {
           if (hasFailed) await attachEvidence(cluster, info, startMs)
         } finally {
-          const isKept = reuseCluster && !hasFailed && (await isReusable(cluster, faults, info))
-          if (!isKept) await _clusterSlot.clear()
+          const isReused = reuseCluster && !hasFailed && (await isReusable(cluster, faults, info))
+          if (!isReused) await _clusterSlot.clear()
         }
       },
       { timeout },

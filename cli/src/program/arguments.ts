@@ -11,11 +11,11 @@ export function wholeNumber(text: string): number {
   return value
 }
 
-export function within(least: number, most: number): (text: string) => number {
+export function within(min: number, max: number): (text: string) => number {
   return text => {
     const value = wholeNumber(text)
-    if (value >= least && value <= most) return value
-    const bounds = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `from ${least} to ${most}`
+    if (value >= min && value <= max) return value
+    const bounds = max === Number.MAX_SAFE_INTEGER ? `${min} or more` : `from ${min} to ${max}`
     throw new InvalidArgumentError(`It must be ${bounds}.`)
   }
 }

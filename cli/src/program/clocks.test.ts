@@ -6,7 +6,7 @@ const hourMs = 3_600_000
 const advice = '; enable NTP: sudo timedatectl set-ntp true'
 
 /** The offsets that nodes measure when their clocks are this far from the true time. */
-function told(clocks: Readonly<Record<string, number>>) {
+function responses(clocks: Readonly<Record<string, number>>) {
   return Object.entries(clocks).map(([id, ownMs]) => {
     const others = Object.entries(clocks).filter(([peer]) => peer !== id)
     const links = others.map(([peer, ms]) => ({ peer, clock: { offsetMs: ms - ownMs, errorMs: 2 } }))
@@ -21,11 +21,11 @@ test.each<[clocks: Record<string, number>, lines: string[]]>([
   [{ n1: 0, n2: hourMs }, [`n2 is 60.0 min ahead of n1, and one of them is wrong${advice}`]],
   [{ n1: 0 }, []],
 ])('%j', (clocks, lines) => {
-  expect(clocksApart(told(clocks))).toEqual(lines)
+  expect(clocksApart(responses(clocks))).toEqual(lines)
 })
 
 test('a node that does not answer is judged by the others', () => {
-  const [first, , third] = told({ n1: 0, n2: -hourMs, n3: 0 })
+  const [first, , third] = responses({ n1: 0, n2: -hourMs, n3: 0 })
   const all = [first, { id: 'n2', url: '', problem: 'paused' }, third].filter(one => one !== undefined)
   expect(clocksApart(all)).toEqual([`n2 is 60.0 min behind${advice}`])
   expect(clocksApart([{ id: 'n1', url: '', problem: 'down' }])).toEqual([])

@@ -12,12 +12,14 @@ interface Clock extends ClockOffset {
 const apartMs = 1_000
 
 /** One line for each clock that differs from most; none if all agree. */
-export function clocksApart(told: readonly NodeAnswer<readonly LinkStatus[]>[]): string[] {
-  const clocks = seenBy(told)
+export function clocksApart(responses: readonly NodeAnswer<readonly LinkStatus[]>[]): string[] {
+  const clocks = seenBy(responses)
   const usual = usualOf(clocks)
   if (usual === undefined) return []
-  const most = 2 * besides(usual, clocks) > clocks.length
-  return clocks.filter(one => areApart(one, usual)).map(one => `${compared(one, usual, most)}; ${advice}`)
+  const isMajority = 2 * besides(usual, clocks) > clocks.length
+  return clocks
+    .filter(one => areApart(one, usual))
+    .map(one => `${compared(one, usual, isMajority)}; ${advice}`)
 }
 
 /** The clock that the most others agree with. */
@@ -34,15 +36,15 @@ function besides(one: Clock, clocks: readonly Clock[]): number {
 
 const advice = 'enable NTP: sudo timedatectl set-ntp true'
 
-function compared(one: Clock, usual: Clock, most: boolean): string {
+function compared(one: Clock, usual: Clock, isMajority: boolean): string {
   const aheadMs = one.offsetMs - usual.offsetMs
   const by = `${duration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead' : 'behind'}`
-  return most ? `${one.id} is ${by}` : `${one.id} is ${by} of ${usual.id}, and one of them is wrong`
+  return isMajority ? `${one.id} is ${by}` : `${one.id} is ${by} of ${usual.id}, and one of them is wrong`
 }
 
 /** The clocks as seen by the node that hears the most others, relative to its own. */
-function seenBy(told: readonly NodeAnswer<readonly LinkStatus[]>[]): readonly Clock[] {
-  const views = answered(told).map(({ id, answer }) => [
+function seenBy(responses: readonly NodeAnswer<readonly LinkStatus[]>[]): readonly Clock[] {
+  const views = answered(responses).map(({ id, answer }) => [
     { id, offsetMs: 0, errorMs: 0 },
     ...answer.flatMap(({ peer, clock }) => (clock === undefined ? [] : [{ id: peer, ...clock }])),
   ])

@@ -28,7 +28,7 @@ const maxOthers = 5
 /** Work after the answer belongs to the story: participants learn the decision. */
 const around = { beforeMs: 200, afterMs: 3_000 }
 /** A story is copied within some seconds. Until then, only the detail is sure to have all of it. */
-const keptAfterMs = 10_000
+const retainedAfterMs = 10_000
 /** Requests end after this time at the latest. */
 const longestMs = 15_000
 
@@ -97,7 +97,7 @@ async function traceOf(recorded: Recorded, request: FoundRequest, maxDetailBytes
   const { node, atMs, tookMs, kept } = request
   const endedMs = atMs + tookMs
   const span = { node, fromMs: atMs - around.beforeMs, toMs: endedMs + around.afterMs }
-  const isSettled = kept && Date.now() - endedMs > keptAfterMs
+  const isSettled = kept && Date.now() - endedMs > retainedAfterMs
   const settled = isSettled ? await traceIn(recorded, span, request, 0) : undefined
   if (settled?.isWhole === true) return settled
   const all = await traceIn(recorded, span, request, maxDetailBytes)

@@ -28,7 +28,7 @@ test.each<[string, NodeAnswer<readonly GroupRow[]>[], string | undefined]>([
     [silent('n1'), tells('n2', 'follower'), tells('n3', 'follower')],
     'no leader for kv.0: n1 does not respond',
   ],
-])('%s', (_, told, why) => expect(whyStuck(told)).toBe(why))
+])('%s', (_, responses, why) => expect(whyStuck(responses)).toBe(why))
 
 /** Watches a node that reports one of the roles in each poll. A poll takes 1 s on a mocked clock, and the limit is 3 s. */
 async function watch(roles: readonly string[]): Promise<void> {

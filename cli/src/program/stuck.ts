@@ -26,11 +26,11 @@ export async function whenStuck(
   }
 }
 
-export function whyStuck(told: readonly NodeAnswer<readonly GroupRow[]>[]): string | undefined {
-  const silent = told.filter(one => 'problem' in one).map(({ id }) => id)
+export function whyStuck(responses: readonly NodeAnswer<readonly GroupRow[]>[]): string | undefined {
+  const silent = responses.filter(one => 'problem' in one).map(({ id }) => id)
   const who =
     silent.length === 0 ? '' : `: ${silent.join(', ')} ${silent.length === 1 ? 'does' : 'do'} not respond`
-  if (answered(told).length * 2 <= told.length) return `no majority${who}`
-  const alone = summarize(told).filter(({ leader }) => leader === null)
+  if (answered(responses).length * 2 <= responses.length) return `no majority${who}`
+  const alone = summarize(responses).filter(({ leader }) => leader === null)
   return alone.length === 0 ? undefined : `no leader for ${alone.map(({ group }) => group).join(', ')}${who}`
 }

@@ -18,12 +18,12 @@ interface Votes {
 
 /** Strict ones have no more votes than they need. Of weak ones, three show the range. */
 function votesFor(nodes: number): Votes[] {
-  const most = majority(nodes)
-  const strict = Array.from({ length: nodes - most + 1 }, (_, more) => ({
-    read: nodes - most - more + 1,
-    write: most + more,
+  const quorum = majority(nodes)
+  const strict = Array.from({ length: nodes - quorum + 1 }, (_, more) => ({
+    read: nodes - quorum - more + 1,
+    write: quorum + more,
   }))
-  return [...strict, { read: 1, write: most }, { read: most, write: 1 }, { read: 1, write: 1 }]
+  return [...strict, { read: 1, write: quorum }, { read: quorum, write: 1 }, { read: 1, write: 1 }]
 }
 
 export function combinationsFor(nodes: number): Combination[] {

@@ -37,8 +37,8 @@ export function shareOf({ asked, answered }: Answers): number {
 /** The smallest share of requests that were answered, whatever was broken. */
 function rank({ results }: Tried): number {
   const shares = Object.values(results).flatMap(({ reads, writes }) => [shareOf(reads), shareOf(writes)])
-  const least = Math.min(...shares)
-  return least >= nearlyAll ? 1 : least
+  const min = Math.min(...shares)
+  return min >= nearlyAll ? 1 : min
 }
 
 function meanMs({ results }: Tried, reads: number): number {

@@ -36,9 +36,11 @@ test('[VF9] a member that does not tell the digest of its last slot differs from
     group: 'kv.0',
     member: { applied, commands: 3, digests, keys: 1 },
   })
-  const told = [member(7, { 6: 666, 7: 777 }), member(7, {})]
-  const nodes = told.map((_, at) => ({ id: `n${at + 1}`, url: `http://n${at + 1}` }))
-  const get = async (url: string) => ({ groups: [told[nodes.findIndex(node => url.startsWith(node.url))]] })
+  const reports = [member(7, { 6: 666, 7: 777 }), member(7, {})]
+  const nodes = reports.map((_, at) => ({ id: `n${at + 1}`, url: `http://n${at + 1}` }))
+  const get = async (url: string) => ({
+    groups: [reports[nodes.findIndex(node => url.startsWith(node.url))]],
+  })
   const map = { groups: { 'kv.0': { group: 'kv.0', members: nodes.map(({ id }) => id) } } }
   return lookAtLogs({ nodes, get }, map as unknown as ShardMap).then(views => {
     expect(checkLogs(views)).toMatchObject({ verdict: 'ok' })

@@ -40,7 +40,7 @@ export interface OrderOutcome extends Ordered {
 
 export async function orderSomething(post: Post): Promise<Ordered> {
   const filled = await fillOrder(post)
-  const { trace, headers } = keptTrace()
+  const { trace, headers } = retainedTrace()
   const what = 'check out: update order, stock and credit atomically'
   await post(what, `/orders/checkout/${filled.order}`, headers)
   return { ...filled, trace }
@@ -63,7 +63,7 @@ async function fillOrder(post: Post): Promise<Filled> {
 }
 
 /** The last digit of the header asks the nodes to keep the whole story. */
-function keptTrace(): { readonly trace: string; readonly headers: Readonly<Record<string, string>> } {
+function retainedTrace(): { readonly trace: string; readonly headers: Readonly<Record<string, string>> } {
   const trace = randomBytes(16).toString('hex')
   return { trace, headers: { traceparent: `00-${trace}-${noParentId}-01` } }
 }
@@ -86,7 +86,7 @@ export async function orderFrom(
       return body.startsWith('{') ? JSON.parse(body) : body
     })
     await beforeCheckout()
-    const { trace, headers } = keptTrace()
+    const { trace, headers } = retainedTrace()
     const [atMs, began] = [Date.now(), performance.now()]
     const { step, body } = await shopper.post(`/orders/checkout/${filled.order}`, 'paid', {
       headers: { ...access, ...headers },

@@ -54,15 +54,15 @@ export class Register implements Workload {
     const call = this.#draw(this.#seen[register] ?? 0)
     const began = history?.now() ?? 0
     let step: WorkloadStep = { outcome: 'ok', reason: call.op }
-    let told = {}
+    let result = {}
     try {
-      told = await this.#perform(this.#clients.of(user), register, key, call)
+      result = await this.#perform(this.#clients.of(user), register, key, call)
     } catch (error) {
       step = failedStep(error)
     }
     const outcome = historyOutcome(step)
     const end = outcome === 'unknown' ? {} : { return: history?.now() }
-    history?.write({ client: `u${user}`, key, ...call, ...told, call: began, ...end, outcome })
+    history?.write({ client: `u${user}`, key, ...call, ...result, call: began, ...end, outcome })
     return step
   }
 

@@ -136,20 +136,20 @@ export class Shop implements Workload {
 
 export function judgeSold(paid: number, inDoubt: number, counted: number): Finding {
   const check = 'newly paid'
-  const told = `${paid} acknowledged to clients${inDoubt > 0 ? `, ${inDoubt} are in doubt` : ''}`
+  const acknowledged = `${paid} acknowledged to clients${inDoubt > 0 ? `, ${inDoubt} are in doubt` : ''}`
   if (counted < paid) {
     return {
       check,
       verdict: 'violated',
-      detail: `${told}; the replicas hold only ${counted}: acknowledged orders are lost`,
+      detail: `${acknowledged}; the replicas hold only ${counted}: acknowledged orders are lost`,
     }
   }
   if (counted > paid + inDoubt) {
     return {
       check,
       verdict: 'unknown',
-      detail: `${told}; the replicas hold ${counted}, including orders of other clients`,
+      detail: `${acknowledged}; the replicas hold ${counted}, including orders of other clients`,
     }
   }
-  return { check, verdict: 'ok', detail: `${told}; the replicas hold ${counted}` }
+  return { check, verdict: 'ok', detail: `${acknowledged}; the replicas hold ${counted}` }
 }

@@ -17,7 +17,7 @@ import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { overviewOf } from '../assemble.ts'
-import { nodeNow, toldBy } from '../node-status.fixture.ts'
+import { nodeNow, pollOf } from '../node-status.fixture.ts'
 import {
   down,
   leaderless,
@@ -132,7 +132,7 @@ test('[OV35] every alert has a severity and a cluster label', () => {
 
 type Changes = NonNullable<Parameters<typeof nodeNow>[1]>
 const withN1 = (changes: Changes) =>
-  overviewOf(toldBy({ n1: nodeNow('n1', changes), n2: nodeNow('n2'), n3: nodeNow('n3') }))
+  overviewOf(pollOf({ n1: nodeNow('n1', changes), n2: nodeNow('n2'), n3: nodeNow('n3') }))
 const metric = (name: string, value: number, labels = {}) => gauge(name, '', [{ labels, value }])
 const parked = (count: number) => metric('synod_sagas', count, { type: 'orders', state: 'parked' })
 const agedMs = (intervals: number) => Date.now() - intervals * 10_000 - backupGraceSeconds * 1_000
@@ -330,7 +330,7 @@ test('[OV29] backups are not stale while another node writes them, and unknown a
     forMs: 1e9,
   }))
   const nodes = { n1: nodeNow('n1', { now: { backup, alerts } }), n2: nodeNow('n2', { now: { backup } }) }
-  expect(overviewOf(toldBy(nodes)).verdict.level).toBe('fine')
+  expect(overviewOf(pollOf(nodes)).verdict.level).toBe('fine')
 })
 
 test('[OV29] a leader change counts once, with or without a gap', () => {

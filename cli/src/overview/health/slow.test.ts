@@ -3,7 +3,7 @@ import type { SecondStats } from '@synod/cluster/node/status/second-stats.ts'
 import { slowerBy } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { overviewOf } from '../assemble.ts'
-import { nodeNow, toldBy } from '../node-status.fixture.ts'
+import { nodeNow, pollOf } from '../node-status.fixture.ts'
 import { down, node, overviewWith } from '../overview.fixture.ts'
 import type { HealthStatus } from '../overview.ts'
 import { healthStatusOf } from './status.ts'
@@ -19,7 +19,7 @@ function verdictWith(...figures: readonly SecondStats[string][]): HealthStatus {
     const members = figures.map((_, other) => `n${other + 1}`)
     return [id, { ...now, groups: now.groups.map(group => ({ ...group, members })) }] as const
   })
-  return overviewOf(toldBy(Object.fromEntries(nodes))).verdict
+  return overviewOf(pollOf(Object.fromEntries(nodes))).verdict
 }
 
 test.for([

@@ -214,14 +214,14 @@ test('[OV5] a node that answers its peers is not down, even if it does not answe
 })
 
 test('[OV22] the status says what the clients of each node get', () => {
-  const told = (
+  const textOf = (
     ...changes: Parameters<typeof overviewWith> extends [number, ...infer Rest] ? Rest : never
   ) => {
     const { reason, requests } = healthStatusOf(overviewWith(3, ...changes))
     return `${reason} ${requests}`
   }
   // n1 leads orders.0 and directory, n2 stock.0, and n3 kv.0.
-  expect(told(silent('n1', 'n2'))).toContain('All requests are served: other nodes relay them')
+  expect(textOf(silent('n1', 'n2'))).toContain('All requests are served: other nodes relay them')
   // n1 hears n2 only, and n2 hears n4 only.
   const apart = [
     ['n1', 'n3'],
@@ -231,14 +231,14 @@ test('[OV22] the status says what the clients of each node get', () => {
   expect(healthStatusOf(overviewWith(4, ...apart)).reason).toBe(
     'n1 serves all groups except kv.0; n2 and n4 serve all requests; n3 serves all groups except orders.0.',
   )
-  expect(told(partition(['n1', 'n2'], ['n3']), group('kv.0', { leader: 'n1' }))).toContain(
+  expect(textOf(partition(['n1', 'n2'], ['n3']), group('kv.0', { leader: 'n1' }))).toContain(
     'n1 and n2 serve all requests; n3 serves no requests.',
   )
   const led = ['orders.0', 'directory'].map(name => group(name, { leader: 'n2' }))
-  expect(told(down('n1'), ...led)).toContain('n1 serves no requests; n2 and n3 serve all requests.')
+  expect(textOf(down('n1'), ...led)).toContain('n1 serves no requests; n2 and n3 serve all requests.')
   // The others elect a new leader.
   expect(
-    told(down('n1'), leaderless('orders.0', nowMs - 100), group('directory', { leader: 'n2' })),
+    textOf(down('n1'), leaderless('orders.0', nowMs - 100), group('directory', { leader: 'n2' })),
   ).toContain('n2 and n3 serve all groups except orders.0.')
 })
 
