@@ -40,8 +40,11 @@ export interface ActorQueue {
   readonly waiting: Call[]
   /** [WT25] A call that waits for the outbox, and the later calls of its batch. */
   readonly deferred: Call[]
-  /** A rejected batch runs again in parts. A waiting call must not overtake any of them. */
-  isSplitting: boolean
+  /**
+   * What the current batch does. It is `committing` on the direct path, and `retrying` in the retry loop. While it is
+   * `splitting`, a rejected batch runs again in parts, and a waiting call must not overtake any of them.
+   */
+  phase: 'idle' | 'committing' | 'retrying' | 'splitting'
 }
 
 /** Calls that share a commit. */

@@ -13,7 +13,7 @@ import { heapSizeOf, type Operation } from '@synod/actors'
 import { currentContext, inEmptyContext } from '@synod/cluster/client/async-context.ts'
 import { ConflictHistory } from '@synod/cluster/client/conflict-history.ts'
 import { type Found, isConflict, isRejection } from '@synod/cluster/client/optimistic-retry.ts'
-import { ChurnMap } from '@synod/runtime/protocol'
+import { assert, ChurnMap } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -77,7 +77,7 @@ export class ActorCalls {
       if (entry.isBusy) return
       entry.isBusy = true
       this.#waiting.set(entry, waiting)
-      this.#next({ entry, key, waiting, deferred: [], isSplitting: false })
+      this.#next({ entry, key, waiting, deferred: [], phase: 'idle' })
     })
   }
 
@@ -98,6 +98,7 @@ export class ActorCalls {
   /** Starts the next batch of a busy actor. */
   #next(queue: ActorQueue): void {
     const { entry, waiting } = queue
+    assert(entry.isBusy && queue.phase === 'idle', 'an actor runs one batch at a time')
     const first = waiting[0]
     if (first !== undefined) {
       const calls = takeCalls(waiting, first.caller, maxBatchCalls, true)
@@ -138,15 +139,20 @@ export class ActorCalls {
     }
     const { draft, settlers } = execution
     entry.known = undefined
+    queue.phase = 'committing'
     store.commitBatcher.add({
       operations,
       caller,
       resolve: results => {
+        assert(queue.phase === 'committing', 'the commit of a batch has one outcome')
+        queue.phase = 'idle'
         store.callQueue.release()
         this.#executor.onCommitted({ entry, calls, caller }, draft, settlers, versionIn(results))
         this.#afterBatch(queue)
       },
       reject: error => {
+        assert(queue.phase === 'committing', 'the commit of a batch has one outcome')
+        queue.phase = 'idle'
         store.callQueue.release()
         if (isRejection(error))
           return inEmptyContext(() => serve({ stored, caller, conflicts: historyOf(error, operations) }))
@@ -181,8 +187,10 @@ export class ActorCalls {
     calls: Call[],
     first: FirstAttempt,
   ): Promise<void> {
+    assert(queue.phase === 'idle', 'a batch runs again only after its commit has ended')
+    queue.phase = 'retrying'
     await this.#retries.serve(queue, actor, calls, first)
-    queue.isSplitting = false
+    queue.phase = 'idle'
     this.#afterBatch(queue)
   }
 

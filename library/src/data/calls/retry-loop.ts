@@ -135,7 +135,7 @@ export class RetryLoop {
       await (gate?.run(commit, method => release(method, calls, queue.waiting)) ?? commit())
     } catch (error) {
       entry.known = undefined
-      queue.isSplitting = true
+      queue.phase = 'splitting'
       for (const half of splitOrReject(calls, error)) await this.serve(queue, actor, half)
     }
   }
@@ -301,7 +301,7 @@ function givesSameResults(known: StoredActor, { row, version, counters }: Stored
 function addLateCalls({ queue, entry, actor, calls, caller }: Batch): boolean {
   // Timers and saga journals reserve memory for their own batch (CQ5).
   const isOpen = entry.actor === actor && !actor.isInternal && calls[0]?.method !== undefined
-  if (!isOpen || queue.isSplitting || countersOf(actor).length > 0) return false
+  if (!isOpen || queue.phase === 'splitting' || countersOf(actor).length > 0) return false
   const late = takeCalls(queue.waiting, caller, maxBatchCalls - calls.length, false)
   if (late.length === 0) return false
   calls.push(...late)

@@ -5,7 +5,7 @@
 import type { Operation, OperationResult } from '@synod/actors'
 import { DefiniteError, Refused } from '@synod/cluster/client/errors.ts'
 import { hasRanges, isConflict, isRejection } from '@synod/cluster/client/optimistic-retry.ts'
-import { exceedsEncodedSize } from '@synod/runtime/protocol'
+import { assert, exceedsEncodedSize } from '@synod/runtime/protocol'
 import { copyOf } from '../model/actors/copy.ts'
 import { type Caller, callerOf, type Defer, dueSecond, shareTransactionId } from '../model/environment.ts'
 import { mergeRanges } from './merged-ranges.ts'
@@ -59,6 +59,7 @@ export class CommitBatcher {
 
   readonly #flush = (): void => {
     const parts = this.#parts
+    assert(parts.length > 0, 'only the first part of a tick schedules a flush')
     this.#parts = []
     if (parts.length === 1) return void this.#send(parts)
     // [AP70, TB21] A part must not come to depend on a group that it does not need.
@@ -83,12 +84,20 @@ export class CommitBatcher {
   async #send(parts: readonly Part[], mayMerge = false): Promise<void> {
     const operations = parts.flatMap(part => part.operations)
     const merged = mayMerge && operations.some(hasRanges) ? mergeRanges(operations, this.#groupOf) : undefined
+    assert(
+      merged === undefined || merged.positions.length === operations.length,
+      'a merge omits no operation',
+    )
     const caller = callerOf(parts)
     let received: readonly OperationResult[]
     try {
       const commit = this.#commit(merged?.operations ?? operations, caller, parts.length > 1)
       received = await commit.finally(() => shareTransactionId(parts, caller))
     } catch (error) {
+      assert(
+        parts.length > 1 || !(error instanceof Stalled),
+        'only a shared commit stalls, so its retries end',
+      )
       if (error instanceof Stalled) this.#retry(...parts.map(part => [part]))
       else if (merged === undefined || !isRejection(error)) this.#fail(parts, error)
       else if (isConflict(error) && !hasRanges(merged.operations[error.operation] as Operation))

@@ -8,6 +8,7 @@ import {
   isRejection,
   type OnKey,
 } from '@synod/cluster/client/optimistic-retry.ts'
+import { assert } from '@synod/runtime/protocol'
 import { copyOf } from '../model/actors/copy.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { type Caller, callerOf, shareTransactionId } from '../model/environment.ts'
@@ -80,6 +81,7 @@ export class ContendedBatch {
       for (const member of this.#members) fail(member, error)
     }
     this.#release()
+    assert(new Set(this.#deferred).size === this.#deferred.length, 'a transaction is deferred at most once')
     return this.#deferred
   }
 
@@ -187,6 +189,11 @@ export class ContendedBatch {
 
   /** Returns false if members must try again after a conflict. */
   async #commit({ operations, sources }: WriteBatch): Promise<boolean> {
+    const deferred = new Set(this.#deferred)
+    for (const member of this.#members) {
+      assert(!deferred.has(member), 'a transaction that waits for the next batch is not part of this commit')
+      assert(!member.hasStaleRange, 'a transaction with a stale range runs again before its commit')
+    }
     const caller = callerOf(this.#members)
     try {
       const results = await this.#ports.store.commitAlone(operations, caller, true)

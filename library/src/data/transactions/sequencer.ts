@@ -2,6 +2,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { Refused, Unavailable } from '@synod/cluster/client/errors.ts'
 import { hasRanges, isConflict } from '@synod/cluster/client/optimistic-retry.ts'
+import { assert } from '@synod/runtime/protocol'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
 import { type BatchMember, ContendedBatch, maxSharedWaitMs, type Outcome } from './contended-batch.ts'
@@ -222,6 +223,8 @@ function planBatches(
       for (const key of added.keys) batchOf.set(key, batch)
     }
   }
+  const planned = [...batches].reduce((count, { length }) => count + length, waiting.length)
+  assert(planned === queue.length, 'each transaction waits, or is in exactly one batch')
   return { batches, waiting }
 }
 

@@ -1,5 +1,6 @@
 /** The part of a run's state machine that grants, extends and revokes leases. Pure. */
 
+import { assert } from '@synod/runtime/protocol'
 import { revokeOperations } from '../workflows/model/transitions.ts'
 import { adopt } from './adoption.ts'
 import type { Claim, RunEffects } from './events.ts'
@@ -84,6 +85,7 @@ function defersReport(journal: Journal, { definition, hasOnFailure, isLastResort
 }
 
 function grantLease(journal: Journal, claim: Claim, task: Task, out: RunEffects): void {
+  assert(journal.lease === null, 'a lease is revoked before the next one is granted')
   const step = task.steps.length === 0 ? undefined : stepNamed(journal, task.steps[0])
   if (task.type === 'execute' && step?.kind === 'call') markInDoubt(step)
   if (task.type === 'execute' && step !== undefined && step.kind !== 'workflow')
@@ -132,6 +134,7 @@ function revokeLease(
   { task: { type, steps }, isProvisional }: Lease,
   out: RunEffects,
 ): void {
+  assert(journal.isDue, 'only an expired lease is revoked')
   journal.lease = null
   // An overdue attempt has left the quarantine, so another step may have caused the crash (SG55).
   const overdue = allSteps(journal).filter(({ isOverdue }) => isOverdue)

@@ -1,5 +1,6 @@
 /** The part of a run's state machine that records the outcome of a task. Pure. */
 
+import { assert } from '@synod/runtime/protocol'
 import type { Evaluated, Failed, Overdue, RunEffects, Succeeded, TaskOutcome } from './events.ts'
 import {
   actionFor,
@@ -25,6 +26,7 @@ import {
 } from './step-transitions.ts'
 
 export function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: RunEffects): boolean {
+  assert(journal.lease === lease, 'an outcome is recorded under the current lease')
   const { task } = lease
   const names = 'steps' in outcome ? outcome.steps : task.steps
   const steps = names.map(name => stepNamed(journal, name))

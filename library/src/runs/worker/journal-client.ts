@@ -3,7 +3,7 @@
 import { heapSizeOf } from '@synod/actors'
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
-import { type Json, usageError } from '@synod/runtime/protocol'
+import { assert, type Json, usageError } from '@synod/runtime/protocol'
 import { isStorageFull, type StoragePause } from '../../data/budget/storage-pause.ts'
 import type { Environment } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
@@ -113,6 +113,7 @@ export class JournalClient {
 
   /** [BW2] Only without a lease. Claims do not depend on the payload, and the response to a claim restores it. */
   unloadPayload(): void {
+    assert(this.#journal.lease?.owner !== this.owner, 'the holder of a lease keeps the input of its step')
     const bytes = this.payloadBytes
     const { steps, signals } = this.#journal
     this.#journal = {
@@ -211,6 +212,7 @@ export class JournalClient {
 
   /** [SG35] Leaves the events to the next `commitWith` or `flush`. `previewed`: the journal after them. */
   defer(events: readonly RunEvent[], previewed: StoredJournal): void {
+    assert(this.#deferred === undefined, 'a deferred write commits before the next one is deferred')
     this.#deferred = { events }
     this.#journal = previewed
   }

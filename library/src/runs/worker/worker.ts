@@ -5,6 +5,7 @@
 import { heapSizeOf } from '@synod/actors'
 import { type CallSpan, inSpan } from '@synod/cluster/client/tracing.ts'
 import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
+import { assert } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../../data/budget/heap-allowance.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { fromBuffer, toBuffer } from '../../data/model/values/tags.ts'
@@ -28,7 +29,7 @@ import {
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { readinessOf, ticketsOf } from '../journal/lanes.ts'
 import { callSucceeded, inputFor, requireResult } from '../journal/results.ts'
-import { preview } from '../journal/transitions.ts'
+import { holdsLease, preview } from '../journal/transitions.ts'
 import { lacksArgs } from '../workflows/model/moved-args.ts'
 import { bodyName } from '../workflows/model/state.ts'
 import {
@@ -287,6 +288,7 @@ export class Worker {
       await this.#underLease(fence, new Invocation(client, async () => planner.load?.()))
       if (!client.holds(fence) || !client.isLeaseFresh) return
     }
+    assert(holdsLease(client.journal, fence), 'a step starts only under its lease')
     if (planner.work(task).call !== undefined) return this.#call(task, fence)
     return this.#underLease(fence, new Invocation(client, () => this.#change(task, fence)))
   }
@@ -362,6 +364,7 @@ export class Worker {
     const { planner } = this.#ports
     const attempt = this.#attemptOf(task)
     const isForward = task.type === 'execute'
+    assert(!client.hasDeferredWrite, 'a call starts only after its claim has committed')
     const hadFailed = adopted === undefined && client.journal.failure !== null
     let rollback: Invocation | undefined
     const onWake = (): string | undefined => {
