@@ -68,8 +68,8 @@ export interface SaveOptions {
  * replies and notes leave once the actor's rows are durable. Do not change a value after passing it in.
  */
 export interface Outbox<Message = unknown> {
-  /** What all nodes of the cluster understand (cluster-version.ts). Missing: the newest level that this release knows. */
-  readonly level?: number
+  /** The cluster version that all nodes support (cluster-version.ts). The default is the newest of this release. */
+  readonly clusterVersion?: number
   /** Undefined while this node's disk and event loop are normal. */
   readonly delays?: NodeDelays | undefined
   /**

@@ -7,7 +7,10 @@ import {
 } from './cluster-version.ts'
 
 test('[LV1, LV4] a release has two consecutive versions, and gates only the features of its own', () => {
-  expect(clusterVersions.map(({ level }) => level)).toEqual([oldestClusterVersion, oldestClusterVersion + 1])
-  expect(clusterVersions.at(-1)?.level).toBe(newestClusterVersion)
+  expect(clusterVersions.map(({ version }) => version)).toEqual([
+    oldestClusterVersion,
+    oldestClusterVersion + 1,
+  ])
+  expect(clusterVersions.at(-1)?.version).toBe(newestClusterVersion)
   expect(Object.values(featureVersions).filter(version => version !== newestClusterVersion)).toEqual([])
 })

@@ -4,8 +4,7 @@
  * version `level`, and log entries call it `rules`.
  */
 export interface ClusterVersionInfo {
-  /** The cluster version. */
-  readonly level: number
+  readonly version: number
   /** The format of `node.db`. */
   readonly file: number
   /** The first release that knows it. */
@@ -13,8 +12,8 @@ export interface ClusterVersionInfo {
 }
 
 export const clusterVersions: readonly ClusterVersionInfo[] = [
-  { level: 7, file: 13, release: '0.7.0' },
-  { level: 8, file: 14, release: '0.8.0' },
+  { version: 7, file: 13, release: '0.7.0' },
+  { version: 8, file: 14, release: '0.8.0' },
 ]
 /** No actor runs below it. */
 export const oldestClusterVersion: number = 7
@@ -45,7 +44,7 @@ export function supports(version: number, feature: Feature): boolean {
 
 /** Throws a `RangeError` if this release does not know the version. */
 export function fileFormatOfVersion(version: number): number {
-  const found = clusterVersions.find(one => one.level === version)
+  const found = clusterVersions.find(one => one.version === version)
   if (found === undefined) throw new RangeError(`this release does not support cluster version ${version}`)
   return found.file
 }

@@ -3,7 +3,7 @@ import type { Outbox } from './actor.ts'
 /** A plain object that forwards every call to `out`, for one event. A wrapper spreads it and replaces some methods. */
 export function forwardingOutbox(out: Outbox): Outbox {
   return {
-    ...(out.level !== undefined && { level: out.level }),
+    ...(out.clusterVersion !== undefined && { clusterVersion: out.clusterVersion }),
     ...(out.delays && { delays: out.delays }),
     ...(out.read && { read: out.read.bind(out) }),
     ...(out.linkTimeoutMs && { linkTimeoutMs: out.linkTimeoutMs.bind(out) }),

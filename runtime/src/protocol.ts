@@ -11,6 +11,7 @@ export {
   type Feature,
   featureVersions,
   newestClusterVersion,
+  oldestClusterVersion,
   supports,
 } from './cluster-version.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'

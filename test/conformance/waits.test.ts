@@ -91,7 +91,7 @@ const mapIn = (sim: Simulation): ShardMap =>
 function order(sim: Simulation, change: Omit<Change, 'type' | 'epoch'>): void {
   const { epoch } = mapIn(sim)
   const leader = leaderOf(sim, directoryGroup) as NodeId
-  for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
+  for (const node of sim.nodes) sim.setClusterVersion(node, newestClusterVersion)
   sim.ask(
     leader,
     replicaAddress(leader, directoryGroup),

@@ -124,7 +124,7 @@ function constants(): Record<string, unknown> {
     'client socket leader reports': leaderReports,
     'client socket close codes': clientCloseCodes,
     'cluster versions and file formats': [...olderClusterVersions, ...clusterVersions].map(
-      ({ level, file }) => `${level}/${file}`,
+      ({ version, file }) => `${version}/${file}`,
     ),
     'codec shapes of earlier releases': Object.values(replaced),
     'group of the directory': directoryGroup,
@@ -145,7 +145,7 @@ function constants(): Record<string, unknown> {
     'mesh close codes': closeCodes,
     'mesh socket': { path: meshPath, exchange: exchangeQuery, version: wireVersion },
     'quorum stamp of all writers': everybody,
-    'recording file': { magic: magic, version: version },
+    'recording file': { magic: magic, version },
     'replication protocols': [...Object.keys(replications), quorums],
     'shop plans': Object.keys(plans),
     'shop tallies': Object.keys(

@@ -28,8 +28,16 @@ test('[BU32] an emptied founder does not restore its timeline again before a joi
     map: data.map,
   } as const
   const staged = { begin, groups: [], keys: new Map(), highestVersion: 0, enabledTokens: [] }
-  const level = { clusterId: { adoptRestored: vi.fn() }, restored: vi.fn() } as unknown as ClusterVersion
-  const bootstrap = new Bootstrap(config, { ...data, takeRestore: () => ({ staged }) }, level, vi.fn())
+  const clusterVersion = {
+    clusterId: { adoptRestored: vi.fn() },
+    restored: vi.fn(),
+  } as unknown as ClusterVersion
+  const bootstrap = new Bootstrap(
+    config,
+    { ...data, takeRestore: () => ({ staged }) },
+    clusterVersion,
+    vi.fn(),
+  )
   const storage = openSqlite(folder)
   onTestFinished(() => storage.close())
   const timeline = newTimeline(begin, 2)

@@ -99,17 +99,17 @@ describe('nodes without a launcher', () => {
     expect(await (await fetch(`${url('n2')}/kv/kv/a`)).json()).toMatchObject({ value: 1 })
   })
 
-  test('[LV3] an emptied node has the cluster level before its actors start', async () => {
-    const writtenLevel = (id: string) => readLayout(nodes.data(id))?.written
+  test('[LV3] an emptied node has the cluster version before its actors start', async () => {
+    const writtenVersion = (id: string) => readLayout(nodes.data(id))?.written
     await nodes.startAll()
     await expect
-      .poll(() => nodes.ids.map(writtenLevel))
+      .poll(() => nodes.ids.map(writtenVersion))
       .toEqual([newestClusterVersion, newestClusterVersion, newestClusterVersion])
     expect((await fetch(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })).status).toBe(200)
     for (const id of ['n2', 'n3']) await nodes.stop(id)
     rmSync(nodes.data('n3'), { recursive: true })
     const waiting = nodes.start('n3')
-    await expect.poll(() => writtenLevel('n3')).toBe(newestClusterVersion)
+    await expect.poll(() => writtenVersion('n3')).toBe(newestClusterVersion)
     expect(waiting.said()).not.toContain('new incarnation')
     await nodes.stop('n3', 'SIGKILL')
     for (const id of ['n2', 'n3']) nodes.start(id)

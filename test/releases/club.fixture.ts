@@ -168,9 +168,9 @@ export async function finalize(app: Offices): Promise<void> {
   await expectClusterVersion(app, newestClusterVersion)
 }
 
-export async function expectClusterVersion(app: Offices, level: number): Promise<void> {
+export async function expectClusterVersion(app: Offices, clusterVersion: number): Promise<void> {
   for (const member of app.names.keys())
     await expect
       .poll(async () => (await asOwner(`${app.url(member)}/_synod/admin/level`)).json())
-      .toMatchObject({ level })
+      .toMatchObject({ level: clusterVersion })
 }

@@ -17,9 +17,11 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
     topology,
     join(await installationOf(previousCommit), 'cluster/src/app/index.ts'),
   )
-  const expectClusterVersion = async (level: number): Promise<void> => {
+  const expectClusterVersion = async (clusterVersion: number): Promise<void> => {
     for (const url of cluster.urls)
-      await expect.poll(async () => (await asOwner(`${url}/admin/level`)).json()).toMatchObject({ level })
+      await expect
+        .poll(async () => (await asOwner(`${url}/admin/level`)).json())
+        .toMatchObject({ level: clusterVersion })
   }
   const load = new JobLoad(await connectCaller(cluster))
   // No client of the current code runs before the first deployment.

@@ -18,7 +18,7 @@ import { checkOut, previous, previousCommit } from './released.ts'
 
 /** The node that is upgraded last. */
 const old = 'n3'
-const newest = clusterVersions.find(({ level }) => level === newestClusterVersion)
+const newest = clusterVersions.find(({ version }) => version === newestClusterVersion)
 const replaced = new Set<string>()
 let source: string
 let nodes: Nodes
@@ -228,18 +228,18 @@ describe('a disk that is lost during finalization', () => {
   useReleasedCluster()
 
   test('[LV2, LV3] is replaced by an empty one, and no write is lost', async () => {
-    const levelUrl = (id: string) => new URL('/admin/level', nodes.url(id))
-    const levelOf = (id: string) => nodes.admin(levelUrl(id))
+    const versionUrl = (id: string) => new URL('/admin/level', nodes.url(id))
+    const clusterVersionOf = (id: string) => nodes.admin(versionUrl(id))
     const put = (key: string) => fetch(`${nodes.url('n1')}/kv/kv/${key}`, { method: 'PUT', body: key })
     for (const id of nodes.ids)
-      await expect.poll(() => levelOf(id)).toMatchObject({ level: previous.clusterVersion })
+      await expect.poll(() => clusterVersionOf(id)).toMatchObject({ level: previous.clusterVersion })
     expect((await put('1')).ok).toBe(true)
     for (const id of nodes.ids) await runs(id, 'today')
-    await expect.poll(() => levelOf('n1')).toMatchObject({ next: { missing: [] } })
+    await expect.poll(() => clusterVersionOf('n1')).toMatchObject({ next: { missing: [] } })
 
     // The last report of n3 still counts, so n1 accepts the request.
     await nodes.stop('n3', 'SIGKILL')
-    await nodes.admin(levelUrl('n1'), { method: 'POST', body: JSON.stringify({ way: 'confirm' }) })
+    await nodes.admin(versionUrl('n1'), { method: 'POST', body: JSON.stringify({ way: 'confirm' }) })
     await expect.poll(() => nodes.running('n2')?.said()).toContain('the upgrade is finalized')
     expect((await put('2')).ok).toBe(true)
 
@@ -247,7 +247,7 @@ describe('a disk that is lost during finalization', () => {
     nodes.start('n3')
     await nodes.ready('n3')
     for (const id of nodes.ids)
-      await expect.poll(() => levelOf(id)).toMatchObject({ level: newestClusterVersion })
+      await expect.poll(() => clusterVersionOf(id)).toMatchObject({ level: newestClusterVersion })
     await leadAll(nodes, 'n3')
     for (const key of ['1', '2'])
       expect(await (await fetch(`${nodes.url('n3')}/kv/kv/${key}`)).json()).toMatchObject({

@@ -25,8 +25,8 @@ export class Overheard implements Outbox {
     return this
   }
 
-  get level(): number {
-    return this.#real.level ?? newestClusterVersion
+  get clusterVersion(): number {
+    return this.#real.clusterVersion ?? newestClusterVersion
   }
 
   get delays(): Outbox['delays'] {

@@ -108,8 +108,8 @@ export class Run {
     const random = seededRandom(this.seed).fork('levels')
     if (random.chance(0.3)) return
     for (const node of nodes) {
-      sim.setLevel(node, oldestClusterVersion)
-      sim.after(random.integer(0, 8_000), () => sim.setLevel(node, newestClusterVersion))
+      sim.setClusterVersion(node, oldestClusterVersion)
+      sim.after(random.integer(0, 8_000), () => sim.setClusterVersion(node, newestClusterVersion))
     }
   }
 

@@ -5,7 +5,7 @@
 import { type Address, type Now, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { nextValue } from '../replicated/batching.ts'
 import { incarnationNumber } from '../replicated/incarnations.ts'
-import { rulesFor } from '../replicated/machine-host.ts'
+import { clusterVersionOf } from '../replicated/machine-host.ts'
 import { sameBallot } from './ballot.ts'
 import type { ProposerMessage } from './messages.ts'
 import {
@@ -104,8 +104,11 @@ function nextBatch(state: ProposerState, phase: Leading, now: Now, out: Outbox):
   if (phase.isCollecting && phase.waiting.length < tuning.batchCommands) return undefined
   const { side } = phase
   const waited = phase.waiting.length
-  const value = nextValue(phase, { wallMs: now.wallMs, rules: rulesFor(out) }, tuning, (command, why) =>
-    toReplica(state, { type: 'log.refused', side, command, why }, out),
+  const value = nextValue(
+    phase,
+    { wallMs: now.wallMs, rules: clusterVersionOf(out) },
+    tuning,
+    (command, why) => toReplica(state, { type: 'log.refused', side, command, why }, out),
   )
   const { collectMs = 0 } = tuning
   phase.isCollecting = collectMs > 0 && value !== undefined && waited > 1 && phase.waiting.length === 0

@@ -12,7 +12,7 @@ import {
   type Outbox,
 } from '@synod/runtime/protocol'
 import { incarnationNumber } from '../replicated/incarnations.ts'
-import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
+import { clusterVersionOf, encodeBatch } from '../replicated/machine-host.ts'
 import { electionDiskMs } from '../replicated/slow-leader.ts'
 import { compareBallots, maxBallot, type Pvalue, sameBallot } from './ballot.ts'
 import { stepDown } from './following.ts'
@@ -148,7 +148,7 @@ function lead(
   out: Outbox,
 ): void {
   if (state.scoutBackoff !== undefined) state.scoutBackoff = 1
-  const noOp = encodeBatch({ timeMs: 0, wallMs: now.wallMs, commands: [], rules: rulesFor(out) })
+  const noOp = encodeBatch({ timeMs: 0, wallMs: now.wallMs, commands: [], rules: clusterVersionOf(out) })
   let last = chosen
   for (const slot of pvalues.keys()) if (slot > last) last = slot
   const inherited: Uint8Array[] = []

@@ -10,7 +10,7 @@ import {
 } from '@synod/runtime/protocol'
 import { marked } from './cut-mark.ts'
 import type { Endorsement } from './endorsement.ts'
-import { rulesFor } from './machine-host.ts'
+import { clusterVersionOf } from './machine-host.ts'
 import { type RelayRoutes, sendRouted } from './relay-routes.ts'
 import type { LeaderOutbox } from './state-machine.ts'
 
@@ -40,8 +40,8 @@ export class HostedLeaderOutbox implements LeaderOutbox<unknown> {
     this.#timers = timers
   }
 
-  get level(): number {
-    return rulesFor(this.#out)
+  get clusterVersion(): number {
+    return clusterVersionOf(this.#out)
   }
 
   propose(command: unknown): void {

@@ -1,8 +1,8 @@
-import { encode } from '@synod/runtime/protocol'
+import { encode, newestClusterVersion } from '@synod/runtime/protocol'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { chain, hashEntries } from './digest.ts'
-import { applyBatch, currentRules, encodeBatch, newHost } from './machine-host.ts'
+import { applyBatch, encodeBatch, newHost } from './machine-host.ts'
 import type { Applied, ApplyContext, StateMachine } from './state-machine.ts'
 import { StoreReader } from './store/store.ts'
 
@@ -42,21 +42,22 @@ describe('hosting a machine', () => {
     applyBatch(host, adder, batchAt(50, { add: 1 }))
     applyBatch(host, adder, batchAt(40, { add: 1 }))
     const context = new StoreReader(host.store).get('at/2') as ApplyContext
-    expect(context).toMatchObject({ index: 2, timeMs: 50, wallMs: 40, rules: currentRules })
+    expect(context).toMatchObject({ index: 2, timeMs: 50, wallMs: 40, clusterVersion: newestClusterVersion })
     expect(host.applied).toBe(2)
   })
 
-  test('[RM10] commands are applied by the rules of their batch, or by rules 0 if it names none', () => {
+  test('[RM10] commands are applied at the cluster version of their batch, or at version 0 if it names none', () => {
     const host = newHost(adder)
     applyBatch(host, adder, encode({ timeMs: 1, commands: [{ add: 1 }] }))
     applyBatch(host, adder, batchAt(2, { add: 1 }))
-    const rulesAt = (index: number) => (new StoreReader(host.store).get(`at/${index}`) as ApplyContext).rules
-    expect([rulesAt(1), rulesAt(2)]).toEqual([0, currentRules])
+    const versionAt = (index: number) =>
+      (new StoreReader(host.store).get(`at/${index}`) as ApplyContext).clusterVersion
+    expect([versionAt(1), versionAt(2)]).toEqual([0, newestClusterVersion])
   })
 
   test('[RM10] a batch of a later release is not applied, and the error says what to run', () => {
     const host = newHost(adder)
-    const later = encode({ timeMs: 1, wallMs: 1, commands: [{ add: 1 }], rules: currentRules + 1 })
+    const later = encode({ timeMs: 1, wallMs: 1, commands: [{ add: 1 }], rules: newestClusterVersion + 1 })
     expect(() => applyBatch(host, adder, later)).toThrow('upgrade this node to that release')
     expect([host.applied, host.index, host.store.size]).toEqual([0, 0, 0])
   })

@@ -3,7 +3,13 @@
  * throws changes nothing and yields `failed`. The clock never goes back, and commands are counted. All protocols share
  * this file.
  */
-import { decode, encode, newestClusterVersion, type Outbox } from '@synod/runtime/protocol'
+import {
+  decode,
+  encode,
+  newestClusterVersion,
+  type Outbox,
+  oldestClusterVersion,
+} from '@synod/runtime/protocol'
 import { chain } from './digest.ts'
 import type { Applied, ApplyContext, StateMachine, TellChange } from './state-machine.ts'
 import { newStore, type StoreData } from './store/data.ts'
@@ -12,17 +18,11 @@ import { openIndexes } from './store/index-backfill.ts'
 import { StoreWriter } from './store/store.ts'
 
 /**
- * The newest rules for applying batches; each batch names its own. To change the answers or writes of `apply`, or the
- * group's clock, add a cluster version, and keep the old behaviour for batches below it (../upgrade/old-rules.ts).
+ * The cluster version of new batches. To change the results or writes of `apply`, or the group's clock, add a cluster
+ * version, and keep the old behaviour for batches below it (../upgrade/old-rules.ts).
  */
-export const currentRules = newestClusterVersion
-
-/** Leaders propose commands for these rules or later ones only. */
-const minNewRules = 7
-
-/** The rules for new batches: those of the cluster version, which all nodes understand. */
-export function rulesFor({ level = currentRules }: Pick<Outbox, 'level'>): number {
-  return Math.max(minNewRules, level)
+export function clusterVersionOf(out: Pick<Outbox, 'clusterVersion'>): number {
+  return Math.max(oldestClusterVersion, out.clusterVersion ?? newestClusterVersion)
 }
 
 /** The value of one slot: the commands of one turn of a leader. The proposer encodes it once. */
@@ -32,7 +32,7 @@ export interface Batch {
   /** The proposer's wall clock. If a stored batch lacks it, `timeMs` is both clocks. */
   readonly wallMs: number
   readonly commands: readonly unknown[]
-  /** 0 if a stored batch names none. */
+  /** The cluster version of the proposer, under its stored name. 0 if the batch predates cluster versions. */
   readonly rules: number
 }
 
@@ -59,7 +59,12 @@ export function newHost(machine: Schema): Host {
   return { store, applied: 0, index: 0, timeMs: 0, digest: 0 }
 }
 
-export function encodeBatch({ timeMs, wallMs, commands, rules = currentRules }: NewBatch): Uint8Array {
+export function encodeBatch({
+  timeMs,
+  wallMs,
+  commands,
+  rules = newestClusterVersion,
+}: NewBatch): Uint8Array {
   return encode({ timeMs, wallMs, commands, rules })
 }
 
@@ -69,7 +74,7 @@ export function decodeBatch(value: Uint8Array): Batch {
 }
 
 /**
- * Applies the value of slot `applied + 1`. Throws an error if its rules are unknown (RM10). `after` is called with each
+ * Applies the value of slot `applied + 1`. Throws an error if its cluster version is unknown (RM10). `after` is called with each
  * command and its result, and `changed` while the command is applied. After a `StorageError` (RM17), the slot is
  * partly applied, so the host must be discarded.
  */
@@ -80,10 +85,10 @@ export function applyBatch(
   after?: (command: unknown, applied: Applied<unknown>) => void,
   changed?: TellChange,
 ): void {
-  const { timeMs, wallMs, commands, rules } = decodeBatch(value)
-  if (rules > currentRules) {
+  const { timeMs, wallMs, commands, rules: clusterVersion } = decodeBatch(value)
+  if (clusterVersion > newestClusterVersion) {
     throw new Error(
-      `a later release has written slot ${host.applied + 1}, at cluster version ${rules}: upgrade this node to that release`,
+      `a later release has written slot ${host.applied + 1}, at cluster version ${clusterVersion}: upgrade this node to that release`,
     )
   }
   const writer = new StoreWriter(host.store)
@@ -91,7 +96,7 @@ export function applyBatch(
   const history = host.digest
   for (const command of commands) {
     host.index++
-    const context = { index: host.index, timeMs: host.timeMs, wallMs, rules, history, changed }
+    const context = { index: host.index, timeMs: host.timeMs, wallMs, clusterVersion, history, changed }
     const applied = applyOne(machine, host.store, writer, command, context)
     if (machine.countFrom !== undefined) host.index = Math.max(host.index, machine.countFrom(command))
     after?.(command, applied)

@@ -103,6 +103,7 @@ export interface GroupLog {
     /** The proposer's wall clock. */
     readonly wallMs: number
     readonly commands: readonly unknown[]
+    /** The cluster version of the batch, under its transmitted name. */
     readonly rules: number
   }[]
 }

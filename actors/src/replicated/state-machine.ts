@@ -52,9 +52,9 @@ export interface ApplyContext {
   /** The date by the proposer's wall clock, the same on every member. Only show it: it may be wrong, and may jump. */
   readonly wallMs: number
   /**
-   * The rules that the command was proposed under (`currentRules`). Replicas replay old commands by their old rules.
+   * The cluster version at which the command was proposed. Replicas replay an old command as that version applied it.
    */
-  readonly rules: number
+  readonly clusterVersion: number
   /**
    * The digest of the log before the command's slot. So two histories that differ before that slot are told apart. It is
    * for the host of a replica, and has no effect on `apply`.

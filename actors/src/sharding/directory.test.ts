@@ -48,7 +48,7 @@ class Leader {
 
   apply(store: Store) {
     for (const command of this.proposed.splice(0)) {
-      const result = machine.apply(store, command, { index: 1, timeMs: 1, wallMs: 1, rules: 1 })
+      const result = machine.apply(store, command, { index: 1, timeMs: 1, wallMs: 1, clusterVersion: 1 })
       side?.applied(this.state, this.seat, command, { ok: true, result }, this.out)
     }
   }
@@ -85,13 +85,17 @@ const assigned = (leader: Leader) => {
 describe('the directory', () => {
   it('[SH4] the first map wins, whoever proposes another', () => {
     const other = { ...map, epoch: 7 }
-    expect(machine.apply(store, { type: 'init', map }, { index: 1, timeMs: 1, wallMs: 1, rules: 1 })).toEqual(
-      {
-        epoch: 1,
-      },
-    )
     expect(
-      machine.apply(store, { type: 'init', map: other }, { index: 2, timeMs: 2, wallMs: 2, rules: 1 }),
+      machine.apply(store, { type: 'init', map }, { index: 1, timeMs: 1, wallMs: 1, clusterVersion: 1 }),
+    ).toEqual({
+      epoch: 1,
+    })
+    expect(
+      machine.apply(
+        store,
+        { type: 'init', map: other },
+        { index: 2, timeMs: 2, wallMs: 2, clusterVersion: 1 },
+      ),
     ).toEqual({
       epoch: 1,
     })

@@ -36,7 +36,7 @@ export function applyDecide(
   if (assignmentOf(store)?.epoch !== command.epoch) return { status: 'wrongEpoch' }
   const work = workOf(command.operations)
   if (isLocked(store, work)) return { status: 'locked' }
-  const old = oldRules(context.rules)
+  const old = oldRules(context.clusterVersion)
   const at = old.omitsKeyPositions ? undefined : placeOf(command.operations)
   const version = context.index
   const votes = command.type === 'decide' ? command.votes : noVotes
@@ -57,7 +57,10 @@ export function applyDecide(
   }
   if (command.type === 'decide' && command.probe === true) return { status: 'possible' }
   const outcome = { status: 'committed', results: inOrder(own.results, votes) } as const
-  if (!old.hasNoLimits && !hasCapacity(store, outcome, command.retainMs !== undefined, context.rules)) {
+  if (
+    !old.hasNoLimits &&
+    !hasCapacity(store, outcome, command.retainMs !== undefined, context.clusterVersion)
+  ) {
     return { status: 'overloaded' }
   }
   const { tx } = before
@@ -83,7 +86,7 @@ function inOrder(own: readonly NumberedResult[], votes: Decide['votes']): Operat
 export function applyRefuse(store: Store, command: Refuse, context: ApplyContext): Decision {
   const before = recorded(store, command, command.fingerprint)
   if (before.status !== 'new') return before
-  if (!oldRules(context.rules).refusesInAnyEpoch && assignmentOf(store)?.epoch !== command.epoch)
+  if (!oldRules(context.clusterVersion).refusesInAnyEpoch && assignmentOf(store)?.epoch !== command.epoch)
     return { status: 'wrongEpoch' }
   return record(
     store,
@@ -112,7 +115,7 @@ export function applyAbort(store: Store, command: Abort, context: ApplyContext):
       const place = before?.at ?? at
       const closing: RecordRow = { closed: last, timeMs: context.timeMs }
       // [EO10]
-      const isKeyed = retainMs !== undefined && !oldRules(context.rules).ignoresAbortRetention
+      const isKeyed = retainMs !== undefined && !oldRules(context.clusterVersion).ignoresAbortRetention
       const retainUntilMs = isKeyed ? context.timeMs + retainMs : before?.retainUntilMs
       if (isKeyed) addRetainedBytes(store, recordBytes - (before?.bytes ?? 0))
       table.records(store).put(tx, {

@@ -3,9 +3,16 @@
  * test deposes it. A deposed leader goes on for a while with old state. Its proposals may arrive late or never, as the
  * contract of replicated groups allows.
  */
-import { type Address, decode, type Event, encode, type NodeId, nodeOf } from '@synod/runtime/protocol'
+import {
+  type Address,
+  decode,
+  type Event,
+  encode,
+  type NodeId,
+  newestClusterVersion,
+  nodeOf,
+} from '@synod/runtime/protocol'
 import { type GroupConfig, replicaAddress } from '../replicated/group.ts'
-import { currentRules } from '../replicated/machine-host.ts'
 import type { Applied, LeaderOutbox, Seat } from '../replicated/state-machine.ts'
 import { type StoreData, storeData } from '../replicated/store/data.ts'
 import { StoreReader, StoreWriter } from '../replicated/store/store.ts'
@@ -234,7 +241,7 @@ export class FakeGroups extends FakeNetwork {
     const command = decode(entry.command) as Command
     const writer = new StoreWriter(data)
     const { timeMs } = entry
-    const context = { index: at + 1, timeMs, wallMs: timeMs, rules: currentRules }
+    const context = { index: at + 1, timeMs, wallMs: timeMs, clusterVersion: newestClusterVersion }
     const result = this.machine.apply(writer, command, context)
     writer.commit()
     return [command, { ok: true, result }]

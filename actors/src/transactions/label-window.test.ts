@@ -162,7 +162,7 @@ test('[TX58] a position from a lost history has a conflict', () => {
   expect(outcomeOf(shard, check(shard.index() + 1))).toBe('refused')
 })
 
-test('[TX55] entries with rules below 6 leave no window, but maintain one that exists', () => {
+test('[TX55] entries of a cluster version below 6 leave no window, but maintain one that exists', () => {
   const shard = oneShard()
   const writeAt5 = (tx: string) =>
     shard.apply(
@@ -288,9 +288,9 @@ test('[TX61] so do its read-only commit and its prepared share', () => {
 
 test.each<[string, IndexLabels, number, string]>([
   ['no label for the key', [0, 7], 7, 'refused'],
-  ['no label for the key, in an entry with rules 6', [0, 7], 6, 'committed'],
+  ['no label for the key, in an entry of cluster version 6', [0, 7], 6, 'committed'],
   ['a label for the key', [0, 'a', 7, 'z'], 7, 'committed'],
-])('[TX62] a range after writes to and from a placeholder, with %s', (_, labels, rules, outcome) => {
+])('[TX62] a range after writes to and from a placeholder, with %s', (_, labels, clusterVersion, outcome) => {
   const shard = oneShard()
   outcomeOf(shard, put('a/cars', [0, 'a', 7, 'c']))
   for (const value of [{ isPlaceholder: true }, 1]) {
@@ -298,7 +298,7 @@ test.each<[string, IndexLabels, number, string]>([
     const operations = numbered([{ ...put('a/cars', labels), value } as Operation])
     shard.apply(
       { type: 'execute', tx: `w:${readAt}`, attempt: 1, epoch: 1, firstIncomplete: 0, operations },
-      rules,
+      clusterVersion,
     )
     expect(outcomeOf(shard, check(readAt))).toBe(outcome)
   }

@@ -87,8 +87,8 @@ export function hasWindow(store: ReadonlyStore): boolean {
 }
 
 /** Once it exists, commands of every cluster version maintain it, because a new leader may still propose an earlier one. */
-export function openWindow(store: Store, { index, rules }: ApplyContext): void {
-  if (!oldRules(rules).opensNoWindow && !hasWindow(store)) putEmptyWindow(store, index - 1)
+export function openWindow(store: Store, { index, clusterVersion }: ApplyContext): void {
+  if (!oldRules(clusterVersion).opensNoWindow && !hasWindow(store)) putEmptyWindow(store, index - 1)
 }
 
 /** [TX58] Every range that was read before `position` has a conflict afterwards. */

@@ -2,9 +2,8 @@
  * Drives the leader side of one group, `kv.0` on n1, by hand: messages go in, messages and commands come out. Commands
  * are applied when the test says so. Every key lies in this group, and the test plays the other groups.
  */
-import { type Address, address, nodeId, type Request } from '@synod/runtime/protocol'
+import { type Address, address, newestClusterVersion, nodeId, type Request } from '@synod/runtime/protocol'
 import { type GroupConfig, replicaAddress } from '../replicated/group.ts'
-import { currentRules } from '../replicated/machine-host.ts'
 import type { LeaderOutbox, Seat } from '../replicated/state-machine.ts'
 import { storeData } from '../replicated/store/data.ts'
 import { StoreReader, StoreWriter } from '../replicated/store/store.ts'
@@ -84,7 +83,7 @@ export function leaderBench({ measures = {}, planner, ...options }: BenchOptions
         index,
         timeMs: nowMs,
         wallMs: nowMs,
-        rules: currentRules,
+        clusterVersion: newestClusterVersion,
       })
       writer.commit()
       return { ok: true, result } as const

@@ -83,10 +83,10 @@ export function sizeOfResult(result: OperationResult): number {
  * [TX25] The number of bytes that a command may read, in addition to the values in its votes.
  */
 export function roomFor(
-  { rules }: Pick<ApplyContext, 'rules'>,
+  { clusterVersion }: Pick<ApplyContext, 'clusterVersion'>,
   votes: readonly { readonly results: readonly NumberedResult[] }[] = [],
 ): number {
-  if (oldRules(rules).hasNoLimits) return Number.POSITIVE_INFINITY
+  if (oldRules(clusterVersion).hasNoLimits) return Number.POSITIVE_INFINITY
   let room: number = limits.resultBytes
   for (const { results } of votes) for (const { result } of results) room -= sizeOfResult(result)
   return room

@@ -1,6 +1,7 @@
 /** A single shard whose commands are applied one after the other, without a leader or messages. */
+
 import type { Json } from '@synod/runtime/protocol'
-import { currentRules } from '../replicated/machine-host.ts'
+import { newestClusterVersion } from '@synod/runtime/protocol'
 import type { Store, TellChange } from '../replicated/state-machine.ts'
 import { storeData } from '../replicated/store/data.ts'
 import { StoreReader, StoreWriter } from '../replicated/store/store.ts'
@@ -28,12 +29,12 @@ export function oneShard(measures: Measures = {}, rows: Iterable<readonly [key: 
   const recording: { changed?: TellChange } = {}
 
   /** Throws the errors of `apply` after undoing its changes, as the host does. */
-  function apply(command: Command, rules = currentRules): unknown {
+  function apply(command: Command, clusterVersion = newestClusterVersion): unknown {
     index += 1
     const writer = new StoreWriter(data)
     try {
       const result = machine.apply(writer, command, {
-        ...{ index, timeMs: clock.timeMs, wallMs: 0, rules },
+        ...{ index, timeMs: clock.timeMs, wallMs: 0, clusterVersion },
         ...recording,
       })
       writer.commit()

@@ -70,7 +70,7 @@ describe('[TX25] the values that a transaction reads', () => {
     expect(told?.message).toMatchObject({ outcome: { status: 'refused', reason: 'tooLarge' } })
   })
 
-  test('had no bound in batches of rules 0, which replicas replay unchanged', () => {
+  test('had no bound in batches of cluster version 0, which replicas replay unchanged', () => {
     const shard = withBig()
     const execute = { type: 'execute', attempt: 1, epoch: 1, firstIncomplete: 0 } as const
     const old = shard.apply({ ...execute, tx: 's:2', operations: numbered(reads(5)) }, 0)

@@ -47,12 +47,12 @@ test.each([
   [2, 2 ** 29, []],
   [3, half, ['r/key:1']],
 ])(
-  '[EO6, RM10] an early removal applies only with rules 1 and 2: rules %i',
-  (rules, usedBytes, remaining) => {
+  '[EO6, RM10] an early removal applies only at cluster versions 1 and 2: version %i',
+  (clusterVersion, usedBytes, remaining) => {
     const shard = oneShard({}, rowsWith(usedBytes))
     shard.execute('key:1', [put('a', 1)], keyed)
     shard.clock.timeMs += hourMs
-    shard.apply({ ...forget, records: ['key:1'] }, rules)
+    shard.apply({ ...forget, records: ['key:1'] }, clusterVersion)
     expect(shard.rows('r/')).toEqual(remaining)
   },
 )

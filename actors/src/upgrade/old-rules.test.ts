@@ -1,6 +1,7 @@
-/** Replicas compare digests, so each difference of `apply` must end at exactly the rules at which it was released. */
+/** Replicas compare digests, so each difference of `apply` must end at exactly the cluster version at which it was released. */
+import { newestClusterVersion } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { currentRules, rulesFor } from '../replicated/machine-host.ts'
+import { clusterVersionOf } from '../replicated/machine-host.ts'
 import type { Execute } from '../transactions/commands.ts'
 import { tightRetentionMs } from '../transactions/dedup/capacity.ts'
 import { limits } from '../transactions/limits.ts'
@@ -15,52 +16,52 @@ function execute(...operations: Operation[]): Execute {
   return { type: 'execute', ...attempt, epoch: 1, retainMs, operations: numbered(operations) }
 }
 
-/** The record after a command with these rules. */
+/** The record after a command of this cluster version. */
 function recordAfter(
   command: Parameters<ReturnType<typeof oneShard>['apply']>[0],
-  rules: number,
+  version: number,
   usedBytes = 0,
 ) {
   const shard = oneShard({}, [[rowKey.answers, usedBytes]])
-  shard.apply(command, rules)
+  shard.apply(command, version)
   return shard.store.get('r/s:1') as RecordRow | undefined
 }
 
 const refused = { reason: 'invalid', operation: 0, detail: '' } as const
 
-test.each<[behaviour: string, firstRules: number, holds: (rules: number) => boolean]>([
-  ['a record uses capacity', 1, rules => recordAfter(execute(put('a', 1)), rules)?.bytes !== undefined],
+test.each<[behaviour: string, firstVersion: number, holds: (version: number) => boolean]>([
+  ['a record uses capacity', 1, version => recordAfter(execute(put('a', 1)), version)?.bytes !== undefined],
   [
     'a record has the position of its key',
     2,
-    rules => recordAfter(execute(put('a', 1)), rules)?.at !== undefined,
+    version => recordAfter(execute(put('a', 1)), version)?.at !== undefined,
   ],
   [
     'a refusal needs the current epoch',
     2,
-    rules => recordAfter({ type: 'refuse', ...attempt, epoch: 9, refused }, rules) === undefined,
+    version => recordAfter({ type: 'refuse', ...attempt, epoch: 9, refused }, version) === undefined,
   ],
   [
     'records may use more than 1 GiB',
     3,
-    rules => rules > 0 && recordAfter(execute(put('a', 1)), rules, 2 ** 30) !== undefined,
+    version => version > 0 && recordAfter(execute(put('a', 1)), version, 2 ** 30) !== undefined,
   ],
   [
     'a closed attempt has the retention of its request',
     3,
-    rules =>
-      recordAfter({ type: 'abort', attempts: [{ ...attempt, retainMs }] }, rules)?.retainUntilMs !==
+    version =>
+      recordAfter({ type: 'abort', attempts: [{ ...attempt, retainMs }] }, version)?.retainUntilMs !==
       undefined,
   ],
   [
     'records may use more than 20 GiB',
     8,
-    rules => rules > 0 && recordAfter(execute(put('a', 1)), rules, 20 * 2 ** 30) !== undefined,
+    version => version > 0 && recordAfter(execute(put('a', 1)), version, 20 * 2 ** 30) !== undefined,
   ],
   [
     'a large result expires before its record',
     3,
-    rules => {
+    version => {
       const shard = oneShard({}, [
         [rowKey.answers, limits.answerBytes / 2],
         ['v/kv/a', { value: 'x'.repeat(8_000), version: 1 }],
@@ -68,29 +69,29 @@ test.each<[behaviour: string, firstRules: number, holds: (rules: number) => bool
       shard.apply(execute(get('a')))
       shard.clock.timeMs += tightRetentionMs
       const none = { finished: [], records: [], tombstones: [], sessions: [] }
-      shard.apply({ type: 'forget', ...none, results: ['s:1'] }, rules)
+      shard.apply({ type: 'forget', ...none, results: ['s:1'] }, version)
       return (shard.store.get('r/s:1') as RecordRow).outcome?.status === 'expired'
     },
   ],
   [
     'a record has the sources of its results',
     5,
-    rules => recordAfter(execute(get('a')), rules)?.sources !== undefined,
+    version => recordAfter(execute(get('a')), version)?.sources !== undefined,
   ],
   [
     'an erasure is recorded',
     5,
-    rules => {
+    version => {
       const shard = oneShard()
-      shard.apply(execute({ op: 'delete', keyspace: 'kv', key: 'a', erases: 1 }), rules)
+      shard.apply(execute({ op: 'delete', keyspace: 'kv', key: 'a', erases: 1 }), version)
       return shard.store.has(rowKey.erasures)
     },
   ],
-])('[RM10] %s from rules %i on', (_, firstRules, holds) => {
-  const all = Array.from({ length: currentRules + 1 }, (_, rules) => rules)
-  expect(all.filter(holds)).toEqual(all.slice(firstRules))
+])('[RM10] %s from cluster version %i on', (_, firstVersion, holds) => {
+  const all = Array.from({ length: newestClusterVersion + 1 }, (_, version) => version)
+  expect(all.filter(holds)).toEqual(all.slice(firstVersion))
 })
 
-test('[RM10] new batches name the cluster version, but never old rules', () => {
-  expect([1, 6, 7, 8].map(level => rulesFor({ level }))).toEqual([7, 7, 7, 8])
+test('[RM10] new batches name the cluster version, but never one below the oldest', () => {
+  expect([1, 6, 7, 8].map(version => clusterVersionOf({ clusterVersion: version }))).toEqual([7, 7, 7, 8])
 })

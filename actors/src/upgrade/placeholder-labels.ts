@@ -12,11 +12,11 @@ const keyIndex = 0
 export function trustedLabels(
   write: Operation,
   before: Json | undefined,
-  { rules }: ApplyContext,
+  { clusterVersion }: ApplyContext,
 ): IndexLabels | undefined {
   const labels = 'indexLabels' in write ? write.indexLabels : undefined
   if (write.op !== 'put' || holdsActor(before) === holdsActor(write.value)) return labels
-  return !oldRules(rules).trustsPlaceholderLabels && entriesIn(labels, keyIndex)?.length === 0
+  return !oldRules(clusterVersion).trustsPlaceholderLabels && entriesIn(labels, keyIndex)?.length === 0
     ? undefined
     : labels
 }

@@ -20,7 +20,7 @@ import { nextValue } from '../replicated/batching.ts'
 import { type Incarnations, mergeIncarnations } from '../replicated/incarnations.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import { eraseLog, hasEnded } from '../replicated/log-lifecycle.ts'
-import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
+import { clusterVersionOf, encodeBatch } from '../replicated/machine-host.ts'
 import { isSlowerThanLeader, successorOfSlowLeader } from '../replicated/slow-leader.ts'
 import {
   dropStaleVotes,
@@ -205,7 +205,11 @@ function startView(
   out.note('leads', { group: member.config.group, ballot: leading.term, chosen: commit, ...cause })
   reportRole(state, out)
   startRound(leading, 'startView', out)
-  prepare(leading, encodeBatch({ timeMs: 0, wallMs: now.wallMs, commands: [], rules: rulesFor(out) }), out)
+  prepare(
+    leading,
+    encodeBatch({ timeMs: 0, wallMs: now.wallMs, commands: [], rules: clusterVersionOf(out) }),
+    out,
+  )
   out.setTimer('tick', member.tuning.heartbeatMs)
 }
 
@@ -272,8 +276,11 @@ function fillWindow(leading: Leading, now: Now, out: Outbox): void {
   const { tuning } = member
   if (leading.proposals > 0 || leading.ticks < leading.pausedUntilTick) return
   while (leading.op - leading.commit < tuning.window && leading.bytesInFlight < tuning.windowBytes) {
-    const value = nextValue(leading, { wallMs: now.wallMs, rules: rulesFor(out) }, tuning, (command, why) =>
-      toReplica(member, { type: 'log.refused', side, command, why }, out),
+    const value = nextValue(
+      leading,
+      { wallMs: now.wallMs, rules: clusterVersionOf(out) },
+      tuning,
+      (command, why) => toReplica(member, { type: 'log.refused', side, command, why }, out),
     )
     if (value === undefined) return
     prepare(leading, value, out)

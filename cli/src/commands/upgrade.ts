@@ -48,9 +48,9 @@ async function act(options: Options): Promise<void> {
   if (options.restart === true) await restart(found, options)
   if (options.confirm === true) await orderAny(found, '/level', { way: 'confirm' } satisfies VersionRequest)
   const [nodes, versions] = await Promise.all([releasesOf(found), versionsOf(found)])
-  const [level] = versions
+  const [clusterVersion] = versions
   if (options.json === true) {
-    printJson({ installed: release, nodes, ...(level && { level }) })
+    printJson({ installed: release, nodes, ...(clusterVersion && { level: clusterVersion }) })
     return
   }
   print(
@@ -65,7 +65,7 @@ async function act(options: Options): Promise<void> {
   const procedure = options.url === undefined ? clusterLine('upgrade', '--restart', ...again) : manualRestart
   if (nodes.every(node => node.release === release)) print(`\nAll nodes run ${release}.`)
   else print(`\n${release} is installed. To start a rolling upgrade: ${procedure}`)
-  if (level !== undefined) print(rollbackText(level, again))
+  if (clusterVersion !== undefined) print(rollbackText(clusterVersion, again))
 }
 
 function rollbackText({ since, next }: VersionStatus, again: readonly string[]): string {

@@ -44,9 +44,9 @@ export function isGuardGroup(group: string): boolean {
   return Object.values(guardGroups).includes(group)
 }
 
-export function guardFrames(level: number): readonly Group[] {
-  const group = guardGroups[Math.max(level, oldestClusterVersion)]
-  assert(group !== undefined, `cluster version ${level} has no guard group`)
+export function guardFrames(version: number): readonly Group[] {
+  const group = guardGroups[Math.max(version, oldestClusterVersion)]
+  assert(group !== undefined, `cluster version ${version} has no guard group`)
   return [{ type: 'group', group, slot: 0, index: 0, timeMs: 0, digest: 0, cut: 0 }]
 }
 
@@ -107,7 +107,7 @@ export interface Begin {
   readonly keyspaces?: Readonly<Record<string, Partial<KeyspaceSettings>>>
   /** The cluster's ID (LV8). Null if it had none yet; absent in old backups. */
   readonly clusterId?: string | null
-  /** The cluster version at the cut. Absent in old backups, and in a backup of one data folder. */
+  /** The cluster version at the cut, under its stored name. Absent in old backups, and in a backup of one data folder. */
   readonly level?: number
   /** Orders a cluster's scheduled backups independently of the clock. */
   readonly sequence?: number

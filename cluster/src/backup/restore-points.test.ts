@@ -40,7 +40,11 @@ function momentsOf(bank: Bank, app: Application, node = 'n1'): RestorePointWrite
     freeBytes: () => Number.POSITIVE_INFINITY,
     newest: () => (existsSync(file) ? file : undefined),
     wallMs: () => clockMs(app),
-    cluster: async () => ({ asker: { ask: app.through(node).ask, outside: app }, map: bank.map, level: 2 }),
+    cluster: async () => ({
+      asker: { ask: app.through(node).ask, outside: app },
+      map: bank.map,
+      clusterVersion: 2,
+    }),
   })
 }
 

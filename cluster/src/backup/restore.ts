@@ -208,9 +208,12 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
  * [BU106] A restore is how an application in a bucket deploys, so it must not end the rollback window. Any other restore has
  * no earlier release to go back to. A backup that records no version may have data of the newest one.
  */
-export function restoredVersion({ level }: Pick<Begin, 'level'>, takeover: Takeover | undefined): number {
+export function restoredVersion(
+  { level: version }: Pick<Begin, 'level'>,
+  takeover: Takeover | undefined,
+): number {
   const isInBucket = takeover !== undefined && !takeover.isDrill
-  return isInBucket && level !== undefined ? Math.max(level, oldestClusterVersion) : newestClusterVersion
+  return isInBucket && version !== undefined ? Math.max(version, oldestClusterVersion) : newestClusterVersion
 }
 
 function installGroup(

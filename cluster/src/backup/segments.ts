@@ -77,9 +77,9 @@ export function isDeltaName(file: string): boolean {
 }
 
 /** [BU14, BU27] What must stay the same within one backup. Shards may move, and groups may change their members. */
-export function layoutOf({ map, level }: Pick<Begin, 'map' | 'level'>): string {
+export function layoutOf({ map, level: clusterVersion }: Pick<Begin, 'map' | 'level'>): string {
   const groups = dataGroups(map).map(({ group }) => group)
-  const layout = JSON.stringify([level, groups, map.ended, Object.keys(map.keyspaces).sort()])
+  const layout = JSON.stringify([clusterVersion, groups, map.ended, Object.keys(map.keyspaces).sort()])
   return createHash('sha256').update(layout).digest('hex')
 }
 

@@ -16,7 +16,7 @@ test('[BU1] a keyspace that begins during the cut is in the backup', async () =>
     node: { ask: () => Promise.reject(new Error('there is no group to ask')) },
     clusterId: () => 'a',
     timeline: () => undefined,
-    level: () => 7,
+    clusterVersion: () => 7,
     cluster: 'test',
     keyspaces: {},
     map: async () => maps.shift() as ShardMap,
@@ -35,7 +35,7 @@ test.for([7, newestClusterVersion])(
       node: { ask: () => Promise.reject(new Error('there is no group to ask')) },
       clusterId: () => null,
       timeline: () => undefined,
-      level: () => stored,
+      clusterVersion: () => stored,
       cluster: 'test',
       keyspaces: {},
       async map() {

@@ -27,13 +27,13 @@ export interface SourcePorts {
   tokens?(): Begin['tokens']
   timeline(): Begin['timeline']
   /** The cluster version that this node has stored. */
-  level(): number
+  clusterVersion(): number
 }
 
 export interface ClusterAccess {
   readonly asker: Asking
   readonly map: ShardMap
-  readonly level: number
+  readonly clusterVersion: number
   readonly tokens?: Begin['tokens']
 }
 
@@ -60,7 +60,7 @@ export class BackupSource {
   async cluster(): Promise<ClusterAccess> {
     const asker = this.#asker()
     const map = await this.#ports.map()
-    return { asker, map, level: this.#ports.level(), tokens: this.#ports.tokens?.() }
+    return { asker, map, clusterVersion: this.#ports.clusterVersion(), tokens: this.#ports.tokens?.() }
   }
 
   #asker(): Asking {
@@ -126,7 +126,7 @@ export class BackupSource {
 
   #header(first: Begin, sequence: number | undefined): Begin & { readonly level: number } {
     // [BU27] Read after the cut: no node writes a version before all nodes have stored it (LV1).
-    const level = this.#ports.level()
+    const clusterVersion = this.#ports.clusterVersion()
     const timeline = this.#ports.timeline()
     const security = this.#ports.security?.()
     const tokens = this.#ports.tokens?.()
@@ -135,7 +135,7 @@ export class BackupSource {
     return {
       ...first,
       clusterId: this.#ports.clusterId(),
-      level,
+      level: clusterVersion,
       ...(this.#ports.isUpgraded === true && { isUpgraded: true }),
       ...(security && { security }),
       ...(tokens && { tokens }),

@@ -1,7 +1,7 @@
 import { termsFit } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { agreementOf, type Levels } from './agreement.ts'
+import { type AnnouncedVersions, agreementOf } from './agreement.ts'
 import { settings } from './keyspace-settings.fixture.ts'
 import { mapOf } from './shard-map.ts'
 
@@ -35,25 +35,25 @@ test('[LV8] two clusters with the same name and secret stay apart, as soon as bo
   expect(why.length).toBeLessThan(110)
 })
 
-test('[LV4, LV7] nodes whose releases have no level in common refuse each other, and name the release that both need', () => {
+test('[LV4, LV7] nodes whose releases have no cluster version in common refuse each other, and name the release that both need', () => {
   const members = ['n1', 'n2', 'n3']
   const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
-  const at = (level: number) =>
+  const at = (version: number) =>
     agreementOf('n1', members, map, undefined, {
-      announced: () => ({ stored: level, written: level }),
+      announced: () => ({ stored: version, written: version }),
       onHandshake: () => undefined,
     })
-  const told = (levels?: object, level?: number) => {
+  const told = (levels?: object, version?: number) => {
     const { level: _level, levels: _levels, ...others } = JSON.parse(at(7).terms)
-    return JSON.stringify({ ...others, aLaterField: 1, ...(levels && { levels, level }) })
+    return JSON.stringify({ ...others, aLaterField: 1, ...(levels && { levels, level: version }) })
   }
-  const differs = (level: number, theirs: string) => at(level).differs(nodeId('n2'), theirs)
+  const differs = (version: number, theirs: string) => at(version).differs(nodeId('n2'), theirs)
   const finalized = (release: string, node: string) =>
     `this cluster has finalized ${release}: run that or a later release on ${node}`
   const previous = { 1: 'the first', 7: '0.7.0' }
   expect(differs(7, told())).toBe(finalized('0.7.0', 'n2'))
   // An empty node of the previous release announces version 1.
-  for (const level of [1, 7]) expect(differs(7, told(previous, level))).toBeUndefined()
+  for (const version of [1, 7]) expect(differs(7, told(previous, version))).toBeUndefined()
   expect(differs(8, told(previous, 7))).toBe(finalized('0.8.0', 'n2'))
   const future = { 8: '0.8.0', 9: '0.9.0' }
   expect(differs(8, told(future, 8))).toBeUndefined()
@@ -65,7 +65,7 @@ test('[LV3, LV6, LV8] a node learns versions only from an accepted peer, and the
   const members = ['n1', 'n2', 'n3']
   const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
   const met: unknown[] = []
-  const of = (id: string, levels?: Levels) =>
+  const of = (id: string, levels?: AnnouncedVersions) =>
     agreementOf(
       'n1',
       members,
@@ -73,7 +73,7 @@ test('[LV3, LV6, LV8] a node learns versions only from an accepted peer, and the
       undefined,
       {
         announced: () => levels,
-        onHandshake: (peer, clusterId) => void met.push([peer.levels, peer.knows, clusterId]),
+        onHandshake: (peer, clusterId) => void met.push([peer.versions, peer.knows, clusterId]),
       },
       () => id,
     )

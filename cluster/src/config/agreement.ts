@@ -55,7 +55,7 @@ const termsSchema = z.object({
 })
 type Terms = z.output<typeof termsSchema>
 
-export interface Levels {
+export interface AnnouncedVersions {
   readonly stored: number
   readonly written: number
 }
@@ -66,13 +66,13 @@ export interface PeerVersion {
   readonly release: string
   /** The newest cluster version that the release supports. */
   readonly knows: number
-  readonly levels: Levels | undefined
+  readonly versions: AnnouncedVersions | undefined
   readonly isEmpty: boolean
 }
 
 /** [LV3] The cluster version of this node. */
 export interface VersionExchange {
-  announced(): Levels | undefined
+  announced(): AnnouncedVersions | undefined
   /** Called for each peer whose other terms agree. Returns a reason to reject it. `clusterId` comes only from a founder. */
   onHandshake(peer: PeerVersion, clusterId?: string): string | undefined
 }
@@ -115,12 +115,18 @@ export function agreementOf(
 }
 
 function versionIn(node: string, terms: Terms): PeerVersion {
-  const { level: stored, written, levels = {}, release = 'an unknown release', isNew = false } = terms
+  const {
+    level: stored,
+    written,
+    levels: versions = {},
+    release = 'an unknown release',
+    isNew = false,
+  } = terms
   return {
     node,
     release,
-    knows: Math.max(0, ...Object.keys(levels).map(Number)),
-    levels: stored === undefined || written === undefined ? undefined : { stored, written },
+    knows: Math.max(0, ...Object.keys(versions).map(Number)),
+    versions: stored === undefined || written === undefined ? undefined : { stored, written },
     isEmpty: isNew,
   }
 }
@@ -133,7 +139,7 @@ export function digestOf(map: ShardMap): string {
 
 /** Includes the older versions, because an empty node of 0.7.0 announces the first one. */
 const known = Object.fromEntries(
-  [...olderClusterVersions, ...clusterVersions].map(one => [one.level, one.release]),
+  [...olderClusterVersions, ...clusterVersions].map(one => [one.version, one.release]),
 )
 
 interface Side {
@@ -147,8 +153,8 @@ function difference(own: Side, other: Side): string | undefined {
     drillDiffers(own, other) ??
     drillDiffers(other, own) ??
     clustersDiffer(own, other) ??
-    levelsDiffer(own, other) ??
-    levelsDiffer(other, own) ??
+    versionsDiffer(own, other) ??
+    versionsDiffer(other, own) ??
     timelinesDiffer(own, other)
   if (apart !== undefined || own.terms.digest === other.terms.digest) return apart
   return (
@@ -159,14 +165,14 @@ function difference(own: Side, other: Side): string | undefined {
 }
 
 /** [LV7] One node no longer knows, or does not know yet, what the cluster of the other one writes. */
-function levelsDiffer({ terms: { level, levels } }: Side, other: Side): string | undefined {
+function versionsDiffer({ terms: { level: version, levels: ours } }: Side, other: Side): string | undefined {
   const { levels: theirs = {} } = other.terms
-  if (level === undefined || levels === undefined || Object.hasOwn(theirs, level)) return undefined
+  if (version === undefined || ours === undefined || Object.hasOwn(theirs, version)) return undefined
   const numbers = Object.keys(theirs).map(Number)
   const oldest = Math.min(...numbers)
-  if (numbers.length > 0 && level < oldest)
+  if (numbers.length > 0 && version < oldest)
     return `run ${theirs[oldest]} on ${other.node} first: its release is too far ahead`
-  return `this cluster has finalized ${levels[level]}: run that or a later release on ${other.node}`
+  return `this cluster has finalized ${ours[version]}: run that or a later release on ${other.node}`
 }
 
 /** [HD35] An empty node would otherwise adopt the history of production, as after the loss of its disk. */

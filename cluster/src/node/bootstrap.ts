@@ -27,7 +27,7 @@ const graceMs = 3_000
 export class Bootstrap implements History {
   readonly #config: NodeConfig
   readonly #data: OpenData
-  readonly #level: ClusterVersion
+  readonly #clusterVersion: ClusterVersion
   readonly #log: Log
   readonly #offers = new Map<string, RestoreOffer>()
   /** Member discovery can report these before they have a link, and so before they say what they saw of this node. */
@@ -43,7 +43,7 @@ export class Bootstrap implements History {
   constructor(
     config: NodeConfig,
     data: OpenData,
-    level: ClusterVersion,
+    clusterVersion: ClusterVersion,
     log: Log,
     hopeless?: (why: string) => void,
   ) {
@@ -53,7 +53,7 @@ export class Bootstrap implements History {
     }
     this.#config = config
     this.#data = data
-    this.#level = level
+    this.#clusterVersion = clusterVersion
     this.#log = log
     const { isNew, map, timeline } = data
     if (!isNew) this.#history = { id: map.isNamed ? undefined : map.id, timeline }
@@ -100,7 +100,7 @@ export class Bootstrap implements History {
     if (isNew || this.required().isNew !== true) return
     if (id !== undefined) {
       storeFacts(this.#data.folder, { id, ...(timeline && { timeline }) }, ['isNamed'])
-      this.#level.clusterId.adoptRestored(id)
+      this.#clusterVersion.clusterId.adoptRestored(id)
     }
     this.#history = { id, timeline }
   }
@@ -195,7 +195,7 @@ export class Bootstrap implements History {
       map: mapOf(this.#config),
       timeline,
     })
-    this.#level.restored(timeline.id, restoredVersion(staged.begin, timeline.takeover))
+    this.#clusterVersion.restored(timeline.id, restoredVersion(staged.begin, timeline.takeover))
     this.#history = { id: timeline.id, timeline }
     this.#pending = undefined
   }

@@ -110,7 +110,7 @@ async function startOnData(
   if (joins !== undefined) {
     const self = {
       ...joins,
-      clusterId: actors.level.clusterId.current?.id,
+      clusterId: actors.clusterVersion.clusterId.current?.id,
       isDrill: data.isNew && data.isDrill,
     }
     void announce(
@@ -149,7 +149,7 @@ async function startOnData(
     fence: actors.fence,
     timeline: () => actors.timeline(),
     isDrill: () => data.isDrill || isDrill(config, actors.timeline()),
-    isNew: () => actors.level.announced() === undefined,
+    isNew: () => actors.clusterVersion.announced() === undefined,
     calls,
     part,
     capacityError: capacity.capacityError,

@@ -96,7 +96,7 @@ export function serve(
   { log, output }: Logs,
   tokens: TokenService,
 ): Served {
-  const { running, records, map, present, registers, level, capacity, leaders, fence } = actors
+  const { running, records, map, present, registers, clusterVersion, capacity, leaders, fence } = actors
   const { metrics, events, eventLog } = records
   const { recordings } = records.recording
   const { cluster, statusPage, deadlineMs, limits } = config
@@ -116,7 +116,7 @@ export function serve(
     map: () => present.now,
     members,
     ids,
-    level,
+    clusterVersion,
     first: config.members.map(({ id }) => nodeId(id)),
     isEverywhere: config.isEverywhere === true,
     isApplication: config.isApplication === true,
@@ -134,12 +134,12 @@ export function serve(
     map: ports.map,
     nodes: ids,
     replicas: group => wantedReplicas(config, group),
-    isAble: id => level.incarnations().has(id) && (capacity.freeBytesOn(id) ?? 1) > 0,
+    isAble: id => clusterVersion.incarnations().has(id) && (capacity.freeBytesOn(id) ?? 1) > 0,
     isQuiet: () => isQuiet(ports),
     take: async step => void (await place(step, ports)),
     changeWitnesses: () => changeWitnesses(ports),
     track: mayReceiveGroups => present.trackGroups(mayReceiveGroups),
-    tellLate: () => present.updateStalePeers(level.storedMapEpochs()),
+    tellLate: () => present.updateStalePeers(clusterVersion.storedMapEpochs()),
     log,
   })
   const mover = new Mover({
@@ -164,7 +164,7 @@ export function serve(
     registers,
     second: () => eventLog.latest,
     lastBackup: () => backups.last(),
-    level: () => level.status(),
+    clusterVersion: () => clusterVersion.status(),
     refusal: () => capacity.status().refusal,
   })
   const admission = new Admission({ ...defaultAdmission, waitMs: limits.waitMs }, () => performance.now())
@@ -237,7 +237,7 @@ export function serve(
       ...sockets,
       dashboard,
       leaders,
-      onClientRequest: knows => level.onClientRequest(knows),
+      onClientRequest: knows => clusterVersion.onClientRequest(knows),
       application: config.isApplication ? handle : undefined,
       rawWriteGuard: node.rawWriteGuard,
       onForbidden: (upgrade, detail) => rejections.record(upgrade, { status: 403, detail }),
@@ -270,7 +270,7 @@ export function serve(
       ...rejections.metrics(),
       mismatch.metric(),
       unlisted.metric(),
-      clusterInfo(config.cluster, level.report().identity?.id),
+      clusterInfo(config.cluster, clusterVersion.report().identity?.id),
       ...memory.metrics(),
       ...capacity.metrics(),
       ...recorderMetrics(recordings),
@@ -327,7 +327,7 @@ export function serve(
     relay: new Relay({
       node: running.node,
       urlOf: id => members().find(member => member.id === id)?.url,
-      clusterId: () => level.report().identity?.id,
+      clusterId: () => clusterVersion.report().identity?.id,
       tlsAgent: () => door.tls?.agent,
     }),
     ended: metrics.ended(gateway),
@@ -341,7 +341,7 @@ export function serve(
       dashboard,
       attach,
       attachClients,
-      clusterId: () => level.report().identity?.id,
+      clusterId: () => clusterVersion.report().identity?.id,
     },
     backups: backups.source,
     flushBackups: backups.flush,

@@ -86,7 +86,7 @@ export interface StartedActors {
   readonly discovery: Pick<Discovery, 'laterOf'>
   /** The replica sets that the node serves. */
   readonly registers: ShardMap['registers']
-  readonly level: ClusterVersion
+  readonly clusterVersion: ClusterVersion
   readonly capacity: CapacityMonitor
   readonly leaders: LocalLeaders
   readonly fence: Fence
@@ -119,7 +119,7 @@ export async function startActors(
   const self = present.configured().find(({ id }) => id === node) as Member
   const members = () => present.ids()
   const registers = servedRegisters(map, config)
-  const level: ClusterVersion = new ClusterVersion({
+  const clusterVersion: ClusterVersion = new ClusterVersion({
     node,
     members,
     areConfirmed: () => present.isConfirmed,
@@ -136,7 +136,13 @@ export async function startActors(
     nowMs: monotonicMs,
   })
   const peers = () => members().filter(id => id !== node)
-  const gate: UpgradeGate = new UpgradeGate({ older, peers, version: level, nowMs: monotonicMs, log })
+  const gate: UpgradeGate = new UpgradeGate({
+    older,
+    peers,
+    version: clusterVersion,
+    nowMs: monotonicMs,
+    log,
+  })
   const onThisMachine = nodesBeside(self, present)
   const groups = () => Object.values(present.now.groups)
   let storage: DiskStorage | undefined
@@ -163,7 +169,7 @@ export async function startActors(
   })
   const report = () => ({
     ...capacity.report(),
-    level: level.report(),
+    level: clusterVersion.report(),
     ...purge.report(),
     ...(data.prefix?.logCheck && { backupCheck: data.prefix.logCheck.report() }),
   })
@@ -172,7 +178,7 @@ export async function startActors(
     onReport: (peer, { backupCheck }) => data.prefix?.logCheck?.onReport(peer, backupCheck),
   }
   const gossip = { type: gossipResponder, name: 'main', config: report }
-  const bootstrap = new Bootstrap(config, data, level, log, hopeless)
+  const bootstrap = new Bootstrap(config, data, clusterVersion, log, hopeless)
   const agreement = agreementOf(node, first, map, bootstrap, gate, () =>
     discovery.clusterId?.isNamed ? discovery.clusterId.id : undefined,
   )
@@ -181,7 +187,7 @@ export async function startActors(
     begin: parts.begin === true,
     hasLauncher: hasLauncher === true,
     present,
-    identity: level.clusterId,
+    identity: clusterVersion.clusterId,
     restoredPoint: () => bootstrap.restoredPoint(storage),
     fence,
     log,
@@ -192,7 +198,7 @@ export async function startActors(
     later: hasLauncher ? undefined : (config.later ?? []).map(({ id }) => id),
     present,
     agreement,
-    clusterId: () => level.report().identity,
+    clusterId: () => clusterVersion.report().identity,
     recordAddress: member => recordAddress(member, { node: running, map: () => present.now, first }),
     onDuplicate: message => void stop().then(() => onFatal(new Failure(message, exitCode.usage)), onFatal),
     log,
@@ -263,7 +269,7 @@ export async function startActors(
       // The error itself says what to change, for example for a damaged store or one of another node.
       throw error instanceof Error ? failureFrom(error) : error
     })
-    level.start(started)
+    clusterVersion.start(started)
     return started
   }
   const running: RunningNode =
@@ -282,7 +288,7 @@ export async function startActors(
   const endWatch = watchLinks(() => running.links(), log)
   let stopGossip: (() => void) | undefined
   void running.whenReady.then(() => {
-    stopGossip = startGossip(running, members, [capacity, level, purge, backupChecks])
+    stopGossip = startGossip(running, members, [capacity, clusterVersion, purge, backupChecks])
   })
   const stop = async () => {
     endWatch()
@@ -307,7 +313,7 @@ export async function startActors(
     unconfirmedMap: () => (isNew && running.identity?.amnesiac !== true ? undefined : present.unconfirmed),
     discovery,
     registers,
-    level,
+    clusterVersion,
     capacity,
     leaders,
     fence,

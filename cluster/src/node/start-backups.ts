@@ -72,8 +72,8 @@ export function startBackups(
   log: Log,
 ): Backups {
   const { backup, cluster, node, keyspaces, data } = config
-  const { running, present, level, records } = actors
-  const clusterId = (): string | null => level.report().identity?.id ?? null
+  const { running, present, clusterVersion, records } = actors
+  const clusterId = (): string | null => clusterVersion.report().identity?.id ?? null
   const isUpgraded = (records.data.older ?? readLayout(data))?.isUpgraded === true
   const dataDisk = { folder: data, budget: actors.capacity.budget }
   const { prefix } = records.data
@@ -95,7 +95,7 @@ export function startBackups(
       return table && savedTokens(table, backup?.leaseMs !== undefined)
     },
     timeline: () => actors.timeline(),
-    level: () => running.storedLevel(),
+    clusterVersion: () => running.storedVersion(),
     async map() {
       // At a shutdown, the other members may be gone already.
       if (source.lastSlots !== undefined && dataGroups(present.now).length === 1) return present.now
@@ -116,7 +116,7 @@ export function startBackups(
   const owner = (): Owner | undefined => {
     // A member that was started without the option learns from its peers that the cluster is a drill.
     if (isDrill(config, actors.timeline())) return undefined
-    const isRestored = clusterId() !== null && level.clusterId.generated() === undefined
+    const isRestored = clusterId() !== null && clusterVersion.clusterId.generated() === undefined
     if (clusterId() === null && !isUpgraded && monotonicMs() - readyMs < clusterIdTimeoutMs) return undefined
     return {
       cluster,
@@ -188,7 +188,7 @@ function attachWriter(
   scheduler: () => BackupScheduler,
   readTokens: () => TokenTable | undefined,
 ): { readonly writer: ActiveWriter; isDisconnected(): boolean } {
-  const { running, level, fence, records } = actors
+  const { running, clusterVersion, fence, records } = actors
   // Its replica may still consider itself the leader, although the peers have elected another.
   let isDisconnected = false
   const intentOf = intentReader(prefix, records.data.restore)
@@ -197,7 +197,7 @@ function attachWriter(
   const atStart = planned && { ...planned, isEmpty: false }
   if (atStart?.hasPeers && atStart.timeline === undefined) prefix.claim.state = 'unknown'
   prefix.data = (): LocalData | undefined => {
-    const timeline = level.report().identity?.id
+    const timeline = clusterVersion.report().identity?.id
     if (timeline === undefined) return atStart
     return {
       ...intentOf(actors.timeline()),

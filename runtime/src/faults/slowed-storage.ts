@@ -79,12 +79,12 @@ export class SlowedStorage implements Storage {
     return this.#storage.sightings()
   }
 
-  level(): number {
-    return this.#storage.level?.() ?? newestClusterVersion
+  clusterVersion(): number {
+    return this.#storage.clusterVersion?.() ?? newestClusterVersion
   }
 
-  raise(level: number): void {
-    this.#storage.raise?.(level)
+  raise(version: number): void {
+    this.#storage.raise?.(version)
   }
 
   hole(): string | undefined {

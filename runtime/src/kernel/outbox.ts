@@ -31,7 +31,7 @@ export interface TimerChange {
   readonly delayMs: number | undefined
 }
 
-type OutboxPorts = Pick<KernelPorts, 'random' | 'level' | 'recorder' | 'freeze' | 'storage'> &
+type OutboxPorts = Pick<KernelPorts, 'random' | 'clusterVersion' | 'recorder' | 'freeze' | 'storage'> &
   RecentSendsPorts
 
 const nothing = Object.freeze({})
@@ -64,8 +64,8 @@ export class EffectBuffer implements Outbox {
     this.#recorder = ports.recorder
   }
 
-  get level(): number {
-    return this.#ports.level?.() ?? newestClusterVersion
+  get clusterVersion(): number {
+    return this.#ports.clusterVersion?.() ?? newestClusterVersion
   }
 
   get delays(): NodeDelays | undefined {

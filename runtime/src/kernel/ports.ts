@@ -163,8 +163,8 @@ export interface KernelPorts {
   readonly storage: Storage
   clock(): Now
   random(): number
-  /** What all nodes of the cluster understand. Missing: the newest level. */
-  level?(): number
+  /** The cluster version that all nodes support. The default is the newest. */
+  clusterVersion?(): number
   /**
    * Sends envelopes to a peer; they may get lost. Called at most twice per peer and turn: just before a commit
    * begins (`early`), and at the end of the turn.

@@ -36,7 +36,7 @@ export class ProductionNode implements RunningNode {
   readonly faults: NodeFaults | undefined
   readonly whenReady: Promise<void>
   kernel: Kernel | undefined
-  writtenLevel = oldestClusterVersion
+  writtenVersion = oldestClusterVersion
   readonly #options: NodeOptions
   readonly #storage: Storage
   readonly #dataLoss: DataLossCheck
@@ -103,12 +103,12 @@ export class ProductionNode implements RunningNode {
     return this.#ended ? none : (this.#storage.space?.() ?? none)
   }
 
-  storedLevel(): number {
-    return this.#ended ? oldestClusterVersion : (this.#storage.level?.() ?? newestClusterVersion)
+  storedVersion(): number {
+    return this.#ended ? oldestClusterVersion : (this.#storage.clusterVersion?.() ?? newestClusterVersion)
   }
 
-  raiseStore(level: number): void {
-    this.#orSuspend(() => this.#storage.raise?.(level))
+  raiseStore(version: number): void {
+    this.#orSuspend(() => this.#storage.raise?.(version))
   }
 
   links(): LinkStatus[] {
@@ -225,7 +225,7 @@ export class ProductionNode implements RunningNode {
       storage: this.#storage,
       clock: machineClock,
       random: Math.random,
-      level: () => this.writtenLevel,
+      clusterVersion: () => this.writtenVersion,
       transmit: (peer, envelopes) => this.#mesh.transmit(peer, envelopes),
       linkTimeoutMs: peer => this.#mesh.timeoutMs(peer),
       sightings: (hasRows = true) => this.#dataLoss.takeSightings(hasRows),

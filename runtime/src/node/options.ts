@@ -147,11 +147,11 @@ export interface RunningNode {
   turn(): number
   space(): StoreSpace
   /** The cluster version whose format its store has (../cluster-version.ts). */
-  storedLevel(): number
+  storedVersion(): number
   /** Takes over the format of a later cluster version. Durable when it returns. */
-  raiseStore(level: number): void
+  raiseStore(version: number): void
   /** The cluster version that its actors write and send. It starts at the oldest one, which every member understands. */
-  writtenLevel: number
+  writtenVersion: number
   /** Closes all links permanently. The actors still respond to local requests until `stop`. */
   disconnect(): Promise<void>
   stop(): Promise<void>

@@ -96,9 +96,9 @@ export abstract class Cluster {
     return this.host(node).now().wallMs
   }
 
-  /** What the node's actors write and say (LV1). A node begins with the newest level. */
-  setLevel(node: string, level: number): void {
-    this.host(node).level = level
+  /** Sets the cluster version at which the node's actors write and send (LV1). A node starts with the newest. */
+  setClusterVersion(node: string, version: number): void {
+    this.host(node).clusterVersion = version
   }
 
   /** Every turn takes this much longer; 0 ends it. */

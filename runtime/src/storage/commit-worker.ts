@@ -10,7 +10,7 @@ import { serve } from './thread-server.ts'
 /** What changes only by `setIdentity` and `raise`. */
 export interface StoreFacts {
   readonly identity: Identity | undefined
-  readonly level: number
+  readonly clusterVersion: number
   readonly hole: string | undefined
 }
 
@@ -54,10 +54,14 @@ const methods = {
     committing(() => store.commitEntry(number, entry)),
   commit: (number: number, writes: readonly Write[], sightings?: ReadonlyMap<NodeId, Sighting>): number =>
     committing(() => store.commit(number, writes, sightings)),
-  facts: (): StoreFacts => ({ identity: store.identity(), level: store.level(), hole: store.hole() }),
+  facts: (): StoreFacts => ({
+    identity: store.identity(),
+    clusterVersion: store.clusterVersion(),
+    hole: store.hole(),
+  }),
   setIdentity: (identity: Identity, sightings?: ReadonlyMap<NodeId, Sighting>): void =>
     store.setIdentity(identity, sightings),
-  raise: (level: number): void => store.raise(level),
+  raise: (version: number): void => store.raise(version),
   get: (actor: ActorId, key: string): Uint8Array => encoded(store.rows(actor).get(key)),
   nextPage(id: number, actor: ActorId, range: KeyRange | undefined): Page {
     const walk = walks.get(id) ?? { rows: store.rows(actor).entries(range)[Symbol.iterator]() }

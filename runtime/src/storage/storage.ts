@@ -66,10 +66,10 @@ export interface Storage {
   /** Blocks until the running commit, if there is one, has called `done`. */
   awaitCommit?(): void
   sightings(): ReadonlyMap<NodeId, Sighting>
-  /** The level whose format the store has (../cluster-version.ts). Missing in a store that has none. */
-  level?(): number
-  /** Takes over the format of a later level. Durable when it returns. Releases that do not know it refuse the store. */
-  raise?(level: number): void
+  /** The cluster version whose format the store has (../cluster-version.ts). Missing in a store that has none. */
+  clusterVersion?(): number
+  /** Adopts the format of a later cluster version. Durable when it returns. Releases that do not know it refuse the store. */
+  raise?(version: number): void
   /**
    * The file that notes that turns were lost which the store had acknowledged. Undefined if it knows of none, or if an
    * identity was set since.

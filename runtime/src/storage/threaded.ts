@@ -190,13 +190,13 @@ class ThreadedStorage implements DiskStorage {
     return this.#call('sightings')
   }
 
-  level(): number {
-    return this.#facts.level
+  clusterVersion(): number {
+    return this.#facts.clusterVersion
   }
 
-  raise(level: number): void {
-    if (level <= this.#facts.level) return
-    this.#call('raise', level)
+  raise(version: number): void {
+    if (version <= this.#facts.clusterVersion) return
+    this.#call('raise', version)
     this.#facts = this.#call('facts')
   }
 

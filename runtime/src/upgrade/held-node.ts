@@ -76,8 +76,8 @@ export class HeldNode implements RunningNode {
     return this.#started?.faults
   }
 
-  get writtenLevel(): number {
-    return this.#started?.writtenLevel ?? oldestClusterVersion
+  get writtenVersion(): number {
+    return this.#started?.writtenVersion ?? oldestClusterVersion
   }
 
   waitsFor(): Wait | undefined {
@@ -98,12 +98,12 @@ export class HeldNode implements RunningNode {
     return this.#started?.space() ?? { usedBytes: 0, spareBytes: 0 }
   }
 
-  storedLevel(): number {
-    return this.#started?.storedLevel() ?? oldestClusterVersion
+  storedVersion(): number {
+    return this.#started?.storedVersion() ?? oldestClusterVersion
   }
 
-  raiseStore(level: number): void {
-    this.#started?.raiseStore(level)
+  raiseStore(version: number): void {
+    this.#started?.raiseStore(version)
   }
 
   links(): LinkStatus[] {

@@ -2,10 +2,10 @@
 import type { ClusterVersionInfo } from '../cluster-version.ts'
 
 export const olderClusterVersions: readonly ClusterVersionInfo[] = [
-  { level: 1, file: 7, release: '0.1.0' },
-  { level: 2, file: 8, release: '0.2.0' },
-  { level: 3, file: 9, release: '0.3.0' },
-  { level: 4, file: 10, release: '0.4.0' },
-  { level: 5, file: 11, release: '0.5.0' },
-  { level: 6, file: 12, release: '0.6.0' },
+  { version: 1, file: 7, release: '0.1.0' },
+  { version: 2, file: 8, release: '0.2.0' },
+  { version: 3, file: 9, release: '0.3.0' },
+  { version: 4, file: 10, release: '0.4.0' },
+  { version: 5, file: 11, release: '0.5.0' },
+  { version: 6, file: 12, release: '0.6.0' },
 ]

@@ -17,8 +17,8 @@ export const recordBytes = 1_024
 /** [EO9] Large results expire early above this total, which leaves the rest of the capacity for keys. */
 const pressureBytes = 10 * 2 ** 30
 
-export function dedupCapacity(rules: number): number {
-  const { hasSmallCapacity, hasCapacityForADay } = oldRules(rules)
+export function dedupCapacity(clusterVersion: number): number {
+  const { hasSmallCapacity, hasCapacityForADay } = oldRules(clusterVersion)
   if (hasSmallCapacity) return 2 ** 30
   return hasCapacityForADay ? 20 * 2 ** 30 : limits.answerBytes
 }
@@ -49,41 +49,41 @@ export function hasCapacity(
   store: ReadonlyStore,
   outcome: Outcome,
   isRetained: boolean,
-  rules: number,
+  clusterVersion: number,
 ): boolean {
-  const freeBytes = dedupCapacity(rules) - retainedBytes(store)
+  const freeBytes = dedupCapacity(clusterVersion) - retainedBytes(store)
   // Far from the limit, nothing needs to be measured.
   if (freeBytes > 2 * limits.resultBytes) return true
   const size = chargedBytes(outcome, isRetained)
-  return size === 0 || size <= (isRetained ? freeBytes : freeBytes + dedupCapacity(rules))
+  return size === 0 || size <= (isRetained ? freeBytes : freeBytes + dedupCapacity(clusterVersion))
 }
 
 /** Checked before execution, when the size of the result is unknown. */
-export function isFull(store: ReadonlyStore, rules: number): boolean {
-  return retainedBytes(store) + recordBytes > dedupCapacity(rules)
+export function isFull(store: ReadonlyStore, clusterVersion: number): boolean {
+  return retainedBytes(store) + recordBytes > dedupCapacity(clusterVersion)
 }
 
-export function capacityMessage(group: string, rules: number): string {
-  const upgrade = oldRules(rules).hasCapacityForADay ? 'finalize the upgrade, ' : ''
+export function capacityMessage(group: string, clusterVersion: number): string {
+  const upgrade = oldRules(clusterVersion).hasCapacityForADay ? 'finalize the upgrade, ' : ''
   return (
-    `${group} has reached its capacity for idempotency keys (${mebibytes(dedupCapacity(rules))}); no changes were applied. ` +
+    `${group} has reached its capacity for idempotency keys (${mebibytes(dedupCapacity(clusterVersion))}); no changes were applied. ` +
     `Retry with the same key after older keys expire. To prevent this, ${upgrade}lower idempotency.retentionMs or add groups`
   )
 }
 
-export function isUnderPressure(store: ReadonlyStore, rules: number): boolean {
-  return retainedBytes(store) > Math.min(pressureBytes, dedupCapacity(rules) / 2)
+export function isUnderPressure(store: ReadonlyStore, clusterVersion: number): boolean {
+  return retainedBytes(store) > Math.min(pressureBytes, dedupCapacity(clusterVersion) / 2)
 }
 
 /** [EO9] */
 export function mayExpireResult(
   store: ReadonlyStore,
   record: RecordRow,
-  { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
+  { timeMs, clusterVersion }: Pick<ApplyContext, 'timeMs' | 'clusterVersion'>,
 ): boolean {
-  if (oldRules(rules).keepsLargeResults || record.retainUntilMs === undefined) return false
+  if (oldRules(clusterVersion).keepsLargeResults || record.retainUntilMs === undefined) return false
   const isLarge = (record.bytes ?? 0) >= 2 * recordBytes
-  return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store, rules)
+  return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store, clusterVersion)
 }
 
 /** [EO9] Only committed transactions have results, so the record still states the outcome. */

@@ -26,7 +26,7 @@ test('[EO2] the same id with another fingerprint conflicts; without one it is th
   expect(shard.value('a')).toBe(1)
 })
 
-test('[EO8] a record says where the coordinating key lies, unless its entry has rules below 2', () => {
+test('[EO8] a record says where the coordinating key lies, unless its entry has a cluster version below 2', () => {
   const shard = oneShard()
   const at = placement('a')
   const about = { tx: 's:2', attempt: 1, epoch: 1, firstIncomplete: 0 } as const

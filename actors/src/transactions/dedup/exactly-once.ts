@@ -120,12 +120,12 @@ export function record(
   { id: { session, sequence }, floor, usedBytes }: New,
   at: number | undefined,
   outcome: Outcome,
-  { timeMs, rules }: ApplyContext,
+  { timeMs, clusterVersion }: ApplyContext,
   sources?: readonly number[],
 ): Decision {
   const plain: RecordRow =
     at === undefined ? { outcome, closed: attempt, timeMs } : { outcome, closed: attempt, timeMs, at }
-  const old = oldRules(rules)
+  const old = oldRules(clusterVersion)
   const row = sources === undefined || old.ignoresErasures ? plain : { ...plain, sources }
   const bytes = old.hasNoLimits ? 0 : chargedBytes(outcome, retainMs !== undefined)
   addRetainedBytes(store, bytes - usedBytes)
@@ -180,19 +180,20 @@ export function mayExpire(
   store: ReadonlyStore,
   tx: TxKey,
   record: RecordRow,
-  { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
+  { timeMs, clusterVersion }: Pick<ApplyContext, 'timeMs' | 'clusterVersion'>,
 ): boolean {
   if (table.unfinished(store).has(tx)) return false
-  const old = oldRules(rules)
+  const old = oldRules(clusterVersion)
   const mayShorten = old.shortensRetention && record.retainUntilMs !== undefined
-  if (mayShorten && isUnderPressure(store, rules) && record.timeMs + tightRetentionMs <= timeMs) return true
-  return expiresAt(store, record, rules) <= timeMs || (!old.hasNoLimits && isOversized(record))
+  if (mayShorten && isUnderPressure(store, clusterVersion) && record.timeMs + tightRetentionMs <= timeMs)
+    return true
+  return expiresAt(store, record, clusterVersion) <= timeMs || (!old.hasNoLimits && isOversized(record))
 }
 
 /** By the group's clock. [EO6] Only records without a retention of their own can expire sooner. */
-export function expiresAt(store: ReadonlyStore, record: RecordRow, rules: number): number {
+export function expiresAt(store: ReadonlyStore, record: RecordRow, clusterVersion: number): number {
   if (record.retainUntilMs !== undefined) return record.retainUntilMs
-  const isCrowded = !oldRules(rules).hasNoLimits && table.records(store).size > recordsAtEase
+  const isCrowded = !oldRules(clusterVersion).hasNoLimits && table.records(store).size > recordsAtEase
   return record.timeMs + (isCrowded ? crowdedRetentionMs : defaultRetentionMs)
 }
 

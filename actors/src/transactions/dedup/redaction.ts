@@ -27,8 +27,12 @@ export function purgeRequestIn(store: ReadonlyStore): number {
   return (store.get(rowKey.purge) as number | undefined) ?? 0
 }
 
-export function recordErasure(store: Store, tenant: number, { index, timeMs, rules }: ApplyContext): void {
-  if (oldRules(rules).ignoresErasures) return
+export function recordErasure(
+  store: Store,
+  tenant: number,
+  { index, timeMs, clusterVersion }: ApplyContext,
+): void {
+  if (oldRules(clusterVersion).ignoresErasures) return
   const others = pendingErasures(store).filter(erasure => erasure.tenant !== tenant)
   store.put(rowKey.erasures, [...others, { tenant, index, timeMs }])
 }

@@ -4,7 +4,7 @@
  * Nobody waits for the steps after that (finish, forget).
  */
 import type { Address, Request } from '@synod/runtime/protocol'
-import { rulesFor } from '../../replicated/machine-host.ts'
+import { clusterVersionOf } from '../../replicated/machine-host.ts'
 import { recordResponse } from '../../retransmission-timer.ts'
 import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } from '../commands.ts'
 import { capacityMessage } from '../dedup/capacity.ts'
@@ -157,7 +157,8 @@ export function onVote(turn: Turn, from: Address, vote: Vote): void {
 
 /** [TX25] All values read by the participants must fit into the log, the record and the answer. */
 function onAllVotes(turn: Turn, running: Running, votes: ReadonlyMap<string, YesVote>): void {
-  if (roomFor({ rules: rulesFor(turn.out) }, [...votes.values()]) >= 0) propose(turn, running, 'decision')
+  if (roomFor({ clusterVersion: clusterVersionOf(turn.out) }, [...votes.values()]) >= 0)
+    propose(turn, running, 'decision')
   else refuse(turn, running, { ...resultsTooLarge, operation: 0 })
 }
 
@@ -278,7 +279,7 @@ function end(turn: Turn, running: Running, how: Exclude<AfterClosing, 'retry'>):
     rejectAll(turn, running, {
       type: 'overloaded',
       closed,
-      detail: capacityMessage(turn.seat.group, rulesFor(turn.out)),
+      detail: capacityMessage(turn.seat.group, clusterVersionOf(turn.out)),
     })
     return
   }

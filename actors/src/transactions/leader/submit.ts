@@ -3,7 +3,7 @@
  */
 
 import type { Address, Request } from '@synod/runtime/protocol'
-import { rulesFor } from '../../replicated/machine-host.ts'
+import { clusterVersionOf } from '../../replicated/machine-host.ts'
 import { capacityMessage, isFull } from '../dedup/capacity.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
 import { firstUnfit, limits } from '../limits.ts'
@@ -94,13 +94,13 @@ function start(
     beginReadOnly(turn, callerOf(from, message), tx, message)
     return
   }
-  if (message.retainMs !== undefined && isFull(seat.store, rulesFor(turn.out))) {
+  if (message.retainMs !== undefined && isFull(seat.store, clusterVersionOf(turn.out))) {
     state.idempotency.rejections += 1
     respond(turn, from, {
       type: 'overloaded',
       group,
       tx,
-      detail: capacityMessage(group, rulesFor(turn.out)),
+      detail: capacityMessage(group, clusterVersionOf(turn.out)),
       ...echo(message),
     })
     return

@@ -5,7 +5,7 @@
  * An index by expiry would cost each keyed request further writes, and would delete in random key order.
  */
 
-import { rulesFor } from '../../replicated/machine-host.ts'
+import { clusterVersionOf } from '../../replicated/machine-host.ts'
 import type { ReadonlyTable } from '../../replicated/state-machine.ts'
 import { extraRetentionMs } from '../../upgrade/day-long-keys.ts'
 import { tombstoneMs } from '../apply-forget.ts'
@@ -62,7 +62,7 @@ export function onForgotten(turn: Turn, { forgotten, expiredResults = 0 }: Forge
 }
 
 function armSweep({ state, seat: { store }, out }: Turn, hasBacklog: boolean): void {
-  state.idempotency.capacityBytes = dedupCapacity(rulesFor(out))
+  state.idempotency.capacityBytes = dedupCapacity(clusterVersionOf(out))
   const rows = Math.max(table.records(store).size, table.tombstones(store).size)
   const pages = Math.max(rows / sweepLimits.rows, Math.min(rows, retainedBytes(store) / sweepLimits.bytes))
   const usualMs = Math.min(pauseMs.small, Math.max(pauseMs.large, cycleMs / pages))
@@ -80,14 +80,14 @@ function cursorToSave({ state: { sweep }, seat }: Turn): string | undefined {
 function sweepRecords(turn: Turn): { records: string[]; results: string[] } {
   const { idempotency, sweep } = turn.state
   const { store } = turn.seat
-  const context = { timeMs: turn.out.timeMs, rules: rulesFor(turn.out) }
+  const context = { timeMs: turn.out.timeMs, clusterVersion: clusterVersionOf(turn.out) }
   const [records, results]: [string[], string[]] = [[], []]
   // Old keys must not take the capacity that new ones need.
-  const hasSpareCapacity = retainedBytes(store) <= dedupCapacity(context.rules) / 2
+  const hasSpareCapacity = retainedBytes(store) <= dedupCapacity(context.clusterVersion) / 2
   let bytes = 0
   for (const [tx, record] of nextPage(turn, 'records', table.records(store))) {
     const untilMs =
-      expiresAt(store, record, context.rules) + (hasSpareCapacity ? extraRetentionMs(record) : 0)
+      expiresAt(store, record, context.clusterVersion) + (hasSpareCapacity ? extraRetentionMs(record) : 0)
     if (untilMs <= context.timeMs || isOversized(record)) records.push(tx)
     else {
       if (record.retainUntilMs !== undefined && idempotency.keysSeen !== undefined) idempotency.keysSeen += 1

@@ -39,7 +39,10 @@ async function startWriter(given: { momentsMs: number; leaseMs?: number }, store
     yield encodeFrame({ type: 'end', groups: [] })
   }
   const scheduler = new BackupScheduler(settings, {
-    source: { cluster: async () => ({ asker, map, level: 6 }), begin: async sequence => pieces(sequence) },
+    source: {
+      cluster: async () => ({ asker, map, clusterVersion: 6 }),
+      begin: async sequence => pieces(sequence),
+    },
     cluster: 'app',
     writerId: 'n1',
     head: writer,

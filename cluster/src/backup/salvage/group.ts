@@ -62,7 +62,7 @@ export function salvageGroup(
   model: KeyspaceModel | undefined,
 ): SalvagedGroup {
   const source: Source = { stopped, map, config, machine: machineOf(map, config), model }
-  const copy = stopped.level === undefined ? undefined : stopped.group(config.group, source.machine)
+  const copy = stopped.clusterVersion === undefined ? undefined : stopped.group(config.group, source.machine)
   return copy ? withLog(source, copy) : fromDamagedFiles(source)
 }
 
@@ -142,7 +142,7 @@ function replayOverLosses(
 
 /** The file that the pointer names. If `node.db` is damaged, the one with the latest checkpoint. */
 function bestFile({ stopped, config }: Source, pointer: Pointer | undefined): ScannedFile | undefined {
-  const trustsPointer = stopped.level !== undefined
+  const trustsPointer = stopped.clusterVersion !== undefined
   let best: ScannedFile | undefined
   let bestSlot = -1
   for (const [name, scan] of stopped.scans(config.group)) {

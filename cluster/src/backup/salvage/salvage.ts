@@ -65,9 +65,9 @@ function contentsOf(
   model: KeyspaceModel | undefined,
 ): Omit<Salvaged, 'pieces' | 'close'> & { readonly frames: Iterable<BackupFrame> } {
   const map = latest ?? first
-  const { storage, level } = stopped
+  const { storage, clusterVersion } = stopped
   const stored = storage.identity()
-  const identity = stored ?? (level === undefined ? guessedIdentity(folder, map) : undefined)
+  const identity = stored ?? (clusterVersion === undefined ? guessedIdentity(folder, map) : undefined)
   if (identity === undefined) throw new Failure(`${folder}: its node has never joined a cluster`)
   const { node, cluster } = identity
   const all = dataGroups(map)
@@ -90,7 +90,7 @@ function contentsOf(
     )
   }
   const damage = [
-    ...(level === undefined ? [storeDamage(sets.length > 0)] : []),
+    ...(clusterVersion === undefined ? [storeDamage(sets.length > 0)] : []),
     ...copies.flatMap(copy => copy.damage),
   ]
   const hasData =
@@ -133,7 +133,9 @@ function contentsOf(
       ...(timeline && { timeline }),
     }
     // [BU72] An earlier release would restore it without a warning.
-    yield* guardFrames(damage.length > 0 || level === undefined ? newestClusterVersion : level)
+    yield* guardFrames(
+      damage.length > 0 || clusterVersion === undefined ? newestClusterVersion : clusterVersion,
+    )
     for (const { copy, values } of copies) {
       const { group, position } = copy
       yield { type: 'group', group, ...position, cut: position.slot + values.length }

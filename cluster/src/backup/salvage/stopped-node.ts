@@ -21,7 +21,7 @@ type SqliteStorage = ReturnType<typeof openSqlite>
 export class StoppedNode {
   readonly storage: Pick<SqliteStorage, 'identity' | 'rows' | 'close'>
   /** Undefined unless `node.db` is intact. */
-  readonly level: number | undefined
+  readonly clusterVersion: number | undefined
   /** [ST51] Set if the folder is a copy that lacks the last commits of its original. */
   readonly warning: string | undefined
   readonly scratch: Scratch
@@ -38,7 +38,7 @@ export class StoppedNode {
     const isReplaced = storage?.identity() === undefined && orphanedStates(folder).length > 0
     if (storage && !isReplaced && !storage.isOlderThanState() && storage.hole() === undefined) {
       this.storage = storage
-      this.level = storage.level()
+      this.clusterVersion = storage.clusterVersion()
       this.warning = storage.warning
       return
     }

@@ -18,7 +18,7 @@ export interface Observation {
   readonly isChainLong?: boolean
   /** Whether the next backup is a delta. Restore points follow it directly, so they need no spool until then. */
   readonly awaitsDelta?: boolean
-  /** Changes with the keyspaces, the groups and the cluster level. */
+  /** Changes with the keyspaces, the groups and the cluster version. */
   readonly layout: string | undefined
 }
 

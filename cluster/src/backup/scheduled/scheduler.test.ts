@@ -30,7 +30,7 @@ let wallMs: number
 let monotonicMs: number
 let leader: string
 let map: ShardMap
-let level: number
+let clusterVersion: number
 let availableBytes: number
 let failure: Error | undefined
 beforeEach(() => {
@@ -41,7 +41,7 @@ beforeEach(() => {
   monotonicMs = 0
   leader = 'n1'
   map = { epoch: 1, keyspaces: {}, groups: {} }
-  level = 2
+  clusterVersion = 2
   availableBytes = Number.POSITIVE_INFINITY
   failure = undefined
 })
@@ -64,12 +64,15 @@ function start(
   }
   async function* pieces(sequence = 0) {
     if (failure) throw failure
-    yield backupOf({ clusterId: 'own', sequence, level })
+    yield backupOf({ clusterId: 'own', sequence, level: clusterVersion })
   }
   return new BackupScheduler(
     { folder, everyMs: hourMs, keep: 2, momentsMs: 0, ...settings },
     {
-      source: { cluster: async () => ({ asker, map, level }), begin: async sequence => pieces(sequence) },
+      source: {
+        cluster: async () => ({ asker, map, clusterVersion }),
+        begin: async sequence => pieces(sequence),
+      },
       cluster: 'shop',
       writerId: node,
       head,
@@ -181,7 +184,7 @@ test('[BU20] a corrupt backup supersedes nothing', async () => {
 test('[BU21, BU22] restore points survive many layout changes, and their files a clock jump', async () => {
   const scheduler = start({ momentsMs: 1_000 })
   for (let count = 0; count < 12; count++) {
-    if (count === 11) level = 3
+    if (count === 11) clusterVersion = 3
     else map = { ...map, keyspaces: { [`tenant${count}`]: { partition: 'hash', shards: [] } } }
     await advance(scheduler, 1_000, 1_000)
     expect(scheduler.status().atMs).toBe(wallMs)

@@ -96,7 +96,7 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
     }),
     events,
     next: () => undefined,
-    level: {
+    clusterVersion: {
       status: () => ({ level: 8, since: '0.8.0' }),
       absentFounders: () => [],
       report: () => ({ release: '', knows: 8, stored: 8, written: 8, held: 0, isNew: false }),

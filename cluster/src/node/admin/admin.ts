@@ -110,7 +110,7 @@ export interface AdminOptions
   readonly pendingConstraints?: () => readonly GuardedConstraint[] | undefined
   /** The most urgent first. */
   readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
-  readonly level: Pick<
+  readonly clusterVersion: Pick<
     ClusterVersion,
     'status' | 'report' | 'absentFounders' | 'incarnations' | 'storedMapEpochs' | 'confirm'
   >
@@ -177,8 +177,8 @@ export function adminApp(options: AdminOptions): Hono {
   app.post('/nodes', c => changeNode(c, options))
   app.put('/keyspaces/:name', c => putKeyspace(c, options))
   app.delete('/keyspaces/:name', c => deleteKeyspace(c, options))
-  app.get('/level', c => json(c, options.level.status()))
-  app.post('/level', c => changeClusterVersion(c, options.level))
+  app.get('/level', c => json(c, options.clusterVersion.status()))
+  app.post('/level', c => changeClusterVersion(c, options.clusterVersion))
   app.route('/', tokenRoutes(options))
   app.route('/sagas', runRoutes(options))
   app.route('/faults', faultRoutes(node, options.monotonicMs))

@@ -12,14 +12,14 @@ export type VersionRequest = z.output<typeof schema>
 
 export async function changeClusterVersion(
   c: Context,
-  level: Pick<ClusterVersion, 'status' | 'confirm'>,
+  clusterVersion: Pick<ClusterVersion, 'status' | 'confirm'>,
 ): Promise<Response> {
   parse(schema, await jsonBody(c))
   try {
-    level.confirm()
+    clusterVersion.confirm()
   } catch (error) {
     if (error instanceof Failure) return problem(c, 409, 'refused', error.message)
     throw error
   }
-  return c.json(level.status())
+  return c.json(clusterVersion.status())
 }

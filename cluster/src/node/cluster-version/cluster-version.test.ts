@@ -8,7 +8,7 @@ import { ClusterVersion } from './cluster-version.ts'
 const ids = ['n1', 'n2', 'n3'].map(nodeId)
 const secondMs = 1_000
 
-/** Nodes that tell each other their level once a second, as their hosts do. */
+/** Nodes that tell each other their version once a second, as their hosts do. */
 class Nodes {
   nowMs = 0
   members = ids
@@ -17,7 +17,7 @@ class Nodes {
   isDiskFull = false
   finalizesUpgrade = false
   readonly running = ids.map(() => this.#run())
-  readonly levels: ClusterVersion[]
+  readonly versions: ClusterVersion[]
   readonly notes: string[] = []
   readonly finalized: string[] = []
   readonly keptWritten = new Map<number, number>()
@@ -29,18 +29,18 @@ class Nodes {
 
   constructor(isNew: boolean) {
     if (!isNew) for (const at of ids.keys()) this.keptWritten.set(at, 7)
-    this.levels = ids.map((_, at) => this.#start(at))
+    this.versions = ids.map((_, at) => this.#start(at))
   }
 
   #run(stored = 7, amnesiac = false) {
     return {
       stored,
-      writtenLevel: 7,
-      storedLevel() {
+      writtenVersion: 7,
+      storedVersion() {
         return this.stored
       },
-      raiseStore(level: number) {
-        this.stored = level
+      raiseStore(version: number) {
+        this.stored = version
       },
       note: (name: string) => void this.notes.push(name),
       identity: { incarnation: '1-a', amnesiac } as RunningNode['identity'],
@@ -49,7 +49,7 @@ class Nodes {
 
   #start(at: number): ClusterVersion {
     const node = ids[at] ?? nodeId('n0')
-    const level = new ClusterVersion({
+    const version = new ClusterVersion({
       node,
       members: () => this.members,
       areConfirmed: () => this.areConfirmed,
@@ -69,38 +69,38 @@ class Nodes {
         else this.ids.set(at, facts)
       },
     })
-    level.start(this.running[at] as Nodes['running'][number])
-    return level
+    version.start(this.running[at] as Nodes['running'][number])
+    return version
   }
 
   /** `stored`: what its disk has. */
   restart(at: number, stored = this.running[at]?.stored): void {
     this.running[at] = this.#run(stored, this.running[at]?.identity?.amnesiac)
-    this.levels[at] = this.#start(at)
+    this.versions[at] = this.#start(at)
   }
 
   /** Restarts it with an empty folder. A node that joins is not `amnesiac`. */
   empty(at: number, amnesiac = true): void {
     for (const stored of [this.proposedIds, this.keptWritten, this.ids]) stored.delete(at)
     this.running[at] = this.#run(7, amnesiac)
-    this.levels[at] = this.#start(at)
+    this.versions[at] = this.#start(at)
   }
 
   seconds(count: number, eachMs = secondMs): void {
     for (let second = 0; second < count; second++) {
       this.nowMs += eachMs
-      for (const [at, level] of this.levels.entries()) {
+      for (const [at, version] of this.versions.entries()) {
         if (this.old.has(at) || this.silent.has(at)) continue
         for (const from of ids.keys()) if (from !== at && !this.silent.has(from)) this.report(from, at)
-        level.tick()
+        version.tick()
       }
     }
   }
 
   report(from: number, to: number): void {
-    const own = (this.levels[from] as ClusterVersion).report()
-    const level = this.old.has(from) ? { ...own, release: '0.7.0', knows: 7 } : own
-    this.levels[to]?.onReport(nodeId(`n${from + 1}`), { level })
+    const own = (this.versions[from] as ClusterVersion).report()
+    const version = this.old.has(from) ? { ...own, release: '0.7.0', knows: 7 } : own
+    this.versions[to]?.onReport(nodeId(`n${from + 1}`), { level: version })
   }
 
   get distinctIds() {
@@ -110,11 +110,11 @@ class Nodes {
     return this.running.map(node => node.stored)
   }
   get written() {
-    return this.running.map(node => node.writtenLevel)
+    return this.running.map(node => node.writtenVersion)
   }
 }
 
-const all = (level: number) => ids.map(() => level)
+const all = (version: number) => ids.map(() => version)
 
 describe('the cluster version', () => {
   test('[LV6] a new cluster rises as soon as its nodes have met', () => {
@@ -129,7 +129,7 @@ describe('the cluster version', () => {
       all(newestClusterVersion),
       [],
     ])
-    expect(nodes.levels[0]?.status()).toEqual({ level: newestClusterVersion, since: '0.8.0' })
+    expect(nodes.versions[0]?.status()).toEqual({ level: newestClusterVersion, since: '0.8.0' })
   })
 
   test.each([
@@ -138,7 +138,7 @@ describe('the cluster version', () => {
   ])('[LV2] each node reports a finalization once, but not a bootstrap: %o', ({ isNew, finalized }) => {
     const nodes = new Nodes(isNew)
     nodes.seconds(1)
-    nodes.levels[0]?.confirm()
+    nodes.versions[0]?.confirm()
     nodes.seconds(3)
     nodes.restart(1)
     nodes.seconds(3)
@@ -149,17 +149,17 @@ describe('the cluster version', () => {
     { stored: 7, written: 7 },
     { stored: 8, written: 7 },
     { stored: 8, written: 8 },
-  ])('[LV3, LV6] an emptied node adopts %o in the handshake, and keeps it', levels => {
+  ])('[LV3, LV6] an emptied node adopts %o in the handshake, and keeps it', versions => {
     const nodes = new Nodes(false)
     nodes.empty(0)
-    const emptyPreviousRelease = { levels: { stored: 1, written: 1 } }
-    nodes.levels[0]?.onHandshake(emptyPreviousRelease)
-    expect([nodes.levels[0]?.announced(), nodes.written[0]]).toEqual([undefined, 7])
-    nodes.levels[0]?.onHandshake({ levels })
-    nodes.levels[0]?.onHandshake(emptyPreviousRelease)
-    expect(nodes.levels[0]?.report()).toMatchObject({ ...levels, isNew: false })
+    const emptyPreviousRelease = { versions: { stored: 1, written: 1 } }
+    nodes.versions[0]?.onHandshake(emptyPreviousRelease)
+    expect([nodes.versions[0]?.announced(), nodes.written[0]]).toEqual([undefined, 7])
+    nodes.versions[0]?.onHandshake({ versions })
+    nodes.versions[0]?.onHandshake(emptyPreviousRelease)
+    expect(nodes.versions[0]?.report()).toMatchObject({ ...versions, isNew: false })
     nodes.restart(0)
-    expect([nodes.levels[0]?.announced(), nodes.finalized]).toEqual([levels, []])
+    expect([nodes.versions[0]?.announced(), nodes.finalized]).toEqual([versions, []])
   })
 
   test('[LV6] a crash between storing and writing the newest version does not stall a bootstrap', () => {
@@ -171,11 +171,11 @@ describe('the cluster version', () => {
 
   test('[LV19, LV20] an older client delays the finalization, and is rejected after it', () => {
     const nodes = new Nodes(false)
-    const [first, second] = nodes.levels as [ClusterVersion, ClusterVersion]
+    const [first, second] = nodes.versions as [ClusterVersion, ClusterVersion]
     expect(second.onClientRequest(7)).toBeUndefined()
     nodes.seconds(1)
-    for (const level of [first, second])
-      expect(() => level.confirm()).toThrow('n2 has a connect client of an earlier release')
+    for (const version of [first, second])
+      expect(() => version.confirm()).toThrow('n2 has a connect client of an earlier release')
     nodes.seconds(5)
     second.onClientRequest(newestClusterVersion)
     second.confirm()
@@ -186,16 +186,16 @@ describe('the cluster version', () => {
 
   test('[LV20] an older client does not delay a new cluster', () => {
     const nodes = new Nodes(true)
-    for (const level of nodes.levels) level.onClientRequest(7)
+    for (const version of nodes.versions) version.onClientRequest(7)
     nodes.seconds(1)
     expect(nodes.stored).toEqual(all(newestClusterVersion))
   })
 
-  test('[LV2] a node that fails to store the level reports no finalization', () => {
+  test('[LV2] a node that fails to store the version reports no finalization', () => {
     const nodes = new Nodes(false)
     nodes.seconds(1)
     Object.assign(nodes.running[0] ?? {}, { raiseStore() {} })
-    nodes.levels[0]?.confirm()
+    nodes.versions[0]?.confirm()
     expect(nodes.finalized).toEqual([])
   })
 
@@ -203,7 +203,7 @@ describe('the cluster version', () => {
     const nodes = new Nodes(false)
     nodes.seconds(1)
     nodes.silent.add(2)
-    nodes.levels[0]?.confirm()
+    nodes.versions[0]?.confirm()
     nodes.seconds(10)
     expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 7], all(7)])
     nodes.empty(2)
@@ -213,23 +213,23 @@ describe('the cluster version', () => {
   })
 
   test.each([
-    { absence: 'silent', level: newestClusterVersion },
-    { absence: 'old', level: 7 },
+    { absence: 'silent', version: newestClusterVersion },
+    { absence: 'old', version: 7 },
   ] as const)(
     '[LV6] a restart resumes a bootstrap, unless a node ran the previous release: %o',
-    ({ absence, level }) => {
+    ({ absence, version }) => {
       const nodes = new Nodes(true)
       nodes[absence].add(2)
       nodes.seconds(1)
       for (const at of [0, 1]) nodes.restart(at)
       nodes[absence].clear()
       nodes.seconds(3)
-      expect([nodes.written, nodes.notes]).toEqual([all(level), []])
-      expect(nodes.levels.map(one => one.report().isNew)).not.toContain(true)
+      expect([nodes.written, nodes.notes]).toEqual([all(version), []])
+      expect(nodes.versions.map(one => one.report().isNew)).not.toContain(true)
     },
   )
 
-  test('[LV6] a new cluster writes the newest level although a founder fails after its first report', () => {
+  test('[LV6] a new cluster writes the newest version although a founder fails after its first report', () => {
     const nodes = new Nodes(true)
     nodes.report(2, 0)
     nodes.silent.add(2)
@@ -240,10 +240,10 @@ describe('the cluster version', () => {
     expect(nodes.written).toEqual(all(newestClusterVersion))
   })
 
-  test('[LV6] a new single node writes the newest level after its first check', () => {
+  test('[LV6] a new single node writes the newest version after its first check', () => {
     const nodes = new Nodes(true)
     nodes.members = ids.slice(0, 1)
-    nodes.levels[0]?.tick()
+    nodes.versions[0]?.tick()
     expect(nodes.written[0]).toBe(newestClusterVersion)
   })
 
@@ -256,8 +256,8 @@ describe('the cluster version', () => {
         nodes.seconds(5)
       }
       expect(nodes.stored).toEqual(all(7))
-      expect(nodes.levels[0]?.status().next).toMatchObject({ missing: [] })
-      nodes.levels[0]?.confirm()
+      expect(nodes.versions[0]?.status().next).toMatchObject({ missing: [] })
+      nodes.versions[0]?.confirm()
       nodes.seconds(3)
       expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
     },
@@ -267,8 +267,8 @@ describe('the cluster version', () => {
     const nodes = new Nodes(false)
     nodes.seconds(48, 3_600 * secondMs)
     expect([nodes.stored, nodes.reminders]).toEqual([all(7), 2 * ids.length])
-    expect(nodes.levels[0]?.status().next).toEqual({ release: '0.8.0', missing: [], held: true })
-    nodes.levels[2]?.confirm()
+    expect(nodes.versions[0]?.status().next).toEqual({ release: '0.8.0', missing: [], held: true })
+    nodes.versions[2]?.confirm()
     nodes.seconds(3)
     expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
   })
@@ -290,12 +290,12 @@ describe('the cluster version', () => {
     nodes.old.add(1)
     nodes.silent.add(2)
     nodes.seconds(2)
-    const { missing = [] } = nodes.levels[0]?.status().next ?? {}
+    const { missing = [] } = nodes.versions[0]?.status().next ?? {}
     expect(missing).toEqual([
       'n2 runs 0.7.0: restart it with 0.8.0 first',
       'n3 is unreachable: start it with 0.8.0 first',
     ])
-    expect(() => nodes.levels[0]?.confirm()).toThrow(missing[0])
+    expect(() => nodes.versions[0]?.confirm()).toThrow(missing[0])
     expect(nodes.stored).toEqual(all(7))
   })
 
@@ -306,15 +306,15 @@ describe('the cluster version', () => {
     nodes.members = ids.slice(0, 2)
     nodes.old.clear()
     nodes.silent.add(2)
-    nodes.levels[0]?.confirm()
+    nodes.versions[0]?.confirm()
     nodes.seconds(5)
     expect(nodes.stored).toEqual([newestClusterVersion, newestClusterVersion, 7])
   })
 
-  test('[LV1, LV3] a newer level is written once every node has stored it, and those that were away follow', () => {
+  test('[LV1, LV3] a newer version is written once every node has stored it, and those that were away follow', () => {
     const nodes = new Nodes(false)
     nodes.seconds(2)
-    nodes.levels[0]?.confirm()
+    nodes.versions[0]?.confirm()
     nodes.silent.add(2)
     nodes.seconds(60)
     expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 7], all(7)])
@@ -366,13 +366,13 @@ describe('the cluster version', () => {
     fc.assert(
       fc.property(steps, schedule => {
         const nodes = new Nodes(true)
-        for (const level of nodes.levels) level.tick()
+        for (const version of nodes.versions) version.tick()
         for (const [step, from, to] of schedule) {
-          const peer = nodes.levels[from] as ClusterVersion
-          if (step === 'tick') nodes.levels[to]?.tick()
+          const peer = nodes.versions[from] as ClusterVersion
+          if (step === 'tick') nodes.versions[to]?.tick()
           else if (step === 'restart') nodes.restart(to)
           else if (step === 'handshake')
-            nodes.levels[to]?.onHandshake({ levels: peer.announced() }, peer.clusterId.generated())
+            nodes.versions[to]?.onHandshake({ versions: peer.announced() }, peer.clusterId.generated())
           else if (from !== to) nodes.report(from, to)
           if (nodes.written[to] === newestClusterVersion) expect(nodes.ids.has(to)).toBe(true)
         }
@@ -390,10 +390,10 @@ describe('the cluster version', () => {
     nodes.empty(0)
     nodes.report(0, 2)
     nodes.report(1, 2)
-    nodes.levels[2]?.tick()
+    nodes.versions[2]?.tick()
     nodes.report(1, 0)
     nodes.report(2, 0)
-    for (const level of nodes.levels) level.tick()
+    for (const version of nodes.versions) version.tick()
     nodes.seconds(2)
     expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
   })
@@ -408,11 +408,13 @@ describe('the cluster version', () => {
     nodes.areConfirmed = false
     nodes.seconds(5)
     expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 7])
-    expect(() => nodes.levels[0]?.confirm()).toThrow('n1 has lost its durable state: wait until it is ready')
+    expect(() => nodes.versions[0]?.confirm()).toThrow(
+      'n1 has lost its durable state: wait until it is ready',
+    )
     // As if its folder had been put back from a time before the id.
     emptied?.raiseStore(newestClusterVersion)
     nodes.seconds(5)
-    expect([nodes.ids.get(0), emptied?.writtenLevel]).toEqual([undefined, newestClusterVersion])
+    expect([nodes.ids.get(0), emptied?.writtenVersion]).toEqual([undefined, newestClusterVersion])
     nodes.members = ids
     nodes.areConfirmed = true
     nodes.seconds(5)
@@ -437,17 +439,19 @@ describe('the cluster version', () => {
   })
 })
 
-test('[FU32] on a full disk, a node uses a new level only after it could store it', () => {
+test('[FU32] on a full disk, a node uses a new version only after it could store it', () => {
   const nodes = new Nodes(false)
   nodes.finalizesUpgrade = true
   nodes.restart(0)
   nodes.isDiskFull = true
   nodes.seconds(3)
-  nodes.levels[0]?.onHandshake({ levels: { stored: newestClusterVersion, written: newestClusterVersion } })
-  expect(nodes.running[0]?.writtenLevel).toBe(7)
+  nodes.versions[0]?.onHandshake({
+    versions: { stored: newestClusterVersion, written: newestClusterVersion },
+  })
+  expect(nodes.running[0]?.writtenVersion).toBe(7)
   nodes.isDiskFull = false
   nodes.seconds(1)
-  expect([nodes.running[0]?.writtenLevel, nodes.keptWritten.get(0)]).toEqual([
+  expect([nodes.running[0]?.writtenVersion, nodes.keptWritten.get(0)]).toEqual([
     newestClusterVersion,
     newestClusterVersion,
   ])

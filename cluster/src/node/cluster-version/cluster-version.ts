@@ -8,7 +8,7 @@ import {
   type RunningNode,
 } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
-import type { Levels, PeerVersion, VersionExchange } from '../../config/agreement.ts'
+import type { AnnouncedVersions, PeerVersion, VersionExchange } from '../../config/agreement.ts'
 import { release } from '../../config/release.ts'
 import { Failure } from '../../process/failure.ts'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
@@ -35,7 +35,7 @@ export interface VersionPorts extends IdentityPorts {
   nowMs(): number
 }
 
-type Running = Pick<RunningNode, 'identity' | 'storedLevel' | 'raiseStore' | 'writtenLevel' | 'note'>
+type Running = Pick<RunningNode, 'identity' | 'storedVersion' | 'raiseStore' | 'writtenVersion' | 'note'>
 
 const dayMs = 24 * 60 * 60 * 1_000
 /** A peer with an older report counts as unreachable, and a client with an older request as closed. */
@@ -67,7 +67,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
   }
 
   get #stored(): number {
-    return this.#node?.storedLevel() ?? oldestClusterVersion
+    return this.#node?.storedVersion() ?? oldestClusterVersion
   }
 
   /** [LV6] An empty folder does not show the version of its cluster, so a new node adopts that of a peer. */
@@ -92,15 +92,15 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
   /** Call it as soon as the node has its store. */
   start(node: Running): void {
     this.#node = node
-    node.writtenLevel = Math.min(this.#written ?? oldestClusterVersion, node.storedLevel())
+    node.writtenVersion = Math.min(this.#written ?? oldestClusterVersion, node.storedVersion())
     if (this.#isBootstrapping) this.clusterId.propose()
   }
 
-  announced(): Levels | undefined {
+  announced(): AnnouncedVersions | undefined {
     const node = this.#node
     return node === undefined || this.#isNew
       ? undefined
-      : { stored: this.#stored, written: node.writtenLevel }
+      : { stored: this.#stored, written: node.writtenVersion }
   }
 
   report(): VersionReport {
@@ -109,7 +109,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
       release,
       knows: newestClusterVersion,
       stored: this.#stored,
-      written: this.#node?.writtenLevel ?? oldestClusterVersion,
+      written: this.#node?.writtenVersion ?? oldestClusterVersion,
       held: 0,
       isNew: this.#isNew,
       map: this.#ports.map(),
@@ -133,7 +133,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
   restored(id: string, version: number): void {
     this.clusterId.adoptRestored(id)
     this.#written = version
-    if (this.#node !== undefined) this.#node.writtenLevel = version
+    if (this.#node !== undefined) this.#node.writtenVersion = version
   }
 
   /** Of this node and its reachable peers. */
@@ -165,14 +165,14 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
   }
 
   /** [LV3, LV8] Adopts the versions from a peer's handshake and, during bootstrap, its cluster ID. */
-  onHandshake({ levels }: Pick<PeerVersion, 'levels'>, clusterId?: string): undefined {
+  onHandshake({ versions }: Pick<PeerVersion, 'versions'>, clusterId?: string): undefined {
     const node = this.#node
-    if (node === undefined || levels === undefined) return
+    if (node === undefined || versions === undefined) return
     unlessDiskFull(() => {
       // A node that has not settled may have a wrong address in its configuration.
       if (this.#isBootstrapping && node.identity !== undefined) this.clusterId.ensure(() => clusterId)
-      this.#follow(node, levels.stored)
-      this.#write(node, levels.written)
+      this.#follow(node, versions.stored)
+      this.#write(node, versions.written)
     })
   }
 
@@ -196,11 +196,11 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
 
   /** [LV1] A node never writes a newer version than it has stored, and never returns to an older one. */
   #write(node: Running, wanted: number): void {
-    const written = Math.min(wanted, node.storedLevel())
-    if (written < node.writtenLevel) return
+    const written = Math.min(wanted, node.storedVersion())
+    if (written < node.writtenVersion) return
     if (written !== this.#written) this.#ports.save({ written })
     this.#written = written
-    node.writtenLevel = written
+    node.writtenVersion = written
   }
 
   /** What blocks finalization. Empty if nothing does, or if the cluster has the newest version. */
@@ -214,7 +214,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
         return [`${member} is unreachable: start it with ${next.release} first`]
       }
       const { knows, release: theirs } = known.report
-      return knows < next.level ? [`${member} runs ${theirs}: restart it with ${next.release} first`] : []
+      return knows < next.version ? [`${member} runs ${theirs}: restart it with ${next.release} first`] : []
     })
     const clients = [...this.#fresh(({ hasOlderClient }) => hasOlderClient).keys()].map(
       member =>
@@ -242,7 +242,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     if (older !== undefined) return older
     const { stored } = this.report()
     const next = this.#next()
-    const since = clusterVersions.find(({ level }) => level === stored)?.release ?? release
+    const since = clusterVersions.find(({ version }) => version === stored)?.release ?? release
     if (next === undefined || this.#isNew) return { level: stored, since }
     const missing = this.missing()
     return { level: stored, since, next: { release: next.release, missing, held: true } }
@@ -255,14 +255,14 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
   /** [LV3] A node that was down, or has lost its disk, adopts the version of its peers. */
   #follow(node: Running, highest: number): void {
     const version = Math.min(highest, newestClusterVersion)
-    if (version > node.storedLevel()) this.#store(node, version)
+    if (version > node.storedVersion()) this.#store(node, version)
   }
 
   #store(node: Running, version: number): void {
     const wasNew = this.#isNew
     node.raiseStore(version)
     // A failed write stops the node without throwing.
-    if (node.storedLevel() === newestClusterVersion && !wasNew) this.#ports.onFinalized()
+    if (node.storedVersion() === newestClusterVersion && !wasNew) this.#ports.onFinalized()
   }
 
   /** [LV2, LV6] A new cluster needs no rollback window, so it does not wait for an operator. */
@@ -277,7 +277,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     }
   }
 
-  #finalize(node: Running, { level: version, release: since }: ClusterVersionInfo): void {
+  #finalize(node: Running, { version, release: since }: ClusterVersionInfo): void {
     const isNewCluster = this.#areAllNew
     if (isNewCluster) this.clusterId.adoptProposal()
     this.#store(node, version)

@@ -4,6 +4,7 @@ import { newestClusterVersion, oldestClusterVersion, type StoreSpace } from '@sy
 export const gossipPoll = { type: 'fullness' } as const
 
 export type GossipReport = CapacityReport & {
+  /** The cluster version, under its transmitted name. */
   readonly level: VersionReport
   /** [PG3] The latest purge request of each local replica that has one. */
   readonly purges?: Readonly<Record<string, number>>

@@ -23,7 +23,7 @@ class Cluster {
     this.ports = {
       node: { node: nodeId('n1'), ask: async (_to, message) => this.#answer(message as Message) },
       map: () => this.map,
-      level: {
+      clusterVersion: {
         absentFounders: () => [],
         report: () => ({ release: '', knows: 8, stored: 8, written: 8, held: 0, isNew: false }),
         incarnations: () => new Map(),
@@ -91,11 +91,15 @@ describe('a keyspace begins', () => {
 
   test('[KS2] and waits for all nodes that answer', async () => {
     const cluster = new Cluster(shop, 'orders')
-    const { level } = cluster.ports
+    const { clusterVersion } = cluster.ports
     let looks = 0
     const storedMapEpochs = () =>
       new Map(nodes.map((id, at) => [id, at === 1 && looks++ < 3 ? 1 : cluster.map.epoch]))
-    await beginKeyspace('carts', {}, { ...cluster.ports, level: { ...level, storedMapEpochs } })
+    await beginKeyspace(
+      'carts',
+      {},
+      { ...cluster.ports, clusterVersion: { ...clusterVersion, storedMapEpochs } },
+    )
     expect(looks).toBe(4)
   })
 
@@ -125,13 +129,13 @@ describe('a keyspace begins', () => {
 
   test('[LV6] once the bootstrap is complete', async () => {
     const report = { release: '', knows: 8, stored: 7, written: 7, held: 0, isNew: true }
-    const level = {
+    const clusterVersion = {
       absentFounders: () => [],
       report: () => report,
       incarnations: () => new Map(),
       storedMapEpochs: () => new Map(),
     }
-    const cluster = new Cluster(shop, 'orders', { level })
+    const cluster = new Cluster(shop, 'orders', { clusterVersion })
     const begun = cluster.begin('carts')
     await new Promise(resolve => setImmediate(resolve))
     expect(cluster.map.keyspaces).not.toHaveProperty('carts')

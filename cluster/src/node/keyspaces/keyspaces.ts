@@ -131,14 +131,17 @@ async function afterEffect<Result>(effect: string, steps: () => Promise<Result>)
   }
 }
 
-async function check(name: string, { level, isEverywhere, isApplication }: KeyspacesPorts): Promise<void> {
+async function check(
+  name: string,
+  { clusterVersion, isEverywhere, isApplication }: KeyspacesPorts,
+): Promise<void> {
   if (isEverywhere || isApplication)
     throw refused('an application stores actors, and does not support keyspace changes')
   const { error } = keyspaceName.safeParse(name)
   if (error !== undefined) throw new HttpProblem(`${JSON.stringify(name)}: ${error.issues[0]?.message}`)
   if (shopKeyspaces.includes(name)) throw refused(`${name} belongs to the shop`)
   if (name === scenarioKeyspace) throw refused(`${name} is reserved for a fault scenario`)
-  await awaitBootstrap(level)
+  await awaitBootstrap(clusterVersion)
 }
 
 function keyspaceIn({ keyspaces, registers = {} }: ShardMap, name: string): MapKeyspace | undefined {

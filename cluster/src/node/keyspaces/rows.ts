@@ -8,7 +8,7 @@ import type { MembersPorts } from '../members/place.ts'
 
 export interface RowsPorts {
   readonly node: Pick<GatewayNode, 'node' | 'ask'>
-  readonly level: MembersPorts['level']
+  readonly clusterVersion: MembersPorts['clusterVersion']
 }
 
 const lookMs = 20
@@ -23,10 +23,10 @@ const rowsAtOnce = 1_000
 const unavailable = (detail: string) => new HttpProblem(detail, 503, 'unavailable')
 
 /** [KS2] Resolves when all nodes that answer have this map on their disks, or a later one. */
-export async function whenStored({ epoch }: ShardMap, { level }: RowsPorts): Promise<void> {
+export async function whenStored({ epoch }: ShardMap, { clusterVersion }: RowsPorts): Promise<void> {
   const untilMs = performance.now() + patienceMs
   for (;;) {
-    const late = [...level.storedMapEpochs()].find(([, stored]) => stored < epoch)
+    const late = [...clusterVersion.storedMapEpochs()].find(([, stored]) => stored < epoch)
     if (late === undefined) return
     if (performance.now() > untilMs) throw unavailable(`${late[0]} has not received the change yet`)
     await pause(lookMs)

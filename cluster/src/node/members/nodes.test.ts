@@ -47,7 +47,7 @@ class Cluster {
       ids: () => present.ids(),
       first,
       isEverywhere: false,
-      level: {
+      clusterVersion: {
         absentFounders: () => [],
         report: () => ({ isNew: false, identity: { id: 'ours', isNamed: true } }) as never,
         incarnations: () => new Map(),
@@ -172,14 +172,14 @@ test('[ME16, ME18] a read replica joins, and its configuration does not undo a p
   const { id: node, ...at } = member('n4')
   const joins: NodeOrder = { node, at, readReplica: true }
   const reachable = new Map<NodeId, string>()
-  const level = {
+  const clusterVersion = {
     absentFounders: () => [],
     report: () => ({ isNew: false }) as never,
     incarnations: () => reachable,
     storedMapEpochs: () => new Map(),
   }
   const order = (request: NodeOrder, isApplication = false) =>
-    orderNode(request, { ...cluster.ports(), level, isApplication })
+    orderNode(request, { ...cluster.ports(), clusterVersion, isApplication })
   await expect(order(joins, true)).rejects.toThrow('cannot have read replicas')
   await expect(order({ node: 'n1', readReplica: true })).rejects.toThrow('only a new node')
   expect(await order(joins)).toEqual({ at, readReplica: true })

@@ -67,14 +67,14 @@ export async function changeNode(c: Context, options: Receiver): Promise<Respons
 /** [ME9] A node of another cluster would get no link, so the members would wait for it permanently. */
 function whyStranger(
   { node, of }: NodeOrder,
-  { cluster, level, first, isDrill }: Receiver,
+  { cluster, clusterVersion, first, isDrill }: Receiver,
 ): string | undefined {
   if (of === undefined) return undefined
   if (of.cluster !== cluster)
     return `${node} is set up for the cluster ${of.cluster}, and this is ${cluster}: correct the name, or the addresses`
   if (of.isDrill && !isDrill?.())
     return `${node} is a drill, and this cluster is not: give the drill its own members, or remove that option`
-  const { identity } = level.report()
+  const { identity } = clusterVersion.report()
   if (of.id === undefined || identity === undefined || of.id === identity.id) return undefined
   // [ME21] The stranger may hold the original data, and this request can precede member discovery.
   const caveat = first.length === 1 ? `. If ${first[0]} has lost its disk, keep the folder of ${node}` : ''
@@ -84,14 +84,21 @@ function whyStranger(
 /** Throws `HttpProblem` if it is refused, or has to wait. */
 export async function orderNode(
   { node: id, of, readReplica, promote, ...order }: NodeOrder,
-  { node: unbounded, map: cachedMap, first, level, isEverywhere, isApplication = false }: MembersPorts,
+  {
+    node: unbounded,
+    map: cachedMap,
+    first,
+    clusterVersion,
+    isEverywhere,
+    isApplication = false,
+  }: MembersPorts,
   replaces = false,
 ): Promise<MapNode | undefined> {
   const deadlineMs = requestDeadline()
   const node = withDeadline(unbounded, deadlineMs)
   if (readReplica && order.at === undefined)
     throw new HttpProblem('only a new node can become a read replica: synod join --read-replica')
-  await awaitBootstrap(level)
+  await awaitBootstrap(clusterVersion)
   // This node may have been away, or have an emptied disk.
   const { map: known } = await currentMap(node, cachedMap())
   const ids = nodesIn(known, first)
@@ -110,9 +117,9 @@ export async function orderNode(
     known,
     map => {
       const present = map.nodes?.[id as NodeId]
-      const refusal = order.at && whyNotIn(id, order.at, present, first, level)
+      const refusal = order.at && whyNotIn(id, order.at, present, first, clusterVersion)
       if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
-      const role = withRole(map, id as NodeId, { readReplica, promote }, { level, isApplication })
+      const role = withRole(map, id as NodeId, { readReplica, promote }, { clusterVersion, isApplication })
       const { isReplaced, ...entry }: MapNode = { ...role, ...order }
       const next: MapNode = (isReplaced || replaces) && entry.leaves ? { ...entry, isReplaced: true } : entry
       if (isDeepStrictEqual({ ...present }, next)) return undefined
@@ -168,11 +175,11 @@ function whyNotIn(
   at: NonNullable<NodeOrder['at']>,
   present: MapNode | undefined,
   first: readonly string[],
-  level: NodesPorts['level'],
+  clusterVersion: NodesPorts['clusterVersion'],
 ): string | undefined {
   if (first.includes(id)) return `the cluster was bootstrapped with a node ${id}: choose another name`
   const isMoved = present?.at !== undefined && JSON.stringify(present.at) !== JSON.stringify(at)
-  if (isMoved && level.incarnations().has(id as NodeId)) {
+  if (isMoved && clusterVersion.incarnations().has(id as NodeId)) {
     return `another ${id} runs at ${present.at?.host}:${present.at?.port}: choose another name, or stop that one`
   }
   return undefined

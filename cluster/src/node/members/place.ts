@@ -37,7 +37,7 @@ export interface MembersPorts {
   readonly node: Asking
   /** The latest map that this node knows. */
   readonly map: () => ShardMap
-  readonly level: VersionView & Pick<ClusterVersion, 'incarnations' | 'storedMapEpochs'>
+  readonly clusterVersion: VersionView & Pick<ClusterVersion, 'incarnations' | 'storedMapEpochs'>
   /** The nodes with which the cluster began. */
   readonly first: readonly NodeId[]
   /** Whether each node is to have all groups, as the processes of an application do. */
@@ -53,7 +53,7 @@ export async function placeGroup(c: Context, ports: MembersPorts): Promise<Respo
 export async function place(order: PlaceOrder, ports: MembersPorts): Promise<PlacedGroup> {
   const deadlineMs = requestDeadline()
   const node = withDeadline(ports.node, deadlineMs)
-  await awaitBootstrap(ports.level)
+  await awaitBootstrap(ports.clusterVersion)
   const { groups } = await changeMap(
     node,
     ports.map(),
@@ -76,9 +76,9 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
 function successor(
   { group, members }: PlaceOrder,
   { groups, phases, nodes }: ShardMap,
-  { level, isEverywhere }: MembersPorts,
+  { clusterVersion, isEverywhere }: MembersPorts,
 ): GroupConfig | undefined {
-  const incarnations = level.incarnations()
+  const incarnations = clusterVersion.incarnations()
   const config = Object.hasOwn(groups, group) ? groups[group] : undefined
   if (config === undefined) {
     throw new HttpProblem(

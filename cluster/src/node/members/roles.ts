@@ -14,13 +14,13 @@ export function withRole(
   map: ShardMap,
   id: NodeId,
   { readReplica, promote }: RoleRequest,
-  { level, isApplication }: Pick<MembersPorts, 'level' | 'isApplication'>,
+  { clusterVersion, isApplication }: Pick<MembersPorts, 'clusterVersion' | 'isApplication'>,
 ): MapNode | undefined {
   const entry = map.nodes?.[id]
   if (promote) {
     if (entry?.leaves === true) throw rejected(`${id} is drained: first run synod drain ${id} --back`)
     if (entry?.readReplica !== true) return entry
-    if (!level.incarnations().has(id))
+    if (!clusterVersion.incarnations().has(id))
       throw rejected(`${id} is unreachable, so it remains a read replica: start it first`)
     const { readReplica: _, ...voter } = entry
     return voter

@@ -57,8 +57,8 @@ export function nextWitnesses(
 }
 
 /** Takes the next step if there is one. Throws `HttpProblem` if the directory has no leader. */
-export async function changeWitnesses({ node, map, first, level }: MembersPorts): Promise<void> {
-  const next = (of: ShardMap) => nextWitnesses(of, first, level.storedMapEpochs())
+export async function changeWitnesses({ node, map, first, clusterVersion }: MembersPorts): Promise<void> {
+  const next = (of: ShardMap) => nextWitnesses(of, first, clusterVersion.storedMapEpochs())
   if (map().nodes === undefined || next(map()) === undefined) return
   await changeMap(node, map(), of => {
     const witnesses = next(of)
@@ -67,8 +67,8 @@ export async function changeWitnesses({ node, map, first, level }: MembersPorts)
 }
 
 /** Whether the change of the lists is over, or waits for a node that does not answer. */
-export function areWitnessesSettled({ map, first, level }: Omit<MembersPorts, 'node'>): boolean {
-  const storedEpochs = level.storedMapEpochs()
+export function areWitnessesSettled({ map, first, clusterVersion }: Omit<MembersPorts, 'node'>): boolean {
+  const storedEpochs = clusterVersion.storedMapEpochs()
   const { witnesses = [] } = map()
   if (map().nodes === undefined) return true
   if (nextWitnesses(map(), first, storedEpochs) !== undefined) return false

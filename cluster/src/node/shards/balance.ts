@@ -45,7 +45,7 @@ const hotShare = 0.5
 
 /** `?fresh=true`: measures all sizes again. */
 export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Response> {
-  await awaitBootstrap(ports.level)
+  await awaitBootstrap(ports.clusterVersion)
   const { map } = await currentMap(ports.node, ports.map())
   const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true' ? 'fresh' : 'known')
   const judgement = judge(survey, ports)

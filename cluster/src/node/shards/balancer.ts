@@ -75,8 +75,8 @@ export class Balancer {
 
   /** A node that is away has no work, and must not get more for that. */
   #isCalm(map: ShardMap): boolean {
-    const { level, hasPlan } = this.#ports
-    return !hasPlan() && stayingNodes(map, this.#ports).every(node => level.incarnations().has(node))
+    const { clusterVersion, hasPlan } = this.#ports
+    return !hasPlan() && stayingNodes(map, this.#ports).every(node => clusterVersion.incarnations().has(node))
   }
 
   async #take(map: ShardMap, next: RebalanceStep): Promise<void> {

@@ -80,7 +80,7 @@ function freest(map: ShardMap, like: string, ports: ShardsPorts): readonly NodeI
   const kin = all.filter(({ group }) => familyOf(group) === familyOf(like))
   const count = (groups: typeof all, node: NodeId) =>
     groups.filter(({ members }) => members.includes(node)).length
-  const isAway = (node: NodeId) => (ports.level.incarnations().has(node) ? 0 : 1)
+  const isAway = (node: NodeId) => (ports.clusterVersion.incarnations().has(node) ? 0 : 1)
   return stayingNodes(map, ports)
     .toSorted(
       (a, b) => isAway(a) - isAway(b) || count(kin, a) - count(kin, b) || count(all, a) - count(all, b),

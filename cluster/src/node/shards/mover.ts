@@ -54,8 +54,8 @@ export class Mover {
   }
 
   async #look(): Promise<void> {
-    const { leads, level, map, log } = this.#ports
-    if (this.#isBusy || level.report().isNew) return
+    const { leads, clusterVersion, map, log } = this.#ports
+    if (this.#isBusy || clusterVersion.report().isNew) return
     if (!leads()) {
       this.#balancer.forget()
       return

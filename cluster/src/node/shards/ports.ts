@@ -13,7 +13,7 @@ import { awaitBootstrap } from '../members/await-bootstrap.ts'
 import type { MembersPorts } from '../members/place.ts'
 import type { Surveyor } from './survey.ts'
 
-export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'level'> {
+export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'clusterVersion'> {
   /** The nodes that take part. */
   readonly ids: () => readonly NodeId[]
   /** How many more bytes a node takes. Undefined if it does not tell. */
@@ -28,9 +28,9 @@ export const maxShards = 512
 export const refused = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
 
 /** Throws `HttpProblem` if the shards of this cluster stay as they are. */
-export async function refuseFixed({ level, isApplication }: ShardsPorts): Promise<void> {
+export async function refuseFixed({ clusterVersion, isApplication }: ShardsPorts): Promise<void> {
   if (isApplication) throw refused('the shards of an application cannot be changed')
-  await awaitBootstrap(level)
+  await awaitBootstrap(clusterVersion)
 }
 
 /** Throws `HttpProblem` if there is no such shard, or if it is about to end. */
@@ -54,9 +54,9 @@ export function newGroup(
   map: ShardMap,
   like: string,
   members: readonly NodeId[],
-  { level }: Pick<ShardsPorts, 'level'>,
+  { clusterVersion }: Pick<ShardsPorts, 'clusterVersion'>,
 ): GroupConfig {
-  const born = [...level.incarnations()].filter(([node]) => members.includes(node))
+  const born = [...clusterVersion.incarnations()].filter(([node]) => members.includes(node))
   const [first, ...others] = members
   if (first === undefined || born.length < members.length)
     throw new HttpProblem(`a new group needs ${members.length} reachable nodes`, 503, 'unavailable')

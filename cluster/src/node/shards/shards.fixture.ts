@@ -60,7 +60,7 @@ export class FakeCluster {
       node,
       map: () => this.map,
       ids: () => this.nodes,
-      level: {
+      clusterVersion: {
         absentFounders: () => [],
         report: () => ({ isNew: false }) as never,
         incarnations: () => new Map(this.nodes.filter(id => !this.away.includes(id)).map(id => [id, '1-a'])),
@@ -136,6 +136,11 @@ export class FakeCluster {
       this.map = map
     }
     const store = { get: () => this.map, put } as unknown as Store
-    return directoryMachine(this.map).apply(store, command, { index: 1, timeMs: 1, wallMs: 1, rules: 2 })
+    return directoryMachine(this.map).apply(store, command, {
+      index: 1,
+      timeMs: 1,
+      wallMs: 1,
+      clusterVersion: 2,
+    })
   }
 }

@@ -13,7 +13,7 @@ export interface NodeStatusReport {
   readonly cluster: string
   readonly node: string
   readonly release?: string
-  /** The cluster version. */
+  /** The cluster version, under its name in the admin API. */
   readonly level?: VersionStatus
   /** The last good backup in its folder. Absent without scheduled backups. */
   readonly backup?: BackupStatus
@@ -84,6 +84,7 @@ export interface PlanStatus {
 
 /** The cluster version and the state of an upgrade (cluster-version/SPEC.md). */
 export interface VersionStatus {
+  /** The cluster version, under its name in the admin API. */
   readonly level: number
   /** The first release that supports the version. Earlier ones can no longer join. */
   readonly since: string

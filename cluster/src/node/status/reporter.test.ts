@@ -45,7 +45,7 @@ function watched() {
       plan: () => undefined,
       lastBackup: () => undefined,
       refusal: () => null,
-      level: () => ({ level: 8, since: '0.8.0' }),
+      clusterVersion: () => ({ level: 8, since: '0.8.0' }),
       second: () => told.second,
     },
   )

@@ -30,7 +30,7 @@ export interface StatusSources extends Pick<NodeStatusReport, 'cluster'> {
   /** The replica sets that the node serves. */
   readonly registers?: ShardMap['registers'] | undefined
   readonly lastBackup: () => BackupStatus | undefined
-  readonly level: () => VersionStatus
+  readonly clusterVersion: () => VersionStatus
   /** The capacity error. */
   readonly refusal: () => string | null
   /** The latest statistics. */
@@ -62,7 +62,7 @@ export class StatusReporter {
       registers,
       second,
       lastBackup,
-      level,
+      clusterVersion,
       refusal,
     } = this.#sources
     const backup = lastBackup()
@@ -90,7 +90,7 @@ export class StatusReporter {
       cluster,
       node: this.#node.node,
       release,
-      level: level(),
+      level: clusterVersion(),
       ...(full !== null && { full }),
       ...(backup && { backup }),
       ready: waits === undefined,

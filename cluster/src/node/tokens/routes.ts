@@ -29,7 +29,7 @@ import type { TokenService } from './token-service.ts'
 export interface TokenPorts {
   readonly node: Asking & { readonly node: string }
   readonly map: () => ShardMap
-  readonly level: VersionView
+  readonly clusterVersion: VersionView
   readonly tokens: Pick<TokenService, 'local' | 'publish'>
   /** Set if a successor may keep the tokens of this node's last restore point enabled (TK16). */
   readonly tokenFence?: TokenFence | undefined
@@ -136,7 +136,7 @@ export async function createToken(
     throw new HttpProblem('the token has no permissions: name keyspaces to read or write, or choose a role')
   if (scope.role !== 'client' && named.length > 0)
     throw new HttpProblem(`the ${scope.role} role cannot be combined with keyspace permissions`)
-  await awaitBootstrap(ports.level, deadlineMs)
+  await awaitBootstrap(ports.clusterVersion, deadlineMs)
   const token = generateToken()
   const createdMs = Date.now()
   let record: TokenRecord = {

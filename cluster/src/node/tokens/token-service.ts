@@ -29,7 +29,7 @@ interface DataFolder {
 interface StartedNode {
   readonly running: Pick<RunningNode, 'node' | 'ask' | 'ready' | 'links'>
   readonly present: Pick<MapCache, 'now' | 'nodes'>
-  readonly level: Pick<ClusterVersion, 'report'>
+  readonly clusterVersion: Pick<ClusterVersion, 'report'>
   timeline(): Timeline
 }
 
@@ -136,7 +136,7 @@ export class TokenService {
 
   local(): NodeTokens {
     const { isConfirmed, table } = this.#verifier
-    return { clusterId: this.#node?.level.report().identity?.id, isConfirmed, table }
+    return { clusterId: this.#node?.clusterVersion.report().identity?.id, isConfirmed, table }
   }
 
   /** Resolves to the nodes that have not acknowledged this committed table. */

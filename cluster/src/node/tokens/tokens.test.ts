@@ -52,7 +52,7 @@ function cluster() {
     return {
       ...shared,
       verifier,
-      level: {
+      clusterVersion: {
         absentFounders: () => [],
         report: () => ({ isNew: false }) as never,
       },

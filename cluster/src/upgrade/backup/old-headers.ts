@@ -16,13 +16,13 @@ export const oldGuardGroups: Readonly<Record<number, string>> = {
   6: '(this backup needs Synod 0.6.0 or later)',
 }
 
-export function predatesHeads({ level = 0 }: BackupHeader): boolean {
-  return level < firstVersionWithHeads
+export function predatesHeads({ level: version = 0 }: BackupHeader): boolean {
+  return version < firstVersionWithHeads
 }
 
 /** The header of a scheduled backup of 0.2.0 does not differ from that of a manual one. */
-export function mayBeScheduled({ sequence, level }: BackupHeader): boolean {
-  return sequence !== undefined || level === undefined
+export function mayBeScheduled({ sequence, level: version }: BackupHeader): boolean {
+  return sequence !== undefined || version === undefined
 }
 
 /** [BU20] 0.2.0 marks the backups of a restored cluster only by the ID in their shard map. */

@@ -17,7 +17,7 @@ export function whyNoRollingUpgrade(
   nodes: readonly NodeRelease[],
   versions: readonly VersionStatus[],
 ): string | undefined {
-  const older = versions.filter(({ level }) => level < oldestClusterVersion)
+  const older = versions.filter(({ level: version }) => version < oldestClusterVersion)
   if (older.length === 0 && !nodes.some(node => node.release === unknownRelease)) return undefined
   const waiting = older.find(({ next }) => next?.release === release)
   return (

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import type { Levels, PeerVersion } from '../../config/agreement.ts'
+import type { AnnouncedVersions, PeerVersion } from '../../config/agreement.ts'
 import { olderFolder } from './older-folder.ts'
 import { whyNoRollingUpgrade } from './running-release.ts'
 import { UpgradeGate } from './upgrade-gate.ts'
@@ -7,7 +7,7 @@ import { UpgradeGate } from './upgrade-gate.ts'
 function gateOf(written: number | undefined, peers = ['n2', 'n3']) {
   const clock = { nowMs: 0 }
   const older = olderFolder(written === undefined ? { awaitsVersion: true } : { written })
-  const own: Levels | undefined = written === 7 ? { stored: 7, written } : undefined
+  const own: AnnouncedVersions | undefined = written === 7 ? { stored: 7, written } : undefined
   const version = { announced: () => own, onHandshake: vi.fn() }
   const log = vi.fn()
   const gate = new UpgradeGate({ older, peers: () => peers, version, nowMs: () => clock.nowMs, log })
@@ -15,8 +15,8 @@ function gateOf(written: number | undefined, peers = ['n2', 'n3']) {
 }
 
 function peer(node: string, knows: number, written?: number, isEmpty = false): PeerVersion {
-  const levels = written === undefined ? undefined : { stored: written, written }
-  return { node, release: `0.${knows}.0`, knows, levels, isEmpty }
+  const versions = written === undefined ? undefined : { stored: written, written }
+  return { node, release: `0.${knows}.0`, knows, versions, isEmpty }
 }
 
 test.each([

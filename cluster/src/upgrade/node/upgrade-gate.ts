@@ -3,7 +3,7 @@
  * It sees the terms of every handshake and exchange before the cluster version does.
  */
 import { newestClusterVersion, olderClusterVersions, oldestClusterVersion } from '@synod/runtime/host'
-import type { Levels, PeerVersion, VersionExchange } from '../../config/agreement.ts'
+import type { AnnouncedVersions, PeerVersion, VersionExchange } from '../../config/agreement.ts'
 import { release } from '../../config/release.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { VersionStatus } from '../../node/status/node-status.ts'
@@ -39,7 +39,7 @@ export class UpgradeGate implements VersionExchange {
     this.#createdMs = ports.nowMs()
   }
 
-  announced(): Levels | undefined {
+  announced(): AnnouncedVersions | undefined {
     return this.#ports.version.announced()
   }
 
@@ -85,7 +85,7 @@ export class UpgradeGate implements VersionExchange {
   status(): VersionStatus | undefined {
     if (this.#older === undefined) return undefined
     const { version } = this.#older
-    const since = olderClusterVersions.find(({ level }) => level === version)?.release ?? release
+    const since = olderClusterVersions.find(info => info.version === version)?.release ?? release
     return { level: version, since, next: { release, missing: [this.#reason(this.#older)], held: true } }
   }
 
@@ -112,7 +112,7 @@ export class UpgradeGate implements VersionExchange {
 }
 
 function hasOldestVersion(peer: PeerVersion | undefined): boolean {
-  return (peer?.levels?.written ?? 0) >= oldestClusterVersion
+  return (peer?.versions?.written ?? 0) >= oldestClusterVersion
 }
 
 /** An empty node of 0.7.0 announces version 1 until its first handshake. */

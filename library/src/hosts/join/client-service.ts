@@ -31,7 +31,7 @@ export interface ClientServicePorts {
   clusterId(): string | undefined
   timeline?(): RestoredTimeline | undefined
   runPause?(): string | undefined
-  level(): number
+  clusterVersion(): number
   isNewCluster?(): boolean
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
@@ -190,7 +190,7 @@ export class ClientService {
 }
 
 export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boolean): MemberInfo {
-  const { node, replicas, idempotency, clusterId, level } = ports
+  const { node, replicas, idempotency, clusterId, clusterVersion } = ports
   const groups = replicas.map(({ group, shards, members, leads }): GroupInfo => {
     const clock = ports.clockOf?.(group)
     return { name: group, shards, members, isLeader: leads, ...(clock && { clock }) }
@@ -205,7 +205,7 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
     clusterId: clusterId(),
     ...(lineage && { lineage }),
     ...(runPause !== undefined && { runPause }),
-    level: level(),
+    level: clusterVersion(),
     ...(ports.isNewCluster?.() && { isNewCluster: true }),
     groups,
     idempotency,

@@ -286,7 +286,7 @@ export class Member {
     const callLog = new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) })
     const app = new Application({
       ...shared,
-      clusterVersion: () => running.writtenLevel,
+      clusterVersion: () => running.writtenVersion,
       actors,
       runs,
       worker,
@@ -323,7 +323,7 @@ export class Member {
     attachAdmin(calls, app)
     const clients = new ClientService({
       ...shared,
-      level: () => running.writtenLevel,
+      clusterVersion: () => running.writtenVersion,
       node,
       ask,
       fence,

@@ -170,7 +170,7 @@ export class Process {
         node,
         replicas,
         idempotency: idempotencyLimits(idempotency),
-        level: this.#options.clusterVersion ?? (() => newestClusterVersion),
+        clusterVersion: this.#options.clusterVersion ?? (() => newestClusterVersion),
         clusterId: () => 'simulation',
         reachablePeers,
         clockOf: group => this.#application?.wiring.clockOf(group),

@@ -42,7 +42,7 @@ export class SimNode {
   slowTurnMs = 0
   wallSkewMs = 0
   /** What its actors write and say (../../cluster-version.ts). */
-  level = newestClusterVersion
+  clusterVersion = newestClusterVersion
   /** The time that the wall clock shows while it stands still. */
   stoppedWallMs: number | undefined
   /** No commit succeeds. */
@@ -303,7 +303,7 @@ export class SimNode {
       storage: this.#commits.storage(),
       clock: () => this.now(),
       random: () => random.next(),
-      level: () => this.level,
+      clusterVersion: () => this.clusterVersion,
       transmit: (peer, envelopes, early) => {
         if (!early) this.#outgoing.push({ peer, envelopes })
         else this.#transmitLinked(peer, this.storage.turn(), envelopes)

@@ -104,7 +104,7 @@ describe('foreign files', () => {
     tamper(file, 'PRAGMA user_version = 5')
     expect(refusal(() => openSqlite(folder, { readOnly: true }))).toMatch(/start its node once/)
     const store = open(folder)
-    expect([store.level(), store.rows(a).get('k')]).toEqual([1, 'value'])
+    expect([store.clusterVersion(), store.rows(a).get('k')]).toEqual([1, 'value'])
   })
 
   it.each([1, 4, 6])('[ST21] version %i, which no release wrote, is refused', version => {
@@ -116,13 +116,13 @@ describe('foreign files', () => {
   it('[LV5] a store takes over a later format when it is told to, and not when it is opened', () => {
     const { folder } = written()
     const store = open(folder)
-    expect(store.level()).toBe(oldestClusterVersion)
+    expect(store.clusterVersion()).toBe(oldestClusterVersion)
     store.raise(newestClusterVersion)
     store.raise(oldestClusterVersion)
     store.commit(2, [{ actor: a, key: 'k', value: 'later' }])
     store.close()
     const again = openSqlite(folder)
-    expect(again.level()).toBe(newestClusterVersion)
+    expect(again.clusterVersion()).toBe(newestClusterVersion)
     again.close()
     expect(open(folder, { readOnly: true }).rows(a).get('k')).toBe('later')
   })

@@ -195,14 +195,14 @@ export function rewrite(database: Database.Database, file: string): boolean {
 }
 
 /** The cluster version whose format an opened store has. */
-export function levelOf(database: Database.Database): number {
-  const level = versionOfFormat(version(database))
-  assert(level !== undefined, 'an opened store has a known format')
-  return level
+export function clusterVersionOf(database: Database.Database): number {
+  const clusterVersion = versionOfFormat(version(database))
+  assert(clusterVersion !== undefined, 'an opened store has a known format')
+  return clusterVersion
 }
 
-export function setLevel(database: Database.Database, level: number): void {
-  database.pragma(`user_version = ${fileFormatOfVersion(level)}`)
+export function setClusterVersion(database: Database.Database, clusterVersion: number): void {
+  database.pragma(`user_version = ${fileFormatOfVersion(clusterVersion)}`)
 }
 
 /** Never goes below the file's present size. */
@@ -243,7 +243,7 @@ const emptyTable = JSON.stringify([0, 0])
 function create(database: Database.Database): void {
   database.exec(schema)
   // [LV5] The node may be joining a cluster that can still roll back.
-  setLevel(database, oldestClusterVersion)
+  setClusterVersion(database, oldestClusterVersion)
   const meta = database.prepare('INSERT INTO meta VALUES (?, ?, ?)')
   // Both rows exist from the start, so a missing one means damage, not a new store.
   meta.run('turn', '0', rowChecksum('meta', 'turn', '0'))
@@ -268,7 +268,7 @@ function refuseForeign(database: Database.Database, file: string, { readOnly }: 
 }
 
 function versionOfFormat(format: number): number | undefined {
-  return [...olderClusterVersions, ...clusterVersions].find(({ file }) => file === format)?.level
+  return [...olderClusterVersions, ...clusterVersions].find(({ file }) => file === format)?.version
 }
 
 function notOurs(file: string, cause?: unknown): StorageError {

@@ -30,15 +30,15 @@ import { checkStructure } from './corruption-check.ts'
 import {
   type ClaimedFolder,
   claimFolder,
+  clusterVersionOf,
   compact,
   explained,
   fileName,
-  levelOf,
   limitPages,
   type OpenOptions,
   openFile,
   rewrite,
-  setLevel,
+  setClusterVersion,
   spaceOf,
 } from './file.ts'
 import { Guard } from './guard.ts'
@@ -102,7 +102,7 @@ export class SqliteStorage implements Storage {
   #space: StoreSpace = { usedBytes: 0, spareBytes: 0 }
   #identity: Identity | undefined
   #turn: number
-  #level: number
+  #clusterVersion: number
 
   /** `database` as `openFile` returns it. */
   constructor(
@@ -128,7 +128,7 @@ export class SqliteStorage implements Storage {
       this.#meta = new Meta(file, this.#statements)
       checkStructure(database, file)
       this.#identity = this.#meta.identity()
-      this.#level = levelOf(database)
+      this.#clusterVersion = clusterVersionOf(database)
       this.#journal = new Journal(file, database, this.#meta.turn(), this.#limits)
       this.#turn = this.#journal.lastTurn ?? this.#meta.turn()
       this.#sightings = new Map([...this.#meta.sightings(), ...this.#journal.sightings()])
@@ -277,14 +277,14 @@ export class SqliteStorage implements Storage {
     return this.#sightings
   }
 
-  level(): number {
-    return this.#level
+  clusterVersion(): number {
+    return this.#clusterVersion
   }
 
-  raise(level: number): void {
-    if (level <= this.#level) return
-    this.#write('upgrading its format', () => setLevel(this.#database, level))
-    this.#level = level
+  raise(version: number): void {
+    if (version <= this.#clusterVersion) return
+    this.#write('upgrading its format', () => setClusterVersion(this.#database, version))
+    this.#clusterVersion = version
   }
 
   hole(): string | undefined {

@@ -2,7 +2,7 @@
  * Coordinates read-only transactions without log entries (../../SPEC.md, TX50 to TX54). Across groups, all shares are
  * evaluated, and then all are validated. The results were therefore current together between the two phases.
  */
-import { rulesFor } from '../../../replicated/machine-host.ts'
+import { clusterVersionOf } from '../../../replicated/machine-host.ts'
 import { retransmissionMs } from '../../../retransmission-timer.ts'
 import { resultsTooLarge, roomFor } from '../../limits.ts'
 import type { ReadShare, ReleaseShare, Share, ShareRead, Submit, TxKey } from '../../messages.ts'
@@ -116,7 +116,7 @@ function outcomeOf({ out }: Turn, { submit, evaluations }: ReadOnlyTransaction):
   const shares = submit.shares.flatMap(({ group }) => evaluations.get(group) ?? [])
   const refused = shares.find(share => share.refused !== undefined)?.refused
   if (refused !== undefined) return { status: 'refused', ...refused }
-  if (shares.length > 1 && roomFor({ rules: rulesFor(out) }, shares) < 0)
+  if (shares.length > 1 && roomFor({ clusterVersion: clusterVersionOf(out) }, shares) < 0)
     return { status: 'refused', ...resultsTooLarge, operation: 0 }
   const numbered = shares.flatMap(({ results }) => results).sort((a, b) => a.index - b.index)
   return { status: 'committed', results: numbered.map(({ result }) => result) }

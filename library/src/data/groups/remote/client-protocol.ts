@@ -62,7 +62,7 @@ export interface MemberInfo {
   readonly expectsHandover?: true
   /** [HD32] Present while all runs are paused. It identifies that pause. */
   readonly runPause?: string
-  /** The cluster version. */
+  /** The cluster version, under its transmitted name. */
   readonly level: number
   /** [LV6] The members have yet to adopt the newest version. */
   readonly isNewCluster?: true
