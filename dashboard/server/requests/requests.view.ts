@@ -3,8 +3,8 @@ import { outcomeOf } from '@synod/cli'
 import { idOfRequest, isServerError, type Origin, type RequestQuery } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'
-import { cursorOf, cursorPattern, newestFirst, pageBefore } from '../transactions/paging.ts'
 import { view } from '../views/view.ts'
+import { cursorOf, cursorPattern, newestFirst, pageBefore } from './paging.ts'
 import type { Found, Requests } from './requests.ts'
 
 export interface RequestRow {
@@ -114,6 +114,6 @@ async function pageOf(
   }
   const find = ({ toMs, limit }: RequestQuery): Promise<Found> =>
     known.find({ ...query, order: 'newest', toMs, limit })
-  const page = await pageBefore({ find }, before, () => true, shown)
+  const page = await pageBefore({ find }, before, shown)
   return { ...page, found: page.requests.length }
 }

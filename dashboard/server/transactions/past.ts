@@ -7,7 +7,7 @@ import { type EventLogNote, preciseDuration } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import type { Sources } from '../views/view.ts'
 import { transactionName } from './names.ts'
-import { doubtMs, type TransactionRow, whyEnded } from './rows.ts'
+import { doubtMs, type TransactionRow } from './rows.ts'
 import type { Waiter } from './waits.ts'
 
 interface Doubt {
@@ -94,6 +94,15 @@ function doubtRow(tx: string, doubt: Doubt): TransactionRow {
   }
 }
 
+const endings: Readonly<Record<string, string>> = {
+  ok: 'committed',
+  refused: 'rejected: no changes were applied',
+  forbidden: 'forbidden: no changes were applied',
+  unavailable: 'unavailable: no changes were applied',
+  overloaded: 'overloaded: no changes were applied',
+  'outcome-unknown': 'the outcome is unknown to the client',
+}
+
 function rowOf(
   request: FoundRequest,
   doubt: Doubt | undefined,
@@ -102,7 +111,7 @@ function rowOf(
 ): TransactionRow {
   const laterMs = Math.max(0, request.atMs + request.tookMs - atMs)
   const isInDoubt = doubt !== undefined && atMs - request.atMs >= doubtMs
-  const end = `${whyEnded(request)} ${preciseDuration(laterMs)} later`
+  const end = `${endings[request.outcome] ?? request.outcome} ${preciseDuration(laterMs)} later`
   return {
     state: isInDoubt ? 'inDoubt' : 'underWay',
     title: nameOfRequest(request),

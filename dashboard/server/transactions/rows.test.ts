@@ -1,7 +1,7 @@
-import type { FoundRequest, GroupTransactions } from '@synod/cli'
+import type { GroupTransactions } from '@synod/cli'
 import { describe, expect, test } from 'vitest'
 import type { Open, TransactionsNow } from './read.ts'
-import { endedRow, openRows } from './rows.ts'
+import { openRows } from './rows.ts'
 import { queuesOf, waitersIn } from './waits.ts'
 
 const age = { timeMs: 1, tx: 's:1' }
@@ -31,7 +31,7 @@ const told = (changes: Partial<TransactionsNow>): TransactionsNow => ({
     { group: 'orders.0', leader: 'n1' },
     { group: 'stock.0', leader: 'n2' },
   ],
-  ...{ open: [], leaders: [], ended: [], logged: new Map(), silent: [], nodes: 3 },
+  ...{ open: [], leaders: [], silent: [], nodes: 3 },
   ...changes,
 })
 const rowIn = (changes: Partial<TransactionsNow>) => openRows(told(changes)).get('s:1')
@@ -87,23 +87,5 @@ describe('an open transaction', () => {
         waiting: { 's:1': { title: 'checkout 1f~a-7', sinceMs: 9_690 } },
       },
     })
-  })
-})
-
-test('an ended transaction has the groups whose logs name it', () => {
-  const request = {
-    ...{ traceId: 't', spanId: 's', node: 'n1', route: 'PUT /kv/:keyspace/:key', path: '/kv/kv/a' },
-    ...{ status: 200, outcome: 'ok', client: '', atMs: 5, tookMs: 2.81, kept: false, transaction: 's:1' },
-  } satisfies FoundRequest
-  const logged = new Map([['s:1', { groups: ['kv.0'], attempt: 1 }]])
-  expect(endedRow(request, { logged })).toMatchObject({
-    title: 'put kv/a',
-    groups: { 'kv.0': 'committed' },
-    tookMs: 2.8,
-    trace: 't',
-  })
-  expect(endedRow({ ...request, outcome: 'refused' }, { logged })).toMatchObject({
-    groups: { 'kv.0': 'aborted' },
-    why: 'rejected: no changes were applied',
   })
 })

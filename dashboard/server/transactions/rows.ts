@@ -1,23 +1,20 @@
 /** From what the nodes tell to the rows of a table: each transaction once, with its groups, its age and its reason. */
-import type { FoundRequest, GroupTransactions } from '@synod/cli'
-import { nameOfRequest } from '../../shared/request-names.ts'
+import type { GroupTransactions } from '@synod/cli'
 import { nameOfKeys } from './names.ts'
 import type { Open, TransactionsNow } from './read.ts'
 
 /** `works`: it may still be given up. `prepared`: the group has promised its share, and holds locks. */
-export type GroupPhase = 'works' | 'prepared' | 'committed' | 'aborted'
+export type GroupPhase = 'works' | 'prepared'
 
 export interface TransactionRow {
-  readonly state: 'inDoubt' | 'underWay' | 'ended'
+  readonly state: 'inDoubt' | 'underWay'
   readonly title: string
   /** The coordinator first. */
   readonly groups: Readonly<Record<string, GroupPhase>>
   readonly beganMs: number
-  /** Absent until it ends. */
-  readonly tookMs?: number
   readonly tries: number
   readonly why: string
-  /** Absent until it ends: what its story is found by. */
+  /** The ID of its request's trace. It is known only for a past time. */
   readonly trace?: string
 }
 
@@ -101,30 +98,3 @@ function whyOpen({ open, running, waiting }: Known, coordinator: string, isLed: 
         : `in transit to ${open.target ?? coordinator}`
   }
 }
-
-export function endedRow(request: FoundRequest, { logged }: Pick<TransactionsNow, 'logged'>): TransactionRow {
-  const { transaction, atMs, tookMs, traceId } = request
-  const { groups = [], attempt = 1 } = (transaction === undefined ? undefined : logged.get(transaction)) ?? {}
-  const phase = request.outcome === 'ok' ? 'committed' : 'aborted'
-  return {
-    state: 'ended',
-    title: nameOfRequest(request),
-    groups: Object.fromEntries(groups.map(group => [group, phase])),
-    beganMs: Math.round(atMs),
-    tookMs: Math.round(tookMs * 10) / 10,
-    tries: attempt,
-    why: whyEnded(request),
-    trace: traceId,
-  }
-}
-
-const endings: Readonly<Record<string, string>> = {
-  ok: 'committed',
-  refused: 'rejected: no changes were applied',
-  forbidden: 'forbidden: no changes were applied',
-  unavailable: 'unavailable: no changes were applied',
-  overloaded: 'overloaded: no changes were applied',
-  'outcome-unknown': 'the outcome is unknown to the client',
-}
-
-export const whyEnded = ({ outcome }: FoundRequest): string => endings[outcome] ?? outcome

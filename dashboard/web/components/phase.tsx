@@ -1,12 +1,8 @@
-/**
- * A group's part in a transaction. Outline: it works on it; dashed: it is prepared, and holds locks; filled: committed;
- * struck through: aborted.
- */
+/** A group's part in an open transaction. A dashed outline means that the group has prepared it, and holds locks. */
 import type { ReactNode } from 'react'
+import type { GroupPhase } from '../../server/transactions/rows.ts'
 import { lookOf } from './groups.tsx'
 import { hoversGroup, useIsFaded } from './hovered-group.ts'
-
-export type GroupPhase = 'works' | 'prepared' | 'committed' | 'aborted'
 
 interface Props {
   readonly group: string
@@ -18,26 +14,21 @@ interface Props {
 const words: Readonly<Record<GroupPhase, string>> = {
   works: 'executing',
   prepared: 'prepared, holding locks',
-  committed: 'committed',
-  aborted: 'aborted',
 }
 
 export function PhaseBox({ group, place, phase }: Props): ReactNode {
   const { colour } = lookOf(place ?? Number.POSITIVE_INFINITY)
   const isFaded = useIsFaded(group)
-  const isFilled = phase === 'committed'
-  const isOver = phase === 'aborted'
   return (
     <span
       {...hoversGroup(group)}
       title={`${group}: ${words[phase]}`}
-      className={`inline-block h-4 w-[74px] truncate border-[1.5px] px-1 text-label leading-[13px] ${isOver ? 'line-through' : ''}`}
+      className="inline-block h-4 w-[74px] truncate border-[1.5px] px-1 text-label leading-[13px]"
       style={{
         opacity: isFaded ? 0.25 : 1,
-        borderColor: isOver ? 'var(--rule2)' : colour,
+        borderColor: colour,
         borderStyle: phase === 'prepared' ? 'dashed' : 'solid',
-        background: isFilled ? colour : undefined,
-        color: isFilled ? 'var(--paper)' : isOver ? 'var(--ink3)' : colour,
+        color: colour,
       }}
     >
       {group}

@@ -1,6 +1,7 @@
 /** Beside the completed requests: transactions in doubt and in progress, their lock waits and escrow reservations. */
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import type { TransactionRow } from '../../../server/transactions/rows.ts'
 import type { TransactionsView } from '../../../server/transactions/transactions.view.ts'
 import { counted, digits, durationText } from '../../components/numbers.ts'
 import { Head } from '../../components/panel.tsx'
@@ -14,7 +15,7 @@ export function OpenTransactions(): ReactNode {
   const { isLive, query } = useTimeSelection()
   const [{ group }] = useFilters('/traces/{-$trace}')
   const isFiltered = isLive && group !== undefined
-  const news = useView('transactions', { ...query, only: 'open', ...(isFiltered && { group }) })
+  const news = useView('transactions', { ...query, ...(isFiltered && { group }) })
   return (
     <aside aria-label="Open transactions" className="wrap-anywhere min-w-0 space-y-5">
       {isFiltered && <p className="text-ink2">Open transactions in group {group}</p>}
@@ -55,7 +56,7 @@ interface Props {
 const maxListed = 8
 
 /** The oldest first. */
-function Transactions({ view, state }: Props & { readonly state: 'inDoubt' | 'underWay' }): ReactNode {
+function Transactions({ view, state }: Props & Pick<TransactionRow, 'state'>): ReactNode {
   const places = useView('overview').value?.groups
   const rows = Object.entries(view.rows)
     .filter(([, row]) => row.state === state)

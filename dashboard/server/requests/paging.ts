@@ -1,13 +1,12 @@
 /** Keyset pagination of completed requests, by start time and then span ID. */
 import type { FoundRequest } from '@synod/cli'
-import type { Requests } from '../requests/requests.ts'
+import type { Requests } from './requests.ts'
 
-export const pageSize = 12
 /** `<start time>_<span ID>`: a page continues after this request. */
 export const cursorPattern = /^\d{1,15}(\.\d+)?_[0-9a-f]*$/
 
 const batchSize = 250
-/** Bounds the search for one page when most requests do not match. */
+/** Bounds the search for one page when many requests share a timestamp. */
 const maxBatches = 8
 const searchedMs = 86_400_000
 
@@ -32,8 +31,7 @@ export function newestFirst(one: Position, other: Position): number {
 export async function pageBefore(
   source: Pick<Requests, 'find'>,
   cursor: string,
-  isWanted: (request: FoundRequest) => boolean,
-  size: number = pageSize,
+  size: number,
 ): Promise<Page> {
   const [time, spanId = ''] = cursor.split('_')
   let position: Position = { atMs: Number(time), spanId }
@@ -54,7 +52,7 @@ export async function pageBefore(
     // The limit may have split the requests that share the oldest timestamp. The next batch has all of them.
     const complete = older.filter(({ atMs }) => isLast || atMs !== older.at(-1)?.atMs)
     const scanned = complete.length > 0 ? complete : older
-    matches.push(...scanned.filter(isWanted))
+    matches.push(...scanned)
     position = scanned.at(-1) ?? { atMs: toMs - 1, spanId: 'f'.repeat(17) }
     const page = { requests: matches.slice(0, size), missing }
     if (matches.length > size) return { ...page, older: cursorOf(page.requests.at(-1) ?? position) }
