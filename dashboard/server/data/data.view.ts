@@ -19,9 +19,9 @@ import { z } from 'zod'
 import { runSummaryIn } from '../actors/saga.ts'
 import { unreadable } from '../actors/sagas.view.ts'
 import { pollHeaders } from '../cluster/ask-node.ts'
-import { view } from '../views/view.ts'
+import { Unreadable, view } from '../views/view.ts'
 import { type FieldTable, fieldTable, truncate } from './fields.ts'
-import { maskOf, rowMasker } from './masks.ts'
+import { isSecretIndex, maskOf, rowMasker } from './masks.ts'
 
 /** JSON as text, because the feed cannot carry `null`. */
 export interface Excerpt {
@@ -137,6 +137,9 @@ export const matches = view({
   async read(query, { cluster }) {
     const found = await cluster.running()
     const page = await findActors(found, { ...query, limit: maxRows.keys }).catch(unreadable)
+    // The cursor contains the index value of the last row.
+    if (page.next !== undefined && (await isSecretIndex(found, query.type, query.index).catch(unreadable)))
+      throw new Unreadable(400, 'An index of credentials cannot be paged: enter the whole value.')
     const mask = await maskOf(found, query.type)
     return {
       ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: mask(state), hasTags: true }))),

@@ -27,6 +27,14 @@ export async function maskOf(found: FoundCluster, type: string): Promise<Mask> {
   return state => (isObject(state) ? Object.fromEntries(Object.entries(state).map(masked)) : state)
 }
 
+/** Whether the values of an index may contain a credential. */
+export async function isSecretIndex(found: FoundCluster, type: string, index: string): Promise<boolean> {
+  if (!mayHaveSecrets(type)) return false
+  const { indexes, publicFields = ['id'] } = await listIndexes(found, type)
+  const fields = indexes.find(({ name }) => name === index)?.fields
+  return publicFields !== null && !fields?.every(field => publicFields.includes(field))
+}
+
 /** Takes the stored value of any key, and returns it without its credentials. */
 export type RowMask = (keyspace: string, key: string, row: unknown) => Promise<unknown>
 
