@@ -109,6 +109,7 @@ export class CallLog extends CallTimer {
     const { route, key, label, traceparent, outcome, tookMs, sharedBy, transaction, error } = report
     const open = edge.begin(route, reportingClient, traceparent, principal)
     Object.assign(open, { beganMs: open.beganMs - tookMs, path: key, label, outcome, sharedBy, transaction })
+    open.traceState = report.traceState
     if (error !== undefined) open.describeError = () => error
     open.isNotable = this.#isNotable(open)
     edge.end(open)

@@ -29,6 +29,7 @@ export function callReporter(pool: Pick<MemberPool, 'forGroup'>, token: string):
       key: path.slice(0, textLength).toWellFormed(),
       label: labelOfCall(open).slice(0, textLength).toWellFormed(),
       traceparent: traceOf(open),
+      traceState: open.traceState?.slice(0, callReportLimits.traceStateLength),
       outcome,
       tookMs,
       sharedBy: sharedBy ?? 1,

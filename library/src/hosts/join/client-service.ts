@@ -61,6 +61,7 @@ const requestSchema = z.discriminatedUnion('type', [
     sharedBy: z.int32().min(1),
     transaction: z.object({ session: reportedText, sequence: z.int().min(0) }).optional(),
     error: reportedText.optional(),
+    traceState: z.string().max(callReportLimits.traceStateLength).optional(),
   }),
   z.object({
     type: z.literal('app.forward'),

@@ -36,13 +36,14 @@ export interface CallReport {
   readonly outcome: string
   readonly tookMs: number
   readonly sharedBy: number
-  /** Its last commit, which other calls may have shared. Members of 0.7.0 ignore this field and the next. */
+  /** Its last commit, which other calls may have shared. Members of 0.7.0 ignore this field and the following ones. */
   readonly transaction?: { readonly session: string; readonly sequence: number } | undefined
   readonly error?: string | undefined
+  readonly traceState?: string | undefined
 }
 
-/** A record holds no longer texts or durations. */
-export const callReportLimits = { textLength: 200, tookMs: 30 * 60_000 }
+/** A record holds no longer texts or durations. The recorder shortens a `tracestate` further, between its entries. */
+export const callReportLimits = { textLength: 200, traceStateLength: 1_024, tookMs: 30 * 60_000 }
 
 export type MemberResponse =
   | CallResponse
