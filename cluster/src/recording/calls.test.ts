@@ -41,3 +41,14 @@ test('a node that died owes an answer, although the next leader gave one', () =>
     {},
   ])
 })
+
+test('a second read of a group is no retry of the first, and has its own response', () => {
+  const subjectOf = (number: number) => ({ call: { asker: session, number } })
+  const read = (tag: number, ms: number) => ({ ...ask('n1', ms), type: 'readKeys', subject: subjectOf(tag) })
+  const response = { ...answer('n1', 20, 21), type: 'keysRead', subject: subjectOf(2) }
+  expect(callsOf([read(1, 0), read(2, 10), response, read(1, 100)])).toMatchObject([
+    { repeats: 0, error: 'no response', overMs: 100 },
+    { repeats: 0, answered: response },
+    { repeats: 1 },
+  ])
+})

@@ -1,7 +1,7 @@
 /** Messages that ask, paired with their answers. */
 
 import type { Message } from './messages.ts'
-import { groupOf, isQuorumReplica, isRequester, nodeOf } from './names.ts'
+import { groupOf, isQuorumReplica, isRequester, keysOf, nodeOf } from './names.ts'
 
 export interface RecordedCall {
   readonly asked: Message
@@ -57,7 +57,7 @@ export function callsOf(deliveries: readonly Message[]): readonly RecordedCall[]
   // A group has one leader, so a call to another member is a retry. A quorum is asked all at once.
   const series = Map.groupBy(
     asked,
-    ({ from, to, type }) => `${from} ${isQuorumReplica(to) ? to : groupOf(to)} ${type}`,
+    one => `${one.from} ${isQuorumReplica(one.to) ? one.to : groupOf(one.to)} ${one.type} ${callKeyOf(one)}`,
   )
   return [...series.values()]
     .flatMap(attempts => {
@@ -72,6 +72,11 @@ export function callsOf(deliveries: readonly Message[]): readonly RecordedCall[]
       return foldRetries(attempts.map((one, repeats) => callOf(attempts, answered, one, repeats)))
     })
     .sort((one, other) => one.asked.sentMs - other.asked.sentMs)
+}
+
+/** A retry names the same transaction, or else has the same tag. Another read or commit does not. */
+export function callKeyOf({ subject = {} }: Message): string {
+  return keysOf(subject)[0] ?? ''
 }
 
 /** [TR13] Consecutive unsuccessful retries become one call. The first attempt stays separate. */
@@ -105,8 +110,9 @@ function callOf(
   return { asked, repeats, error: asked.lost ?? 'no response', ...(overMs !== undefined && { overMs }) }
 }
 
-/** A process does not respond to what its node received before a restart. */
-function mayAnswer({ from, process }: Message, { to, handledBy }: Message): boolean {
+/** A response has the tag of its call. A process does not respond to what its node received before a restart. */
+function mayAnswer({ from, process, subject }: Message, { to, handledBy, subject: asked }: Message): boolean {
+  if (subject?.call && asked?.call && subject.call.number !== asked.call.number) return false
   if (process !== undefined && handledBy !== undefined) return process === handledBy.process
   return nodeOf(from) === nodeOf(to)
 }

@@ -1,5 +1,5 @@
 /** The messages of a request: each with the moment it left, the moment it arrived, or the reason why it did not. */
-import type { Handled, Lost, Sent } from '@synod/runtime/host'
+import type { Handled, Lost, Sent, Subject } from '@synod/runtime/host'
 import { groupOf, nodeOf } from './names.ts'
 import type { Recording } from './recording.ts'
 import type { CriticalPath } from './trace/critical-path.ts'
@@ -14,6 +14,8 @@ export interface Message {
   readonly arrivedMs?: number
   readonly lost?: string
   readonly slot?: number
+  /** Names the transaction or the call that the message belongs to. */
+  readonly subject?: Subject
   readonly sentBy?: Handled
   /** The message's own record, which also tells the event if the recording has no more of it, such as a timer's. */
   readonly sent?: Sent
@@ -32,7 +34,7 @@ export interface Passage extends Pick<Message, 'type' | 'from' | 'to' | 'sentMs'
 
 /** Those between nodes, and those between groups, or a group and its caller, on the same node. */
 export function passagesOf(messages: readonly Message[], path: CriticalPath): readonly Passage[] {
-  return messages.flatMap(({ handledBy, sentBy, sent, process, ...message }) => {
+  return messages.flatMap(({ handledBy, sentBy, sent, process, subject, ...message }) => {
     if (placeOf(message.from) === placeOf(message.to)) return []
     const isOnPath = handledBy !== undefined && path.events.has(handledBy)
     // A log sends a slot in an event that serves many requests.
@@ -72,7 +74,7 @@ export function messagesOf(recording: Recording, story: RequestRecords): readonl
 
 function arrived(recording: Recording, event: Handled): Message {
   const { type, from, actor: to } = event
-  const about = { type, from, to, ...slotIn(event), handledBy: event }
+  const about = { type, from, to, ...subjectOf(event), handledBy: event }
   const handledMs = recording.at(event)
   const sent = recording.sentFor(event)
   if (sent !== undefined) {
@@ -98,8 +100,8 @@ function arrived(recording: Recording, event: Handled): Message {
   }
 }
 
-function slotIn({ subject: { slot } }: Handled | Sent | Lost): { readonly slot?: number } {
-  return slot === undefined ? {} : { slot }
+function subjectOf({ subject }: Handled | Sent | Lost): Pick<Message, 'slot' | 'subject'> {
+  return { subject, ...(subject.slot !== undefined && { slot: subject.slot }) }
 }
 
 function missing(recording: Recording, entry: Sent | Lost, lost?: string): Message {
@@ -110,7 +112,7 @@ function missing(recording: Recording, entry: Sent | Lost, lost?: string): Messa
     type,
     from,
     to,
-    ...slotIn(entry),
+    ...subjectOf(entry),
     sentMs: recording.at(entry),
     ...(entry.node === nodeOf(from) && { process: entry.process }),
     ...(entry.kind === 'sent' && { sent: entry }),

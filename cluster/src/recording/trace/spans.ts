@@ -2,7 +2,7 @@
 
 import type { Handled, Noted } from '@synod/runtime/host'
 import { getOrCreate } from '@synod/runtime/lookup'
-import { type RecordedCall, refusals } from '../calls.ts'
+import { callKeyOf, type RecordedCall, refusals } from '../calls.ts'
 import { describe, interruptionOf, spanEventOf } from '../causes.ts'
 import type { Choice } from '../choices.ts'
 import { roundingMs } from '../clock-alignment.ts'
@@ -116,7 +116,7 @@ export class SpanMaker {
       'synod.group': group,
       ...(answered && { 'synod.answer': answered.type }),
     }
-    const key = `${asked.type} ${asked.from} ${asked.to} ${repeats}`
+    const key = `${asked.type} ${asked.from} ${asked.to} ${callKeyOf(asked)} ${repeats}`
     const sentMs = folded?.fromMs ?? asked.sentMs
     const client = this.#add(`call ${key}`, {
       name: `${clientName} ${group}${repeats === 0 ? '' : ' again'}`,
