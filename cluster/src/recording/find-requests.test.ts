@@ -1,6 +1,7 @@
 import type { Requested } from '@synod/runtime/host'
+import { dashboardClient } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
-import { dashboardClient, joinFound, RequestFinder, type RequestQuery } from './find-requests.ts'
+import { joinFound, RequestFinder, type RequestQuery } from './find-requests.ts'
 
 function requested(event: number, more: Partial<Requested> = {}): Requested {
   return {

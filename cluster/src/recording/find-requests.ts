@@ -1,6 +1,6 @@
 /** Finds requests in recordings: by trace, transaction or key, and the longest of some time. */
 
-import type { Requested } from '@synod/runtime/host'
+import { dashboardClient, type Requested } from '@synod/runtime/host'
 import { transactionKey } from './names.ts'
 import { isFunction, isPartOfCall, type Origin, originOf } from './origin.ts'
 
@@ -41,9 +41,6 @@ export interface FoundRequests {
   /** How many there are in all. */
   readonly found: number
 }
-
-/** The user agent of the dashboard's own reads. */
-export const dashboardClient = 'synod-dashboard'
 
 /** Any client can send this user agent, so it marks only scans. */
 export function isDashboardPoll({ client, route }: Pick<Requested, 'client' | 'route'>): boolean {

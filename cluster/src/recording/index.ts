@@ -1,5 +1,6 @@
 /** Builds request traces and the cluster history from recordings (README.md). Needs no Node.js API. */
 
+export { dashboardClient } from '@synod/runtime/host'
 export { counted, preciseDuration } from '../text/format.ts'
 export type { Change } from './changes.ts'
 export type { Choice } from './choices.ts'
@@ -27,7 +28,6 @@ export {
 export { isView, termLabel } from './event-log/term-label.ts'
 export { sumsOf } from './explain.ts'
 export {
-  dashboardClient,
   idOfRequest,
   isDashboardPoll,
   joinFound,

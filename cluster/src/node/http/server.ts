@@ -108,7 +108,8 @@ export function createNodeServer(
       work.done()
       if (response.statusCode === 403) access.rejections.record(request, { status: 403 })
       const status = response.writableFinished ? response.statusCode : undefined
-      ended(request.method ?? '', pathOf(request), status, performance.now() - beganAt)
+      const { method = '', headers } = request
+      ended(method, pathOf(request), status, performance.now() - beganAt, headers['user-agent'])
     })
     if (direct?.(request, response) !== true) void listener(request, response)
   }

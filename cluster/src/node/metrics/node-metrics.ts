@@ -2,6 +2,7 @@
 import type { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
 import type { RunningNode } from '@synod/runtime/host'
+import { dashboardClient } from '@synod/runtime/host'
 import type { Hono } from 'hono'
 import { connectionLimit } from '../../process/connection-limit.ts'
 import { type BackupFigures, backupMetrics } from './backup-metrics.ts'
@@ -19,6 +20,7 @@ export type NoteRequestEnd = (
   path: string,
   status: number | undefined,
   tookMs: number,
+  client?: string,
 ) => void
 
 export class NodeMetrics {
@@ -40,11 +42,13 @@ export class NodeMetrics {
     })
   }
 
-  /** To be told of HTTP requests. */
+  /** Returns the listener for HTTP requests. It ignores the dashboard's polls, which are no load of clients. */
   ended({ routes }: Pick<Hono, 'routes'>): NoteRequestEnd {
     const kindOf = kindsOf([...routes.map(({ path }) => path), '/admin/:what'])
-    return (method, path, status, tookMs) =>
+    return (method, path, status, tookMs, client) => {
+      if (method === 'GET' && client === dashboardClient) return
       this.#http.record(kindOf(method, path), status === undefined ? 'gone' : outcomeOfStatus(status), tookMs)
+    }
   }
 
   /** Since the last call. */

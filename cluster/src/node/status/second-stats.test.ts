@@ -85,6 +85,20 @@ test('[OV23] what operators order and look at is no request of a client, whateve
   expect(seconds.take(false).requests).toMatchObject({ 'PUT /kv': { unavailable: 1 } })
 })
 
+test("[OV23] the polls of the dashboard's Data page are no requests of a client", () => {
+  const metrics = new NodeMetrics(new EventEmitter())
+  const seconds = new StatsSampler(nodeWith({ handled: 0, figures: {}, sent: 0 }), metrics, clients)
+  seconds.take(true)
+  const paths = ['/app/actors', '/app/call', '/kv/:keyspace']
+  const ended = metrics.ended({ routes: paths.map(path => ({ path })) as never })
+  ended('GET', '/app/actors', undefined, 3_000)
+  ended('GET', '/kv/app', undefined, 3_000, 'synod-dashboard')
+  expect(seconds.take(false)).toEqual({})
+  ended('POST', '/app/call', 503, 1)
+  ended('GET', '/kv/app', 503, 1, 'curl')
+  expect(Object.keys(seconds.take(false).requests ?? {})).toEqual(['POST /app/call', 'GET /kv'])
+})
+
 test('[OV33] an otherwise idle second reports the current delays while they are above normal', () => {
   const state: State = { handled: 0, figures: {}, sent: 0, delays: { diskMs: 200, loopMs: 900 } }
   const seconds = new StatsSampler(nodeWith(state), new NodeMetrics(new EventEmitter()), clients)

@@ -199,8 +199,8 @@ export async function waitsOf(node: RunningNode, groups: readonly string[]): Pro
   return { ...section('waits', waits), ...section('promised', promised), ...section('inDoubt', inDoubt) }
 }
 
-/** Monitoring and admin requests are not client load, and their failures affect no client. */
-const operatorRoutes = /^(\w+ \/admin|GET \/(metrics|healthz|readyz|openapi\.json|$))/
+/** Monitoring, admin requests and the inspection of actors are not client load, and their failures affect no client. */
+const operatorRoutes = /^(\w+ \/admin|GET \/(app\/|metrics|healthz|readyz|openapi\.json|$))/
 const longCommitMs = 1_000
 const changesOf = 'changes '
 const queryTimeoutMs = 800
