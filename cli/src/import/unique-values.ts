@@ -30,14 +30,16 @@ interface ImportedEntry extends UniqueEntry {
   readonly record: ImportRecord
 }
 
+type Ports = Pick<Wiring, 'registry' | 'constraints' | 'store' | 'listPorts' | 'calls'>
+
 export class UniqueValues {
   /** By type. */
   readonly #actors: ReadonlyMap<string, Actor>
   /** Of a client that has the definitions of `--module`. */
-  readonly #wiring: Wiring
+  readonly #wiring: Ports
   readonly #staging: Staging
 
-  constructor(actors: readonly Actor[], wiring: Wiring, staging: Staging) {
+  constructor(actors: readonly Actor[], wiring: Ports, staging: Staging) {
     this.#actors = new Map(actors.map(actor => [actor.type, wiring.registry.bind(actor)]))
     this.#wiring = wiring
     this.#staging = staging

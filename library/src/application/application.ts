@@ -70,7 +70,8 @@ import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '.
 import { type RunCall, runControl, type SagaControl } from '../runs/worker/control.ts'
 import type { Emitted, StreamOptions } from '../runs/workflows/histories.ts'
 import type { Emitting, ReadableResult, WorkflowTypes } from '../runs/workflows/model/definition.ts'
-import { type ApplicationPorts, Wiring } from './wiring.ts'
+import type { ApplicationPorts } from './ports.ts'
+import { type Wiring, wire } from './wiring.ts'
 
 export class Application {
   /** Inspects, cancels and retries the sagas of all processes. */
@@ -87,7 +88,7 @@ export class Application {
 
   /** @internal */
   constructor(ports: ApplicationPorts) {
-    this.#wiring = new Wiring(ports, this)
+    this.#wiring = wire(ports, this)
     const run: RunCall = (name, key, call) => withCallSite(() => this.#wiring.calls.run(name, key, call))
     const { pacer } = this.#wiring
     this.sagas = pacer.paceMethods(runControl(this.#wiring, run))
@@ -294,8 +295,7 @@ export class Application {
   }
 
   #scannerPorts(name: string): ScannerPorts {
-    const { listPorts: lists, pacer, calls } = this.#wiring
-    const hasEnded = (): boolean => this.#wiring.hasEnded
+    const { listPorts: lists, pacer, calls, hasEnded } = this.#wiring
     return { lists, slicer: pacer.functions, call: step => calls.run(name, '', step), hasEnded }
   }
 

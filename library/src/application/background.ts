@@ -2,30 +2,21 @@
 
 import { currentContext } from '@synod/cluster/client/async-context.ts'
 import { detached, inSpan } from '@synod/cluster/client/tracing.ts'
-import type { Log } from '@synod/cluster/node/logging/log.ts'
 import { usageError } from '@synod/runtime/protocol'
-import type { ApplicationBudget } from '../data/budget/application-budget.ts'
-import type { ActorCalls } from '../data/calls/actor-calls.ts'
-import { type CallRunner, inBackground } from '../data/calls/call-runner.ts'
-import type { FenceGuard } from '../data/calls/fence-guard.ts'
-import type { FunctionStats } from '../data/calls/function-stats.ts'
+import { inBackground } from '../data/calls/call-runner.ts'
 import { GarbageCollector } from '../data/collections/garbage.ts'
 import { isMarkerKey } from '../data/collections/model/format.ts'
 import type { ErasurePorts } from '../data/erasure/erase.ts'
 import { isErasureKey } from '../data/erasure/model/marker-format.ts'
 import { ErasureResumer } from '../data/erasure/resumption.ts'
 import { FeedDispatcher } from '../data/feeds/dispatcher.ts'
-import { type Group, type Groups, nowhereIn } from '../data/groups/groups.ts'
-import type { RemoteClient } from '../data/groups/remote/client.ts'
-import { type OnceActor, onceType } from '../data/idempotency/model/once.ts'
-import type { Retention } from '../data/idempotency/retention.ts'
+import { type Group, nowhereIn } from '../data/groups/groups.ts'
+import { onceType } from '../data/idempotency/model/once.ts'
 import type { TimerFailure } from '../data/model/actors/draft-timers.ts'
 import { actorIn, keyspace } from '../data/model/actors/keys.ts'
-import type { Registry } from '../data/model/actors/registry.ts'
 import { firstDue, type Row } from '../data/model/actors/row.ts'
 import type { Caller, SessionNode } from '../data/model/environment.ts'
 import { internalTypes, purposeOf } from '../data/model/internal-types.ts'
-import type { Store } from '../data/store/store.ts'
 import { clockJumpWrites } from '../data/timers/clock-jumps.ts'
 import { isCodeError, isRequestError } from '../data/timers/code-errors.ts'
 import { MemberWorkers } from '../data/timers/member-workers.ts'
@@ -34,8 +25,6 @@ import { dueTimers } from '../data/timers/model/timers.ts'
 import { drainOutbox, type OutboxPorts } from '../data/timers/outbox.ts'
 import { TimerScheduler } from '../data/timers/timer-scheduler.ts'
 import { pollForWork, type WorkPollPorts } from '../data/timers/work-poller.ts'
-import type { Drafts } from '../data/transactions/drafts.ts'
-import type { TransactionPorts } from '../data/transactions/execution.ts'
 import { changeChunk } from '../runs/jobs/model/chunk-actor.ts'
 import { chunkType } from '../runs/jobs/model/chunks.ts'
 import { dedupeType, parseScheduleKey, scheduleType } from '../runs/jobs/model/rows.ts'
@@ -46,49 +35,26 @@ import { restoredSpan } from '../runs/journal/step-spans.ts'
 import { QueueExchange } from '../runs/queues/exchange.ts'
 import { holdsIdleSlot } from '../runs/queues/idle-slots.ts'
 import { queueActor, queueType } from '../runs/queues/model/queue-actor.ts'
-import type { QueueStore } from '../runs/queues/queue-store.ts'
 import { checkDedupeId } from '../runs/worker/dedupe.ts'
-import type { RunEngine } from '../runs/worker/engine.ts'
 import { RunExpiry } from '../runs/worker/expiry.ts'
-import type { GrantedJobs } from '../runs/worker/granted-jobs.ts'
 import { followActiveRuns } from '../runs/worker/handovers.ts'
-import type { JournalStore } from '../runs/worker/journal-store.ts'
-import type { RunPause } from '../runs/worker/run-pause.ts'
 import type { WorkerDirectory } from '../runs/worker-directory/directory.ts'
 import { UnservedWork } from '../runs/worker-directory/unserved-work.ts'
+import type { DataAccess } from './wire-data.ts'
+import type { Runs } from './wire-runs.ts'
 
-export interface BackgroundPorts {
-  readonly budget: ApplicationBudget
-  readonly store: Store
-  readonly groups: Groups
+export interface BackgroundPorts
+  extends Pick<DataAccess, 'store' | 'groups' | 'remote' | 'registry' | 'actorCalls' | 'retention' | 'once'>,
+    Pick<DataAccess, 'calls' | 'begin' | 'fence' | 'budget' | 'stats' | 'log'>,
+    Pick<Runs, 'engine' | 'journals' | 'queues' | 'grants' | 'runPause' | 'transact'> {
   readonly node: SessionNode
-  readonly remote: RemoteClient
-  readonly registry: Registry
-  readonly calls: CallRunner
-  readonly fence: FenceGuard
-  readonly runPause: RunPause
-  readonly actorCalls: ActorCalls
-  readonly engine: RunEngine
-  readonly journals: JournalStore
-  readonly retention: Retention
-  readonly once: OnceActor
-  readonly queues: QueueStore
-  readonly grants: GrantedJobs
   /** Absent in a simulation, which reports no missing workers. */
   readonly workers: WorkerDirectory | undefined
   readonly erasure: Omit<ErasurePorts, 'call'>
-  readonly log: Log
   /** [AP141] Receives the timer failures that the application's code has caused. */
   readonly onTimerError?: ((type: string, key: string, failure: TimerFailure) => void) | undefined
   /** Whether this process runs saga steps. */
   readonly isWorker: boolean
-  /** Resolves to the deadline of a call that begins now. */
-  begin(): Promise<number>
-  readonly stats: FunctionStats | undefined
-  transact<Result>(
-    body: (tx: Drafts) => Promise<Result>,
-    options?: Pick<TransactionPorts, 'delivery'>,
-  ): (caller: Caller) => Promise<Result>
 }
 
 const offerAfterMs = 1_000

@@ -12,13 +12,13 @@ const intervalTicks = 60
 const maxErrorsPerInterval = 60
 
 export class EndpointLog {
-  readonly #wiring: Wiring
+  readonly #wiring: Pick<Wiring, 'log' | 'store'>
   readonly #warnings = new Set<string>()
   /** By subject. */
   readonly #errors = new Map<string, { readonly count: number; readonly lastId: string }>()
   #ticks = 0
 
-  constructor(wiring: Wiring) {
+  constructor(wiring: Pick<Wiring, 'log' | 'store'>) {
     this.#wiring = wiring
   }
 

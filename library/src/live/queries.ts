@@ -16,9 +16,9 @@ import { type Api, type Call, functionOf, RequestError, subjectOf } from './outc
 import { ReadBudget } from './read-budget.ts'
 import { Rendezvous } from './rendezvous.ts'
 import { nextResult } from './result.ts'
-import { type Returned, Run } from './run.ts'
+import { type Returned, Run, type RunPorts } from './run.ts'
 import { Scheduler, suspectLane, type Work } from './scheduler.ts'
-import { telemetryOf } from './telemetry.ts'
+import { type TelemetryPorts, telemetryOf } from './telemetry.ts'
 import type { Validations } from './validations.ts'
 import { Validity } from './validity.ts'
 
@@ -36,12 +36,14 @@ const queryBytes = 800
 export const subscriberBytes = 300
 const minExpiryMs = 50
 
+type QueryPorts = RunPorts & TelemetryPorts & PassPorts['reads'] & Pick<Wiring, 'stats'>
+
 export class LiveQueries {
   bytes = 0
   readonly all = new Set<LiveQuery>()
   readonly sources: readonly Source[]
   readonly rendezvous = new Rendezvous(query => this.#scheduler.promote(query))
-  readonly #wiring: Wiring
+  readonly #wiring: QueryPorts
   readonly #api: Api
   readonly #listener: QueryListener
   readonly #ports: PassPorts
@@ -56,7 +58,7 @@ export class LiveQueries {
   /** Counts the commits that the sources have delivered. */
   #position = 0
 
-  constructor(wiring: Wiring, api: Api, listener: QueryListener) {
+  constructor(wiring: QueryPorts, api: Api, listener: QueryListener) {
     this.#budget = new ReadBudget(api)
     this.#wiring = wiring
     this.#api = api

@@ -38,6 +38,11 @@ const maxMeetingPasses = 3
 const timeoutTicks = 10
 const validationTimeoutMs = 5_000
 
+export type RunPorts = Pick<
+  Wiring,
+  'registry' | 'listPorts' | 'freshness' | 'store' | 'validatedReads' | 'pacer' | 'cluster'
+>
+
 export class Run {
   pass: Pass
   /** When the last pass started. */
@@ -49,11 +54,11 @@ export class Run {
   /** Set before `execute`, if the application counts its functions. */
   usage: CallMeter | undefined
   readonly #owner: RunOwner
-  readonly #wiring: Wiring
+  readonly #wiring: RunPorts
   readonly #aborted = Promise.withResolvers<Returned>()
   #ticks = 0
 
-  constructor(wiring: Wiring, ports: PassPorts, owner: RunOwner) {
+  constructor(wiring: RunPorts, ports: PassPorts, owner: RunOwner) {
     this.#owner = owner
     this.#wiring = wiring
     this.pass = new Pass(ports)

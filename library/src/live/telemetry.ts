@@ -15,9 +15,11 @@ export type Usage = Record<
   number
 >
 
-const byApplication = new WeakMap<Wiring, Telemetry>()
+export type TelemetryPorts = Pick<Wiring, 'store' | 'spanAttributes' | 'callLog'>
 
-export function telemetryOf(wiring: Wiring): Telemetry {
+const byApplication = new WeakMap<TelemetryPorts, Telemetry>()
+
+export function telemetryOf(wiring: TelemetryPorts): Telemetry {
   const telemetry = byApplication.get(wiring) ?? new Telemetry(wiring)
   byApplication.set(wiring, telemetry)
   return telemetry
@@ -26,11 +28,11 @@ export function telemetryOf(wiring: Wiring): Telemetry {
 export class Telemetry {
   readonly endpoints = new Set<{ usage(): Usage }>()
   sentResults = 0
-  readonly #wiring: Wiring
+  readonly #wiring: TelemetryPorts
   readonly #latencies = new Latencies()
   readonly #disconnects = new Map<LiveErrorCode, number>()
 
-  constructor(wiring: Wiring) {
+  constructor(wiring: TelemetryPorts) {
     this.#wiring = wiring
   }
 

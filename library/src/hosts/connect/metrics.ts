@@ -5,12 +5,11 @@ import { redact } from '@synod/cluster/node/logging/recent-lines.ts'
 import { type FunctionCounts, FunctionTable } from '@synod/cluster/node/metrics/function-counts.ts'
 import { Latencies } from '@synod/cluster/node/metrics/latencies.ts'
 import { gauge, type Metric, prometheus } from '@synod/cluster/node/metrics/metric.ts'
-import type { Wiring } from '../../application/wiring.ts'
 import { CallTimer } from '../../data/calls/call-log.ts'
 import { hello } from '../../data/groups/remote/client-protocol.ts'
 import type { Environment } from '../../data/model/environment.ts'
-import { telemetryOf } from '../../live/telemetry.ts'
-import { workerMetrics } from '../join/metrics.ts'
+import { type TelemetryPorts, telemetryOf } from '../../live/telemetry.ts'
+import { type WorkerMetricPorts, workerMetrics } from '../join/metrics.ts'
 import type { MemberPool } from './member-pool.ts'
 
 /** Takes the place of a member's `CallLog`. `ended` receives each call, because a client has no recording. */
@@ -51,7 +50,11 @@ export async function reportCounts(
   await pool.forGroup(undefined)?.link.request({ ...hello, functions }, reportTimeoutMs)
 }
 
-export function clientMetrics(wiring: Wiring, pool: MemberPool, calls: ClientCalls): string {
+export function clientMetrics(
+  wiring: WorkerMetricPorts & TelemetryPorts,
+  pool: MemberPool,
+  calls: ClientCalls,
+): string {
   return prometheus([
     gauge('synod_client_connections', 'Open connections to members', pool.connectionCount),
     gauge('synod_client_active_runs', 'Runs that this client works on', wiring.engine.activeCount),

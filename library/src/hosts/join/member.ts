@@ -269,7 +269,7 @@ export class Member {
         }
       })
     const { environment } = this.#timers
-    await runStartupCheck(check, this.#warn, () => wiring.hasEnded, environment, undefined, maxFitRetryMs)
+    await runStartupCheck(check, this.#warn, wiring.hasEnded, environment, undefined, maxFitRetryMs)
     return refusal
   }
 

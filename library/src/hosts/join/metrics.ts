@@ -2,23 +2,29 @@
 
 import { unfinishedStates } from '@synod/cluster/node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '@synod/cluster/node/metrics/metric.ts'
-import type { Application } from '../../application/application.ts'
 import { missingConstraintMetric } from '../../application/constraint-status.ts'
+import type { Wiring } from '../../application/wiring.ts'
 import { feedMetrics } from '../../data/feeds/metrics.ts'
 import type { Group } from '../../data/groups/groups.ts'
 import { scanMetric } from '../../data/replica/scan-reports.ts'
 import { scheduleDelays } from '../../data/replica/schedule-index.ts'
 import { tryRead } from '../../data/replica/try-read.ts'
 import { messageAgeMetric } from '../../data/timers/message-ages.ts'
-import { telemetryOf } from '../../live/telemetry.ts'
+import { type TelemetryPorts, telemetryOf } from '../../live/telemetry.ts'
 import { queueIn, queueRow, queueType, stateIn } from '../../runs/queues/model/queue-actor.ts'
 import type { RunCounters } from '../../runs/worker/engine.ts'
 
 /** [IK7] How long a failure is reported, unless its run is restarted or deleted. */
 const recentFailureMs = 3_600_000
 
-export function applicationMetrics(wiring: Application['wiring']): Metric[] {
-  const { drops, engine, retention, groups } = wiring
+export type WorkerMetricPorts = Pick<Wiring, 'engine' | 'retention' | 'stats'>
+type MetricPorts = Pick<
+  Wiring,
+  'drops' | 'groups' | 'registry' | 'listPorts' | 'runPause' | 'rewoundAtMs' | 'work'
+>
+
+export function applicationMetrics(wiring: MetricPorts & WorkerMetricPorts & TelemetryPorts): Metric[] {
+  const { drops, engine, retention, groups, work } = wiring
   const local = groups.all.filter(({ isHere }) => isHere)
   const classes = local.flatMap(({ journals, now }) =>
     journals.classes().map(one => ({ ...one, stuck: journals.stuckCount(one, now().earliestMs) })),
@@ -63,9 +69,9 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ...telemetryOf(wiring).metrics(),
     ...queueMetrics(local),
     ...scheduleMetrics(local),
-    ...feedMetrics(local, wiring.runPause.isActive, wiring.rewoundAtMs),
+    ...feedMetrics(local, wiring.runPause.isActive, wiring.rewoundAtMs?.()),
     messageAgeMetric(local),
-    ...(wiring.unserved === undefined ? [] : [wiring.unserved.metric]),
+    ...(work.unserved === undefined ? [] : [work.unserved.metric]),
     gauge(
       'synod_app_queue_suspended',
       '1 while paused by `operator` or by `retry_after`',
@@ -109,11 +115,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
 }
 
 /** The counters of this process's own work. They need no replica, so a client has them too. */
-export function workerMetrics({
-  engine,
-  retention,
-  stats,
-}: Pick<Application['wiring'], 'engine' | 'retention' | 'stats'>): Metric[] {
+export function workerMetrics({ engine, retention, stats }: WorkerMetricPorts): Metric[] {
   const events = (name: keyof RunCounters): Sample[] =>
     Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
   return [
