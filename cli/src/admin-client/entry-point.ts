@@ -100,7 +100,7 @@ const namesItsNode = /^\/admin\/(status|now)$/
 const clusterWideReads = /^\/admin\/(map|backup|plan|balance|level|tokens|sagas\/\w+)([/?]|$)/
 const nodeLocalWrites = /^\/admin\/(mismatch|recording|faults)([/?]|$)/
 
-/** Whether the result depends on the node, among the routes of releases that cannot relay. */
+/** Whether the result depends on the node, so that a request which was not relayed must not be served by another one. */
 export function isNodeLocal({ method, path }: NodeRequest): boolean {
   if (method !== 'GET') return nodeLocalWrites.test(path)
   return /^\/(admin\/|metrics|readyz|healthz)/.test(path) && !clusterWideReads.test(path)

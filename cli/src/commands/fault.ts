@@ -179,7 +179,7 @@ function addCrash(command: Command): void {
 
 const crashSteps: readonly CrashStep[] = ['before', 'handled', 'committed']
 
-export function sidesOf(text: string): string[][] {
+function sidesOf(text: string): string[][] {
   const sides = text.split('|').map(side => side.split(',').map(node => node.trim()))
   const named = sides.flat()
   if (sides.length < 2 || named.includes('')) {

@@ -47,7 +47,7 @@ interface TxRequest {
  * Accepts a list of operations, or the body of `POST /tx`. Throws a `Failure` that names the position of invalid
  * JSON.
  */
-export function requestOf(text: string): TxRequest {
+function requestOf(text: string): TxRequest {
   const value = parse(text)
   if (Array.isArray(value)) return { operations: value as Operation[] }
   if (

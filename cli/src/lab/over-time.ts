@@ -7,9 +7,9 @@ import { Simulation } from '@synod/runtime/simulation'
 import { stepOf } from './lesson.ts'
 import { customer, machines, placeOn } from './purchase.ts'
 
-export const purchases = 100
-export const everyMs = 400
-export const awayMs = 20_000
+const purchases = 100
+const everyMs = 400
+const awayMs = 20_000
 const endMs = purchases * everyMs + 10_000
 /** Of this purchase, the stock has just put its goods aside when the trouble begins. */
 const hit = 25

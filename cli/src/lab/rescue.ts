@@ -46,7 +46,7 @@ function endsWell(play: Play, saved: readonly number[], rest: readonly Choice[])
   return play.at(taken)?.harm === undefined
 }
 
-export function isSame(one: Choice, other: Choice): boolean {
+function isSame(one: Choice, other: Choice): boolean {
   if (one.machine !== other.machine) return false
   if (one.kind === 'arrives') return other.kind === 'arrives' && one.flight.hash === other.flight.hash
   if (one.kind === 'waits no longer') return other.kind === one.kind && one.timer.name === other.timer.name

@@ -16,7 +16,7 @@ import { checkPartitions, FastForward, maxSkippedTimeouts } from './deepening.ts
 import type { Lesson, Trouble } from './lesson.ts'
 
 /** A search that finds nothing ends after this many. */
-export const maxStates = 100_000
+const maxStates = 100_000
 const maxSteps = 100
 const timeLimit = 'time limit reached'
 /** A run that has not ended by then never will. */

@@ -92,7 +92,7 @@ function readReplicaOf(
   return { readReplica: { lagMs: Math.max(...lags), lagSlots } }
 }
 
-/** Whether the node joins or leaves. Before anybody has told the groups, nobody knows. */
+/** Whether the node joins or leaves. Unknown until a node has reported the groups. */
 function changeOf(
   id: string,
   { state }: NodeView,

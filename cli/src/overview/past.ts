@@ -122,7 +122,7 @@ export function orderOfRecorded(
   return { kind, node: subject } as FaultOrder
 }
 
-/** What the node would have told. Undefined if it told nothing in that second. */
+/** Rebuilds the status report of a node. Undefined if it recorded nothing in that second. */
 function nodeAt(recorded: Recorded, id: string, atMs: number): NodeStatusReport | undefined {
   const { present, past, lines, isLineless } = recorded
   const own = lines.filter(({ node }) => node === id)

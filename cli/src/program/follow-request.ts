@@ -22,7 +22,7 @@ export interface Followed {
 }
 
 /** The outcome of a request that has no answer yet. */
-export const running = 'running'
+const running = 'running'
 
 const maxOthers = 5
 /** Work after the answer belongs to the story: participants learn the decision. */

@@ -8,7 +8,7 @@ import type { FoundCluster } from '../admin-client/find-cluster.ts'
 import { summarize } from '../commands/groups.ts'
 
 /** An election takes a second or two. A longer problem does not end by itself. */
-export const patience = { pollMs: 2_000, giveUpMs: 10_000 } as const
+const patience = { pollMs: 2_000, giveUpMs: 10_000 } as const
 
 /** Rejects with `Failure` once the cluster has been stuck for `giveUpMs`. Resolves when `signal` aborts. */
 export async function whenStuck(
