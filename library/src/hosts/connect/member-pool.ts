@@ -5,7 +5,7 @@ import { LeaderReports } from '@synod/cluster/client/leader-reports.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
 import type { Log } from '@synod/cluster/node/logging/log.ts'
 import type { LeaderReport } from '@synod/cluster/node/socket/leaders.ts'
-import type { NodeId } from '@synod/runtime/protocol'
+import { assert, type NodeId } from '@synod/runtime/protocol'
 import {
   type ClientRequest,
   hello,
@@ -58,13 +58,18 @@ export interface Member {
   failures?: { readonly firstMs: number; readonly lastMs: number } | undefined
 }
 
+/** The result of an endpoint's latest handshake. The link of a member may have closed since then. */
+type EndpointState =
+  | { readonly phase: 'connecting'; readonly member?: never; readonly problem?: never }
+  | { readonly phase: 'accepted'; readonly member: Member; readonly problem?: never }
+  | { readonly phase: 'failed'; readonly member?: never; readonly problem: Problem }
+
 interface Endpoint {
   readonly url: string
   link?: Link
-  member?: Member | undefined
+  state: EndpointState
   /** The member that it has reached last. */
   node?: NodeId
-  problem?: Problem | undefined
   /** Ends the pause before the next refresh. */
   wake?: () => void
 }
@@ -97,7 +102,10 @@ export class MemberPool {
     const { urls, environment } = ports
     const start = Math.floor(environment.random() * urls.length)
     this.#ports = ports
-    this.#endpoints = [...urls.slice(start), ...urls.slice(0, start)].map(url => ({ url }))
+    this.#endpoints = [...urls.slice(start), ...urls.slice(0, start)].map(url => ({
+      url,
+      state: { phase: 'connecting' },
+    }))
     for (const endpoint of this.#endpoints) void this.#maintain(endpoint)
   }
 
@@ -105,7 +113,7 @@ export class MemberPool {
   async ready(timeoutMs: number): Promise<MemberInfo> {
     await this.#ready.promise.finally(this.#ports.environment.schedule(timeoutMs, this.#ready.resolve))
     if (this.#first !== undefined) return this.#first
-    if (this.#endpoints.some(({ problem }) => problem?.isDenied)) throw new AccessDenied(this.problems)
+    if (this.#endpoints.some(({ state }) => state.problem?.isDenied)) throw new AccessDenied(this.problems)
     throw this.#unreachable(timeoutMs)
   }
 
@@ -138,7 +146,7 @@ export class MemberPool {
 
   /** Those that have passed their handshake, and are still open. */
   get connectionCount(): number {
-    return this.#endpoints.filter(({ member }) => member?.link.isClosed === false).length
+    return this.#endpoints.filter(({ state }) => state.member?.link.isClosed === false).length
   }
 
   get isClosed(): boolean {
@@ -147,7 +155,7 @@ export class MemberPool {
 
   /** Why the URLs cannot be used. */
   get problems(): string {
-    return this.#endpoints.map(({ url, problem }) => problem?.detail ?? `${url}: no response`).join('; ')
+    return this.#endpoints.map(({ url, state }) => state.problem?.detail ?? `${url}: no response`).join('; ')
   }
 
   /** [AP73] The clock of a group, according to the latest handshake that had it. */
@@ -220,8 +228,10 @@ export class MemberPool {
 
   /** Also replaces broken connections. */
   #connected(): Member[] {
-    for (const { member, wake } of this.#endpoints) if (member?.link.isClosed) wake?.()
-    return this.#endpoints.flatMap(({ member }) => (member?.link.isClosed === false ? [member] : []))
+    for (const { state, wake } of this.#endpoints) if (state.member?.link.isClosed) wake?.()
+    return this.#endpoints.flatMap(({ state: { member } }) =>
+      member?.link.isClosed === false ? [member] : [],
+    )
   }
 
   /**
@@ -250,7 +260,7 @@ export class MemberPool {
       const confirming = new Set(this.#confirming)
       const response = await link.request(hello, handshakeTimeoutMs)
       this.#onHandshake(endpoint, link, response)
-      const isUsable = endpoint.member !== undefined
+      const isUsable = endpoint.state.phase === 'accepted'
       const isAccepted = isUsable && response.type === 'member'
       if (isAccepted) this.#recordClocks(response, askedAt)
       if (isAccepted || this.access.aborted) for (const resolve of confirming) resolve()
@@ -272,34 +282,45 @@ export class MemberPool {
   }
 
   #onHandshake(endpoint: Endpoint, link: Link, response: MemberResponse): void {
+    const previous = endpoint.state.member
+    assert(link === endpoint.link, 'an endpoint keeps its link during a handshake')
+    assert(!this.#isClosed || link.isClosed, 'a closed pool has no open link')
+    assert(
+      !previous || previous.link === link || previous.link.isClosed,
+      'an endpoint has at most one open link',
+    )
     // Under load, a refresh can wait behind other requests. The link detects a silent member itself.
-    if (response.type === 'noAnswer' && endpoint.member?.link.isClosed === false) return
-    const previous = endpoint.member
+    if (response.type === 'noAnswer' && previous?.link.isClosed === false) return
     if (response.type === 'member' && this.#first !== undefined && isSuccessor(response, this.#first)) {
       this.#first = response
       // The predecessor resumes if its successor fails early, and must then receive no repeated commit.
       for (const other of this.#endpoints) if (other !== endpoint) other.link?.close()
     }
-    endpoint.problem = problemWith(endpoint.url, response, this.#first)
-    if (response.type === 'member' && endpoint.problem === undefined) {
-      if (endpoint.member?.link === link) endpoint.member.info = response
-      else endpoint.member = { link, info: response, isolations: 0, stalls: this.#stallDetector(endpoint) }
-      endpoint.member.stalls.onResponse(response)
+    const problem = problemWith(endpoint.url, response, this.#first)
+    if (problem === undefined) {
+      assert(response.type === 'member', 'only a member passes a handshake')
+      const member =
+        previous?.link === link
+          ? previous
+          : { link, info: response, isolations: 0, stalls: this.#stallDetector(endpoint) }
+      endpoint.state = { phase: 'accepted', member }
       endpoint.node = response.node
-      endpoint.member.isolations = response.isIsolated ? endpoint.member.isolations + 1 : 0
-      if (endpoint.member.isolations * refreshMs >= redialMs) link.close()
+      member.info = response
+      member.stalls.onResponse(response)
+      member.isolations = response.isIsolated ? member.isolations + 1 : 0
+      if (member.isolations * refreshMs >= redialMs) link.close()
       this.#latest = { info: response, atMs: this.#ports.environment.nowMs() }
       this.#first ??= response
       this.#ready.resolve()
     } else {
-      endpoint.member = undefined
+      endpoint.state = { phase: 'failed', problem }
       link.close()
     }
-    if (endpoint.member !== previous) {
+    if (endpoint.state.member !== previous) {
       if (previous !== undefined) this.#leaders.update(previous, undefined)
       this.#onReport(endpoint)
     }
-    const problems = this.#endpoints.map(({ problem }) => problem)
+    const problems = this.#endpoints.map(({ state }) => state.problem)
     // A signal keeps its first reason, but the remedy changes, as when a token has been enabled.
     if (this.access.aborted) this.#access = new AbortController()
     if (!problems.includes(undefined) && problems.some(problem => problem?.isDenied)) {
@@ -310,7 +331,7 @@ export class MemberPool {
   }
 
   /** [CN33] A report counts only after the handshake of its connection (CN4). */
-  #onReport({ member: reporter }: Endpoint): void {
+  #onReport({ state: { member: reporter } }: Endpoint): void {
     if (reporter === undefined) return
     for (const [group, previous] of this.#leaders.update(reporter, reporter.link.leaders)) {
       const leader = this.#leaders.leaderOf(group)
@@ -327,13 +348,13 @@ export class MemberPool {
     return new StallDetector({
       environment: this.#ports.environment,
       probe: () => {
-        for (const { member, wake } of this.#endpoints) if (member !== undefined) wake?.()
+        for (const { state, wake } of this.#endpoints) if (state.phase === 'accepted') wake?.()
       },
-      isIsolated: () => endpoint.member?.info.isIsolated === true,
+      isIsolated: () => endpoint.state.member?.info.isIsolated === true,
       receivedBytes: () => endpoint.link?.receivedBytes,
       hasAlternative: sinceMs =>
         this.#connected().some(
-          one => one !== endpoint.member && !one.info.isIsolated && one.stalls.heardMs >= sinceMs,
+          one => one !== endpoint.state.member && !one.info.isIsolated && one.stalls.heardMs >= sinceMs,
         ),
     })
   }
@@ -343,7 +364,7 @@ export class MemberPool {
     const { log, environment } = this.#ports
     if (log === undefined || this.#latest === undefined || this.#isClosed) return
     const isDown =
-      this.#endpoints.every(({ problem }) => problem !== undefined) &&
+      this.#endpoints.every(({ state }) => state.phase === 'failed') &&
       environment.nowMs() - this.#latest.atMs > outageMs
     const connection = isDown ? 'disconnected' : 'connected'
     const state = this.access.aborted ? 'denied' : connection

@@ -6,6 +6,7 @@ import type { Done } from '@synod/cluster/client/pending.ts'
 import { type Request, requestOf, toBeFilledIn } from '@synod/cluster/client/request.ts'
 import { type CallSpan, callerTrace } from '@synod/cluster/client/tracing.ts'
 import type { LeaderReport } from '@synod/cluster/node/socket/leaders.ts'
+import { assert } from '@synod/runtime/protocol'
 import type { ClientRequest, MemberResponse } from '../../data/groups/remote/client-protocol.ts'
 import { messageOf } from '../../runs/journal/errors.ts'
 import type { Link } from './member-pool.ts'
@@ -17,22 +18,32 @@ const denials: Readonly<Record<string, string>> = {
 }
 
 export class SocketLink implements Link {
-  isClosed = false
   leaders: LeaderReport | undefined
   readonly #connection: Connection
+  /** A `Connection` dials again after a loss, but a link closes it first, because each socket needs its own handshake. */
+  #phase: 'connecting' | 'open' | 'closed' = 'connecting'
   #trouble: string | undefined
 
   constructor(url: string, token: string, tls: ClientTls | undefined, onReport?: () => void) {
     const onChange = ({ isOpen, trouble }: Connection): void => {
-      if (isOpen) return
+      if (isOpen) {
+        assert(this.#phase === 'connecting', 'a link opens only once, and not after it has closed')
+        this.#phase = 'open'
+        return
+      }
       this.#trouble =
         trouble?.replace('connect(urls, { ca })', 'connect({ ca })') ?? `${url}: connection lost`
       this.close()
     }
     this.#connection = new Connection(url, token, onChange, tls, report => {
+      assert(this.#phase === 'open', 'only an open link receives leader reports')
       this.leaders = report
       onReport?.()
     })
+  }
+
+  get isClosed(): boolean {
+    return this.#phase === 'closed'
   }
 
   get receivedBytes(): number {
@@ -66,7 +77,7 @@ export class SocketLink implements Link {
 
   close(): void {
     if (this.isClosed) return
-    this.isClosed = true
+    this.#phase = 'closed'
     this.#connection.close()
   }
 }
