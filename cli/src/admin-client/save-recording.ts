@@ -1,4 +1,4 @@
-/** Writes the recordings of all nodes into one file (runtime/src/recorder/SPEC.md). */
+/** Writes the recordings of all nodes into one file (runtime/src/recorder/README.md). */
 import { closeSync, openSync, renameSync, rmSync, writeSync } from 'node:fs'
 import { readBlocks } from '@synod/runtime/recording'
 import { fetchLauncherEventLog, fetchRecordings } from './fetch-recordings.ts'

@@ -1,4 +1,4 @@
-/** How background work reserves disk space and heap, and reports its progress (SPEC.md). */
+/** How background work reserves disk space and heap, and reports its progress. */
 
 /**
  * In descending order. `reclaim`: the work frees disk space or memory. `recovery`: a replica cannot serve without it.

@@ -1,4 +1,7 @@
-/** The disk and heap budget of a process's background work (SPEC.md). Limits and time are inputs. */
+/**
+ * The disk and heap budget of a process's background work. Limits and time are inputs. A paused activity holds no
+ * reservation, so activities cannot deadlock. Reservations end with their owner, because a restarted actor has forgotten them.
+ */
 import type {
   Activities,
   ActivityPause,
@@ -34,7 +37,7 @@ interface Entry {
 
 const ranks: Readonly<Record<WorkPriority, number>> = { reclaim: 2, recovery: 1, normal: 0 }
 const noNeed: Required<ResourceNeed> = { diskBytes: 0, heapBytes: 0, priority: 'normal' }
-/** [BG4] */
+/** A paused activity that has not retried for this long loses its place, so that it cannot block the others. */
 const claimExpiryMs = 5_000
 
 export class Budget {
@@ -94,7 +97,7 @@ export class Budget {
     }
   }
 
-  /** [BG1, BG4] */
+  /** Paused activities count if they can ever fit, so that small activities do not starve a large one. */
   #diskShortage(entry: Entry): Shortage | undefined {
     const { diskBytes: neededBytes, priority } = entry.need
     const ahead = this.#ahead(entry).filter(({ pause, need }) => {
@@ -107,7 +110,10 @@ export class Budget {
     return neededBytes <= availableBytes ? undefined : { lacks: 'disk', neededBytes, availableBytes }
   }
 
-  /** [BG2, BG3] */
+  /**
+   * Any size is granted while the others are below the limit, because an item that exceeds the budget must still run.
+   * Lower priorities do not count: a timer that holds heap may be waiting for a checkpoint.
+   */
   #heapShortage(entry: Entry): Shortage | undefined {
     const ahead = this.#ahead(entry).filter(
       ({ pause, need }) =>

@@ -4,7 +4,7 @@ import { messageType, type TurnSteps } from '../kernel/ports.ts'
 /**
  * `before`: the message has arrived, and no actor has handled it. `handled`: the turn has handled it, but nothing is on
  * disk, and nothing has left the node. `committed`: the turn is on disk, and the messages that waited for this have not
- * left.
+ * left. The messages of a turn share its commit, so the first two steps also lose the earlier messages of that turn.
  */
 export type CrashStep = 'before' | 'handled' | 'committed'
 
@@ -15,7 +15,7 @@ export interface CrashRule {
   readonly messageType: string
   /** Only messages to this group's actors count. */
   readonly group?: string
-  /** 1: the next such message. */
+  /** 1: the next such message. Counting starts when the node receives the rule, so again after a restart or a pause. */
   readonly count: number
   readonly when: CrashStep
 }

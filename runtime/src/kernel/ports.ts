@@ -18,7 +18,7 @@ export interface Envelope {
   readonly trace?: string
   /**
    * For recordings, and never sent. Here: the event that sent the message. On the receiving node: the message's position
-   * on its link (recorder/SPEC.md).
+   * on its link (recorder/README.md).
    */
   readonly cause?: number
 }
@@ -119,7 +119,7 @@ export interface Recordable {
   readonly cause?: number
 }
 
-/** Is told of every step of a turn, on the path of every message (recorder/SPEC.md). Must not throw. */
+/** Is told of every step of a turn, on the path of every message (recorder/README.md). Must not throw. */
 export interface TurnRecorder {
   /** The number of the event that is being handled: the cause of everything that it sends. */
   readonly event: number

@@ -1,4 +1,4 @@
-/** Anonymizes a block, for recordings that are shared with third parties. */
+/** Anonymizes a block, for recordings that are shared with third parties: keys may be names of people. */
 
 import { writeRequest } from './edge-request.ts'
 import { BlockWriter } from './format/block-writer.ts'

@@ -1,5 +1,5 @@
 /**
- * The flight recorder of a node (SPEC.md). The kernel, the mesh and the edges tell it what happens; it writes compact
+ * The flight recorder of a node (README.md). The kernel, the mesh and the edges tell it what happens; it writes compact
  * records. Everything here is on the path of every message, so it allocates next to nothing.
  */
 import type { Json } from '../actor.ts'
@@ -214,7 +214,7 @@ export class Recorder implements TurnRecorder {
     this.noted?.(name)
   }
 
-  /** [RC3] Ends a turn. */
+  /** Ends a turn. No response waits for the recording, and a turn without a visible effect is written with a later one. */
   flushAfter(answer: () => void): void {
     this.#rest()
     answer()

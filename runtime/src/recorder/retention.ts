@@ -1,5 +1,5 @@
 /**
- * Decides which requests are kept for longer than the detail lasts (SPEC.md, RC9): all that matter, and some others for
+ * Decides which requests are kept for longer than the detail lasts: all that matter, and some others for
  * comparison. A flood must not push out everything else, so each kind of request has its own limit for each period.
  */
 import type { EdgeRequest } from './edge-request.ts'

@@ -1,5 +1,5 @@
 /**
- * [RC9–RC12] Archives records before the detail ring overwrites them: the traces of retained requests, on all nodes, and
+ * Archives records before the detail ring overwrites them: the traces of retained requests, on all nodes, and
  * everything around a fault. It copies them to the recording `kept` in the background, block by block.
  */
 import { setImmediate as nextRound } from 'node:timers/promises'

@@ -1,5 +1,5 @@
 /**
- * The recordings of all simulated nodes, in the format of real ones (recorder/SPEC.md). They change nothing: no random
+ * The recordings of all simulated nodes, in the format of real ones (recorder/README.md). They change nothing: no random
  * number is drawn for them, and no actor sees them.
  *
  * A loss on the way is recorded by the node that should have received the message, even while it is down.

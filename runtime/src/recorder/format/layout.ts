@@ -1,4 +1,4 @@
-/** The words of blocks and records; ../SPEC.md has the format. */
+/** The words of blocks and records; ../README.md has the format. */
 
 export const magic = 0x53594e52
 export const version = 2

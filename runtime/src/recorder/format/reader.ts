@@ -1,4 +1,4 @@
-/** Reads recordings (../SPEC.md). Whatever the bytes hold, the reader ends, and throws only `RecordingError`. */
+/** Reads recordings (../README.md). Whatever the bytes hold, the reader ends, and throws only `RecordingError`. */
 import type { Json } from '../../actor.ts'
 import type { Position } from '../excerpt.ts'
 import { flags, header, joined, kinds, magic, maxPerRun, version } from './layout.ts'

@@ -148,7 +148,7 @@ export class Moves<Ghost> {
     return this.#withPrompt(this.#move(world, step, nodes, all, used, outside, outcome))
   }
 
-  /** [SE11] */
+  /** Prompt messages arrive, and prompt timers fire, within the step that caused them. */
   #withPrompt(move: Move<Ghost>): Move<Ghost> {
     const { isPrompt, promptTimers = [] } = this.#model
     let whole = move
