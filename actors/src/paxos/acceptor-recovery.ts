@@ -69,7 +69,7 @@ export function onRecover(state: AcceptorState, from: Address, message: Of<'reco
     state.lives = lives
     out.save('lives', lives)
   }
-  // [PX41]
+  // [PX41] A long log is reported as compacted, because the recovering acceptor holds all responses in memory.
   const isLong = state.logBytes > maxInlineBytes || state.eviction.slot > state.base
   const base = isLong ? state.vouched : state.base
   const { pvalues, next } = pvaluesBetween(state, Math.max(message.from, base + 1), state.top, out)

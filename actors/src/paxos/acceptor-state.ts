@@ -151,7 +151,7 @@ function evictValues({ log, eviction, logBytes, base, vouched, place }: Acceptor
   )
 }
 
-/** [PX40] */
+/** [PX40] Reads an evicted entry from disk. */
 export function entryAt(state: AcceptorState, slot: number, out: Outbox): Entry | undefined {
   const row = evictedRow<SlotRow>(state, slot, out)
   return row === undefined ? state.log.get(slot) : { ballot: { round: row[0], by: row[1] }, value: row[2] }

@@ -68,7 +68,7 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
 
   urgent: message => message.type === 'heartbeat',
 
-  // [PX60]
+  // [PX60] A crash of this acceptor cannot make these messages false, so they do not wait for its disk.
   bypassesGate: ({ type }: { type: string }) =>
     type === 'log.decided' || type === 'confirmed' || type === 'endorsed' || type === 'heard',
 

@@ -116,7 +116,7 @@ function nextBatch(state: ProposerState, phase: Leading, now: Now, out: Outbox):
   return value
 }
 
-/** [PX64] */
+/** [PX64] Ends the wait for more commands to fill the next slot. */
 export function onCollectTimer(state: ProposerState, phase: Leading, now: Now, out: Outbox): void {
   phase.isCollecting = false
   fillWindow(state, phase, now, out)

@@ -212,7 +212,7 @@ function returnLead(state: ProposerState, phase: Leading, out: Outbox): void {
   transfer(state, phase, preferred, {}, out)
 }
 
-/** [PX61] */
+/** [PX61] Hands leadership to an up-to-date member whose disk or event loop is much faster. */
 function leaveIfSlow(state: ProposerState, phase: Leading, out: Outbox): void {
   const { others, preferred, tuning } = state.place
   const candidates = others

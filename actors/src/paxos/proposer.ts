@@ -144,7 +144,7 @@ function receiveMessage(
       tellWhoLeads(state, out)
       return
     case 'begin':
-      // [RP19]
+      // [RP19] No later slot will announce that the last one is chosen.
       if (state.phase.name === 'leading') beat(state, state.phase, out)
       return
     case 'end':

@@ -22,7 +22,7 @@ const exclusiveBytes = 16 << 10
 /** Retransmits pending requests, and starts the next passes. */
 export function runAntiEntropy(state: ReplicaState, nowMs: number, out: Outbox): void {
   for (const [node, pass] of state.passes) {
-    // [MS50]
+    // [MS50] The response may still be on its way over a slow link.
     if (pass.sends > 0 && nowMs - pass.sentAt < linkTimeoutMs(out, node)) continue
     if (pass.sends >= passLimits.sends) state.passes.delete(node)
     else sendRequest(state, node, pass, nowMs, out)

@@ -111,7 +111,7 @@ function onMessage(state: ReplicaState, from: Address, message: ReplicaMessage, 
     case 'askCounter':
     case 'query':
     case 'queryRange':
-      // [RG7]
+      // [RG7] A recovering replica may lack a write that it voted for.
       return state.isRecovering ? undefined : out.send(from, answerTo(state, message, nowMs))
     case 'completed':
       return onCompleted(state, message)

@@ -71,7 +71,7 @@ export function onFound(context: CoordinatorContext, round: Round, { reads }: Re
   openRound(context, place, { kind: 'writeBack', reads: back.map(([read]) => read), entries })
 }
 
-/** [FR9] */
+/** [FR9] An unknown age is rejected too, so the bound is never ignored. */
 function rejectIfStale(context: CoordinatorContext, read: Read, ageMs: number | undefined): void {
   const ask = context.state.asks.get(read.ask)
   if (ask?.kind !== 'read' || ask.maxAgeMs === undefined) return

@@ -25,7 +25,6 @@ export function beginScan(
   const { state, nowMs } = context
   const { prefix, limit, after, deadlineMs } = request
   const statesAge = request.maxAgeMs !== undefined
-  // [FR9]
   if (statesAge && !places.every(({ config }) => isStrict(config))) {
     const detail = `${request.keyspace} is an eventual keyspace, whose scans have no known age: omit maxAgeMs`
     respond(asker, { type: 'scanned', status: 'refused', detail }, context.out)

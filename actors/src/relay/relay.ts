@@ -105,7 +105,7 @@ function onEvent(state: RelayState, event: Event<ToRelay>, out: Outbox): void {
   }
 }
 
-/** [DT3] */
+/** [DT3] A route ends when its intermediate node becomes unreachable. */
 function onPeer(state: RelayState, node: NodeId, isReachable: boolean, out: Outbox): void {
   if (isReachable) {
     if (!state.others.includes(node)) state.others.push(node)
@@ -136,7 +136,7 @@ function sendVia({ node }: RelayState, to: NodeId, via: NodeId, message: RelayMe
   out.send(relayOn(via), { type: 'pass', from: relayOn(node), to: relayOn(to), message } satisfies Pass)
 }
 
-/** [DT2] */
+/** [DT2] A message is relayed only once, so it cannot loop. */
 function onPass(state: RelayState, sender: NodeId, pass: Pass, now: Now, out: Outbox): void {
   const { from, to } = pass
   const receiver = nodeOf(to)
@@ -172,7 +172,7 @@ function onProbeMessage(
   if (!state.away.has(from)) probeDirectly(from, state, out)
 }
 
-/** [DT3] */
+/** [DT3] Routes end without a recent confirmation. */
 function onTick(state: RelayState, { monotonicMs }: Now, out: Outbox): void {
   state.isTicking = false
   const routeCount = state.detours.size

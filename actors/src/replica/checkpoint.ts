@@ -139,7 +139,7 @@ export function writeSlice(state: ReplicaState, out: Outbox): void {
   else out.setTimer('flush', 0)
 }
 
-/** [RP5] */
+/** [RP5] A row that cannot be written postpones checkpoints until a command deletes or replaces it. */
 function postpone(state: ReplicaState, row: PlacedRow, out: Outbox): void {
   const [prefix, name, value] = row
   const { group, tuning } = state.place

@@ -73,14 +73,14 @@ export function exceedsCheckpointLimit(state: ReplicaState): boolean {
   return state.disk !== undefined && checkpointDiskBytes(state) >= state.disk.maxCheckpointBytes
 }
 
-/** [RP62] */
+/** [RP62] A follower stops applying on a nearly full disk, unless the group needs it. */
 export function isPausedForDisk(state: ReplicaState): boolean {
   const { disk, lead } = state
   if (disk === undefined || !disk.isFull || lead !== undefined) return false
   return (disk.isLeftBehind || !disk.isNeeded) && sourcesOf(state).length > 0
 }
 
-/** [RP61] */
+/** [RP61] After the restart, the replica replays its log with checkpoints that fit. */
 export function restartIfCheckpointTooLarge({ disk, checkpoint, host }: ReplicaState): void {
   if (disk === undefined || checkpoint === undefined || !host.store.file?.isWaitingForSpace) return
   if (checkpoint.divisibleBytes > oversizeFactor * disk.maxCheckpointBytes)

@@ -87,7 +87,7 @@ export type ReplicaMessage =
       readonly type: 'replica.readIndexAsked'
       readonly id: number
       readonly applied?: number
-      /** [FR10] */
+      /** [FR10] The endorsement of a voter's log, obtained after the request was created. */
       readonly endorsement?: Endorsement
       /** [FR11] The sender needs to learn of the next commits promptly. */
       readonly subscribes?: true

@@ -46,7 +46,6 @@ export function renewSubscriptions(state: ReplicaState, out: Outbox): void {
   out.setTimer('subscribe', renewalMs(state))
 }
 
-/** [RR4] */
 export function onPosition(
   state: ReplicaState,
   node: NodeId,

@@ -92,7 +92,7 @@ export function onRebuildTimer(state: ReplicaState, out: Outbox): void {
   state.yieldedLead = true
 }
 
-/** [RP28, RP29] */
+/** [RP28, RP29] Reports once that no member sends the snapshot, and then makes the log ignore its peers periodically. */
 function detectStall(state: ReplicaState, rebuild: Rebuild, out: Outbox): void {
   const { incoming, place } = state
   const { retryMs } = place.tuning

@@ -83,7 +83,7 @@ function switchConfig(
   const { place, clock } = state
   const former = place.config.members.join(' ')
   stopSide(state, machine, out)
-  // [RP19]
+  // [RP19] The leader announces the end at once, because no later slot will.
   if (state.lead !== undefined) toLead(state, { type: 'begin', group, after }, out)
   if (place.isMember) for (const log of [place.log, place.lead]) rememberLog(state, log, out)
   if (state.upstream !== undefined) out.erase(upstreamRow)
@@ -211,7 +211,7 @@ function announceTo(
   )
 }
 
-/** [RP17] */
+/** [RP17] A dynamic group starts with a reconfiguration after slot 0. */
 export function onBegins(state: ReplicaState, machine: StateMachine, group: GroupConfig, out: Outbox): void {
   if (successionOf(state.place.config) > 0) return
   switchConfig(state, machine, group, { slot: 0, term: '0', heir: group.preferred }, out)
@@ -255,7 +255,8 @@ export function onConfigAnnounced(
     // A member of the former log gets the remaining slots, usually one, from that log while its peers retain it.
     state.calls++
     const isNear = announced === before + 1 && state.calls < maxAnnouncements
-    // [RP22]
+    // [RP22] A member gives up its log for a snapshot only if that state is on a disk; a crash could otherwise lose
+    // it.
     const mayWait = state.place.isMember && (isNear || !isOnDisk)
     // [RR5] A promoted read replica pulls the rest, which saves a snapshot.
     const isPulling = state.upstream !== undefined && next.isMember && state.calls < maxAnnouncements
@@ -299,7 +300,7 @@ export function onConfigAcknowledged(
   endWhenDone(state, machine, out)
 }
 
-/** [RP14] */
+/** [RP14] The former log stays until a majority of the new members, and this one, have the state on disk. */
 export function endWhenDone(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { succession, place } = state
   if (succession === undefined || succession.isOver) return
@@ -338,7 +339,7 @@ export function onOtherLog(state: ReplicaState, log: Address, out: Outbox): void
   if (state.succession?.isOver) endIfFormer(state, log, out)
 }
 
-/** [RP15] */
+/** [RP15] Erases the state, and stores one row that records the departure. */
 function leave(state: ReplicaState, machine: StateMachine, left: Left, out: Outbox): void {
   out.save(leftRow, left)
   discardState(state, machine, out)

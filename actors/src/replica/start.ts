@@ -45,7 +45,7 @@ export function startReplica(
   const host = opened?.host ?? newHost(machine)
 
   let known = (rows.get(leftRow) as Left | undefined)?.group ?? first.config
-  // [RP26]
+  // [RP26] A rebuild uses the members in the pointer, because the file that names them is corrupt.
   if (rebuild && pointer?.group && successionOf(pointer.group) > successionOf(known)) known = pointer.group
   const group = latestConfig(machine, { host }, known)
   const voters = rows.get(upstreamRow) as Upstream['voters'] | undefined

@@ -126,7 +126,6 @@ export function sourcesOf({ upstream, place }: ReplicaState): readonly NodeId[] 
   return upstream?.voters ?? place.others.map(({ node }) => node)
 }
 
-/** [RP5] */
 export function hasUnwritableRow({ host, unwritable }: ReplicaState): boolean {
   if (unwritable === undefined) return false
   const [prefix, name, value] = unwritable

@@ -138,7 +138,7 @@ function commit(
   transact(context, flow, { name: 'committing', operations, held }, operations)
 }
 
-/** [SV12] */
+/** [SV12] If the leader rejected the plan, the service reads the row to see whether the plan was outdated. */
 function onPlanned(context: FlowContext, flow: Flow, { outcome, id }: TransactAnswer, plan: Planned) {
   const { keyspace, key } = plan.operation
   const hadNothingToDo = outcome.status === 'refused' && outcome.reason === 'unsupported'

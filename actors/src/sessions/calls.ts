@@ -151,7 +151,7 @@ export function answered(context: SessionContext, call: SessionCall, by: NodeId)
   heardBy(context, call, by)
 }
 
-/** [EX41] */
+/** [EX41] Open calls go to the new leader at once, because a frozen leader would never reject them. */
 export function onLeaderElected(context: SessionContext, group: string, leader: NodeId): void {
   const { state, nowMs } = context
   state.confirmedLeaders.set(group, leader)
@@ -189,7 +189,7 @@ export function onNotLeader(context: SessionContext, call: SessionCall, from: No
   settle(context, call, message.send)
   // This answers an earlier send, so its hint is older than our latest step.
   if (call.phase !== 'sent' || call.target !== from) return
-  // [EX42]
+  // [EX42] A member that names itself has won the election and is applying its log, so it is asked again.
   if (message.leader !== from) forgetLeader(state, call.group, from)
   const hinted = state.map.groups[call.group]?.members.find(member => member === message.leader)
   if (hinted === undefined || hinted === from || state.down.has(hinted) || call.hops >= maxHops) {

@@ -16,7 +16,7 @@ import { replanScan } from './scan.ts'
 import type { SessionCall, SessionContext, SubmitWork } from './state.ts'
 import { finishSubmit } from './transact.ts'
 
-/** [EX8] */
+/** [EX8] The rejection is definite, so the call can be planned again under the same ID. */
 export function onWrongEpoch(context: SessionContext, call: SessionCall, message: WrongEpoch): void {
   settle(context, call, message.send)
   closedUpTo(call, message.closed)
@@ -56,7 +56,7 @@ function* staleCalls({ state }: SessionContext): Iterable<SessionCall> {
     if (call.phase === 'stale' && state.calls.has(call.number)) yield call
 }
 
-/** [RP18] */
+/** [RP18] A member may have been down when its group ended. */
 export function onHasGroupEnded({ state, out }: SessionContext, { group, since }: HasGroupEnded): void {
   if (state.map.epoch < since || group in state.map.groups) return
   out.send(replicaAddress(state.node, group), { type: 'replica.ends' } satisfies GroupEnds)

@@ -284,7 +284,7 @@ function sendAssignments(state: ManagerState, seat: Seat, out: Out, to: 'same me
   out.setTimer('assign', assignAgainMs * (0.75 + out.random() / 2))
 }
 
-/** [SH15] */
+/** [SH15] Repeated until the new group responds. */
 function tellMembers(group: GroupConfig, out: Out): void {
   for (const member of group.members)
     out.send(replicaAddress(member, group.group), { type: 'replica.begins', group } satisfies GroupBegins)

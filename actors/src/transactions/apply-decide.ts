@@ -82,7 +82,7 @@ function inOrder(own: readonly NumberedResult[], votes: Decide['votes']): Operat
   return all.sort((a, b) => a.index - b.index).map(({ result }) => result)
 }
 
-/** [TX4, TX37] */
+/** [TX4, TX37] The first decision wins. Like a commit, a refusal is recorded only in the epoch of its plan. */
 export function applyRefuse(store: Store, command: Refuse, context: ApplyContext): Decision {
   const before = recorded(store, command, command.fingerprint)
   if (before.status !== 'new') return before
@@ -114,7 +114,8 @@ export function applyAbort(store: Store, command: Abort, context: ApplyContext):
       const kept = before?.age ?? age
       const place = before?.at ?? at
       const closing: RecordRow = { closed: last, timeMs: context.timeMs }
-      // [EO10]
+      // [EO10] The record has the request's retention, because removing it expires an ID that the client may still
+      // retry.
       const isKeyed = retainMs !== undefined && !oldRules(context.clusterVersion).ignoresAbortRetention
       const retainUntilMs = isKeyed ? context.timeMs + retainMs : before?.retainUntilMs
       if (isKeyed) addRetainedBytes(store, recordBytes - (before?.bytes ?? 0))

@@ -52,7 +52,7 @@ export function applyForget(store: Store, command: Forget, context: ApplyContext
   return expiredResults === 0 ? { forgotten } : { forgotten, expiredResults }
 }
 
-/** [TX8] */
+/** [TX8] A participant is forgotten only once its finish is replicated; otherwise presumed abort could undo a commit. */
 function paid(store: Store, tx: string, unfinished: UnfinishedRow, group: string): void {
   const { [group]: _, ...owing } = unfinished.owing
   if (Object.keys(owing).length === 0) table.unfinished(store).delete(tx)
@@ -67,7 +67,7 @@ function closeSession(store: Store, session: string, context: ApplyContext): num
   return 1
 }
 
-/** [TX11] */
+/** [TX11] An older assignment changes nothing. */
 export function applyAssign(store: Store, command: AssignShards, { index }: ApplyContext): null {
   const { assignment } = command
   if (assignment.epoch <= (assignmentOf(store)?.epoch ?? 0)) return null

@@ -17,7 +17,7 @@ import { type TransactionPlan, workOf } from './work.ts'
  */
 const tryAgain: PrepareResult = { vote: 'retry', why: 'wounded' }
 
-/** [TX2, TX3] */
+/** [TX2, TX3] A repeated prepare gets the same vote, which names the position of the prepare in this history. */
 export function applyPrepare(store: Store, command: PrepareShare, context: ApplyContext): PrepareResult {
   const { attempt } = command
   const tx = ownText(command.tx)

@@ -95,7 +95,6 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
       const value = operation.op === 'put' ? operation.value : undefined
       const { version } = operation
       if (version === undefined) return written(view, item, value)
-      // [TX33]
       const failed = failedCondition({ version }, valueNow(view, step.lock)) ?? failedGuard(view, operation)
       return failed === undefined ? written(view, item, value) : checkFailed(item, failed)
     }
@@ -148,7 +147,7 @@ function failedCheck(
   return isTrackedSince(view.store, keyspace, predicate, version) ? undefined : 'may have a new match'
 }
 
-/** [TX40] */
+/** [TX40] The key in `unlessExists` needs no lock: only transactions that write the key of the put may create it. */
 function failedGuard({ values }: View, operation: Operation): string | undefined {
   if (operation.op !== 'put' || operation.unlessExists === undefined) return undefined
   const guard = itemOf({ keyspace: operation.keyspace, key: operation.unlessExists })

@@ -39,7 +39,7 @@ function preparedWriter(
   return undefined
 }
 
-/** [FR7] */
+/** [FR7] Serves only keys that the applied state owns. Scan pages of different epochs could omit or repeat a shard. */
 function read(store: ReadonlyStore, group: string, query: Query): KeysRead | KeysScanned | undefined {
   if (query.type === 'scanKeys') return isOwn({ store, group }, query) ? keysScanned(store, query) : undefined
   const assignment = assignmentOf(store)

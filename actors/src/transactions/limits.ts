@@ -92,7 +92,6 @@ export function roomFor(
   return room
 }
 
-/** [TX25] */
 export const resultsTooLarge = {
   reason: 'tooLarge',
   detail:

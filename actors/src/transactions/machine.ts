@@ -38,7 +38,7 @@ export function shardMachine({ measures, ...options }: ShardOptions): ShardMachi
     diskTables: ['v', 'r', 's'],
     indexes,
     apply: (store, command, context) => apply(store, command, context, measures),
-    // [TX35]
+    // [TX35] Versions are positions and must grow, so a shard's new group counts on from the old one.
     countFrom: command => (command.type === 'adopt' ? command.position : 0),
     groupIn: (store, group) => assignmentOf(store)?.groups[group],
     steps,

@@ -295,7 +295,6 @@ export interface Heated {
   readonly marks: readonly Mark[]
   readonly outgoing: OutgoingStatus
 }
-/** [TX41] */
 export interface OutgoingStatus {
   /** Of the group's assignment. */
   readonly epoch: number

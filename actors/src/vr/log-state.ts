@@ -176,7 +176,7 @@ export function truncate(state: LogState, out: Outbox): void {
   state.op = state.matched
 }
 
-/** [PX40] */
+/** [PX40] Reads an evicted entry from disk. */
 function entryAt(state: LogState, op: number, out: Outbox): Entry | undefined {
   const row = evictedRow<EntryRow>(state, op, out)
   return row === undefined ? state.entries.get(op) : { view: row[0], value: row[1] }
@@ -203,7 +203,6 @@ export function advanceBase(state: LogState, base: number, out: Outbox): void {
   toReplica(state.member, { type: 'log.compacted', base }, out)
 }
 
-/** [VR11] */
 export function compact(state: LogState, out: Outbox): void {
   const { entries, bytes, commit, leases, member } = state
   for (const [node, { tick }] of leases) {

@@ -85,7 +85,7 @@ export const vrLog: ActorType<LogState, LogMessage, LogConfig> = {
 
   urgent: message => message.type === 'commit',
 
-  // [VR30]
+  // [VR30] These messages promise nothing about the rows of this member, so they do not wait for its disk.
   bypassesGate: ({ type, op, hasLed }: { type: string; op?: number; hasLed?: true }) =>
     type === 'log.decided' || (type === 'follow' && hasLed === true) || (type === 'commitOk' && op === 0),
 

@@ -161,7 +161,7 @@ function onMessage(state: PrimaryState, from: NodeId, message: PrimaryMessage, n
       reportRole(state, out)
       return
     case 'begin':
-      // [RP19]
+      // [RP19] No later entry will announce that the last one is committed.
       if (leading) startRound(leading, 'commit', out)
       return
     case 'end':
@@ -270,7 +270,7 @@ function startRound(leading: Leading, type: 'startView' | 'commit' | 'confirm', 
   broadcast(leading, { type, view, op, commit, round }, out)
 }
 
-/** [VR7] */
+/** [VR7] Proposals wait while the window of uncommitted entries is full. */
 function fillWindow(leading: Leading, now: Now, out: Outbox): void {
   const { member, side } = leading
   const { tuning } = member
@@ -335,7 +335,7 @@ function reachedByQuorum({ progress, member }: Leading, field: 'op' | 'round' | 
   )
 }
 
-/** [VR12] */
+/** [VR12] A primary without a quorum resigns, and leadership returns to the preferred member. */
 function onTick(state: PrimaryState, leading: Leading, now: Now, out: Outbox): void {
   const { member, view } = leading
   const { heartbeatMs, handOverMs } = member.tuning
@@ -361,7 +361,7 @@ function onTick(state: PrimaryState, leading: Leading, now: Now, out: Outbox): v
   out.setTimer('tick', heartbeatMs)
 }
 
-/** [VR31] */
+/** [VR31] Hands leadership to an up-to-date member whose disk or event loop is much faster. */
 function leaveIfSlow(leading: Leading, out: Outbox): void {
   const { others, config, tuning } = leading.member
   const candidates = others

@@ -83,7 +83,7 @@ export function requestState({ member, transfer, matched }: LogState, out: Outbo
 export function retryTransfer(state: LogState, transfer: Transfer, out: Outbox): void {
   if (pausesFetching(state, state.member.tuning.heartbeatMs)) return
   const waitedMs = transfer.idleTicks++ * state.member.tuning.heartbeatMs
-  // [VR20]
+  // [VR20] The response may still be on its way over a slow link.
   if (transfer.isPending && waitedMs < linkTimeoutMs(out, transfer.node)) return
   if (!state.votes && transfer.idleTicks > maxIdleTicks) state.transfer = undefined
   else if (transfer.idleTicks % 2 === 0) requestState(state, out)
@@ -171,7 +171,7 @@ function complete(state: LogState, transfer: Transfer, now: Now, out: Outbox): v
   }
 }
 
-/** [VR2] */
+/** [VR2] A member acknowledges entries only once it has the whole initial log of the view. */
 export function acknowledge(
   { member, leader, votes, view, lastNormal, op, lives }: LogState,
   out: Outbox,

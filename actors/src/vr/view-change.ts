@@ -22,7 +22,7 @@ export function resetTimeout(state: LogState): void {
 export function extendTimeout(state: LogState, out: Outbox): void {
   const { member, ticks } = state
   const awaited = state.transfer?.node ?? primaryOf(member, state.view)
-  // [VR32]
+  // [VR32] A view change allows for slow disks.
   const diskMs = state.leader === undefined ? electionDiskMs(out) : 0
   if ((ticks - state.progressTick) * member.tuning.heartbeatMs < linkTimeoutMs(out, awaited) + diskMs)
     state.timeoutTick = ticks + 1

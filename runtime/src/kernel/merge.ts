@@ -25,7 +25,7 @@ export function merge(core: Core, cell: Cell, trace: string | undefined): void {
   if (out.hasRareEffects) mergeRare(core, cell, trace)
   delivery.group = undefined
   out.clear()
-  // [KN49]
+  // [KN49] An actor that adds to a full commit pauses, which bounds the memory behind a slow disk.
   if ((awaited ?? (hasRows ? gate.open : noBatch)).bytes >= core.limits.commitBytes) delivery.pause(cell)
 }
 

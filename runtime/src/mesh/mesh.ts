@@ -135,7 +135,7 @@ export class Mesh {
     for (const peer of this.#peers.values()) peer.ping()
   }
 
-  /** [MS50] */
+  /** [MS50] The retransmission timeout of the link; 0 for an unreachable peer. */
   timeoutMs(peer: NodeId): number {
     return this.#peers.get(peer)?.timeoutMs() ?? 0
   }

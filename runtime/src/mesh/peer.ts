@@ -78,7 +78,7 @@ export class Peer {
     this.#link?.ping()
   }
 
-  /** [MS50] */
+  /** [MS50] The retransmission timeout, derived from the round trip and the recent queueing delay. */
   timeoutMs(): number {
     const link = this.#link
     if (link === undefined || !this.#reachable) return 0
@@ -86,7 +86,7 @@ export class Peer {
     return this.isCut(nowMs) ? 0 : link.delay.timeoutMs(link.lastHeardAt, nowMs)
   }
 
-  /** [MS24] */
+  /** [MS24] A peer that has left is no longer listed once its dial attempts are used up. */
   get isMissed(): boolean {
     return !this.#hasLeft || (this.dials && this.#tries < maxTries)
   }
@@ -95,7 +95,7 @@ export class Peer {
     return this.#link !== undefined && this.#link.closedFor === undefined
   }
 
-  /** [MS31] */
+  /** [MS31] A second process under the same name would take a new incarnation and fence the running node. */
   isDuplicate(process: string | undefined): boolean {
     return this.connected && process !== this.#process
   }
@@ -139,7 +139,6 @@ export class Peer {
     else this.#dialling.knock()
   }
 
-  /** [MS23] */
   meet(address: PeerAddress): void {
     const isBack = this.#hasLeft && address.hasLeft !== true
     this.#hasLeft = address.hasLeft === true
@@ -204,7 +203,7 @@ export class Peer {
     this.#judge()
   }
 
-  /** [MS25] */
+  /** [MS25] After a restart at a new IP address, the dialling peer may resolve the old one for a while. */
   #reverseDialWhenDue(): void {
     if (this.dials || this.#hasLeft) return
     if (++this.#unlinkedBeats * this.#limits.heartbeatMs < this.#limits.reverseDialMs) return

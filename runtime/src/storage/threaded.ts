@@ -288,7 +288,7 @@ class ThreadedStorage implements DiskStorage {
     return [['commitEntry', turn, copy], copy.length < minTransferBytes ? [] : [copy.buffer]]
   }
 
-  /** [ST64] */
+  /** [ST64] After `DiskFull`, the node repeats the commit with backoff. */
   #repeatable(error: unknown, turn: number, writes: readonly Write[], sightings: Sightings): unknown {
     if (error instanceof DiskFull && this.#turn < turn)
       error.repeatCommit = () => this.commit(turn, writes, sightings)

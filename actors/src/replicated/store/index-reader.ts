@@ -150,7 +150,6 @@ export class IndexReader {
     return names
   }
 
-  /** [IX2] */
   #readable(part: 'e' | 'n'): string {
     assert(this.isReady, 'an index is read only when it is ready')
     reportChanges(this.#store, this.#index.definition.table)

@@ -75,7 +75,7 @@ export function isUnderPressure(store: ReadonlyStore, clusterVersion: number): b
   return retainedBytes(store) > Math.min(pressureBytes, dedupCapacity(clusterVersion) / 2)
 }
 
-/** [EO9] */
+/** [EO9] Under pressure, a large result expires before its record, so that a few of them cannot block all new keys. */
 export function mayExpireResult(
   store: ReadonlyStore,
   record: RecordRow,

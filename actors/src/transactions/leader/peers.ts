@@ -14,7 +14,7 @@ import { leaderOf, redirected, turnTo } from './routes.ts'
 import { type Turn, tuning } from './state.ts'
 import { inquireAgain, inquireSoon } from './termination.ts'
 
-/** [TX16] */
+/** [TX16] Another member is asked at once, without waiting for a timeout. */
 export function onNotLeader(turn: Turn, from: Address, { group, leader }: NotLeader): void {
   if (redirected(turn, from, group, leader)) {
     sendWaiting(turn, group)

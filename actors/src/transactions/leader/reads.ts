@@ -77,7 +77,7 @@ export function isOwn(seat: Pick<Seat, 'store' | 'group'>, message: ReadKeys | S
   return assignment.shards.some(shard => shard.keyspace === keyspace && shard.group === seat.group)
 }
 
-/** [TX15] */
+/** [TX15] A confirmed read still waits for the shares that are prepared on its keys, which may already be acknowledged. */
 export function onConfirmed(turn: Turn, token: number): void {
   const { state } = turn
   const lookup = state.lookups.get(token)

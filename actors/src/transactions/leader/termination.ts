@@ -56,7 +56,10 @@ export function inquireSoon({ state, out }: Turn, coordinator: string): void {
   }
 }
 
-/** [TX9, TX10] */
+/**
+ * [TX9, TX10] An undecided attempt without a coordinator is aborted in the log first. Other responses state facts
+ * that stay true.
+ */
 export function onInquire(turn: Turn, { group, attempts }: Inquire): void {
   const open: Attempt[] = []
   for (const attempt of attempts) if (!answerFromLog(turn, group, attempt)) open.push(attempt)

@@ -38,7 +38,7 @@ const waitingActivity = 'state file write'
 const retryBytes = 1 << 20
 const maxWaitTicks = 10
 
-/** [DF60] */
+/** [DF60] The batches that wait for disk space. */
 interface Wait {
   readonly completions: (() => void)[]
   neededBytes: number
@@ -59,7 +59,7 @@ export class SqliteStateFile implements StateFile {
   readonly #settings: FileSettings
   readonly #report: (error: StorageError) => void
   #reader: BlockReader
-  /** [DF34] */
+  /** [DF34] The block of the last point read. A bulk load checks the absence of thousands of adjacent keys. */
   #lastBlock: StoredBlock | undefined
   /** [DF35] Undefined for a read-only file, which another process may write. */
   #directory: BlockDirectory | undefined
@@ -342,7 +342,10 @@ export class SqliteStateFile implements StateFile {
     return { type: 'write', batch: packBatch(batch), mayBuffer, mayWait }
   }
 
-  /** [DF33] */
+  /**
+   * [DF33] An import uses a rollback journal, which omits the appended pages that the write-ahead log would write
+   * twice.
+   */
   #prepareImport(): void {
     if (this.#isImporting || this.#mayUseJournal || this.#isInTransaction) return
     if (this.#hasSnapshots || this.isWaitingForSpace) return
@@ -360,7 +363,6 @@ export class SqliteStateFile implements StateFile {
     this.#pageCacheBytes = 0
   }
 
-  /** [DF60] */
   #trackWait(isWaiting: boolean): void {
     if (isWaiting === this.isWaitingForSpace) return
     if (isWaiting) {
@@ -375,7 +377,7 @@ export class SqliteStateFile implements StateFile {
     for (const completion of completions) if (this.#completions.delete(completion)) completion()
   }
 
-  /** [DF62] */
+  /** [DF62] A file without incremental vacuum cannot shrink in place. */
   #replaceByCopy(): boolean {
     this.#reader.database.close()
     const response = this.#callAndRecord({ type: 'installCopy' })
@@ -424,7 +426,7 @@ export class SqliteStateFile implements StateFile {
     this.#lastBlock = undefined
   }
 
-  /** [DF31] */
+  /** [DF31] Reads share one transaction, because each costs two system calls for its lock. */
   #beginSharedRead(): void {
     const { database } = this.#reader
     if (this.#mayShareRead && !database.inTransaction) database.exec('BEGIN')

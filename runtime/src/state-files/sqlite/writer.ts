@@ -70,7 +70,7 @@ export class FileWriter {
   #groups: PackedBatch[][] = []
   #writtenGroups = 0
   #isWaiting = false
-  /** [DF33] */
+  /** [DF33] True during an import, which commits through a rollback journal. */
   #usesJournal = false
   #rewrite: FileRewrite | undefined
   /** Where the renewal of fences continues. */
@@ -106,7 +106,6 @@ export class FileWriter {
     }
   }
 
-  /** [DF21] */
   #markingStaleBlocks(request: WriterRequest): WriterResponse {
     try {
       return this.#execute(request)
@@ -246,7 +245,7 @@ export class FileWriter {
     return this.#isWaiting ? {} : this.#writeOrWait()
   }
 
-  /** [DF60] */
+  /** [DF60] A transaction that does not fit is repeated with released ballast, and then waits for space. */
   #writeOrWait(): WriterResponse {
     do {
       try {

@@ -71,7 +71,7 @@ const maintenanceMs = 1_000
 export interface SqliteOptions extends OpenOptions {
   readonly limits?: Partial<StoreLimits>
   readonly state?: Partial<StateLimits>
-  /** [ST54] */
+  /** [ST54] Reserved file descriptors, which let commits continue when the process has no others. */
   readonly spareDescriptors?: number
 }
 
@@ -429,7 +429,7 @@ export class SqliteStorage implements Storage {
     })
   }
 
-  /** [ST61] */
+  /** [ST61] A write that exceeds the disk is repeated while ballast is left, and then throws `DiskFull`. */
   #withSpace(doing: string, work: () => void): void {
     const { digest, damage } = this.#table
     const { sum } = digest

@@ -105,14 +105,14 @@ export function conflictWithClaim(
   return undefined
 }
 
-/** [TX31] */
+/** [TX31] Claims end when the node that requested them becomes unreachable. */
 export function endClaimsOf(turn: Turn, node: NodeId): void {
   for (const [holder, { asker }] of turn.state.claims.all) {
     if ((typeof asker === 'string' ? nodeOf(asker) : asker.node) === node) endClaim(turn, holder)
   }
 }
 
-/** [TX31] */
+/** [TX31] Claims expire, because a client may stall or die. */
 export function endOldClaims(turn: Turn): void {
   const { claims, nowMs } = turn.state
   for (const [holder, { atMs }] of claims.all) {

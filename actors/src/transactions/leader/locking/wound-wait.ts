@@ -10,7 +10,7 @@ import { abortReader } from '../read-only/participant.ts'
 import { toLeader } from '../routes.ts'
 import { type Turn, tuning } from '../state.ts'
 
-/** [TX12, CC7] */
+/** [TX12, CC7] Older waiters wound younger holders, so the remaining waits form no cycle. */
 export function woundAll(turn: Turn): void {
   const { state } = turn
   for (const waiter of state.queue.waiters.values()) {
