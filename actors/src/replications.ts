@@ -77,8 +77,8 @@ export function laterActor(
   const actor = actors.find(one => one.type === type)
   if (actor === undefined || successionOfLog(name) === 0) return undefined
   if (begin !== undefined && begin.type !== 'begin') return undefined
-  const told = begin && { group: begin.group, after: begin.after }
-  return { type: startedByMessage(actor), name, config: { ...config, ...told }, group: group.group }
+  const succession = begin && { group: begin.group, after: begin.after }
+  return { type: startedByMessage(actor), name, config: { ...config, ...succession }, group: group.group }
 }
 
 function replicationOf({ protocol }: GroupConfig, known: Replications): Replication {

@@ -1,6 +1,6 @@
 /** Known answers for an update of msgpackr. The codec relies on options and hooks that the library does not document. */
 import { expect, test } from 'vitest'
-import { decode, decodeReceived, encodeKept, encodeUnshared, hasDoubtfulText } from './codec.ts'
+import { decode, decodeReceived, encodeIfLossless, encodeUnshared, hasDoubtfulText } from './codec.ts'
 
 const knownBytes: readonly (readonly [string, unknown])[] = [
   ['4040a161cc40cb4270000000000000', { value: { value: 'a', version: 64 }, version: 2 ** 40 }],
@@ -33,7 +33,7 @@ const forbiddenBytes = [
   '91d4650093a161a161a161',
 ]
 
-test.each([encodeUnshared, encodeKept])('%o writes the known bytes', encode => {
+test.each([encodeUnshared, encodeIfLossless])('%o writes the known bytes', encode => {
   // Compared after the last write, because no value may overwrite an earlier one.
   const written = knownBytes.map(([, value]) => encode(value))
   expect(written.map(bytes => Buffer.from(bytes ?? []).toString('hex'))).toEqual(
@@ -53,7 +53,7 @@ test.each(forbiddenBytes)('the received bytes %s are rejected', hex => {
 
 test('a value that would change is reported', () => {
   for (const value of [new Map(), () => 1, new Error('a'), /a/, new (class {})(), '\ud800']) {
-    const bytes = encodeKept([value])
+    const bytes = encodeIfLossless([value])
     expect(bytes === undefined || hasDoubtfulText(bytes)).toBe(true)
   }
 })

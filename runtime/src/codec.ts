@@ -29,7 +29,7 @@ function list(keys: readonly string[]): void {
   at.listed = true
 }
 
-/** Set when a written value will, or may, come back as a different value: see `encodeKept`. */
+/** Set when a written value will, or may, come back as a different value: see `encodeIfLossless`. */
 let isDoubtful = false
 function doubt(): undefined {
   isDoubtful = true
@@ -154,7 +154,7 @@ export function encodeUnshared(value: unknown): Uint8Array {
  * `flawOf` names the flaw, or finds none. Walking through each value first would cost more than a third of encoding
  * it. Texts are left to `hasDoubtfulText`.
  */
-export function encodeKept(value: unknown): Uint8Array | undefined {
+export function encodeIfLossless(value: unknown): Uint8Array | undefined {
   isDoubtful = false
   try {
     const bytes = encode(value)

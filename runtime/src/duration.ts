@@ -3,16 +3,16 @@ import { rangeError } from './errors.ts'
 
 interface Bounds {
   /** Default: anything above 0. */
-  readonly least?: number
-  readonly most?: number
+  readonly min?: number
+  readonly max?: number
 }
 
 /** Returns the milliseconds, or throws a `RangeError` that names the option and the allowed values. */
 export function milliseconds(option: string, given: unknown, bounds: Bounds = {}): number {
-  const { least = Number.MIN_VALUE, most = Number.MAX_VALUE } = bounds
-  if (typeof given === 'number' && given >= least && given <= most) return given
-  const from = bounds.least === undefined ? 'above 0' : `from ${least}`
-  const to = bounds.most === undefined ? '' : `, at most ${most}`
+  const { min = Number.MIN_VALUE, max = Number.MAX_VALUE } = bounds
+  if (typeof given === 'number' && given >= min && given <= max) return given
+  const from = bounds.min === undefined ? 'above 0' : `from ${min}`
+  const to = bounds.max === undefined ? '' : `, at most ${max}`
   const shown = typeof given === 'string' ? JSON.stringify(given.slice(0, 40)) : String(given)
   throw rangeError(`${option} is ${shown}: use a number of milliseconds ${from}${to}`)
 }

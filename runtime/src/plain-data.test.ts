@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decode, encode, encodeKept, hasDoubtfulText } from './codec.ts'
+import { decode, encode, encodeIfLossless, hasDoubtfulText } from './codec.ts'
 import { type DataKind, deepest, flawOf, flawText, isPlainJson, withoutUndefined } from './plain-data.ts'
 
 class Money {
@@ -105,7 +105,7 @@ test('a value without a flaw comes back unchanged', () => {
 test('the encoder doubts every value that would come back changed', () => {
   fc.assert(
     fc.property(anything, value => {
-      const bytes = encodeKept(value)
+      const bytes = encodeIfLossless(value)
       if (bytes === undefined || hasDoubtfulText(bytes)) return
       expect(flawOf(value, 'data')).toBeUndefined()
     }),

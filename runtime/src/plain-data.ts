@@ -121,7 +121,7 @@ function flawWithin(value: object, kind: DataKind, levels: number): Flaw | undef
   if (Array.isArray(value)) return flawInList(value, kind, levels)
   if (!isPlainObject(value)) {
     if (kind === 'data' && value instanceof Set) return flawInList([...value], kind, levels)
-    return kind === 'data' && isKeptData(value) ? undefined : { path: [], why: whyNotPlain(value, kind) }
+    return kind === 'data' && isDateOrBytes(value) ? undefined : { path: [], why: whyNotPlain(value, kind) }
   }
   for (const [name, part] of Object.entries(value)) {
     if (name === '__proto__') return { path: [], why: 'holds the name __proto__: use another one' }
@@ -153,7 +153,7 @@ function isPlainObject(value: object): boolean {
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-function isKeptData(value: object): boolean {
+function isDateOrBytes(value: object): boolean {
   return value instanceof Date || ArrayBuffer.isView(value) || value instanceof ArrayBuffer
 }
 
@@ -162,7 +162,7 @@ function whyNotPlain(value: object, kind: DataKind): string {
   if (value instanceof Map) return 'is a Map: use an object (Object.fromEntries), or a list of pairs'
   if (value instanceof Set) return 'is a Set: use a list ([...set])'
   if ('then' in value && typeof value.then === 'function') return 'is a promise: await it first'
-  if (isKeptData(value)) return 'holds bytes: use a string, for example in base64'
+  if (isDateOrBytes(value)) return 'holds bytes: use a string, for example in base64'
   const name: unknown = value.constructor?.name
   const named =
     typeof name === 'string' && name !== '' ? `is a ${name.slice(0, 80)}` : 'is not a plain object'

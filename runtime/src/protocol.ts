@@ -14,7 +14,7 @@ export {
   oldestClusterVersion,
   supports,
 } from './cluster-version.ts'
-export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'
+export { decode, decodeReceived, encode, encodeIfLossless, hasDoubtfulText } from './codec.ts'
 export * from './delays.ts'
 export { disposable, disposableCopy, freeBuffer } from './disposable.ts'
 export { milliseconds } from './duration.ts'

@@ -121,7 +121,7 @@ export function onDigests(
   const positions = differing(digestsOf(state.digest, groups), response.digests)
   if (groups === undefined) {
     pass.groups.push(...positions)
-    pass.told = response
+    pass.reported = response
     // [RG9] This pass would miss a late write, so the replica must reject it.
     if (state.isRecovering) state.closed = Math.max(state.closed, response.closed)
   } else for (const position of positions) pass.leaves.push(leafAt(groups, position))
@@ -181,7 +181,7 @@ function continuePass(state: ReplicaState, node: NodeId, pass: Pass, nowMs: numb
 /** This replica now has everything that the peer had when the pass started. */
 function endPass(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
   state.passes.delete(node)
-  const { closed = 0, forgotten = 0, lives } = pass.told ?? {}
+  const { closed = 0, forgotten = 0, lives } = pass.reported ?? {}
   state.caughtUp.set(node, { at: pass.beganAt, closed, forgotten })
   state.lives = mergeIncarnations(state.lives, lives)
   if (state.isRecovering) recover(state, out)

@@ -4,7 +4,7 @@
  */
 import type { CoordinatorContext, CoordinatorState, ReplicaSetQueue, Round } from './coordinator-state.ts'
 import type { Completed } from './messages.ts'
-import { isTold } from './quorum.ts'
+import { needsCompletionNotices } from './quorum.ts'
 import type { ReplicaState } from './replica-state.ts'
 import type { Entry } from './stamp.ts'
 
@@ -37,15 +37,15 @@ export function giveUp({ place, work }: Round): void {
 }
 
 export function hasNews(state: CoordinatorState, place: ReplicaSetQueue): boolean {
-  const { from, told } = place.completed
-  return isTold(place.config) && completeUpTo(state, place) >= Math.max(from, told + 1)
+  const { from, announced } = place.completed
+  return needsCompletionNotices(place.config) && completeUpTo(state, place) >= Math.max(from, announced + 1)
 }
 
 export function tellCompleted({ state, out }: CoordinatorContext): void {
   for (const place of Object.values(state.keyspaces).flat()) {
     if (!hasNews(state, place)) continue
     const to = completeUpTo(state, place)
-    place.completed.told = to
+    place.completed.announced = to
     const news: Completed = { type: 'completed', by: state.writer, from: place.completed.from, to }
     for (const { replica } of place.members) out.send(replica, news)
   }
@@ -53,7 +53,7 @@ export function tellCompleted({ state, out }: CoordinatorContext): void {
 
 /** A replica that was away may have started again, and knows nothing of complete writes. */
 export function tellAgain({ keyspaces }: CoordinatorState): void {
-  for (const { completed } of Object.values(keyspaces).flat()) completed.told = 0
+  for (const { completed } of Object.values(keyspaces).flat()) completed.announced = 0
 }
 
 export function onCompleted({ completed }: ReplicaState, { by, from, to }: Completed): void {

@@ -102,9 +102,9 @@ export interface ReplicaSetQueue {
   lives: Incarnations
   /**
    * The counters of the writes that may be called complete begin with `from`. `last`: the last one that was used.
-   * `told`: the last one that the replicas know to be complete.
+   * `announced`: the last one that the replicas know to be complete.
    */
-  readonly completed: { from: number; last: number; told: number }
+  readonly completed: { from: number; last: number; announced: number }
   /** Entries for members that were away, by key. They are sent when the member returns. */
   readonly hints: Map<NodeId, Map<string, Entry>>
 }

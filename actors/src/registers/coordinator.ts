@@ -80,7 +80,7 @@ function start(
         open: 0,
         lives: {},
         hints: new Map(),
-        completed: { from: 1, last: 0, told: 0 },
+        completed: { from: 1, last: 0, announced: 0 },
       }),
     ),
   ])

@@ -26,7 +26,7 @@ import {
 import { isComplete, onCompleted } from './completed.ts'
 import { emptyDigest } from './digest.ts'
 import type { Question, ReplicaAnswer, ReplicaMessage } from './messages.ts'
-import { isTold, membersOf, replicaType } from './quorum.ts'
+import { membersOf, needsCompletionNotices, replicaType } from './quorum.ts'
 import {
   defaultTuning,
   entryOf,
@@ -173,7 +173,7 @@ function answerTo(
 }
 
 function incompleteOf(state: ReplicaState, entries: readonly Entry[]): { incomplete?: readonly number[] } {
-  if (!isTold(state.config)) return {}
+  if (!needsCompletionNotices(state.config)) return {}
   const incomplete = entries.flatMap((entry, index) => (isComplete(state, entry) ? [] : [index]))
   return incomplete.length === 0 ? {} : { incomplete }
 }

@@ -23,7 +23,7 @@ export function sumOf(members: readonly Pick<VotingMember, 'votes'>[]): number {
 }
 
 /** The votes of a read do not show that a write is complete, so that replicas must know it (RG13). */
-export function isTold(config: Pick<ReplicaSet, 'votes' | 'read' | 'write'>): boolean {
+export function needsCompletionNotices(config: Pick<ReplicaSet, 'votes' | 'read' | 'write'>): boolean {
   return config.read < config.write && isStrict(config)
 }
 

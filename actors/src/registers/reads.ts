@@ -14,7 +14,7 @@ import type {
   RoundWork,
 } from './coordinator-state.ts'
 import type { ReplicaAnswer } from './messages.ts'
-import { isStrict, isTold } from './quorum.ts'
+import { isStrict, needsCompletionNotices } from './quorum.ts'
 import { placeOf } from './refusals.ts'
 import { addAsk, openRound, troubleOf, votesFor } from './rounds.ts'
 import { type Entry, everybody, isNewer, stampOf } from './stamp.ts'
@@ -97,7 +97,7 @@ function isKnown(state: CoordinatorState, round: Round, index: number, newest: E
   if (newest[3] === everybody || !isStrict(place.config)) return true
   const haveIt = (one: ReplicaAnswer) => has(one, index, newest)
   if (votesFor(round, haveIt) >= place.config.write) return true
-  if (!isTold(place.config)) return false
+  if (!needsCompletionNotices(place.config)) return false
   const isSure = (one: ReplicaAnswer) => one.type === 'found' && one.incomplete?.includes(index) !== true
   return isOwnComplete(state, place, newest) || [...answers.values()].some(one => haveIt(one) && isSure(one))
 }

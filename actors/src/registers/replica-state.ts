@@ -39,7 +39,7 @@ export interface Pass {
   /** Groups and leaves that differ, and are still to be asked for. */
   readonly groups: number[]
   readonly leaves: number[]
-  told?: { readonly closed: number; readonly forgotten: number; readonly lives?: Incarnations }
+  reported?: { readonly closed: number; readonly forgotten: number; readonly lives?: Incarnations }
 }
 
 /** What the last complete pass with another member said. `at`: when it began. */

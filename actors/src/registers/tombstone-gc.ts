@@ -10,7 +10,7 @@ import type { Address, NodeId, Outbox } from '@synod/runtime/protocol'
 import { mergeIncarnations } from '../replicated/incarnations.ts'
 import { beginPasses, reportCaughtUp } from './anti-entropy.ts'
 import type { Forgetting } from './messages.ts'
-import { isTold } from './quorum.ts'
+import { needsCompletionNotices } from './quorum.ts'
 import { forgetKey, heldOf, type ReplicaState, voteOf } from './replica-state.ts'
 
 const maxTombstonesPerTurn = 1_000
@@ -20,7 +20,7 @@ export function onTombstoneTimer(state: ReplicaState, out: Outbox): void {
   const bound = state.round?.bound ?? state.counterBefore
   state.counterBefore = state.counter
   // [RG13] Where completed writes are tracked, these rounds record their completion permanently.
-  if ((state.deleted.size > 0 || isTold(state.config)) && bound > state.forgotten) {
+  if ((state.deleted.size > 0 || needsCompletionNotices(state.config)) && bound > state.forgotten) {
     state.round = { bound, step: 'close', answers: new Map() }
   }
   requestStep(state, out)

@@ -30,7 +30,7 @@ export interface Pending {
 }
 
 /** The number of past digests that are kept, so that replicas at different slots can be compared. */
-const digestsKept = 1_024
+const maxDigests = 1_024
 
 export function onDecided(
   state: ReplicaState,
@@ -135,7 +135,7 @@ function perform(state: ReplicaState, machine: StateMachine, value: Uint8Array, 
   state.unflushed.bytes += value.length
   follow(state.clock, host.timeMs)
   state.digests.set(host.applied, host.digest)
-  state.digests.delete(host.applied - digestsKept)
+  state.digests.delete(host.applied - maxDigests)
   captureForAudit(state)
   appendToFeed(state, value)
   startSideWhenCurrent(state, machine, out)

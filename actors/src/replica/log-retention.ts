@@ -65,11 +65,11 @@ function updateReaders(state: ReplicaState, out: Outbox): void {
   const slots = new Map(Object.entries(progress.readers))
   for (const [node, { flushed }] of feed?.subscribers ?? []) slots.set(node, flushed)
   for (const { node } of place.members) slots.delete(node)
-  const kept = [...slots].filter(([, slot]) => place.isMember && slot >= base)
-  const readers = Object.fromEntries(kept)
+  const retained = [...slots].filter(([, slot]) => place.isMember && slot >= base)
+  const readers = Object.fromEntries(retained)
   if (JSON.stringify(readers) === JSON.stringify(progress.readers)) return
   progress.readers = readers
-  if (kept.length > 0) out.save(readersRow, readers)
+  if (retained.length > 0) out.save(readersRow, readers)
   else out.erase(readersRow)
 }
 

@@ -25,7 +25,7 @@ export interface Reconfiguration {
   /** [RP14] The former log can be erased. */
   isOver: boolean
   /** The last announcement to all nodes, by the monotonic clock. */
-  toldMs: number
+  announcedMs: number
 }
 
 /** After this many, a replica stops waiting for the rest of the former log, and fetches a snapshot. */
@@ -129,7 +129,7 @@ function startReconfiguration(state: ReplicaState, after: FormerLog, out: Outbox
   const { since, succession } = state.place.config
   // [RP17] There is no former log to wait for.
   const isOver = since !== undefined && succession === 1
-  state.succession = { after, done: new Set(), isOver, toldMs: state.clock.now.monotonicMs }
+  state.succession = { after, done: new Set(), isOver, announcedMs: state.clock.now.monotonicMs }
   beginLog(state, out)
   announceConfig(state, out)
 }
@@ -184,8 +184,8 @@ export function announceConfig(state: ReplicaState, out: Outbox): void {
 export function reannounceConfig(state: ReplicaState, out: Outbox): void {
   const { succession, clock } = state
   if (succession?.isOver !== true) return
-  if (clock.now.monotonicMs >= succession.toldMs + reannounceMs) {
-    succession.toldMs = clock.now.monotonicMs
+  if (clock.now.monotonicMs >= succession.announcedMs + reannounceMs) {
+    succession.announcedMs = clock.now.monotonicMs
     succession.done.clear()
   }
   announceConfig(state, out)

@@ -107,10 +107,10 @@ function advance(state: ReplicaState, repair: Repair, out: Outbox): boolean {
 
 /** The header has the highest key, so an incomplete copy never opens (RM23). */
 function copyBatch(scan: DamageScan, copy: Copy, from: string, dropsIndexes: boolean, out: Outbox): void {
-  const isKept = (key: string): boolean => !(dropsIndexes && key.startsWith(localPrefix))
-  const found = scan.read(isKept(from) ? from : headerKey, batchBytes)
-  const keys = found.keys.filter(isKept)
-  const values = found.values.filter((_, at) => isKept(found.keys[at] as string))
+  const isCopied = (key: string): boolean => !(dropsIndexes && key.startsWith(localPrefix))
+  const found = scan.read(isCopied(from) ? from : headerKey, batchBytes)
+  const keys = found.keys.filter(isCopied)
+  const values = found.values.filter((_, at) => isCopied(found.keys[at] as string))
   for (const { length } of [...keys, ...values]) copy.bytes += length
   copy.next = found.next
   out.state({ write: copy.name, batch: { keys, values, commit: true }, done: 'rebuild' })

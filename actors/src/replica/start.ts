@@ -115,7 +115,7 @@ function findState(
 }
 
 /** The name of the only state file that the replica would neither replace nor delete. */
-export function fileKeptAtStart(rows: Rows, files: StateFiles): string | undefined {
+export function fileRetainedAtStart(rows: Rows, files: StateFiles): string | undefined {
   if (segmentPosition(rows) !== undefined) return matchingFile(rows, files)?.name
   const pointer = rows.get(pointerRow) as StatePointer | undefined
   if (pointer === undefined) return undefined

@@ -95,9 +95,9 @@ function onRead(context: FlowContext, flow: Flow, result: ReadAnswer) {
   const { phase } = flow
   if (result.status !== 'ok') {
     const { status, detail } = result
-    const told: ServiceAnswer =
+    const response: ServiceAnswer =
       status === 'refused' ? { status, code: 'badRequest', detail } : { status, detail }
-    return finish(context, flow, told)
+    return finish(context, flow, response)
   }
   if (phase.name === 'verifying') {
     // Nothing has changed since the decision, so the refusal is true for the current values.
@@ -215,8 +215,8 @@ function onSealed(
   refusal: ServiceAnswer,
 ) {
   if (outcome.status === 'committed') {
-    const told = isSeal(flow, outcome.results) ? refusal : committed(context, flow, outcome.results, id)
-    return finish(context, flow, told)
+    const response = isSeal(flow, outcome.results) ? refusal : committed(context, flow, outcome.results, id)
+    return finish(context, flow, response)
   }
   if (outcome.status !== 'refused') return finish(context, flow, ended(context, flow, outcome))
   flow.round += 1

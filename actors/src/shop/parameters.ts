@@ -12,11 +12,11 @@ export function badId(name: string, id: string): string | undefined {
 export function badAmount(
   name: string,
   amount: number,
-  least: number,
-  most = Number.MAX_SAFE_INTEGER,
+  min: number,
+  max = Number.MAX_SAFE_INTEGER,
 ): string | undefined {
-  if (Number.isSafeInteger(amount) && amount >= least && amount <= most) return undefined
-  return `${name} ${amount}: must be an integer from ${least} to ${most}`
+  if (Number.isSafeInteger(amount) && amount >= min && amount <= max) return undefined
+  return `${name} ${amount}: must be an integer from ${min} to ${max}`
 }
 
 /** The most rows of a `batch_init`. */

@@ -103,15 +103,15 @@ export function applyRefuse(store: Store, command: Refuse, context: ApplyContext
 export function applyAbort(store: Store, command: Abort, context: ApplyContext): AbortResult {
   const closed: Attempt[] = []
   const decided: string[] = []
-  for (const { tx: told, attempt, age, at, retainMs } of command.attempts) {
-    const tx = ownText(told)
+  for (const { tx: givenTx, attempt, age, at, retainMs } of command.attempts) {
+    const tx = ownText(givenTx)
     const before = table.records(store).get(tx)
     // The record may be forgotten before all participants have finished.
     if (before?.outcome !== undefined || table.unfinished(store).has(tx)) decided.push(tx)
     else if (isExpired(store, txId(tx), tx)) closed.push({ tx, attempt })
     else {
       const last = Math.max(attempt, before?.closed ?? 0)
-      const kept = before?.age ?? age
+      const storedAge = before?.age ?? age
       const place = before?.at ?? at
       const closing: RecordRow = { closed: last, timeMs: context.timeMs }
       // [EO10] The record has the request's retention, because removing it expires an ID that the client may still
@@ -122,7 +122,7 @@ export function applyAbort(store: Store, command: Abort, context: ApplyContext):
       table.records(store).put(tx, {
         ...closing,
         ...(retainUntilMs !== undefined && { retainUntilMs, bytes: recordBytes }),
-        ...(kept !== undefined && { age: kept }),
+        ...(storedAge !== undefined && { age: storedAge }),
         ...(place !== undefined && { at: place }),
       })
       closed.push({ tx, attempt: last })

@@ -95,7 +95,7 @@ export function heapSizeAt(store: ReadonlyStore, name: string): number {
 }
 
 /** [RM24] The `sizeOf` of a value that has just been read. A row in memory keeps it. */
-export function keptSizeOf(store: ReadonlyStore, name: string, value: Json, enough: number): number {
+export function cachedSizeOf(store: ReadonlyStore, name: string, value: Json, enough: number): number {
   const row = dataOf(store)?.tables.get('v')?.rows.get(name)
   if (!(row instanceof Entry)) return sizeOf(value, enough)
   row.measuredSize ||= sizeOf(value)

@@ -65,13 +65,13 @@ export function applyWrites(
       'versions of a key never go back',
     )
     // Read before `after` makes a list longer.
-    const was = context.changed && told(before?.value)
+    const was = context.changed && recordedValue(before?.value)
     const value = after(operation, before?.value, grown)
     lock.row = value === undefined ? undefined : { value, version }
     if (lock.row === undefined) values.delete(item)
     else values.put(item, lock.row)
     if (isTracking && value !== undefined) invalidate(store, item, lock.labels)
-    context.changed?.(tx, item, was, told(value))
+    context.changed?.(tx, item, was, recordedValue(value))
     context.onWrite?.(item, before?.value, operation.op === 'put' ? operation.indexLabels : undefined)
     if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
       if (isRecordKey(operation.key)) setGuards(store, value)
@@ -92,7 +92,7 @@ export function applyWrites(
 }
 
 /** A value as recordings show it. */
-function told(value: Json | undefined): Json | undefined {
+function recordedValue(value: Json | undefined): Json | undefined {
   if (value === undefined) return null
   if (sizeOf(value, maxRecordedBytes) > maxRecordedBytes) return undefined
   // The same command may append more to a list.

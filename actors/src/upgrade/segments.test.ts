@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { GroupCopy } from '../replica/group-copy.ts'
 import { entries, mapMachine, run } from '../replica/map-machine.fixture.ts'
 import { aReplica, type Replica, settle } from '../replica/replica.fixture.ts'
-import { fileKeptAtStart } from '../replica/start.ts'
+import { fileRetainedAtStart } from '../replica/start.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { bytesToImport, importSegments } from './import-segments.ts'
 import { position, type Segment, saveSegment, segmentRows } from './segments.fixture.ts'
@@ -69,7 +69,7 @@ test('[LG2] a state without rows keeps its position', () => {
 
 test('[LG2] a state file that matches the segments is kept', () => {
   const rows = mirrored()
-  expect([convert(rows), fileKeptAtStart(rows, rows.files)]).toEqual([false, '1'])
+  expect([convert(rows), fileRetainedAtStart(rows, rows.files)]).toEqual([false, '1'])
   expect(entries(start(rows))).toEqual(expected)
   expect(rows.get('mirror')).toBeUndefined()
 })
@@ -89,7 +89,7 @@ test.each<[string, (rows: TestRows) => void]>([
   saveSegment(rows, 2, 182, [['v', 1]])
   moved({ segments: 183 })(rows)
   const { applied } = rows.get('state') as typeof position
-  expect([fileKeptAtStart(rows, rows.files), convert(rows)]).toEqual([undefined, true])
+  expect([fileRetainedAtStart(rows, rows.files), convert(rows)]).toEqual([undefined, true])
   const replica = start(rows)
   expect([replica.state.host.applied, rows.files.names()]).toEqual([applied, ['1']])
   expect(entries(replica)).toEqual([...expected, ['v', 1]])

@@ -38,7 +38,7 @@ export function checkedOptions(
   if (typeof token !== 'string' || /[^\x20-\x7e]/.test(token)) {
     throw usageError('the token must be a string of printable ASCII characters, without a newline')
   }
-  return { deadlineMs: milliseconds('deadlineMs', deadlineMs, { most: maxDeadlineMs }), startAt, token }
+  return { deadlineMs: milliseconds('deadlineMs', deadlineMs, { max: maxDeadlineMs }), startAt, token }
 }
 
 /** PEM text, as `node:tls` takes it. */

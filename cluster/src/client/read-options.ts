@@ -17,5 +17,5 @@ export interface AgeBound {
 /** The validated request field, or undefined for an ordinary read. */
 export function ageBoundOf(options: ReadOptions | undefined): AgeBound | undefined {
   if (options?.maxAgeMs === undefined) return undefined
-  return { maxAgeMs: milliseconds('maxAgeMs', options.maxAgeMs, { least: 0 }) }
+  return { maxAgeMs: milliseconds('maxAgeMs', options.maxAgeMs, { min: 0 }) }
 }

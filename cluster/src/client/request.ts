@@ -4,7 +4,7 @@
  * of its session that has no answer. Both are written at each sending.
  */
 import type { Operation, ReadClaim } from '@synod/actors'
-import { encode, encodeKept } from '@synod/runtime/protocol'
+import { encode, encodeIfLossless } from '@synod/runtime/protocol'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
 import type { Session } from './session.ts'
@@ -48,7 +48,7 @@ export function requestOf(
   session?: Request['session'],
   span?: CallSpan,
 ): Request {
-  const bytes = encodeKept(fields) ?? encodeDoubtful(fields, names)
+  const bytes = encodeIfLossless(fields) ?? encodeDoubtful(fields, names)
   const request: Request = { fields, names, bytes, trace, session, span, group: undefined }
   const { operations } = fields
   if (Array.isArray(operations)) {

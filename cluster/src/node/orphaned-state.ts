@@ -1,7 +1,7 @@
 /** [LV12, LV13] Protects the state files of a node whose `node.db` is missing, or older than they are. */
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileKeptAtStart, replicaType } from '@synod/actors'
+import { fileRetainedAtStart, replicaType } from '@synod/actors'
 import {
   type DiskStorage,
   hasOrphanedState,
@@ -108,7 +108,7 @@ function discardedFiles(storage: DiskStorage, data: string): string[] {
     .actors()
     .filter(actor => actor.startsWith(actorId(replicaType, '')))
     .flatMap(actor => {
-      const name = fileKeptAtStart(storage.rows(actor), storage.files(actor))
+      const name = fileRetainedAtStart(storage.rows(actor), storage.files(actor))
       return name === undefined ? [] : [stateFilePath(data, actor, name)]
     })
   return stateFilePaths(data).filter(path => !inUse.includes(path))

@@ -83,7 +83,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
   const { log: callLog, logger: log = () => undefined, clusterVersion = () => newestClusterVersion } = ports
   const { warn = (code, message) => log('warn', message, { code }), cluster = {} } = ports
   const { hasEnded } = upcalls
-  const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { least: 1 })
+  const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { min: 1 })
   const node = sessionNodes[0] as SessionNode
   const stats = ports.onFunctionCounts && new FunctionStats(environment, ports.onFunctionCounts)
   const pacer = new CallPacer(environment)

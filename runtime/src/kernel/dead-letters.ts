@@ -12,7 +12,7 @@ export interface DeadLetter {
   readonly wallMs: number
 }
 
-const kept = 256
+const maxLetters = 256
 
 export const noDeadLetters: Readonly<Record<DeadLetterReason, number>> = {
   'no such actor': 0,
@@ -42,7 +42,7 @@ export class DeadLetters {
       reason,
       wallMs,
     }
-    this.#at = (this.#at + 1) % kept
+    this.#at = (this.#at + 1) % maxLetters
   }
 
   /** Oldest first. */

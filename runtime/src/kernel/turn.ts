@@ -98,8 +98,8 @@ function mustWait(core: Core, cell: Cell, event: WaitingEvent | TimerEvent): boo
 }
 
 /** Fires an actor's own due timers before its next message, however many other timers are due. */
-function handleFrom(core: Core, cell: Cell, mailbox: Mailbox, most: number): void {
-  const limit = Math.min(core.limits.turnEvents, core.events + most)
+function handleFrom(core: Core, cell: Cell, mailbox: Mailbox, maxEvents: number): void {
+  const limit = Math.min(core.limits.turnEvents, core.events + maxEvents)
   const isUrgent = mailbox === cell.urgent
   while (core.events < limit && cell.status === 'running' && !cell.isPaused && !core.outOfTime) {
     const timer = isUrgent ? undefined : core.timers.takeDueOf(cell, core.now.monotonicMs)

@@ -128,7 +128,7 @@ describe('sightings of others', () => {
     witnesses.heard(n2, life('a'), testimony(true, [n1, saw('1-a', 7)], [n3, saw('1-c', 9)]), 5)
     witnesses.heard(n3, life('a'), testimony(false, [n2, saw('1-b', 3)], [n4, saw('1-d', 90)]), 5)
     witnesses.heard(n4, life('a'), testimony(true, [n2, hearsay('2-b', 1)], [n3, saw('1-c', 8)]), 5)
-    expect([...witnesses.told]).toEqual([
+    expect([...witnesses.reported]).toEqual([
       [n3, saw('1-c', 9)],
       [n2, hearsay('2-b', 1)],
       [n4, saw('1-d', 90)],

@@ -50,7 +50,7 @@ interface Answer {
 export class Witnesses {
   readonly #self: NodeId
   readonly #answers = new Map<NodeId, Answer>()
-  readonly #told = new Map<NodeId, Sighting>()
+  readonly #reported = new Map<NodeId, Sighting>()
 
   constructor(self: NodeId) {
     this.#self = self
@@ -100,12 +100,12 @@ export class Witnesses {
   counted(): NodeId[] {
     const answers = [...this.#answers]
     const unsettled = answers.filter(([, { settled }]) => !settled)
-    let most: typeof answers = []
+    let largest: typeof answers = []
     for (const [, { since: at }] of unsettled) {
       const together = unsettled.filter(([, { since, until }]) => since <= at && at <= until)
-      if (together.length > most.length) most = together
+      if (together.length > largest.length) largest = together
     }
-    return [...answers.filter(([, { settled }]) => settled), ...most].map(([peer]) => peer)
+    return [...answers.filter(([, { settled }]) => settled), ...largest].map(([peer]) => peer)
   }
 
   /**
@@ -117,7 +117,7 @@ export class Witnesses {
       const answer = this.#answers.get(peer)
       if (answer?.takesPart === true) return true
       const disk = answer?.life.disk
-      const seen = this.#told.get(peer)
+      const seen = this.#reported.get(peer)
       return disk !== undefined && (seen === undefined || !provesLoss(disk, disk.turn, seen))
     })
   }
@@ -128,18 +128,18 @@ export class Witnesses {
   }
 
   /** The highest sighting that any witness told of each other member. */
-  get told(): ReadonlyMap<NodeId, Sighting> {
-    return this.#told
+  get reported(): ReadonlyMap<NodeId, Sighting> {
+    return this.#reported
   }
 
   clear(): void {
     this.#answers.clear()
-    this.#told.clear()
+    this.#reported.clear()
   }
 
   #learn(of: NodeId, sighting: Sighting): void {
     if (of === this.#self) return
-    const highest = later(this.#told.get(of), sighting)
-    if (highest !== undefined) this.#told.set(of, highest)
+    const highest = later(this.#reported.get(of), sighting)
+    if (highest !== undefined) this.#reported.set(of, highest)
   }
 }

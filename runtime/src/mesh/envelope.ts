@@ -61,11 +61,11 @@ function readExtras(extras: unknown, envelopes: Mutable<Envelope>[], peer: NodeI
 function isAnswer(message: unknown): message is Answer {
   if (typeof message !== 'object' || message === null) return false
   const { outcome, reason } = message as { outcome?: unknown; reason?: unknown }
-  const isTold = typeof reason === 'string'
+  const hasReason = typeof reason === 'string'
   return (
     outcome === 'answered' ||
-    (outcome === 'refused' && isTold) ||
-    (outcome === 'timeout' && (isTold || reason === undefined))
+    (outcome === 'refused' && hasReason) ||
+    (outcome === 'timeout' && (hasReason || reason === undefined))
   )
 }
 

@@ -136,7 +136,7 @@ export class Handshake {
     }
     this.#phase = 'ready'
     this.proved = this.#peer()
-    return { say: JSON.stringify({ type: 'welcome', proof: this.#proof(false), ...this.#told() }) }
+    return { say: JSON.stringify({ type: 'welcome', proof: this.#proof(false), ...this.#memberFields() }) }
   }
 
   #onWelcome(message: Fields): HandshakeStep {
@@ -145,7 +145,7 @@ export class Handshake {
     checkPeerConfig(this.#party.agreement, this.#peer(), message.terms)
     this.#phase = 'done'
     return {
-      say: JSON.stringify({ type: 'ready', ...this.#told() }),
+      say: JSON.stringify({ type: 'ready', ...this.#memberFields() }),
       met: this.#met(message),
     }
   }
@@ -212,7 +212,7 @@ export class Handshake {
   }
 
   /** Told to members only. */
-  #told(): Fields {
+  #memberFields(): Fields {
     const { settled, sightings, asked } = this.#party.testimony()
     const seen = [...sightings].map(([node, sighting]) => [node, ...encodeProgress(sighting)])
     const { agreement } = this.#party

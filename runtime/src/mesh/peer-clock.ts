@@ -20,7 +20,7 @@ export interface RoundTrip {
 }
 
 /** How many round trips count. Older ones say little about a clock that drifts. */
-const kept = 16
+const maxSamples = 16
 /** Wall clocks are read in whole milliseconds. */
 const readingMs = 1
 
@@ -34,7 +34,7 @@ export class PeerClock {
     // The two measurements cannot both be true: one of the clocks was set, so only the newest counts.
     if (best !== undefined && !agree(best, found)) this.#last = []
     this.#last.push(found)
-    if (this.#last.length > kept) this.#last.shift()
+    if (this.#last.length > maxSamples) this.#last.shift()
   }
 
   /** From the fastest of the last round trips; undefined before the first. */

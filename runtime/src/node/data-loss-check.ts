@@ -114,7 +114,7 @@ export class DataLossCheck {
     this.#wait = result.settled ? undefined : result.wait
     if (!result.settled) return result
     if (result.how !== 'kept') {
-      this.#storage.setIdentity(result.identity, this.sightings.learn(this.#witnesses.told))
+      this.#storage.setIdentity(result.identity, this.sightings.learn(this.#witnesses.reported))
     }
     this.#identity = result.identity
     this.#settled = true

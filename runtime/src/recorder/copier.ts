@@ -20,9 +20,9 @@ export class Copier {
   #wroteMs: number | undefined
   #words = 0
 
-  constructor(selection: Selection, kept: BlockWriter) {
+  constructor(selection: Selection, archive: BlockWriter) {
     this.#selection = selection
-    this.#archive = kept
+    this.#archive = archive
   }
 
   see(block: RawBlock, record: RawRecord): void {

@@ -60,7 +60,7 @@ export class Recordings {
   redact = (text: string): string => text
   readonly #detail: BlockWriter
   readonly #requests: BlockWriter
-  readonly #kept: BlockWriter
+  readonly #archive: BlockWriter
   readonly #values: BlockWriter
   readonly #subject: SubjectWriter
   readonly #links: () => readonly LinkStatus[]
@@ -94,13 +94,13 @@ export class Recordings {
     this.recorder = new Recorder(this.#detail, subjects, monotonicMs, write => queueMicrotask(write))
     this.#requests = begin(requests)
     this.#subject = new SubjectWriter(this.#requests)
-    this.#kept = begin(kept, kept.next + (hasDied ? 1 : 0))
+    this.#archive = begin(kept, kept.next + (hasDied ? 1 : 0))
     this.#values = begin(values)
     const changes = new Changes()
     if (recordValues) this.recorder.changes = changes
     const ports = {
       detail,
-      kept: this.#kept,
+      archive: this.#archive,
       changes,
       values: this.#values,
       first: detail.next,
@@ -163,7 +163,7 @@ export class Recordings {
     this.recorder.flush()
     this.recorder.changes?.clear()
     this.keeper.dropCachedBlocks()
-    for (const block of [this.#detail, this.#requests, this.#kept, this.#values]) block.discard()
+    for (const block of [this.#detail, this.#requests, this.#archive, this.#values]) block.discard()
     // The gap in the sequence numbers shows a reader that it may have missed requests.
     this.#requests.discard()
     const files = Object.values(this.files)
@@ -173,7 +173,7 @@ export class Recordings {
 
   stop(): void {
     this.#work.stop()
-    for (const block of [this.#requests, this.#kept, this.#values]) block.flush()
+    for (const block of [this.#requests, this.#archive, this.#values]) block.flush()
     this.recorder.flush()
   }
 
@@ -187,14 +187,14 @@ export class Recordings {
     this.retention.nodes = this.#links().length + 1
     this.#requests.flush()
     this.recorder.flush()
-    for (const block of [this.#detail, this.#requests, this.#kept]) block.followWallClock()
+    for (const block of [this.#detail, this.#requests, this.#archive]) block.followWallClock()
     this.retention.scanned(this.keeper.scannedRecords - this.#scannedRecords, monotonicMs())
     this.#scannedRecords = this.keeper.scannedRecords
     void this.keeper.work()
     if (monotonicMs() - this.#clocksAt < clocksEveryMs) return
     this.#clocksAt = monotonicMs()
     this.recorder.note('', 'clocks', this.#clocks())
-    writeNote(this.#kept, 0, this.#clocksAt, '', 'clocks', this.#clocks())
+    writeNote(this.#archive, 0, this.#clocksAt, '', 'clocks', this.#clocks())
   }
 
   #clocks(): Record<string, { offsetMs: number; errorMs: number }> {

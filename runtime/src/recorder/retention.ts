@@ -7,7 +7,7 @@ import type { EdgeRequest } from './edge-request.ts'
 /** Others are kept at the begin of each period, so that the archiver reads little of the detail for them. */
 const periodMs = 2_000
 /** For each period. The others are counted over all nodes. */
-const keptPerPeriod = { asked: 400, failed: 400, others: 20, othersInTrouble: 160 }
+const maxPerPeriod = { asked: 400, failed: 400, others: 20, othersInTrouble: 160 }
 /**
  * After a scan of the detail ring, a busy node pauses its samples in proportion to the scanned records, for at most a minute.
  * Meanwhile only the slowest requests count as slow. A cluster with fewer requests per period is not busy: its scans are short,
@@ -38,7 +38,7 @@ export class Retention {
   /** All nodes count the same periods, so that they keep others at the same moments. */
   readonly #wallMs: number
   #period = 0
-  #kept = { asked: 0, failed: 0, other: 0 }
+  #retained = { asked: 0, failed: 0, other: 0 }
   /** Requests in this period. */
   #seen = 0
   #restsUntil = Number.NEGATIVE_INFINITY
@@ -67,17 +67,17 @@ export class Retention {
     const period = Math.floor((endedMs + this.#wallMs) / periodMs)
     if (period !== this.#period) {
       this.#period = period
-      this.#kept = { asked: 0, failed: 0, other: 0 }
+      this.#retained = { asked: 0, failed: 0, other: 0 }
       this.#isResting = this.#seen * this.nodes >= pause.minRequests && endedMs < this.#restsUntil
       this.#seen = 0
     }
     this.#seen++
     const kind = this.#kindOf(request)
-    if (this.#kept[kind] >= this.#most(kind, endedMs)) {
+    if (this.#retained[kind] >= this.#limit(kind, endedMs)) {
       this.dropped += kind === 'other' ? 0 : 1
       return undefined
     }
-    this.#kept[kind]++
+    this.#retained[kind]++
     return kind
   }
 
@@ -93,9 +93,9 @@ export class Retention {
       : 'other'
   }
 
-  #most(kind: RetentionReason, atMs: number): number {
-    if (kind !== 'other') return keptPerPeriod[kind]
-    if (atMs < this.#troubledUntil) return Math.ceil(keptPerPeriod.othersInTrouble / this.nodes)
-    return this.#isResting ? 0 : Math.ceil(keptPerPeriod.others / this.nodes)
+  #limit(kind: RetentionReason, atMs: number): number {
+    if (kind !== 'other') return maxPerPeriod[kind]
+    if (atMs < this.#troubledUntil) return Math.ceil(maxPerPeriod.othersInTrouble / this.nodes)
+    return this.#isResting ? 0 : Math.ceil(maxPerPeriod.others / this.nodes)
   }
 }

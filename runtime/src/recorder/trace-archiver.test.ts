@@ -40,7 +40,7 @@ function node(folder = mkdtempSync(join(tmpdir(), 'keeper-'))) {
   const told: KeepMessage[] = []
   const keeper = new TraceArchiver({
     detail,
-    kept: begin(kept),
+    archive: begin(kept),
     changes,
     values: begin(values),
     first: detail.next,

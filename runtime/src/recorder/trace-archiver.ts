@@ -24,7 +24,7 @@ type NumberLists = readonly (readonly [owner: string, numbers: readonly number[]
 
 export interface TraceArchiverPorts {
   readonly detail: RingFile
-  readonly kept: BlockWriter
+  readonly archive: BlockWriter
   /** The values that transactions changed, and their archive. */
   readonly changes: Changes
   readonly values: BlockWriter
@@ -139,7 +139,7 @@ export class TraceArchiver {
         this.#copyChanges(batch)
         this.#blocks.clear()
       }
-      this.#ports.kept.flush()
+      this.#ports.archive.flush()
       this.#ports.values.flush()
     } catch {
       // An unreadable detail ring loses traces, but must not stop the node.
@@ -201,7 +201,7 @@ export class TraceArchiver {
   }
 
   async #copy(batch: Batch): Promise<void> {
-    const copier = new Copier(batch.selection, this.#ports.kept)
+    const copier = new Copier(batch.selection, this.#ports.archive)
     await this.#each(batch, (block, record) => copier.see(block, record))
   }
 

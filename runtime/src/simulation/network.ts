@@ -224,7 +224,7 @@ export class Network {
 
   /** Each message has a fate of its own. Messages that nothing befalls stay together and in order. */
   #sendInBadWeather(from: NodeId, to: NodeId, direction: number, frame: TurnFrame, bytes: Uint8Array): void {
-    const kept: Envelope[] = []
+    const undelayed: Envelope[] = []
     // Each copy is decoded separately, because two deliveries must not share an object.
     const copies: Envelope[][] = []
     for (const [index, envelope] of frame.envelopes.entries()) {
@@ -236,12 +236,12 @@ export class Network {
         copies[copy] ??= arriving(frame.envelopes, bytes)
         const one = copies[copy]?.[index]
         if (one === undefined) throw new Error('a frame must arrive with all its messages')
-        if (delay === 0) kept.push(one)
+        if (delay === 0) undelayed.push(one)
         else this.#arrive(from, to, direction, { ...frame, envelopes: [one] }, this.#delay() + delay)
       }
     }
-    if (kept.length > 0) {
-      this.#arriveInOrder(from, to, direction, { ...frame, envelopes: kept }, this.#delay())
+    if (undelayed.length > 0) {
+      this.#arriveInOrder(from, to, direction, { ...frame, envelopes: undelayed }, this.#delay())
     }
   }
 

@@ -14,7 +14,7 @@ export class Reachability {
   readonly #nodes: readonly SimNode[]
   readonly #random: Random
   /** `observer boot>peer` → the last hint to that life of the observer. */
-  readonly #told = new Map<string, boolean>()
+  readonly #reported = new Map<string, boolean>()
   readonly #planned = new Set<string>()
 
   constructor(world: World, nodes: readonly SimNode[]) {
@@ -35,7 +35,7 @@ export class Reachability {
 
   #plan(observer: SimNode, peer: SimNode): void {
     const key = pair(observer, peer.id)
-    if (this.#planned.has(key) || this.#hears(observer, peer) === this.#told.get(key)) return
+    if (this.#planned.has(key) || this.#hears(observer, peer) === this.#reported.get(key)) return
     this.#planned.add(key)
     this.#world.scheduler.after(this.#random.between(noticeMs.from, noticeMs.to), () => {
       this.#planned.delete(key)
@@ -45,8 +45,8 @@ export class Reachability {
 
   #tell(observer: SimNode, peer: SimNode, key: string): void {
     const hears = this.#hears(observer, peer)
-    if (hears === this.#told.get(key)) return
-    this.#told.set(key, hears)
+    if (hears === this.#reported.get(key)) return
+    this.#reported.set(key, hears)
     observer.peer(peer.id, hears)
   }
 

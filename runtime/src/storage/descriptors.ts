@@ -64,6 +64,6 @@ export function withSpareDescriptors<T>(work: () => T, { keepsFilesOpen = false 
   }
 }
 
-function releaseSpares(kept: number): void {
-  for (const descriptor of spares.splice(kept)) closeSync(descriptor)
+function releaseSpares(remaining: number): void {
+  for (const descriptor of spares.splice(remaining)) closeSync(descriptor)
 }

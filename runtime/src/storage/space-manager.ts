@@ -21,7 +21,7 @@ export interface ManagedStore {
 const mb = 2 ** 20
 const pageBytes = 4_096
 /** The free pages that stay in the file. A busy log reuses them within seconds. */
-const keptSpareBytes = { busy: 128 * mb, idle: 4 * mb }
+const retainedSpareBytes = { busy: 128 * mb, idle: 4 * mb }
 const lowDiskCheckpointPages = 256
 /** Of the journal in one tick. An idle node still stores peer progress and clock entries. */
 const maxGrowthBytes = { idle: 4 << 10, lightLoad: 64 << 10 }
@@ -77,18 +77,18 @@ export class SpaceManager {
     const { database, journal, file } = this.#store
     const endMs = performance.now() + maxTickMs
     // Erased rows occupy the table until their turn leaves the journal.
-    if (isThorough && !journal.isEmpty && spaceOf(database).usedBytes > keptSpareBytes.idle) {
+    if (isThorough && !journal.isEmpty && spaceOf(database).usedBytes > retainedSpareBytes.idle) {
       do this.#store.moveJournal(isThrottled)
       while (!isThrottled && !journal.isEmpty && performance.now() < endMs)
     }
-    if (shrinksInPlace(database)) this.#truncate(keptSpareBytes[isThorough ? 'idle' : 'busy'])
+    if (shrinksInPlace(database)) this.#truncate(retainedSpareBytes[isThorough ? 'idle' : 'busy'])
     else if (isThorough && isSparse(spaceOf(database), maxRewrittenBytes))
       this.#store.write('compacting it', () => compact(database, file))
   }
 
-  #truncate(keptBytes: number): void {
+  #truncate(retainedBytes: number): void {
     const { database } = this.#store
-    const hasExcess = (): boolean => spaceOf(database).spareBytes >= keptBytes + mb
+    const hasExcess = (): boolean => spaceOf(database).spareBytes >= retainedBytes + mb
     if (!hasExcess()) return
     const endMs = performance.now() + maxTickMs
     do

@@ -40,7 +40,7 @@ interface Voter extends Party {
 }
 
 /** For readers of the lesson: here it could have gone wrong. */
-const kept = { held: 'blocked by a promise' }
+const blocked = { held: 'blocked by a promise' }
 
 export const paxosDecides: ActorType<Voter, Message, Purchase> = {
   type: 'paxos-decides',
@@ -74,7 +74,7 @@ export const paxosDecides: ActorType<Voter, Message, Purchase> = {
         out.note('has all yes votes and asks a majority to accept the commit')
         return propose(party, { number: 0, outcome: 'paid' }, out)
       case 'promise?':
-        if (message.number < party.promised) return out.note('ignores the outdated ballot', kept)
+        if (message.number < party.promised) return out.note('ignores the outdated ballot', blocked)
         out.note('promises to ignore older proposals')
         promise(party, message.number, out)
         return out.send(from, { type: 'promise', number: message.number, accepted: party.accepted })
@@ -87,7 +87,7 @@ export const paxosDecides: ActorType<Voter, Message, Purchase> = {
         return propose(party, { number, outcome: newest?.outcome ?? 'cancelled' }, out)
       }
       case 'accept?':
-        if (message.number < party.promised) return out.note('ignores the outdated proposal', kept)
+        if (message.number < party.promised) return out.note('ignores the outdated proposal', blocked)
         out.note(`accepts: ${message.outcome}`)
         accept(party, message, out)
         return out.send(from, { type: 'accepted', number: message.number })

@@ -450,10 +450,10 @@ export function tidy(data: StoreData): void {
 }
 
 export function dropGone(data: StoreData): void {
-  const kept: Entry[] = []
+  const retained: Entry[] = []
   for (const entry of data.changed) {
-    if (entry.isNeeded) entry.changedAt = kept.push(entry) - 1
+    if (entry.isNeeded) entry.changedAt = retained.push(entry) - 1
     else discardChange(data, entry)
   }
-  data.changed = kept
+  data.changed = retained
 }

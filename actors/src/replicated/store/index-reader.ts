@@ -30,7 +30,7 @@ export interface IndexScan {
   readonly reverse?: boolean | undefined
 }
 
-const maxKeptCounterNames = 100
+const maxCachedCounterNames = 100
 
 /** Undefined if the machine defines no such index, or if the store is a snapshot. Valid until the next event. */
 export function indexOf(store: ReadonlyStore, name: string): IndexReader | undefined {
@@ -146,7 +146,7 @@ export class IndexReader {
   get counterNames(): readonly string[] {
     this.#readable('n')
     const names = this.#index.counterNames ?? Array.from(this.counters(), ([name]) => name)
-    if (names.length <= maxKeptCounterNames) this.#index.counterNames = names
+    if (names.length <= maxCachedCounterNames) this.#index.counterNames = names
     return names
   }
 

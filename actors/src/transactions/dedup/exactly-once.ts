@@ -198,4 +198,4 @@ export function expiresAt(store: ReadonlyStore, record: RecordRow, clusterVersio
 }
 
 /** The number of sessions whose floors a group remembers. */
-export const sessionsKept = 100_000
+export const maxRetainedSessions = 100_000

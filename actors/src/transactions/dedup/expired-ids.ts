@@ -20,8 +20,8 @@ export function recordExpiredId(store: Store, name: string): void {
   const hash = hash53(name)
   const bucket = bucketOf(store, hash)
   if (bucket.includes(hash)) return
-  const kept = bucket.length >= bucketEntries ? bucket.slice(1) : bucket
-  table.ledger(store).put(String(hash % buckets), [...kept, hash])
+  const retained = bucket.length >= bucketEntries ? bucket.slice(1) : bucket
+  table.ledger(store).put(String(hash % buckets), [...retained, hash])
   store.put(rowKey.ledger, ((store.get(rowKey.ledger) as number | undefined) ?? 0) + 1)
 }
 

@@ -24,7 +24,7 @@ export function isMoving({ moving }: Assignment, keyspace: string, prefix: strin
  * [SH12] The epoch that a refusal names. While a shard comes or goes, it is the one before. So callers wait, as if the new
  * map had not reached this group yet.
  */
-export function epochTold(assignment: Assignment | undefined): number {
+export function reportedEpoch(assignment: Assignment | undefined): number {
   const { epoch = 0, moving } = assignment ?? {}
   return moving === undefined ? epoch : epoch - 1
 }

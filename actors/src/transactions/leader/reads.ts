@@ -5,7 +5,7 @@
 
 import { type Address, getOrCreate, type Request } from '@synod/runtime/protocol'
 import type { ReadonlyStore, Seat } from '../../replicated/state-machine.ts'
-import { keptSizeOf } from '../change-listener.ts'
+import { cachedSizeOf } from '../change-listener.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
 import { limits } from '../limits.ts'
 import type { KeysRead, KeysScanned, Lookup, ReadKeys, ScanKeys, TxKey } from '../messages.ts'
@@ -13,7 +13,7 @@ import { assignmentOf, table, txKey } from '../rows.ts'
 import { scanValues } from '../scan-values.ts'
 import { attach, callerOf, respond, sendOutcome, unusableIdOutcome } from './callers.ts'
 import { type ClaimingRead, claimKeys, endClaim } from './locking/claims.ts'
-import { epochTold, isMoving, owns } from './ownership.ts'
+import { isMoving, owns, reportedEpoch } from './ownership.ts'
 import { recentOutcome } from './read-only/recent-outcomes.ts'
 import { admitResponse, resultsOf } from './response-throttle.ts'
 import { armTick, type Caller, type PendingRead, type Running, type Turn, tuning } from './state.ts'
@@ -26,7 +26,7 @@ export function onRead(turn: Turn, asker: Address | Request, message: ReadKeys |
     respond(turn, asker, {
       type: 'wrongEpoch',
       group,
-      epoch: epochTold(assignmentOf(seat.store)),
+      epoch: reportedEpoch(assignmentOf(seat.store)),
       tag,
     })
     return
@@ -162,7 +162,7 @@ export function keysRead(store: ReadonlyStore, { tag, keys }: ReadKeys): KeysRea
   for (const { keyspace, key } of keys) {
     const name = `${keyspace}/${key}`
     const stored = table.values(store).get(name)
-    if (stored !== undefined && keys.length > 1) room -= keptSizeOf(store, name, stored.value, room)
+    if (stored !== undefined && keys.length > 1) room -= cachedSizeOf(store, name, stored.value, room)
     if (room < 0) break
     values.push(stored === undefined ? missing : { value: stored.value, version: stored.version })
   }
@@ -220,7 +220,7 @@ function finishLookup(turn: Turn, token: number): void {
   if (running !== undefined) waitFor(turn, running, asker, lookup)
   else if (assignment?.epoch !== epoch || assignment.moving !== undefined) {
     const { group } = turn.seat
-    respond(turn, asker.to, { type: 'wrongEpoch', group, epoch: epochTold(assignment), tag })
+    respond(turn, asker.to, { type: 'wrongEpoch', group, epoch: reportedEpoch(assignment), tag })
   } else {
     const outcome = { status: 'unavailable', detail: 'there is no record of this transaction' } as const
     sendOutcome(turn, asker, lookup.id, outcome)

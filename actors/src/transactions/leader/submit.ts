@@ -13,7 +13,7 @@ import { assignmentOf, type RecordRow, txKey } from '../rows.ts'
 import { scanAfterAdd, withAddsInOrder } from './adds-in-order.ts'
 import { attach, callerOf, echo, respond, sendOutcome, unusableIdOutcome } from './callers.ts'
 import { begin } from './coordinator.ts'
-import { epochTold, ownsAll } from './ownership.ts'
+import { ownsAll, reportedEpoch } from './ownership.ts'
 import { planned } from './planned.ts'
 import { beginReadOnly } from './read-only/coordinator.ts'
 import { recentOutcome } from './read-only/recent-outcomes.ts'
@@ -79,7 +79,7 @@ function start(
     own === undefined ||
     !ownsAll(assignment, group, own.operations, state)
   ) {
-    const epoch = epochTold(assignment)
+    const epoch = reportedEpoch(assignment)
     respond(turn, from, { type: 'wrongEpoch', group, epoch, tx, ...echo(message) })
     return
   }

@@ -11,7 +11,7 @@ import { extraRetentionMs } from '../../upgrade/day-long-keys.ts'
 import { tombstoneMs } from '../apply-forget.ts'
 import type { ForgetResult } from '../commands.ts'
 import { dedupCapacity, isOversized, mayExpireResult, retainedBytes } from '../dedup/capacity.ts'
-import { defaultRetentionMs, expiresAt, sessionsKept } from '../dedup/exactly-once.ts'
+import { defaultRetentionMs, expiresAt, maxRetainedSessions } from '../dedup/exactly-once.ts'
 import { rowKey, table } from '../rows.ts'
 import type { Turn } from './state.ts'
 
@@ -35,7 +35,7 @@ export function onSweep(turn: Turn): void {
   const { records, results } = sweepRecords(turn)
   const tombstones = olderThan(turn, 'tombstones', tombstoneMs)
   const sessions =
-    table.sessions(store).size > sessionsKept ? olderThan(turn, 'sessions', defaultRetentionMs) : []
+    table.sessions(store).size > maxRetainedSessions ? olderThan(turn, 'sessions', defaultRetentionMs) : []
   const candidates = records.length + results.length + tombstones.length + sessions.length
   const cursor = cursorToSave(turn)
   if (candidates > 0 || cursor !== undefined) {

@@ -11,7 +11,7 @@ interface Period {
   count: number
   /** A write is sampled if its hash is below this. */
   limit: number
-  kept: (readonly [keyspace: string, at: number, hash: number])[]
+  samples: (readonly [keyspace: string, at: number, hash: number])[]
 }
 
 const periodMs = 30_000
@@ -26,17 +26,17 @@ export const noWriteSamples = (): WriteSamples => ({ periods: [] })
 export function sampleWrite(samples: WriteSamples, keyspace: string, at: number, nowMs: number): void {
   let period = samples.periods[0]
   if (period === undefined || nowMs - period.sinceMs > periodMs) {
-    period = { sinceMs: nowMs, count: 0, limit: hashRange, kept: [] }
+    period = { sinceMs: nowMs, count: 0, limit: hashRange, samples: [] }
     samples.periods = [period, ...recent(samples, nowMs).slice(0, 1)]
   }
   // Fibonacci hashing: sampling every n-th write would miss periodic patterns.
   const hash = Math.imul(++period.count, 0x9e3779b9) >>> 0
   if (hash >= period.limit) return
-  period.kept.push([keyspace, at, hash])
-  if (period.kept.length < maxSamples) return
+  period.samples.push([keyspace, at, hash])
+  if (period.samples.length < maxSamples) return
   const limit = period.limit / 2
   period.limit = limit
-  period.kept = period.kept.filter(([, , own]) => own < limit)
+  period.samples = period.samples.filter(([, , own]) => own < limit)
 }
 
 const recent = ({ periods }: WriteSamples, nowMs: number) =>
@@ -46,7 +46,7 @@ const recent = ({ periods }: WriteSamples, nowMs: number) =>
 export function writeRates(samples: WriteSamples, nowMs: number): Mark[] {
   const periods = recent(samples, nowMs)
   const seconds = Math.max(minWindowMs, nowMs - (periods.at(-1)?.sinceMs ?? nowMs)) / 1_000
-  return periods.flatMap(({ count, kept }) =>
-    kept.map(([keyspace, at]): Mark => [keyspace, at, count / kept.length / seconds]),
+  return periods.flatMap(({ count, samples }) =>
+    samples.map(([keyspace, at]): Mark => [keyspace, at, count / samples.length / seconds]),
   )
 }

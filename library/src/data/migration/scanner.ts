@@ -70,7 +70,7 @@ export class Scanner {
   constructor(ports: ScannerPorts, options: DataScanOptions, phase: DataProgress['phase']) {
     this.#ports = ports
     this.#options = options
-    this.#timeoutMs = milliseconds('timeoutMs', options.timeoutMs ?? defaultTimeoutMs, { least: 0 })
+    this.#timeoutMs = milliseconds('timeoutMs', options.timeoutMs ?? defaultTimeoutMs, { min: 0 })
     this.#pace = new Pace(ports.slicer)
     this.#phase = phase
   }

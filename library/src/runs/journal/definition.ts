@@ -359,7 +359,7 @@ export function checkedRetention(
   requireKnownOptions(`${where}, retention`, retention, ['completedMs', 'failedMs'])
   const given = Object.entries(retention ?? {}).filter(([, ms]) => ms !== undefined)
   // A caller on another process needs time to read the outcome.
-  for (const [name, ms] of given) milliseconds(`${where}: retention.${name}`, ms, { least: 1_000 })
+  for (const [name, ms] of given) milliseconds(`${where}: retention.${name}`, ms, { min: 1_000 })
   return given.length === 0 ? undefined : Object.fromEntries(given)
 }
 

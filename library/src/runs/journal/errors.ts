@@ -65,7 +65,7 @@ export class RetryAfter extends SynodError {
 
   constructor(delayMs: number, options?: { readonly pauseQueue?: boolean | undefined }) {
     super(`it asked for a retry after ${delayMs} ms`)
-    this.delayMs = Math.ceil(milliseconds('the delay of RetryAfter', delayMs, { least: 0 }))
+    this.delayMs = Math.ceil(milliseconds('the delay of RetryAfter', delayMs, { min: 0 }))
     requireKnownOptions('RetryAfter', options, ['pauseQueue'], { pause: 'pauseQueue' })
     requireBooleans('RetryAfter', { ...options })
     this.pauseQueue = options?.pauseQueue === true

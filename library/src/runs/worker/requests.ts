@@ -259,7 +259,7 @@ export class RunRequests implements RunCommands {
     if (names.length > 1) throw usageError(`the start of ${type}: use only one of key, dedupe and debounce`)
     for (const [option, name] of names) checkKey(type, name, `the option ${option} of start`)
     if (maxWaitMs !== undefined) {
-      milliseconds('maxWaitMs', maxWaitMs, { least: 0 })
+      milliseconds('maxWaitMs', maxWaitMs, { min: 0 })
       if (debounce === undefined)
         throw usageError(`the start of ${type}: maxWaitMs needs the option debounce`)
     }

@@ -29,8 +29,8 @@ export function checkedStart(
   if (priority !== undefined) checkPriority(`the start of ${type}`, priority)
   checkRunOptions(options)
   const { delayMs, withinMs, at } = options
-  if (delayMs !== undefined) milliseconds('delayMs', delayMs, { least: 0 })
-  if (withinMs !== undefined) milliseconds('withinMs', withinMs, { least: 0 })
+  if (delayMs !== undefined) milliseconds('delayMs', delayMs, { min: 0 })
+  if (withinMs !== undefined) milliseconds('withinMs', withinMs, { min: 0 })
   const atMs = at === undefined ? undefined : unixMsOf(`the start date of ${type}`, at)
   if (at !== undefined && delayMs !== undefined)
     throw usageError(`${runName(runType).kind} ${type}: use either delayMs or \`at\``)

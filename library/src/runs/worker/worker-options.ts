@@ -17,7 +17,7 @@ export function workerSettings({
   leaseMs = runLimits.leaseMs,
 }: WorkerOptions): Record<keyof WorkerOptions, number> {
   return {
-    drainMs: milliseconds('drainMs', drainMs, { least: 2_000 }),
-    leaseMs: milliseconds('leaseMs', leaseMs, { least: 1_000 }),
+    drainMs: milliseconds('drainMs', drainMs, { min: 2_000 }),
+    leaseMs: milliseconds('leaseMs', leaseMs, { min: 1_000 }),
   }
 }

@@ -334,7 +334,7 @@ function requireFunctions(where: string, run: unknown, undo: unknown = run): voi
 function delayOf(what: string, ms: number): { readonly delayMs: number } {
   return {
     delayMs: Math.min(
-      Math.ceil(milliseconds(what, typeof ms === 'number' ? Math.max(ms, 0) : ms, { least: 0 })),
+      Math.ceil(milliseconds(what, typeof ms === 'number' ? Math.max(ms, 0) : ms, { min: 0 })),
       2 ** 50,
     ),
   }

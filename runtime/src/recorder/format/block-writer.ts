@@ -87,10 +87,10 @@ export class BlockWriter {
   }
 
   /** Writes a text at a word, as its length and its bytes. Returns the word after it. */
-  bytes(at: number, value: string, most: number): number {
+  bytes(at: number, value: string, maxBytes: number): number {
     const offset = (at + 1) * 4
-    const isCopied = value.length <= Math.min(most, shortText) && copyAscii(value, this.#bytes, offset)
-    const length = isCopied ? value.length : this.#bytes.write(value, offset, most, 'utf8')
+    const isCopied = value.length <= Math.min(maxBytes, shortText) && copyAscii(value, this.#bytes, offset)
+    const length = isCopied ? value.length : this.#bytes.write(value, offset, maxBytes, 'utf8')
     this.words[at] = length
     return at + 1 + ((length + 3) >> 2)
   }

@@ -13,16 +13,16 @@ export class Field {
   readonly sim: Simulation
   readonly random: Random
   /** How many nodes may be out at once. */
-  readonly #most: number
+  readonly #maxAffected: number
   readonly #victim: Victim
   /** Nodes that a fault has taken out and not yet given back. */
   readonly #taken = new Set<NodeId>()
   #open = true
 
-  constructor(sim: Simulation, random: Random, most: number, victim: Victim) {
+  constructor(sim: Simulation, random: Random, maxAffected: number, victim: Victim) {
     this.sim = sim
     this.random = random
-    this.#most = most
+    this.#maxAffected = maxAffected
     this.#victim = victim
   }
 
@@ -66,7 +66,7 @@ export class Field {
   /** A node to take out, unless too many are out already. */
   take(): NodeId | undefined {
     const node = this.node()
-    if (this.#taken.size >= this.#most || this.#taken.has(node)) return undefined
+    if (this.#taken.size >= this.#maxAffected || this.#taken.has(node)) return undefined
     this.#taken.add(node)
     return node
   }

@@ -64,7 +64,7 @@ export class Nemesis {
   #changeWeather(): void {
     const { random, sim } = this.#field
     const mix = this.#mix
-    const upTo = (most: number) => (random.chance(0.7) ? random.next() * most : 0)
+    const upTo = (max: number) => (random.chance(0.7) ? random.next() * max : 0)
     const maxDelayMs = random.chance(0.5) ? mix.maxDelayMs : fairWeather.maxDelayMs
     sim.network.weather = {
       minDelayMs: fairWeather.minDelayMs,

@@ -155,7 +155,7 @@ export class SimMembership {
     })
     if (!standing.settled) return
     const learns = standing.how !== 'kept' && this.#world.planted !== 'sightingsNotLearnt'
-    this.#node.settled(standing, learns ? sightings.learn(witnesses.told) : undefined)
+    this.#node.settled(standing, learns ? sightings.learn(witnesses.reported) : undefined)
   }
 
   /** Whether a late answer proves a loss of memory. */

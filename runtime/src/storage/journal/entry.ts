@@ -47,11 +47,11 @@ export function encodeEntry(
 }
 
 /**
- * Returns undefined if the entry has more than `most` bytes. Throws on a row that cannot be encoded, or is longer
+ * Returns undefined if the entry has more than `maxBytes` bytes. Throws on a row that cannot be encoded, or is longer
  * than `row` bytes.
  */
 export function entryUpTo(
-  most: number,
+  maxBytes: number,
   row: number,
   merged: ReadonlyMap<ActorId, ActorWrites>,
   sightings: ReadonlyMap<NodeId, Sighting> | undefined,
@@ -62,18 +62,18 @@ export function entryUpTo(
   } catch {
     // Either one of the rows is the reason, and is found below, or all together are too long to be encoded at once.
   }
-  if (entry !== undefined && entry.byteLength <= most) return entry
+  if (entry !== undefined && entry.byteLength <= maxBytes) return entry
   if (entry === undefined || entry.byteLength > row) refuseUnfit(merged, row)
   return undefined
 }
 
-function refuseUnfit(merged: ReadonlyMap<ActorId, ActorWrites>, most: number): void {
+function refuseUnfit(merged: ReadonlyMap<ActorId, ActorWrites>, maxBytes: number): void {
   for (const [actor, { keys }] of merged) {
     for (const [key, write] of keys) {
       const bytes = 'key' in write ? encode(write.value).byteLength : 0
-      if (bytes <= most) continue
+      if (bytes <= maxBytes) continue
       throw new StorageError(
-        `the row ${JSON.stringify(key)} of actor ${actor} has ${bytes} bytes; at most ${most} are allowed`,
+        `the row ${JSON.stringify(key)} of actor ${actor} has ${bytes} bytes; at most ${maxBytes} are allowed`,
       )
     }
   }
@@ -125,8 +125,8 @@ interface Upto {
 
 function lengthUpTo(actors: readonly ActorPart[], part: number, count: number): number {
   const [actor, ranges, erased, pairs] = actors[part] as ActorPart
-  const kept: ActorPart = [actor, ranges, erased, pairs.slice(0, 2 * count)]
-  const entry: Entry = [[...actors.slice(0, part), kept], []]
+  const head: ActorPart = [actor, ranges, erased, pairs.slice(0, 2 * count)]
+  const entry: Entry = [[...actors.slice(0, part), head], []]
   const shorter = header(part + 1) + header(2 * count) - header(actors.length) - header(pairs.length)
   return encode(entry).byteLength - header(0) - shorter
 }

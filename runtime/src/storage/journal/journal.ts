@@ -27,7 +27,7 @@ const erasuresPerMove = 8
 /** The latest write to a key. Without `put`, the key is erased. */
 type Found = Pick<MergedRow, 'key' | 'put' | 'value'>
 
-interface Kept {
+interface JournalTurn {
   readonly turn: number
   readonly bytes: number
 }
@@ -46,7 +46,7 @@ export class Journal {
   readonly #seen = new Map<NodeId, { readonly turn: number; readonly sighting: Sighting }>()
   #pending = new PendingRows()
   /** The turns in the journal, in order. */
-  readonly #turns: Kept[] = []
+  readonly #turns: JournalTurn[] = []
   #bytes = 0
   /** The oldest turns, while they are being moved. */
   #moving: JournalMerge | undefined
@@ -192,16 +192,16 @@ export class Journal {
     for (const [node, sighting] of sightings) this.#seen.set(node, { turn, sighting })
   }
 
-  #moveTurns(rows: RowWriter, bytes: number, most: number): number | undefined {
+  #moveTurns(rows: RowWriter, bytes: number, max: number): number | undefined {
     this.#moving ??= this.#begin(bytes, rows)
     this.#begun = this.#moving.last
-    this.#moving.step(rows, most)
+    this.#moving.step(rows, max)
     if (!this.#moving.isDone) return undefined
     const { last } = this.#moving
     this.#moving = undefined
-    const kept = this.#turns.findIndex(({ turn }) => turn > last)
+    const firstRetained = this.#turns.findIndex(({ turn }) => turn > last)
     // Removes them all at once: taking the first of a hundred thousand would shift the others each time.
-    const moved = this.#turns.splice(0, kept < 0 ? this.#turns.length : kept)
+    const moved = this.#turns.splice(0, firstRetained < 0 ? this.#turns.length : firstRetained)
     this.#bytes -= moved.reduce((sum, { bytes }) => sum + bytes, 0)
     this.#statements.drop.run(last)
     return last

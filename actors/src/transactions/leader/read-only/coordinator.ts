@@ -10,7 +10,7 @@ import type { Outcome } from '../../operations.ts'
 import { assignmentOf } from '../../rows.ts'
 import { attach, rejectAll, respondToAll } from '../callers.ts'
 import { ageOf, holdMs } from '../locking/holds.ts'
-import { epochTold } from '../ownership.ts'
+import { reportedEpoch } from '../ownership.ts'
 import { isSilentSince, toLeader, transitTimeoutMs, turnTo } from '../routes.ts'
 import { armTick, type Caller, type Turn, tuning } from '../state.ts'
 import { onReadShare, onReleaseShare, ownsShare, readAlone } from './participant.ts'
@@ -150,7 +150,7 @@ function retry(turn: Turn, transaction: ReadOnlyTransaction): void {
     return
   }
   turn.state.readOnly.transactions.delete(transaction.tx)
-  rejectAll(turn, transaction, { type: 'wrongEpoch', epoch: epochTold(assignmentOf(turn.seat.store)) })
+  rejectAll(turn, transaction, { type: 'wrongEpoch', epoch: reportedEpoch(assignmentOf(turn.seat.store)) })
 }
 
 function resendIfDue(turn: Turn, transaction: ReadOnlyTransaction): void {

@@ -59,7 +59,7 @@ export function feed<Type extends Actor>(definition: FeedDefinition<Type>): Feed
   requireKnownOptions(`feed ${name}`, definition, ['name', 'of', 'run', 'timeoutMs'])
   if (of?.definition === undefined) throw usageError(`feed ${name}: \`of\` must be the result of actor()`)
   if (typeof run !== 'function') throw usageError(`feed ${name}: run is not a function`)
-  if (timeoutMs !== undefined) milliseconds(`feed ${name}: timeoutMs`, timeoutMs, { least: 1 })
+  if (timeoutMs !== undefined) milliseconds(`feed ${name}: timeoutMs`, timeoutMs, { min: 1 })
   return { ...feedJob(name), name, feed: { name, of, run, timeoutMs } } as Feed
 }
 

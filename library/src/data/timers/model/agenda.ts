@@ -104,7 +104,7 @@ export class Agenda {
   }
 
   #setDelay(name: string, due: number, includesDowntime: boolean): void {
-    milliseconds(`the delay of timer ${name}`, due, { least: 0 })
+    milliseconds(`the delay of timer ${name}`, due, { min: 0 })
     const { earliestMs, latestMs, steadyOffsetMs } = this.#now()
     // [WT16] As a date, it precedes the rest of a backlog.
     const date = due === 0 && this.#firing !== undefined ? this.#date(this.#logicalNow()) : undefined
