@@ -8,8 +8,6 @@ export { activitiesOf, Budget } from './budget/budget.ts'
 export { heapShares } from './budget/heap-shares.ts'
 export { ChurnMap } from './churn-map.ts'
 export {
-  type Feature,
-  featureVersions,
   newestClusterVersion,
   oldestClusterVersion,
   supports,

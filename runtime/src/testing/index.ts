@@ -4,8 +4,6 @@ export { MemoryStateFiles } from '../state-files/memory-files.ts'
 export { startActor, TestActor, type TestActorOptions } from './test-actor.ts'
 export {
   type Effects,
-  type EventWithoutNow,
-  type RecordedWrite,
   TestOutbox,
   TestRows,
 } from './test-outbox.ts'

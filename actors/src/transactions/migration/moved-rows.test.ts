@@ -1,6 +1,7 @@
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { replicaAddress } from '../../replicated/group.ts'
+import { finished } from '../../replicated/store/walk.ts'
 import type { ShardMap } from '../../sharding/shard-map.ts'
 import type { AdoptRows } from '../commands.ts'
 import { limits } from '../limits.ts'
@@ -19,7 +20,7 @@ import {
   scan,
 } from '../one-shard.fixture.ts'
 import { isInUse, rowsAfter } from './moved-rows.ts'
-import { regroup } from './regroup.ts'
+import { regroupInSteps } from './regroup.ts'
 
 const hashes = 2 ** 32
 const whole = { shard: 'kv.0', keyspace: 'kv', from: 0, to: hashes }
@@ -28,10 +29,12 @@ const moving = { ...whole, group: elsewhere, source: { group: here, since: 2 } }
 /** The shard of `from` goes to another group, whose commands then have epoch 9. */
 function moved(from: OneShard, to = oneShard()): OneShard {
   const map = { keyspaces: { kv: { shards: [{ ...whole, group: elsewhere }] } } }
-  regroup(
-    copiesOf({ [here]: from, [elsewhere]: to }),
-    [{ ...whole, group: here }],
-    map as unknown as ShardMap,
+  finished(
+    regroupInSteps(
+      copiesOf({ [here]: from, [elsewhere]: to }),
+      [{ ...whole, group: here }],
+      map as unknown as ShardMap,
+    ),
   )
   to.apply({ type: 'assign', assignment: { epoch: 9, shards: [{ ...whole, group: elsewhere }], groups: {} } })
   return to

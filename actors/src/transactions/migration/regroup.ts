@@ -1,7 +1,7 @@
 /** Moves shards between copies of groups, in one pass over each group that loses rows. */
 import type { Json } from '@synod/runtime/protocol'
 import type { ReadonlyStore, Store } from '../../replicated/state-machine.ts'
-import { finished, type Walk } from '../../replicated/store/walk.ts'
+import type { Walk } from '../../replicated/store/walk.ts'
 import { sumOfTallies } from '../../sharding/dynamic-groups.ts'
 import { allShards, type NamedShard } from '../../sharding/moves.ts'
 import { type Assignment, placement, type ShardMap, type Tallies } from '../../sharding/shard-map.ts'
@@ -45,10 +45,6 @@ export function* endMove(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap):
 }
 
 /** Moves each key to its group in `map`. `copies`: all source and target groups. */
-export function regroup(copies: ReadonlyMap<string, ShardCopy>, places: ShardPlaces, map: ShardMap): void {
-  finished(regroupInSteps(copies, places, map))
-}
-
 export function* regroupInSteps(
   copies: ReadonlyMap<string, ShardCopy>,
   places: ShardPlaces,

@@ -38,10 +38,6 @@ export class CorruptRows {
     return [...actors].some(actor => corrupt.has(actor))
   }
 
-  throwIfAny(): void {
-    if (!this.isEmpty) throw this.#rows[0]
-  }
-
   /** Called before a row is reported as absent. */
   throwIfHiding(actor: ActorId): void {
     for (const row of this.#rows) {
