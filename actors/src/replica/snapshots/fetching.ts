@@ -174,7 +174,7 @@ function restartTransfer(state: ReplicaState, incoming: Incoming, reason: string
   request(state, state.incoming, 'resend', out)
 }
 
-/** [RP31] */
+/** [RP31] The longer a transfer has run, the longer the receiver waits before it changes the sender. */
 function senderTimeoutMs(state: ReplicaState, { node, investedMs }: Incoming): number {
   if (!state.away.has(node)) return Math.min(2 * investedMs, maxSilenceMs.reachable)
   if (sourcesOf(state).every(source => state.away.has(source))) return resumeMs(state.place.tuning)
