@@ -18,8 +18,8 @@ describe('methods', () => {
       const refused = ends.flatMap(end => (end.status === 'rejected' ? [end.reason] : []))
       expect([refused.length, refused.every(error => error instanceof SoldOut)]).toEqual([27, true])
       const { left, sold } = await apps[1].get(Shelf, 'a').look()
-      const told = ends.flatMap((end, at) => (end.status === 'fulfilled' ? [buyers[at]] : []))
-      expect([left, [...sold].sort()]).toEqual([0, told.sort()])
+      const confirmed = ends.flatMap((end, at) => (end.status === 'fulfilled' ? [buyers[at]] : []))
+      expect([left, [...sold].sort()]).toEqual([0, confirmed.sort()])
     }))
 
   test('[AP3] that wait together share a commit, and see each other', () =>

@@ -245,7 +245,7 @@ export class BackgroundWork {
     this.#poll(group, () => [...runTypes.keys(), ...actors.keys()])
   }
 
-  /** [CN15] */
+  /** [CN15] The leader does not run this type, and the other replicas would take over only after a timeout. */
   onWorkerWanted(group: Group, type: string): void {
     if (this.#hasStarted && this.#runs(type)) this.#memberWorkers.accept(group, type)
   }

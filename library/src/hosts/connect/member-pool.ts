@@ -359,7 +359,7 @@ export class MemberPool {
     })
   }
 
-  /** [CN11] */
+  /** [CN11] A worker has no caller that would see the error. */
   #logState(): void {
     const { log, environment } = this.#ports
     if (log === undefined || this.#latest === undefined || this.#isClosed) return

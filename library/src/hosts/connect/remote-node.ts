@@ -149,7 +149,7 @@ class RemoteNode implements SessionEndpoint {
     const response = (await member.stalls.race(pending, group, isRetry)) as CallResponse | Denied
     if (response !== deposed) pool.report(member, retryDecision(response, false) === 'final')
     if (response.type === 'noAnswer' && request.type === 'read' && request.claim && !request.claim.over) {
-      // [CN14]
+      // [CN14] A member that resumes would acquire the claim in its socket buffer, and block the rows for a second.
       void member.link.request(
         { ...request, claim: { ...request.claim, over: true } },
         request.deadlineMs,

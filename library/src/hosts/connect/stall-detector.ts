@@ -62,7 +62,7 @@ export class StallDetector {
     })
   }
 
-  /** [CN33] */
+  /** [CN33] Ends the requests of a group that this member no longer leads, so that they are retried at the new leader. */
   abandon(group: string): void {
     for (const [resolve, own] of this.#groups) if (own === group) this.#end(resolve, deposed)
   }

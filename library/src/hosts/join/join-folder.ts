@@ -72,11 +72,10 @@ function folderInUse(data: string): Failure {
   return new Failure(`the data folder ${data} is in use by another process or thread. ${remedy}`)
 }
 
-/** [AP116] */
 export function requireInitialMembers(data: string, map: ShardMap): void {
-  const kept = readLayout(data)
-  if (kept === undefined) return
-  const [initial, given] = [nodesOf(kept), nodesOf(map)]
+  const stored = readLayout(data)
+  if (stored === undefined) return
+  const [initial, given] = [nodesOf(stored), nodesOf(map)]
   if (initial.join() === given.join()) return
   const added = given.filter(name => !initial.includes(name))
   const addresses = (names: readonly string[]): string =>

@@ -339,6 +339,6 @@ function membersOf({ name, members: all, address, later = {}, server }: JoinOpti
 
 function memberAt(id: string, at: string, isSecure: boolean): Member {
   if (endpointForm.test(at)) return { id, ...splitEndpoint(at), path, isSecure }
-  const told = JSON.stringify(at)
-  throw usageError(`the address of member ${id} is ${told}: use host:port, like 10.0.0.1:3001`)
+  const given = JSON.stringify(at)
+  throw usageError(`the address of member ${id} is ${given}: use host:port, like 10.0.0.1:3001`)
 }

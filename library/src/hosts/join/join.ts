@@ -33,7 +33,7 @@ export function join(options: JoinOptions): Promise<Joined> {
   return isBuilding() ? openOnFirstUse(open) : open()
 }
 
-/** [AP114] */
+/** [AP114] `next build` evaluates modules in several processes, which cannot all open the folder. */
 async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
   let opening: Promise<Joined> | undefined
   const member = (): Promise<Joined> => (opening ??= open())
