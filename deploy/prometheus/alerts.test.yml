@@ -178,7 +178,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, queue: mail }
             exp_annotations:
-              summary: steps have waited in queue mail for over an hour; see `synod saga queues`
+              summary: steps have waited in queue mail for over an hour; see `synod queue list`
   - name: a failing run blocks the schedule of reports, and a long run that of exports
     interval: 1m
     input_series:

@@ -126,7 +126,7 @@ const warnings: Readonly<Record<Warning, Describe>> = {
   QueueBacklogOld: (_, queues) => [
     'Queues have an old backlog.',
     `Steps in ${queues} have waited for over ${QueueBacklogOld.threshold / 60} minutes.`,
-    'Inspect the queues (synod saga queues), then add workers or raise the limits.',
+    'Inspect the queues (synod queue list), then add workers or raise the limits.',
   ],
   SagaFailed: (_, types) => [
     'Runs have failed.',

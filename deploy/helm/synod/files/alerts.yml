@@ -305,7 +305,7 @@ groups:
         for: 5m
         labels: { severity: warning, cluster: *cluster }
         annotations:
-          summary: "steps have waited in queue {{ $labels.queue }} for over an hour; see `synod saga queues`"
+          summary: "steps have waited in queue {{ $labels.queue }} for over an hour; see `synod queue list`"
       - alert: ScheduleStalled
         expr: |
           max by (cluster, namespace, job, cluster_id, type) (
