@@ -11,7 +11,7 @@ import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { readRunning, stillStarting } from '../../cluster/src/launcher/running.ts'
 import { commandOf } from '../../cluster/src/process/port-holder.ts'
-import { tokenAt } from '../../cluster/src/process/port-token.ts'
+import { serverAt } from '../../cluster/src/process/port-token.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { builtProgram } from '../build/programs.ts'
 import { testTimeoutMs } from '../timeouts.ts'
@@ -111,7 +111,7 @@ export class RealCluster {
     await until(
       'the dashboard listens, or has failed',
       () =>
-        tokenAt(this.port) !== undefined ||
+        serverAt(this.port) !== undefined ||
         (readRunning(this.data)?.dashboardProblem ?? stillStarting) !== stillStarting,
     )
   }

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
-import { tokenAt } from '../../cluster/src/process/port-token.ts'
+import { serverAt } from '../../cluster/src/process/port-token.ts'
 import { Project } from './launched-app.fixture.ts'
 
 const allReady = ['ready', 'ready', 'ready']
@@ -73,7 +73,7 @@ test('[LA4] without --faults, or with a copy of the environment, a member has no
     deployed.kill('SIGKILL')
     await exited
   })
-  await expect.poll(async () => (await faultsAt(port, tokenAt(port))).status).toBe(404)
+  await expect.poll(async () => (await faultsAt(port, serverAt(port)?.token)).status).toBe(404)
 })
 
 test('[LA5] a member that keeps crashing stays down, and status says why', async () => {

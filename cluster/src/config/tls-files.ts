@@ -1,6 +1,5 @@
 /** Reads and parses certificates, keys and CA bundles. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { decodeText } from '../process/text-input.ts'
 import { ConfigError } from './config-error.ts'
@@ -64,19 +63,6 @@ export async function readTlsFiles(settings: TlsSettings): Promise<TlsFiles> {
         : await readFile(path).catch((error: Error) => rejecter(settings, name)(readProblem(error)))
   }
   return files as TlsFiles
-}
-
-/** Throws `ConfigError`. */
-export function readTlsFilesSync(settings: TlsSettings): TlsFiles {
-  const read = (name: FileSetting): Buffer => {
-    const path = settings[name]
-    try {
-      return path === undefined ? Buffer.alloc(0) : readFileSync(path)
-    } catch (error) {
-      return rejecter(settings, name)(readProblem(error as Error))
-    }
-  }
-  return Object.fromEntries(fileSettings.map(name => [name, read(name)])) as TlsFiles
 }
 
 const pemBlock = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g

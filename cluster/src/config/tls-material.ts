@@ -69,11 +69,11 @@ export async function loadTls(
 }
 
 /** The checks of `loadTls` that need no handshake. Throws `ConfigError`. */
-export function parseTls(
+function parseTls(
   settings: TlsSettings,
   nodeHost: string | undefined,
   files: TlsFiles,
-  isServerOnly = false,
+  isServerOnly: boolean,
 ): TlsMaterial {
   const trusted = parseCertificates(files.caFile, rejecter(settings, 'caFile'))
   const source = { settings, nodeHost, files, trusted, isServerOnly }

@@ -7,21 +7,21 @@ export interface Holder {
 }
 
 /** Undefined if the port is free, if the holder belongs to another user, or on other systems than Linux. */
-export function portHolder(port: number, proc = '/proc'): Holder | undefined {
-  const inodes = listeningInodes(port, proc)
+export function portHolder(port: number): Holder | undefined {
+  const inodes = listeningInodes(port)
   if (inodes.size === 0) return undefined
-  for (const pid of entriesOrEmpty(proc)) {
+  for (const pid of entriesOrEmpty('/proc')) {
     if (!/^\d+$/.test(pid)) continue
-    if (entriesOrEmpty(`${proc}/${pid}/fd`).some(fd => inodes.has(linkOf(`${proc}/${pid}/fd/${fd}`)))) {
-      return { pid: Number(pid), command: commandOf(Number(pid), proc) }
+    if (entriesOrEmpty(`/proc/${pid}/fd`).some(fd => inodes.has(linkOf(`/proc/${pid}/fd/${fd}`)))) {
+      return { pid: Number(pid), command: commandOf(Number(pid)) }
     }
   }
   return undefined
 }
 
 /** The command line of a process, with its arguments joined by spaces. Empty if the process is gone. */
-export function commandOf(pid: number, proc = '/proc'): string {
-  return readOrEmpty(`${proc}/${pid}/cmdline`).split('\0').join(' ').trim()
+export function commandOf(pid: number): string {
+  return readOrEmpty(`/proc/${pid}/cmdline`).split('\0').join(' ').trim()
 }
 
 /** The data folder of a Synod cluster, from the command line of its launcher, of a node or of the dashboard. */
@@ -47,11 +47,11 @@ export function isStandaloneDashboard(command: string): boolean {
 
 const listening = '0A'
 /** `sl local_address rem_address st …(5 columns) inode`. The local port is hexadecimal. */
-function listeningInodes(port: number, proc: string): Set<string> {
+function listeningInodes(port: number): Set<string> {
   const wanted = port.toString(16).toUpperCase().padStart(4, '0')
   const inodes = new Set<string>()
   for (const table of ['tcp', 'tcp6']) {
-    for (const line of readOrEmpty(`${proc}/net/${table}`).split('\n').slice(1)) {
+    for (const line of readOrEmpty(`/proc/net/${table}`).split('\n').slice(1)) {
       const columns = line.trim().split(/\s+/)
       if (columns[3] === listening && columns[1]?.split(':')[1] === wanted)
         inodes.add(`socket:[${columns[9]}]`)

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { leaveToken, tokenAt } from './port-token.ts'
+import { leaveToken, serverAt } from './port-token.ts'
 
 let home: string
 beforeEach(() => {
@@ -20,11 +20,11 @@ const modeOf = (...path: string[]) => statSync(join(home, '.synod', 'ports', ...
 
 test('[ND12] commands of the same user find the token of a port, until its server ends', () => {
   const remove = leaveToken(8001, 'secret', refuse)
-  expect(tokenAt(8001)).toBe('secret')
-  expect(tokenAt(8002)).toBeUndefined()
+  expect(serverAt(8001)?.token).toBe('secret')
+  expect(serverAt(8002)?.token).toBeUndefined()
   expect([modeOf(), modeOf('8001')]).toEqual([0o700, 0o600])
   remove()
-  expect(tokenAt(8001)).toBeUndefined()
+  expect(serverAt(8001)?.token).toBeUndefined()
 })
 
 test('[ND12] a process that was killed leaves a file that no longer counts, and the next one replaces it', async () => {
@@ -34,11 +34,11 @@ test('[ND12] a process that was killed leaves a file that no longer counts, and 
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   await once(child.stdout, 'data')
-  expect(tokenAt(8001)).toBe('old')
+  expect(serverAt(8001)?.token).toBe('old')
   child.kill('SIGKILL')
   await once(child, 'close')
   expect(existsSync(join(home, '.synod', 'ports', '8001'))).toBe(true)
-  expect(tokenAt(8001)).toBeUndefined()
+  expect(serverAt(8001)?.token).toBeUndefined()
   leaveToken(8001, 'new', refuse)()
   expect(existsSync(join(home, '.synod', 'ports', '8001'))).toBe(false)
 })

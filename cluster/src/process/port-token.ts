@@ -61,11 +61,7 @@ export function leaveToken(
   return remove
 }
 
-/** The admin token of the server on this port of this machine. Undefined if this user runs none there. */
-export function tokenAt(port: number): string | undefined {
-  return serverAt(port)?.token
-}
-
+/** The server on this port of this machine. Undefined if this user runs none there. */
 export function serverAt(port: number): Entry | undefined {
   const entry = entryOf(port)
   // Another user may listen there since that server was killed.

@@ -1,6 +1,5 @@
 /** The certificate, key and CAs that a process currently uses, reloaded when their files change. */
 import type { X509Certificate } from 'node:crypto'
-import { EventEmitter } from 'node:events'
 import { Agent } from 'node:https'
 import type { Duplex } from 'node:stream'
 import {
@@ -12,8 +11,8 @@ import {
 } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
 import type { Log } from '@synod/runtime/host'
-import { readTlsFiles, readTlsFilesSync, type TlsFiles, type TlsSettings } from '../../config/tls-files.ts'
-import { type Identity, parseTls, reloadTls, type TlsMaterial } from '../../config/tls-material.ts'
+import { readTlsFiles, type TlsFiles, type TlsSettings } from '../../config/tls-files.ts'
+import { reloadTls, type TlsMaterial } from '../../config/tls-material.ts'
 import { avoidLegacyCertificates, type Chain } from '../../config/x509.ts'
 import type { TlsStatus } from '../metrics/tls-metrics.ts'
 
@@ -27,7 +26,7 @@ const expiryWarningFraction = 0.2
 /** [TL10] A node offers this with ALPN to get the other node's `certFile`. It grants nothing, and is never selected. */
 export const peerProtocol = 'synod-peer'
 
-export class TlsCredentials extends EventEmitter<{ reload: [] }> {
+export class TlsCredentials {
   readonly settings: TlsSettings
   /** For mutual TLS with other nodes. Undefined in the mode `allow`. It has no fallback, which an attacker could force. */
   readonly agent: Agent | undefined
@@ -43,10 +42,7 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
   #timer: NodeJS.Timeout | undefined
   #isStopped = false
 
-  /** Prefer the result of `loadTls`: with settings and `nodeHost`, the first files get no test handshake. */
-  constructor(source: TlsMaterial | TlsSettings, log: Log, nodeHost?: string) {
-    super()
-    const material = 'files' in source ? source : parseTls(source, nodeHost, readTlsFilesSync(source))
+  constructor(material: TlsMaterial, log: Log) {
     this.settings = material.settings
     this.#log = (...entry) => this.#isStopped || log(...entry)
     this.#material = material
@@ -57,10 +53,6 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
 
   get material(): TlsMaterial {
     return this.#material
-  }
-
-  get options(): Identity['options'] {
-    return this.#material.node.options
   }
 
   /** The chains of both certificates. */
@@ -119,7 +111,6 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
     }
     const { node, nodeHost, trusted } = this.#material
     this.#context = createSecureContext(node.options)
-    this.emit('reload')
     const { serialNumber, expiresAtMs, trustedCas } = this.status()
     const expires = new Date(expiresAtMs).toISOString()
     this.#log('info', 'TLS certificates reloaded', { serialNumber, expires, trustedCas })

@@ -138,19 +138,6 @@ test('[TL3] unfinished handshakes are evicted at the connection limit, and close
   await once(server.close(), 'close')
 })
 
-test('[TL5] credentials can be constructed from settings, and announce a reload', async () => {
-  const settings = writeTlsFiles(good)
-  expect(() => new TlsCredentials(settings, () => undefined, 'n9')).toThrow('host name n9')
-  const tls = new TlsCredentials(settings, () => undefined, host)
-  const serials: string[] = []
-  tls.on('reload', () => serials.push(new X509Certificate(tls.options.cert).serialNumber))
-  writeFileSync(settings.certFile, renewed.cert)
-  writeFileSync(settings.keyFile, renewed.key)
-  await tls.poll()
-  await tls.poll()
-  expect(serials).toEqual([new X509Certificate(renewed.cert).serialNumber])
-})
-
 test('[TL5] the checks of rejected files back off, and a correction applies at once', async () => {
   const files = writeTlsFiles(good)
   const { tls, port, reload } = await start(files)

@@ -37,7 +37,7 @@ export interface FunctionCounts {
   lastError?: FunctionError | undefined
 }
 
-export const functionLimits = { rows: 500, nameBytes: 300, errorNameBytes: 100, errorBytes: 300 } as const
+const functionLimits = { rows: 500, nameBytes: 300, errorNameBytes: 100, errorBytes: 300 } as const
 
 /** Four buckets for each doubling from 1 µs on, so the middle of a bucket is within 10 % of its durations. */
 const bucketsPerDoubling = 4

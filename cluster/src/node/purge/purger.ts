@@ -25,7 +25,7 @@ export interface PurgePorts {
   readonly log: Log
 }
 
-export const purgeTimes = {
+const purgeTimes = {
   /** The requests of all groups for one erasure arrive within this time. */
   gatherMs: 4_000,
   /** Lets followers and the trace archiver catch up before their sources are deleted. */

@@ -29,7 +29,7 @@ export interface MoveBegun extends MoveOrder {
 }
 
 /** In place of the name of a group: one begins for the shard. */
-export const aNewGroup = 'new'
+const aNewGroup = 'new'
 /** Each group is in every assignment, and its members send heartbeats. */
 export const maxGroups = 128
 
