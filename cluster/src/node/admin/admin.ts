@@ -116,7 +116,7 @@ export interface AdminOptions
   >
   readonly backups: Pick<BackupSource, 'begin'>
   readonly recordings: RecordingSource
-  readonly dashboard: Pick<DashboardAddress, 'tell'>
+  readonly dashboard: Pick<DashboardAddress, 'report'>
   readonly monotonicMs: () => number
   readonly onDefect: (error: Error, path: string) => void
 }
