@@ -1,6 +1,6 @@
 import type { Requested } from '@synod/runtime/host'
-import { dashboardClient } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
+import { dashboardClient } from '../text/user-agents.ts'
 import { joinFound, RequestFinder, type RequestQuery } from './find-requests.ts'
 
 function requested(event: number, more: Partial<Requested> = {}): Requested {

@@ -1,6 +1,7 @@
 /** Finds requests in recordings: by trace, transaction or key, and the longest of some time. */
 
-import { dashboardClient, type Requested } from '@synod/runtime/host'
+import type { Requested } from '@synod/runtime/host'
+import { dashboardClient } from '../text/user-agents.ts'
 import { transactionKey } from './names.ts'
 import { isFunction, isPartOfCall, type Origin, originOf } from './origin.ts'
 

@@ -1,7 +1,7 @@
 /** Builds request traces and the cluster history from recordings (README.md). Needs no Node.js API. */
 
-export { dashboardClient } from '@synod/runtime/host'
 export { counted, preciseDuration } from '../text/format.ts'
+export { dashboardClient } from '../text/user-agents.ts'
 export type { Change } from './changes.ts'
 export type { Choice } from './choices.ts'
 export type { Clocks } from './clock-alignment.ts'

@@ -42,9 +42,6 @@ export interface EdgeRequest {
   readonly isNotable?: boolean | undefined
 }
 
-/** The user agent of the dashboard's own reads. */
-export const dashboardClient = 'synod-dashboard'
-
 const maxPathBytes = 200
 /** W3C Trace Context §3.3.1.5 asks to propagate at least this much. */
 const maxTraceStateBytes = 512
