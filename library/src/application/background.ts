@@ -216,7 +216,7 @@ export class BackgroundWork {
       const lanes = (leads() && changeStream.runs?.lanes()) || []
       for (const { name } of lanes) summon(name.slice(0, name.indexOf(' ')))
       for (const row of ready.sweep(lanes)) {
-        const stored = changeStream.kept(row)?.row
+        const stored = changeStream.stored(row)?.row
         if (!group.journals.isJournal(row, stored) || stored.timers?.[timerNames.wake] !== undefined) continue
         this.#fireOrOffer(group, row, ready.asDue(row, stored)).catch((error: unknown) =>
           log('warn', `a run without a worker will be examined again: ${messageOf(error)}`, actorIn(row)),
@@ -321,7 +321,7 @@ export class BackgroundWork {
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
   async #fireOrOffer(group: Group, row: string, unattended?: Row): Promise<TimerFailure | undefined> {
     const type = codeTypeOf(row)
-    const stored = unattended ?? group.changeStream.kept(row)?.row
+    const stored = unattended ?? group.changeStream.stored(row)?.row
     // [HD32] The row stays due, and no worker receives it.
     const belongsToRun = (): boolean =>
       [scheduleType, chunkType].includes(actorIn(row)?.type ?? '') || group.journals.isJournal(row, stored)
@@ -388,7 +388,7 @@ export class BackgroundWork {
     // These run no application code, and need no span.
     if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
     const { changeStream, now } = groups.of(row)
-    const stored = offered ?? changeStream.kept(row)?.row
+    const stored = offered ?? changeStream.stored(row)?.row
     const fireTimers = async (): Promise<TimerFailure | undefined> => {
       if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return undefined
       const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {

@@ -53,9 +53,9 @@ export function missingConstraintMetric(groups: Groups, actors: Iterable<Actor>)
 /** All copies are the same, so one suffices. */
 function localRecord(groups: Groups): unknown {
   const key = constraintKeys.find(copy => groups.of(copy).isHere)
-  return key && groups.of(key).changeStream.kept(key)?.row
+  return key && groups.of(key).changeStream.stored(key)?.row
 }
 
 function localValues(groups: Groups, keys: readonly string[]): unknown[] {
-  return keys.filter(key => groups.of(key).isHere).map(key => groups.of(key).changeStream.kept(key)?.row)
+  return keys.filter(key => groups.of(key).isHere).map(key => groups.of(key).changeStream.stored(key)?.row)
 }

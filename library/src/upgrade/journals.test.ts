@@ -109,7 +109,7 @@ test.each([2, 3, 4])('[SG53] a journal of form %i continues, and is written with
     await store(service, { $saga: started({ debit }) }, { version })
     await service.reaches('completed')
     const { row, group } = service.app().wiring.journals.locate({ type: 'orders', key: 'a' })
-    expect(group.changeStream.kept(row)?.row).not.toHaveProperty('form')
+    expect(group.changeStream.stored(row)?.row).not.toHaveProperty('form')
     expect(await service.ledger()).toEqual(['debit'])
   }),
 )

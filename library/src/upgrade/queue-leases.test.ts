@@ -74,7 +74,7 @@ async function lease(cluster: Cluster, leased: string[][], waiting: string[] = [
 }
 
 function queueState({ app }: Cluster): QueueState | undefined {
-  return stateIn(app.wiring.groups.of(slotsRow('mail')).changeStream.kept(slotsRow('mail'))?.row)
+  return stateIn(app.wiring.groups.of(slotsRow('mail')).changeStream.stored(slotsRow('mail'))?.row)
 }
 
 test('[QU25] status, delete, drain, cancel and erase treat a job that 0.7.0 has leased as running', () =>

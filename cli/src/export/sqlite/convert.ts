@@ -11,8 +11,8 @@ import {
   withEarlierDefaults,
 } from '@synod/library/data/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateKey } from '@synod/library/data/model/actors/initial-state.ts'
-import { loadVersions } from '@synod/library/data/model/actors/kept-defaults.ts'
 import { keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
+import { loadVersions } from '@synod/library/data/model/actors/recorded-defaults.ts'
 import { decodeRecord } from '@synod/library/data/model/values/tags.ts'
 import type { Database } from 'better-sqlite3'
 import { recordedDefaults } from '../defaults.ts'

@@ -84,7 +84,7 @@ test('[BW1] the timers of large actors fire in order, and a small one overtakes 
 test('[BW1] a poll of a client receives few large rows', async () => {
   const row = { state: { text: large.repeat(8) } }
   const environment = { nowMs: () => 0, random: () => 0 } as Environment
-  const offers = new WorkOffers({ kept: () => ({ row, version: 1 }) }, environment)
+  const offers = new WorkOffers({ stored: () => ({ row, version: 1 }) }, environment)
   offers.announce(['files'])
   for (const key of 'abcde') offers.offer('files', key)
   const poll = async () => (await offers.poll({ type: 'work', types: ['files'], limit: 32 })).items.length

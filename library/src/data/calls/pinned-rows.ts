@@ -5,7 +5,7 @@ import type { StoredActor } from '../model/actors/row.ts'
 
 interface Pin {
   count: number
-  kept: StoredActor | undefined
+  stored: StoredActor | undefined
 }
 
 export class PinnedRows {
@@ -13,7 +13,7 @@ export class PinnedRows {
 
   /** Remembers the row from its next `update`, until every returned function has been called. */
   pin(row: string): () => void {
-    const pin = this.#pins.get(row) ?? { count: 0, kept: undefined }
+    const pin = this.#pins.get(row) ?? { count: 0, stored: undefined }
     this.#pins.set(row, pin)
     pin.count += 1
     return () => {
@@ -22,14 +22,14 @@ export class PinnedRows {
   }
 
   get(row: string): StoredActor | undefined {
-    return this.#pins.get(row)?.kept
+    return this.#pins.get(row)?.stored
   }
 
   /** Ignores a row that is not pinned. [BW2] A large row is forgotten. */
   update(row: string, read: () => StoredActor): void {
     const pin = this.#pins.get(row)
     if (pin === undefined) return
-    const kept = read()
-    pin.kept = heapSizeOf(kept.row?.state) > smallRowBytes ? undefined : kept
+    const stored = read()
+    pin.stored = heapSizeOf(stored.row?.state) > smallRowBytes ? undefined : stored
   }
 }

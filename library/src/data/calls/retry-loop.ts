@@ -159,7 +159,7 @@ export class RetryLoop {
     const { entry } = batch
     const row = rowKey(batch.actor.type, batch.key)
     const known = batch.first?.stored ?? this.#cache.latest(entry, row)
-    const stored = known ?? (entry.group.isHere ? entry.group.changeStream.kept(row) : undefined)
+    const stored = known ?? (entry.group.isHere ? entry.group.changeStream.stored(row) : undefined)
     // The result of a saga step has passed no admission control (CQ1).
     const argumentBytes = batch.actor.isInternal
       ? heapSizeOf(batch.calls.map(({ method }) => method?.args))

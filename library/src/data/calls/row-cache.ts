@@ -76,14 +76,14 @@ export class RowCache {
     const group = this.#groups.of(row)
     if (!group.isHere) return foundOf(this.pinned.get(row))
     const entry = this.#entries.get(row)
-    return foundOf(entry === undefined ? group.changeStream.kept(row) : this.latest(entry, row))
+    return foundOf(entry === undefined ? group.changeStream.stored(row) : this.latest(entry, row))
   }
 
   /** The newer of the cached row and that of the local replica. */
   latest({ group, known, knownAt, actor }: CacheEntry, row: string): StoredActor | undefined {
     if (countersOf(actor).length > 0) return known
     if (!group.isHere) return known ?? this.pinned.get(row)
-    const replicated = group.changeStream.kept(row)
+    const replicated = group.changeStream.stored(row)
     return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
   }
 
@@ -92,7 +92,7 @@ export class RowCache {
     entry.known = stored
     entry.knownAt = Math.max(version, stored.version)
     this.pinned.update(draft.rowKey, () => stored)
-    this.#onReplicated(draft.rowKey, entry.group.changeStream.kept(draft.rowKey)?.version ?? 0)
+    this.#onReplicated(draft.rowKey, entry.group.changeStream.stored(draft.rowKey)?.version ?? 0)
     if (countersOf(entry.actor).length > 0) this.#limitLargeStates(entry)
   }
 

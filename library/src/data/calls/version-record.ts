@@ -12,9 +12,9 @@ import {
   initialStateKey,
   initialStateOf,
 } from '../model/actors/initial-state.ts'
-import { keptDefaults, loadVersions } from '../model/actors/kept-defaults.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { type History, isRecorded } from '../model/actors/misfits.ts'
+import { loadVersions, recordedDefaults } from '../model/actors/recorded-defaults.ts'
 import { type Declared, digestOf, mergeShapes, storedShapes } from '../model/actors/shapes.ts'
 import { recordOfSteps } from '../model/actors/steps.ts'
 import type { Caller } from '../model/environment.ts'
@@ -85,22 +85,22 @@ export function withDefinition(
   const known = versions.find(entry => entry.version === version)
   const inherits = !isEmpty || isRecorded(actor, declared, versions)
   const [history, base] = inherits ? [versions, known] : [[], undefined]
-  const kept = keptDefaults(actor, history, initial.fields)
+  const retained = recordedDefaults(actor, history, initial.fields)
   const clockFields = clockFieldsOf(versions, initial.fields, varying)
-  const unfixed = [...varying, ...clockFields].filter(name => !Object.hasOwn(kept, name))
+  const unfixed = [...varying, ...clockFields].filter(name => !Object.hasOwn(retained, name))
   // [SC2] A field stays when a definition lacks it, because that may be the previous release during a deployment.
   const earlier = base?.excluded.filter(name => !Object.hasOwn(initial.fields, name)) ?? []
   const excluded = [
     ...new Set([...unfixed, ...Object.keys(initial.counters), ...collectionsOf(actor), ...earlier]),
   ].sort()
-  const fields = without({ ...base?.fields, ...initial.fields, ...kept }, excluded)
+  const fields = without({ ...base?.fields, ...initial.fields, ...retained }, excluded)
   const retired = Object.keys(without(fields, Object.keys(initial.fields))).sort()
   const optional = Object.keys(shapes).filter(name => shapes[name] === 'undefined')
   const digest = digestOf(shapes, removed)
   const clientFields = versions.at(-1)?.clientFields?.filter(name => !Object.hasOwn(shapes, name))
-  const keptCounters = history.at(-1)?.counters
+  const recordedCounters = history.at(-1)?.counters
   // Without `alwaysStore`, a new actor can lack a counter too, and must get the current default.
-  const counters = { ...keptCounters, ...initial.counters, ...(alwaysStore && keptCounters) }
+  const counters = { ...recordedCounters, ...initial.counters, ...(alwaysStore && recordedCounters) }
   const {
     unmigrated: _,
     counters: _counters,

@@ -36,7 +36,7 @@ function clusterOf(sim: Simulation, environment: Outside, options: Partial<Proce
   const phase = (prefix = 'acme/'): ErasurePhase | undefined =>
     members
       .flatMap(({ replicas }) => replicas.filter(({ leads }) => leads))
-      .map(({ changeStream }) => changeStream.kept(erasureKey(prefix))?.row as ErasureRow | undefined)
+      .map(({ changeStream }) => changeStream.stored(erasureKey(prefix))?.row as ErasureRow | undefined)
       .find(row => row !== undefined)?.state.phase
   return {
     sim,

@@ -113,6 +113,6 @@ function jobIn(
 ): { shard: number; row: string; version: number; journal: StoredJournal | undefined } {
   const [shard = 0] = shardsIn(replica)
   const row = rowKey(feedJobType(name), feedJobKey(shard))
-  const { row: stored, version = 0 } = replica.changeStream.kept(row) ?? {}
+  const { row: stored, version = 0 } = replica.changeStream.stored(row) ?? {}
   return { shard, row, version, journal: currentJournalIn(stored) }
 }

@@ -39,9 +39,9 @@ export function fewestThatShare(replicas: number): number {
 
 /** [AP75] Throws `Failure` if the folder was made with another option `replicas`. */
 export function refuseOtherLayout(data: string, map: ShardMap): void {
-  const kept = readLayout(data)
-  if (kept === undefined) return
-  const [was, would] = [kept, map].map(one => {
+  const stored = readLayout(data)
+  if (stored === undefined) return
+  const [was, would] = [stored, map].map(one => {
     const { groups, replicas } = settingsOf(one, keyspace)
     return groups === undefined || groups === 1 ? 'without the option replicas' : `with replicas: ${replicas}`
   })

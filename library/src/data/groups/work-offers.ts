@@ -42,7 +42,7 @@ export class WorkOffers {
   exchange: Exchange | undefined
   /** Whether storage rejects new data. */
   isStorageFull = (): boolean => false
-  readonly #changeStream: Pick<ChangeStream, 'kept'>
+  readonly #changeStream: Pick<ChangeStream, 'stored'>
   readonly #environment: Environment
   /** By type, for the types that clients poll. */
   readonly #queues = new Map<string, Queue>()
@@ -50,7 +50,7 @@ export class WorkOffers {
   /** By worker: the open polls with lanes. */
   readonly #pulls = new Map<string, { isOver: boolean; wake: () => void }>()
 
-  constructor(changeStream: Pick<ChangeStream, 'kept'>, environment: Environment, ready?: ReadyWork) {
+  constructor(changeStream: Pick<ChangeStream, 'stored'>, environment: Environment, ready?: ReadyWork) {
     this.#ready = ready
     this.#changeStream = changeStream
     this.#environment = environment
@@ -61,7 +61,7 @@ export class WorkOffers {
     const queue = this.#queues.get(type)
     if (queue === undefined) return false
     const sent = queue.sent.get(row)
-    if (sent !== undefined && sent.version !== this.#changeStream.kept(row)?.version) queue.sent.delete(row)
+    if (sent !== undefined && sent.version !== this.#changeStream.stored(row)?.version) queue.sent.delete(row)
     else if (sent !== undefined && this.#environment.nowMs() < sent.resendAt) return true
     if (queue.rows.size < workLimits.offers) queue.rows.add(row)
     const polls = [...queue.polls]
@@ -157,7 +157,7 @@ export class WorkOffers {
     for (const row of rows) {
       if (!(items.length < limit) || bytes >= maxBytes) break
       rows.delete(row)
-      const { row: kept, version = 0 } = this.#changeStream.kept(row) ?? {}
+      const { row: kept, version = 0 } = this.#changeStream.stored(row) ?? {}
       if (kept === undefined) continue
       sent.set(row, { version, ...nextLoan(sent.get(row), this.#environment.nowMs()) })
       bytes += heapSizeOf(kept)

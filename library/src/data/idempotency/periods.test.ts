@@ -29,7 +29,7 @@ const Flow = workflow({
 /** Until the timer of a row, rounded. Undefined if the row has none. */
 function daysLeft({ app }: Cluster, row: string): number | undefined {
   const { changeStream, now } = app.wiring.groups.of(row)
-  const dueMs = changeStream.kept(row)?.row?.timers?.[timerNames.expire]
+  const dueMs = changeStream.stored(row)?.row?.timers?.[timerNames.expire]
   return dueMs && Math.round((dueMs - now().earliestMs) / dayMs)
 }
 

@@ -37,17 +37,17 @@ export const rawWriteGuard: RawWriteGuard = {
 function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss | undefined {
   const collections = storedHeads(before).flatMap(([field, { generation, length }]) => {
     const head = isFields(after?.collections) ? headIn(after.collections, field) : undefined
-    const kept = head?.generation === generation && Number.isInteger(head.length) ? head.length : 0
-    if (kept >= length) return []
-    return kept === 0
+    const retained = head?.generation === generation && Number.isInteger(head.length) ? head.length : 0
+    if (retained >= length) return []
+    return retained === 0
       ? `the collection ${field} (${entriesText(length)})`
-      : `${entriesText(length - kept)} of the collection ${field}`
+      : `${entriesText(length - retained)} of the collection ${field}`
   })
   const timers = Object.keys({ ...before.timers, ...before.dates })
     .filter(timer => !keepsTimer(before, after, timer))
     .map(timer => `the timer ${timer}`)
   const sagas = (before.outbox ?? [])
-    .filter(request => !after?.outbox?.some(kept => isDeepStrictEqual(kept, request)))
+    .filter(request => !after?.outbox?.some(retained => isDeepStrictEqual(retained, request)))
     .map(one => `the pending ${isMessage(one) ? describeRequest(one) : `run ${one.type} ${one.key}`}`)
   const parts = [...collections, ...timers, ...sagas]
   // A row without `form` has version 1, so the next call would migrate a state that is already current.

@@ -46,7 +46,7 @@ export interface Release {
   readonly names: Partial<Record<Role, string>>
   readonly rank: number | null
   /** The default of `rank` that the cluster has recorded first. A restore can change it. */
-  keptRank: number | null
+  recordedRank: number | null
   /** All steps up to its version. Its code has only those above `deletedUpTo`. */
   readonly steps: readonly Step[]
   readonly deletedUpTo: number
@@ -62,7 +62,7 @@ export function firstRelease(random: Random): Release {
     revision: 1,
     names,
     rank: 1,
-    keptRank: 1,
+    recordedRank: 1,
     steps: [],
     deletedUpTo: 0,
     indexes,
@@ -107,7 +107,7 @@ export function nextRelease(random: Random, release: Release): Release {
   }
   const change = random.pick([...Object.keys(changes), 'step', 'step', 'index', 'constraint', 'default'])
   const next = { ...release, ...changes[change]?.(), change }
-  return names.rank === undefined ? { ...next, keptRank: next.rank } : next
+  return names.rank === undefined ? { ...next, recordedRank: next.rank } : next
 }
 
 export function withStep(random: Random, release: Release): Release {
@@ -212,7 +212,7 @@ export function stateIn(release: Release, row?: StoredRow): State {
     const { [from]: value = defaults[role], ...others } = state
     state = to === undefined ? others : { ...others, [to]: converts ? converted(value) : value }
   }
-  const rank = row === undefined ? release.rank : release.keptRank
+  const rank = row === undefined ? release.rank : release.recordedRank
   return withoutUndefined({ ...initialState(release, rank), ...withoutUndefined(state) })
 }
 

@@ -364,7 +364,7 @@ class Series implements Model {
     this.recordedVersions = new Set(recordedVersions)
     this.#recordedReleases = new Set(recordedReleases)
     if (![...recordedReleases].some(({ names }) => names.rank !== undefined))
-      for (const release of this.#allReleases) release.keptRank = this.#latest.rank
+      for (const release of this.#allReleases) release.recordedRank = this.#latest.rank
     this.#enforcedBy = new Map(enforcedBy)
     this.#isRestored = true
     await putAll(this.#deployment.members[0], entries)

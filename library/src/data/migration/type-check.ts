@@ -3,8 +3,8 @@ import { previewWarnings, type Records, sampleDelayMs } from '../calls/initial-s
 import { historyOf, withDefinition } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { InitialState } from '../model/actors/initial-state.ts'
-import { loadVersions } from '../model/actors/kept-defaults.ts'
 import { type History, misfitsOf } from '../model/actors/misfits.ts'
+import { loadVersions } from '../model/actors/recorded-defaults.ts'
 import { type Declared, declaredBy } from '../model/actors/shapes.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import type { CurrentRow } from './current-row.ts'
@@ -61,8 +61,8 @@ export class TypeCheck {
       this.#findings.problems.add({ kind, type: actor.type }, [], message)
     for (const warning of this.#warnings())
       this.#findings.problems.add({ kind: 'definition', type: actor.type }, [], warning)
-    const { kept = {} } = actor.earlierDefaults ?? {}
-    this.#fields.reportLacking(this.#declared.varying.filter(name => !Object.hasOwn(kept, name)))
+    const { recorded: defaults = {} } = actor.earlierDefaults ?? {}
+    this.#fields.reportLacking(this.#declared.varying.filter(name => !Object.hasOwn(defaults, name)))
     return this.#deployment.effects(members, this.#recorded)
   }
 

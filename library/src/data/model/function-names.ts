@@ -29,7 +29,7 @@ export const functionNameLimits = {
 }
 
 /** Replaces the names beyond a limit. */
-export const otherFunctions = '(other)'
+const otherFunctions = '(other)'
 
 type ReadOperation =
   | 'search'

@@ -20,7 +20,7 @@ import { copyValue } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 import { lostEntry, readValues } from './entries.ts'
 
-export const emittedLimits = {
+const emittedLimits = {
   /** Of the values of one run, including those of earlier attempts. */
   bytes: 1 << 20,
   values: 100_000,

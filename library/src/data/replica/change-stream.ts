@@ -63,7 +63,7 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
   /** Every commit after this place is among the recent ones. Undefined: none was seen yet. */
   #since: LogPosition | undefined
   /** The contents of the replica when changes were last skipped. */
-  #toldOf: object | undefined
+  #contentsAtSkip: object | undefined
   #hasEnded = false
   #hadReplica = false
 
@@ -127,13 +127,13 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
     this.#changes = 0
     this.#bytes = 0
     this.#since = { point: index - 1, history }
-    this.#toldOf = this.contents
+    this.#contentsAtSkip = this.contents
     for (const follower of this.#followers) follower.skipped?.(index - 1)
   }
 
   /** Tells the followers if the replica has got all values anew, or has given them away. No command need come after that. */
   notice(): void {
-    if (this.contents !== this.#toldOf) this.skipped(this.point + 1)
+    if (this.contents !== this.#contentsAtSkip) this.skipped(this.point + 1)
   }
 
   /** Returns the function that ends it. */
@@ -189,7 +189,7 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
   }
 
   /** A row as this process knows it: perhaps a moment old. Undefined while the replica starts, or cannot be read. */
-  kept(row: string): StoredActor | undefined {
+  stored(row: string): StoredActor | undefined {
     const replica = this.#replica()
     if (replica === undefined) return undefined
     try {

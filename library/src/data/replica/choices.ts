@@ -83,7 +83,7 @@ export class Choices {
   release(row: string, point: number, isLater: boolean): void {
     this.#chosen.delete(row)
     if (isLater) {
-      const version = this.#changeStream.kept(row)?.version ?? 0
+      const version = this.#changeStream.stored(row)?.version ?? 0
       this.#lent.delete(row)
       if (version < point) this.#lent.set(row, { version, untilMs: this.#environment.nowMs() + lentMs })
     } else if (point > this.#changeStream.point) this.#taken.set(row, point)

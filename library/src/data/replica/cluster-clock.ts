@@ -1,6 +1,6 @@
 /**
  * The clock of the cluster, as this process knows it: that of the group that keeps the actors. A process that has just
- * started does not know it, until the others have told it.
+ * started does not know it, until the others have reported it.
  */
 import type { ReplicaData } from '@synod/actors'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
@@ -38,7 +38,7 @@ interface Fence {
 export class ClusterClock {
   readonly #environment: Environment
   /** The time by the replica in this process. */
-  readonly #told: () => ClusterTime | undefined
+  readonly #reported: () => ClusterTime | undefined
   readonly #waits: () => string | undefined
   /** The cluster's clock minus that of this process. */
   #ahead = unknown
@@ -48,19 +48,19 @@ export class ClusterClock {
   /** `waits`: the reason why the node of this process does not take part yet. */
   constructor(
     environment: Environment,
-    told: () => ClusterTime | undefined,
+    reported: () => ClusterTime | undefined,
     waits: () => string | undefined = () => undefined,
   ) {
     this.#environment = environment
-    this.#told = told
+    this.#reported = reported
     this.#waits = waits
   }
 
   /** In milliseconds. Before every other time while it is unknown. */
   now(): ClusterTime {
-    const told = this.#told()
+    const reported = this.#reported()
     const nowMs = this.#environment.nowMs()
-    if (told !== undefined) this.#ahead = plus(told, -nowMs)
+    if (reported !== undefined) this.#ahead = plus(reported, -nowMs)
     return plus(this.#ahead, nowMs)
   }
 

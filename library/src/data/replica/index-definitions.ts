@@ -89,7 +89,7 @@ export function storedNameOf(actor: Actor, index: string): string {
 interface DefinedType {
   readonly actor: Actor
   /** [SC9] The defaults with which its field indexes were defined. */
-  readonly kept: Fields | undefined
+  readonly defaults: Fields | undefined
   readonly own: IndexDefinition[]
 }
 
@@ -114,9 +114,9 @@ export class IndexDefinitions {
     if (actor.recorded !== undefined) this.define(actor.recorded.base)
     const types = actor.recorded === undefined ? this.#types : this.#recorded
     const known = types.get(actor.type)
-    const kept = actor.earlierDefaults?.kept
-    if (known?.actor === actor && known.kept === kept) return
-    const defined: DefinedType = { actor, kept, own: [] }
+    const defaults = actor.earlierDefaults?.recorded
+    if (known?.actor === actor && known.defaults === defaults) return
+    const defined: DefinedType = { actor, defaults, own: [] }
     const names = Object.keys(actor.definition.index ?? {})
     // Two names with the same fields are one index.
     for (const name of new Map(names.map(name => [storedNameOf(actor, name), name])).values())
@@ -126,7 +126,7 @@ export class IndexDefinitions {
     const isSame =
       known?.actor === actor &&
       known.own.every(({ fingerprint }, at) => fingerprint === defined.own[at]?.fingerprint)
-    types.set(actor.type, isSame ? { ...known, kept } : defined)
+    types.set(actor.type, isSame ? { ...known, defaults } : defined)
     if (!isSame) this.#all = undefined
   }
 
@@ -141,7 +141,7 @@ export function indexDefinitionOf(actor: Actor, name: string): IndexDefinition {
   const storedName = storedNameOf(actor, name)
   const fieldIndex = fieldIndexOf(actor, name)
   // [SC9] The entries of a pure index must agree with its fingerprint, even after the kept defaults have been loaded.
-  const isProvisional = fieldIndex?.isComputed === false && actor.earlierDefaults?.kept === undefined
+  const isProvisional = fieldIndex?.isComputed === false && actor.earlierDefaults?.recorded === undefined
   const reader = isProvisional ? { type, definition: actor.definition } : actor
   const positionsOf = (row: string, kept: Row): readonly string[] =>
     positionsIn(reader, name, { row, kept }) ?? [unknownPrefix + keyOf(row)]

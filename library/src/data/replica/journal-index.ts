@@ -56,7 +56,7 @@ export class JournalIndex {
       skipped: () => {
         for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
         for (const [row, listeners] of this.#chunkListeners)
-          for (const listener of listeners) listener(changeStream.kept(row)?.row)
+          for (const listener of listeners) listener(changeStream.stored(row)?.row)
       },
       ended: () => undefined,
     })
@@ -77,7 +77,7 @@ export class JournalIndex {
 
   /** The replica's copy, which may be out of date. A job in a chunk lacks its arguments. */
   current(row: string): StoredJournal | undefined {
-    return this.#find(row, one => this.#changeStream.kept(one)?.row)
+    return this.#find(row, one => this.#changeStream.stored(one)?.row)
   }
 
   /** Like `current`, but it throws a `StorageError` if a row cannot be read. */
@@ -126,7 +126,7 @@ export class JournalIndex {
   /** The stuck ones first. Reads only the journals that the caller consumes. */
   *runsOf(runClass: RunCount, nowMs: number): Generator<OpenRun> {
     for (const row of this.#changeStream.runs?.openRows(runClass) ?? []) {
-      const kept = this.#changeStream.kept(row)?.row
+      const kept = this.#changeStream.stored(row)?.row
       const journal = kept === undefined ? this.current(row) : this.decode(row, kept)
       const name = actorIn(row)
       if (journal === undefined || name === undefined) continue

@@ -73,17 +73,17 @@ export class RecordIndex {
       .index(runIndex.name)
       ?.scan({ from: `${pool}/`, to: `${pool}/~` }) ?? []) {
       const row = position.slice(pool.length + 1 + sortableLength)
-      const { row: kept, version = 0 } = this.#changeStream.kept(row) ?? {}
+      const { row: stored, version = 0 } = this.#changeStream.stored(row) ?? {}
       // Retentions differ, so older results can follow a new one.
       if (version > this.#agedVersion) {
         if (++skipped >= maxSkippedRows) break
         continue
       }
-      total -= entriesOf(row, kept)?.tally.find(([counter]) => counter === byteCounters[pool])?.[1] ?? 0
+      total -= entriesOf(row, stored)?.tally.find(([counter]) => counter === byteCounters[pool])?.[1] ?? 0
       if (
         actorIn(row)?.type === onceType ||
         chunkKeyIn(row) !== undefined ||
-        this.#journals.isJournal(row, kept)
+        this.#journals.isJournal(row, stored)
       )
         rows.push(row)
       if (total <= maxBytes || rows.length >= maxRows) break

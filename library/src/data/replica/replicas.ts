@@ -59,7 +59,7 @@ export class Replica {
     return this.#data()?.hasLeader === true
   }
 
-  /** By the clock of the group. Undefined until the other members have told it. */
+  /** By the clock of the group. Undefined until the other members have reported it. */
   get time(): ClusterTime | undefined {
     return clusterTime(this.#data(), this.#ports.monotonicMs(), this.#ports.wallMs)
   }

@@ -167,9 +167,9 @@ function addResult(
   row: string,
   { timers }: Row,
   bytes: number,
-  maxKeptBytes = maxSmallResultBytes,
+  maxRetainedBytes = maxSmallResultBytes,
 ): void {
-  if (bytes <= maxKeptBytes) return
+  if (bytes <= maxRetainedBytes) return
   entries.positions.push(`results/${sortable(timers?.[timerNames.expire] ?? 0)}${row}`)
   entries.tally.push([byteCounters.results, bytes])
 }

@@ -33,11 +33,11 @@ export function leadingNumber(position: string): number {
 }
 
 /** In whole milliseconds. Undefined if the row has no timer of this kind. */
-export function earliestOf(kind: TimerKind, kept: Row | undefined): number | undefined {
-  const delays = kind === 'delays' ? kept?.timers : kept?.timers && kept.steady
-  const fields = kind === 'dates' ? (kept?.dates ?? kept?.outbox) : delays
-  if (fields === undefined || !isRow(kept)) return undefined
-  const times = kind === 'dates' ? datesIn(kept).map(([, atMs]) => atMs) : Object.values(delays ?? {})
+export function earliestOf(kind: TimerKind, stored: Row | undefined): number | undefined {
+  const delays = kind === 'delays' ? stored?.timers : stored?.timers && stored.steady
+  const fields = kind === 'dates' ? (stored?.dates ?? stored?.outbox) : delays
+  if (fields === undefined || !isRow(stored)) return undefined
+  const times = kind === 'dates' ? datesIn(stored).map(([, atMs]) => atMs) : Object.values(delays ?? {})
   const firstMs = Math.floor(Math.min(...times))
   return Number.isFinite(firstMs) ? firstMs : undefined
 }
@@ -55,11 +55,11 @@ export const timerIndexes: readonly IndexDefinition[] = timerKinds.map(kind =>
     name: kind,
     version: 1,
     isForBackgroundWork: true,
-    position(row, kept) {
-      const dueMs = earliestOf(kind, kept)
+    position(row, stored) {
+      const dueMs = earliestOf(kind, stored)
       return dueMs === undefined ? undefined : sortable(dueMs) + row
     },
-    tally: (_, kept) => (earliestOf(kind, kept) === undefined ? undefined : oneRow),
+    tally: (_, stored) => (earliestOf(kind, stored) === undefined ? undefined : oneRow),
   }),
 )
 

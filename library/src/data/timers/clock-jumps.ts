@@ -11,7 +11,7 @@ export function clockJumpWrites(group: Group, groups: Groups): Operation[] {
   const keys = clockJumpKeys.filter(key => groups.of(key) === group)
   const value = jumpsOf(replica.time)
   if (value === undefined) return []
-  const changeMs = value - clockJumpsIn(key => changeStream.kept(key)?.row, keys.slice(0, 1))
+  const changeMs = value - clockJumpsIn(key => changeStream.stored(key)?.row, keys.slice(0, 1))
   // The earlier of two clocks counts (WT2), so one slow clock looks like a jump back while another member is away.
   const hasJumped = changeMs > jumpToleranceMs || (changeMs < -jumpToleranceMs && changeStream.hearsAllClocks)
   return hasJumped ? keys.map(key => ({ op: 'put', keyspace, key, value })) : []

@@ -158,7 +158,7 @@ test('[WT27] the deadline of a run includes downtime, and its lease and its rete
       await app.run(Task, 'ended', { name: 'ended' })
       expect(await app.transaction(tx => tx.signal(Wait, 'a', 'paid'))).toBe('late')
       const { changeStream } = app.wiring.groups.all[0]
-      const { timers, steady } = changeStream.kept(rowKey(Task.type, 'running'))?.row ?? {}
+      const { timers, steady } = changeStream.stored(rowKey(Task.type, 'running'))?.row ?? {}
       expect([calls, Object.keys(timers ?? {}), steady]).toEqual([
         ['ended', 'running'],
         ['silence'],

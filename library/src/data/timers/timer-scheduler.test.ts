@@ -47,7 +47,7 @@ class World {
     return keys && { count: () => 1, scan: ({ from = '', to = '~' }) => keysBetween(keys, from, to) }
   }
 
-  kept(row: string) {
+  stored(row: string) {
     if (!this.hasRows) return undefined
     this.reads += 1
     return { row: this.rows.get(row) }

@@ -305,7 +305,7 @@ export class TimerScheduler {
 
   /** If the replica cannot be read, the next step reloads the window. */
   #read(row: string): Change {
-    const found = this.#ports.changeStream.kept(row)
+    const found = this.#ports.changeStream.stored(row)
     if (found === undefined) this.#previous = undefined
     return { row, kept: found?.row }
   }

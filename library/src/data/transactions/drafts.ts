@@ -404,7 +404,7 @@ export class Drafts implements Transaction {
   }
 
   /** Validates the rows that were read. Above the operation limit, the last unvalidated counters are omitted. */
-  checks(least: number): readonly Operation[] {
+  checks(minCount: number): readonly Operation[] {
     const { own, counters } = this.#checks
     const validated = this.#withCounters.flatMap(draft => draft.counterChecks)
     if (validated.length > 0) {
@@ -417,7 +417,7 @@ export class Drafts implements Transaction {
     }
     const checks = foldTombstoneChecks([...own, ...counters])
     const folded = own.length + counters.length - checks.length
-    return checks.slice(0, Math.max(least - folded, defaultSessionLimits.operations))
+    return checks.slice(0, Math.max(minCount - folded, defaultSessionLimits.operations))
   }
 
   #draftOf(actor: Actor, key: string): Promise<Draft> {

@@ -102,7 +102,7 @@ test('[AP214] a conflict repeats only its own batch, and later calls to that act
   deploy({ actors: [Log] }, async ({ members: [app, other], environment }) => {
     await Promise.all(['a', 'b', 'c'].map(key => app.get(Log, key).append('first')))
     await environment.sleep(1_000)
-    const stale = app.wiring.groups.all[0].changeStream.kept('b/logs')
+    const stale = app.wiring.groups.all[0].changeStream.stored('b/logs')
     await other.get(Log, 'b').append('other')
     const { cache } = app.wiring.actorCalls
     const latest = cache.latest.bind(cache)

@@ -48,7 +48,7 @@ interface Search extends Wanted {
   readonly failures: Map<string, unknown>
   /** In this round. */
   readonly tried: Set<string>
-  /** What members have told of actors whose values they cannot tell. */
+  /** The actors whose index values the members could not compute. */
   readonly unknown: Map<Group, Change | undefined>
   /** [FI7] Those of all rows of the type, for a field index. */
   readonly versions: Set<number>
@@ -197,24 +197,26 @@ export class Taking {
     const point = points.get(group) ?? 0
     const question = { type: 'choice', index: indexName(actor, index, value), known, how, point } as const
     const isGood = ({ status }: QueryResponses['choice']) => status !== 'otherCode'
-    const { told, isAccepted } = await remoteClient.until(group, caller, async () => {
-      const told = await remoteClient.round(group, question, { ...caller, isGood })
+    const { response, isAccepted } = await remoteClient.until(group, caller, async () => {
+      const response = await remoteClient.round(group, question, { ...caller, isGood })
       // The caller evaluates a chosen row itself.
       const isAccepted =
-        told?.status !== 'none' || (await remoteClient.comparisons.accepts(group, search, told, caller))
-      return told === undefined || isAccepted === undefined ? undefined : { told, isAccepted }
+        response?.status !== 'none' ||
+        (await remoteClient.comparisons.accepts(group, search, response, caller))
+      return response === undefined || isAccepted === undefined ? undefined : { response, isAccepted }
     })
-    if (told.status === 'chosen') return told
-    const unknown = told.status === 'none' ? told.unknown : undefined
+    if (response.status === 'chosen') return response
+    const unknown = response.status === 'none' ? response.unknown : undefined
     // The member may lack a migration step. Any of the rows that it cannot read may then match.
     const readsMore = unknown !== undefined && positionsIn(actor, index, unknown) !== null
     search.unknown.set(group, unknown)
-    if (told.status === 'none' && isAccepted && !readsMore) return void addVersions(search, told.shape)
+    if (response.status === 'none' && isAccepted && !readsMore)
+      return void addVersions(search, response.shape)
     // No member has this index, so this process looks at all actors of the type.
     const scan = remoteClient.scans.report(
       actor,
       index,
-      told.status === 'none' ? 'values_differ' : told.mismatch,
+      response.status === 'none' ? 'values_differ' : response.mismatch,
     )
     const all = { of: actor.type, after: undefined, limit: rowsOnPage, scan }
     for await (const page of pagesIn(remoteClient, new Map([[group, point]]), all, caller)) {

@@ -258,7 +258,7 @@ test.each([
 })
 
 test('[CN6] [CN8] offers are bounded, back off, and are dropped when the clients have gone', async () => {
-  const offers = new WorkOffers({ kept: () => ({ row: { state: {} } as never, version: 1 }) }, environment)
+  const offers = new WorkOffers({ stored: () => ({ row: { state: {} } as never, version: 1 }) }, environment)
   const poll = async () => {
     const polled = offers.poll({ type: 'work', types: ['t'], limit: 1_000 })
     await vi.runAllTimersAsync()

@@ -72,7 +72,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
     actors: actorService(app),
     rawWriteGuard,
     commitGrowth: operations =>
-      growthOfOperations(operations, row => groups.of(row).changeStream.kept(row)?.row),
+      growthOfOperations(operations, row => groups.of(row).changeStream.stored(row)?.row),
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),

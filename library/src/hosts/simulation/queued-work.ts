@@ -21,7 +21,7 @@ function latestStreams(replicas: readonly Replica[]): ChangeStream[] {
 /** Whether the callers of a run wait only for the delivery of its outcome. */
 export function hasStoredOutcome(replicas: readonly Replica[], type: string, key: string): boolean {
   return latestStreams(replicas).some(changeStream => {
-    const [own, head] = rowsOfRun(type, key).map(row => changeStream.kept(row)?.row)
+    const [own, head] = rowsOfRun(type, key).map(row => changeStream.stored(row)?.row)
     const journal = currentJournalIn(own) ?? chunkedJournal(type, key, head)
     return journal !== undefined && hasOutcome(journal)
   })
@@ -37,7 +37,7 @@ function canAdmit(queue: string, streams: readonly ChangeStream[]): boolean {
   const indexes = streams.flatMap(({ runs }) => runs ?? [])
   const counts = indexes.map(index => index.counts(queue, false))
   const [row] = [slotsRow(queue), queueRow(queue)].flatMap(key =>
-    streams.flatMap(changeStream => changeStream.kept(key)?.row ?? []),
+    streams.flatMap(changeStream => changeStream.stored(key)?.row ?? []),
   )
   const state = stateIn(row)
   if (state === undefined || sum(counts, 'waiting') === 0) return false

@@ -448,7 +448,7 @@ export function isCompensated({ state }: StepRecord): boolean {
 }
 
 /** [WF9] A child is not finished until its parent has its outcome. */
-export function owesNotice(journal: Journal): boolean {
+function owesNotice(journal: Journal): boolean {
   return journal.parent !== undefined && !journal.parent.isNotified && isTerminal(journal)
 }
 

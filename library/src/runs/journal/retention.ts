@@ -1,4 +1,4 @@
-/** [IK2, IK6, IK7] How long a run that has ended is kept, and whether an operator is told of it. Pure. */
+/** [IK2, IK6, IK7] How long a run that has ended is retained, and whether an operator is notified of it. Pure. */
 import type { Period } from '../../data/idempotency/model/records.ts'
 import { isTerminal, type Journal } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'

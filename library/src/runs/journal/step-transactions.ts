@@ -54,7 +54,7 @@ export function dropRecordsIfCompleted(journal: Journal): void {
 /** The history has the result of a completed step, so only a compensation can use its key again. */
 export function dropRecordsOfClosedSteps(journal: Journal, { actions }: Advance): void {
   if (journal.transactions === undefined) return
-  const kept = journal.transactions.filter(
+  const retained = journal.transactions.filter(
     ({ step }) =>
       !actions.some(
         action =>
@@ -65,7 +65,7 @@ export function dropRecordsOfClosedSteps(journal: Journal, { actions }: Advance)
             action.entry.undo === undefined),
       ),
   )
-  journal.transactions = kept.length > 0 ? kept : undefined
+  journal.transactions = retained.length > 0 ? retained : undefined
 }
 
 /** A UUID (RFC 9562, version 8), because some services accept no other idempotency keys. */

@@ -267,7 +267,7 @@ test('[SG30] monitoring counts waiting sagas without reading them', () =>
     const attach = vi.fn()
     attachAdmin({ attach } as never, service.app())
     const admin = attach.mock.lastCall?.[0]
-    const reads = vi.spyOn(service.app().wiring.groups.all[0].changeStream, 'kept')
+    const reads = vi.spyOn(service.app().wiring.groups.all[0].changeStream, 'stored')
     expect(admin.stuck(10)).toEqual({ sagas: [], count: 0 })
     expect(admin.metrics()[0].samples).toContainEqual({
       labels: { type: 'orders', state: 'waiting' },

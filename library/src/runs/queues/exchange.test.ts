@@ -13,7 +13,7 @@ type Run = Parameters<typeof job>[0]['run']
 const Mail = queue({ name: 'mail', concurrency: 2 })
 const mails = (run: Run, options = {}) => job({ type: 'mails', queue: Mail, run, ...options })
 const digests = (run: Run) => job({ type: 'digests', queue: Mail, run })
-const stored = ({ app }: Cluster, row: string) => app.wiring.groups.of(row).changeStream.kept(row)?.row
+const stored = ({ app }: Cluster, row: string) => app.wiring.groups.of(row).changeStream.stored(row)?.row
 const headOf = (cluster: Cluster, key: string) =>
   chunkIn(stored(cluster, chunkRow(placeOf(key)?.chunkKey ?? '')))
 /** A job with its own key has a journal from its start. */
@@ -58,7 +58,7 @@ test.each(['members', 'a client'])(
         expect(run).toHaveBeenCalledTimes(21)
         await cluster.until(
           () =>
-            !JSON.stringify(cluster.app.wiring.groups.all[0].changeStream.kept(slotsRow('mail'))).includes(
+            !JSON.stringify(cluster.app.wiring.groups.all[0].changeStream.stored(slotsRow('mail'))).includes(
               'mails',
             ),
         )
@@ -348,7 +348,7 @@ test('[QU3, QU19] the rate log of a stored queue survives the move to its own pa
       expect(await statusOf(cluster)).toMatchObject({ admitted: 2 })
       const listed = () =>
         cluster.members.map(
-          ({ wiring }) => wiring.groups.of(queueRow('slow')).changeStream.kept(queueRow('slow'))?.row,
+          ({ wiring }) => wiring.groups.of(queueRow('slow')).changeStream.stored(queueRow('slow'))?.row,
         )
       await cluster.until(() => listed().some(row => stateIn(row)?.admitted === 2))
     },

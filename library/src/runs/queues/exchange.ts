@@ -155,18 +155,18 @@ export class QueueExchange {
   /** Of the arguments of a chunk, a worker gets only those of its own jobs. */
   #itemsOf([row, , positions = []]: GrantedRow): WorkItem[] {
     const { changeStream } = this.#ports.groups.of(row)
-    const found = changeStream.kept(row)
+    const found = changeStream.stored(row)
     if (found?.row === undefined) return []
     const item = { row, kept: found.row, grantedVersion: found.version }
     const chunkKey = chunkKeyIn(row)
     if (chunkKey === undefined) return [item]
-    const all = argsIn(changeStream.kept(chunkArgsRow(chunkKey))?.row)
+    const all = argsIn(changeStream.stored(chunkArgsRow(chunkKey))?.row)
     const args = positions.map(position => all[position] ?? '')
     return [{ ...item, args }]
   }
 
   #grantsOf(queue: string): readonly Grant[] {
-    return stateIn(this.#ports.group.changeStream.kept(slotsRow(queue))?.row)?.grants ?? []
+    return stateIn(this.#ports.group.changeStream.stored(slotsRow(queue))?.row)?.grants ?? []
   }
 
   async #compareHeld(): Promise<void> {

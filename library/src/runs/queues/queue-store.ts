@@ -170,7 +170,7 @@ export class QueueStore {
     const sources = await this.#sources.open(name, state, found.version, caller)
     await home.timeFor(undefined, caller)
     const chunkOf = (chunkKey: string): Chunk | undefined =>
-      chunkIn(home.changeStream.kept(chunkRow(chunkKey))?.row)
+      chunkIn(home.changeStream.stored(chunkRow(chunkKey))?.row)
     const recorded = recordableParts(workers.outcomes(), chunkOf, home.now().wallMs, this.#ports.settings)
     const completed = recorded.filter(({ positions }) => positions.length > 0)
     const admission = await planAdmission(

@@ -129,7 +129,7 @@ function* dueRows(group: Group, lacksWorker: (type: string) => boolean): Generat
 }
 
 function needsCode({ changeStream, journals, now }: Group, row: string): boolean {
-  const stored = changeStream.kept(row)?.row
+  const stored = changeStream.stored(row)?.row
   if (stored === undefined) return false
   if (!journals.isJournal(row, stored)) return true
   const journal = journals.decode(row, stored)

@@ -17,7 +17,7 @@ test('[SG30, SG31] a backlog beyond the queue stays in its rows, is counted with
     expect(engine.activeCount).toBeLessThanOrEqual(4)
     const attach = vi.fn()
     attachAdmin({ attach } as never, service.app())
-    const reads = vi.spyOn(groups.all[0].changeStream, 'kept')
+    const reads = vi.spyOn(groups.all[0].changeStream, 'stored')
     expect(attach.mock.lastCall?.[0].stuck(2)).toMatchObject({ count: 20, sagas: [{}, {}] })
     expect(reads).toHaveBeenCalledTimes(3)
     gate.resolve()

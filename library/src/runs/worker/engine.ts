@@ -243,7 +243,7 @@ export class RunEngine {
   async onTimer(name: RunName, offered?: Row): Promise<boolean> {
     const { store, environment } = this.#ports
     const { row, group } = store.locate(name)
-    const kept = offered ?? group.changeStream.kept(row)?.row
+    const kept = offered ?? group.changeStream.stored(row)?.row
     if (!group.journals.isJournal(row, kept)) return false
     const overdueMs = (timer: keyof typeof timerNames): number =>
       timerOverdueMs(kept, timerNames[timer], group.now())

@@ -46,7 +46,7 @@ export class RunExpiry {
    */
   delete(key: string): Promise<boolean> | undefined {
     const { changeStream, now } = this.#group
-    const { row, version = 0 } = changeStream.kept(key) ?? {}
+    const { row, version = 0 } = changeStream.stored(key) ?? {}
     if (row === undefined || !(overdueMs(row, timerNames.expire, now()) >= 0)) return undefined
     const [chunkKey, chunk] = [chunkKeyIn(key), chunkIn(row)]
     if (!(chunkKey !== undefined && chunk !== undefined ? isSettled(chunk) : this.#isDeletable(key, row)))
@@ -55,7 +55,7 @@ export class RunExpiry {
     const batch = this.#batch
     if (chunkKey !== undefined) batch.operations.push({ op: 'delete', keyspace, key: chunkArgsRow(chunkKey) })
     if (batch.operations.push({ op: 'delete', keyspace, key, version }) >= batchLimits.rows) batch.send()
-    return batch.isDeleted.then(isDeleted => isDeleted || changeStream.kept(key)?.version !== version)
+    return batch.isDeleted.then(isDeleted => isDeleted || changeStream.stored(key)?.version !== version)
   }
 
   #isDeletable(key: string, row: Row): boolean {

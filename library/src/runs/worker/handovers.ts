@@ -32,7 +32,7 @@ export function followActiveRuns({ changeStream }: Group, { leads, check }: Hand
     const name = actorIn(row)
     const key = name && dedupeKeyOfRun(name)
     if (key === undefined) return
-    const state = changeStream.kept(rowKey(dedupeType, key))?.row?.state as DedupeState | undefined
+    const state = changeStream.stored(rowKey(dedupeType, key))?.row?.state as DedupeState | undefined
     if (state?.waiting !== undefined && state.waiting.after === name?.key) void request(key)
   }
   changeStream.follow({

@@ -25,9 +25,9 @@ test.each([
         service.deploy({ debit: append('debited'), charge: { call: () => new Date(9) } })
         expect(await service.run('a', { args })).toMatchObject({ charge: new Date(9) })
         await service.sleep(100)
-        expect(changeStreamOf(service).kept(row)?.row?.state).toHaveProperty([field])
+        expect(changeStreamOf(service).stored(row)?.row?.state).toHaveProperty([field])
         expect((await service.status('a', 1))?.args).toEqual(args)
-        const stored = { value: changeStreamOf(service).kept(row)?.row, version: 1 }
+        const stored = { value: changeStreamOf(service).stored(row)?.row, version: 1 }
         const { state } = summarize(
           { type: 'orders', key: 'a' },
           stored,

@@ -500,9 +500,9 @@ export class Worker {
 
   /** Slots are acquired in order, to avoid deadlock. So none is kept without the first. */
   #releaseExcept(pools: readonly Requirement[]): void {
-    const kept = this.#pools.has(pools[0]?.name ?? '') ? pools : []
+    const retained = this.#pools.has(pools[0]?.name ?? '') ? pools : []
     for (const name of this.#pools) {
-      if (kept.some(pool => pool.name === name)) continue
+      if (retained.some(pool => pool.name === name)) continue
       this.#pools.delete(name)
       if (name === quarantineName) this.#ports.quarantine.leave(this.#suspect)
       else this.#ports.limiter.release(name, this.client)

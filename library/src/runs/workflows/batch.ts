@@ -258,13 +258,13 @@ export class Batch {
     const entry = this.#entryFor(operation, { state: 'done', result: operation.result })
     await replay.deliver(entry)
     const lost = replay.lostSignals.get(entry.name)
-    const kept = lost === undefined ? [] : [...this.lostSignals, lost]
-    if (lost !== undefined && (lost.isInCallback || replay.needsSignal(lost) || exceedsLimits(kept))) {
+    const retained = lost === undefined ? [] : [...this.lostSignals, lost]
+    if (lost !== undefined && (lost.isInCallback || replay.needsSignal(lost) || exceedsLimits(retained))) {
       replay.problem ??= lostSignalError(entry)
       return
     }
     this.#append(entry)
-    if (lost !== undefined) this.add({ type: 'keepSignals', ids: kept.map(one => one.entry.name) })
+    if (lost !== undefined) this.add({ type: 'keepSignals', ids: retained.map(one => one.entry.name) })
     await this.#pacing?.pause()
   }
 

@@ -14,7 +14,7 @@ import type { Received, RemoteClient } from './client.ts'
 import { type IndexedRow, indexId, type QueryOf } from './protocol.ts'
 
 /** The rows that a process compares before it uses a member's index, in each group. */
-export const comparisonLimits = { rows: 1_000 }
+const comparisonLimits = { rows: 1_000 }
 /** Every start or reload of a member adds some. */
 const maxResults = 1_000
 

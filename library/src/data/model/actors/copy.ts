@@ -57,8 +57,8 @@ export function copyTree<T>(value: T): T {
 export function answerOf(answer: unknown, hasHandles: boolean): unknown {
   // Most methods that change something return nothing.
   if (answer === undefined || answer === null) return answer
-  const told = hasHandles ? copyWithin(answer, new Map()) : answer
-  return captureJson(told)?.value ?? copyCursors(told, cloneInRealm(told), new Set())
+  const plain = hasHandles ? copyWithin(answer, new Map()) : answer
+  return captureJson(plain)?.value ?? copyCursors(plain, cloneInRealm(plain), new Set())
 }
 
 /** [VL3] Gives the pages in a structured clone their `next`, and returns that clone. */

@@ -247,14 +247,14 @@ type Args<M> = Input<M>['length'] extends 0 | 1
         ? [args?: Given]
         : [args: Given]
     : never
-type Answered<M> = M extends (...input: never) => infer Result ? Told<Result> : never
+type Answered<M> = M extends (...input: never) => infer Result ? CallerView<Result> : never
 type HasCounter<T> = true extends {
   [Name in keyof T]: T[Name] extends Counter | Collection ? true : false
 }[keyof T]
   ? true
   : false
 /** Counters and collections are numbers in results. */
-type Told<T> = T extends Counter | Collection
+type CallerView<T> = T extends Counter | Collection
   ? number
   : T extends object
     ? HasCounter<T> extends true

@@ -59,9 +59,9 @@ export class EarlierDefaults {
   latest: readonly VersionDefaults[] = []
 
   /** [SC9] The defaults of the rows that lack a field. Undefined until `load`. */
-  kept: Fields | undefined
+  recorded: Fields | undefined
   /** [SC9] The values of the stored actors that lack a counter. */
-  keptCounters: Fields = {}
+  recordedCounters: Fields = {}
   /** [SC13] The fields of `removed`, and those that only other definitions declare. Undefined if there are none. */
   hidden: readonly string[] | undefined
   isLoaded = false
@@ -76,11 +76,11 @@ export class EarlierDefaults {
   }
 
   /** Only the first call counts, because a migration must have one result for the life of an index entry. */
-  load(versions: readonly VersionDefaults[], kept: Fields, hidden: readonly string[]): void {
-    if (this.kept !== undefined) return
+  load(versions: readonly VersionDefaults[], recorded: Fields, hidden: readonly string[]): void {
+    if (this.recorded !== undefined) return
     this.#versions = versions
-    this.kept = kept
-    this.keptCounters = versions.at(-1)?.counters ?? {}
+    this.recorded = recorded
+    this.recordedCounters = versions.at(-1)?.counters ?? {}
     if (hidden.length > 0) this.hidden = hidden
     this.isLoaded = true
   }
@@ -95,23 +95,23 @@ export class EarlierDefaults {
   }
 
   /** Like `kept`, but throws if the record is needed, and has not been loaded. */
-  keptBy(actor: Actor): Fields | undefined {
+  recordedFor(actor: Actor): Fields | undefined {
     this.versions(actor)
-    return this.kept
+    return this.recorded
   }
 }
 
 /** For values that depend on the kept defaults of a definition, and so are computed again once those are loaded. */
 export class DefaultsCache<Value> {
-  readonly #entries = new WeakMap<Actor, { readonly kept: Fields | undefined; readonly value: Value }>()
+  readonly #entries = new WeakMap<Actor, { readonly recorded: Fields | undefined; readonly value: Value }>()
 
   get(actor: Actor): Value | undefined {
     const entry = this.#entries.get(actor)
-    return entry?.kept === actor.earlierDefaults?.kept ? entry?.value : undefined
+    return entry?.recorded === actor.earlierDefaults?.recorded ? entry?.value : undefined
   }
 
   set(actor: Actor, value: Value): void {
-    this.#entries.set(actor, { kept: actor.earlierDefaults?.kept, value })
+    this.#entries.set(actor, { recorded: actor.earlierDefaults?.recorded, value })
   }
 }
 

@@ -123,7 +123,7 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   if (missingIn(actor, state) !== undefined) {
     return storableState(actor, {
       ...firstState(actor).state,
-      ...actor.earlierDefaults?.keptBy(actor),
+      ...actor.earlierDefaults?.recordedFor(actor),
       ...state,
     }) as object
   }
@@ -246,6 +246,6 @@ export function isPresent(actor: Actor, row: Row): boolean {
 export interface Change {
   /** The key in the store. */
   readonly row: string
-  /** Undefined if the actor is in its first state again. */
+  /** The stored row, under its name in the protocol. Undefined if the actor is in its initial state again. */
   readonly kept: Row | undefined
 }

@@ -60,8 +60,8 @@ export function stateWithCounters(actor: Actor, key: string, { row, counters }: 
 
 /** [SC9] The value of a counter without a row. `isStored`: whether its actor has one. */
 export function initialValue(actor: Actor, name: string, { initial }: Counter, isStored: boolean): number {
-  const kept = isStored ? actor.earlierDefaults?.keptCounters[name] : undefined
-  return typeof kept === 'number' ? kept : initial
+  const recorded = isStored ? actor.earlierDefaults?.recordedCounters[name] : undefined
+  return typeof recorded === 'number' ? recorded : initial
 }
 
 export function counterValues(

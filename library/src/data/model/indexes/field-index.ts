@@ -45,9 +45,9 @@ function resolve(actor: Actor, name: string, fields: readonly string[]): Resolve
       `the index ${name} of ${actor.type} names the counter ${counter[0]}, which cannot be indexed`,
     )
   const computed = [...stepsOf(actor).flatMap(({ from, to }) => [...from, ...to]), ...collectionsOf(actor)]
-  const { kept = {} } = actor.earlierDefaults ?? {}
+  const { recorded = {} } = actor.earlierDefaults ?? {}
   const defaults = paths.map(path => {
-    if (Object.hasOwn(kept, path[0])) return copyValue(valueAt(kept, path))
+    if (Object.hasOwn(recorded, path[0])) return copyValue(valueAt(recorded, path))
     const value = valueAt(first.state, path)
     return valuesEqual(value, valueAt(second.state, path)) ? copyValue(value) : varyingDefault
   })

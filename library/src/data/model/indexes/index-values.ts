@@ -24,7 +24,7 @@ import { resolveNulls } from './is-null.ts'
 import { type DeclaredIndex, declaredIndex, takesKey } from './markers.ts'
 
 /** [OQ34] Of one actor in a multi-entry index. The bytes are those of the encoded values, each with the actor's key. */
-export const entryLimits = { entries: 1_000, bytes: 256 << 10 } as const
+const entryLimits = { entries: 1_000, bytes: 256 << 10 } as const
 
 /**
  * The distinct positions of an actor in an index. There are none if it is not stored. Throws an error that names the index and

@@ -13,8 +13,8 @@ export interface RowIndex {
   isUnchanged?(before: Row, after: Row): boolean
   /** Only rows with timers, saga requests, a journal or a chunk have results. */
   readonly isForBackgroundWork?: boolean
-  position?(row: string, kept: Row): string | undefined
-  tally?(row: string, kept: Row): Tally | undefined
+  position?(row: string, stored: Row): string | undefined
+  tally?(row: string, stored: Row): Tally | undefined
   readonly entries?: IndexDefinition<Row>['entries']
 }
 

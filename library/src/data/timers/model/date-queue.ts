@@ -32,16 +32,16 @@ export class DateQueue {
   }
 
   /** Admits the dates that are due at `now`, if given. Returns `sinceMs` of all admitted dates of the row, by name. */
-  update(row: string, kept: Scheduled | undefined, now?: ClusterTime): Record<string, number> | undefined {
+  update(row: string, stored: Scheduled | undefined, now?: ClusterTime): Record<string, number> | undefined {
     const known = this.#entries.get(row)
     if (known !== undefined) this.#heap.remove(known)
-    if (kept?.dates === undefined && kept?.outbox === undefined) {
+    if (stored?.dates === undefined && stored?.outbox === undefined) {
       this.#entries.delete(row)
       return undefined
     }
     const entry: Entry = known ?? { row, admitted: [], due: 0, place: -1, order: 0 }
     let nextMs = Number.POSITIVE_INFINITY
-    entry.admitted = datesIn(kept).flatMap(([name, atMs]) => {
+    entry.admitted = datesIn(stored).flatMap(([name, atMs]) => {
       const earlier = entry.admitted.find(one => one.name === name && one.atMs === atMs)
       if (earlier !== undefined && (now === undefined || atMs <= now.wallMs)) return [earlier]
       if (now !== undefined && atMs <= now.wallMs) return [{ name, atMs, sinceMs: now.earliestMs }]

@@ -10,7 +10,11 @@ import { storedShapes } from './shapes.ts'
 import { fieldsOfSteps, stepsBetween } from './steps.ts'
 
 /** The recorded defaults of these declared fields, and of the removed ones, which a later step may read. */
-export function keptDefaults(actor: Actor, versions: readonly VersionDefaults[], declared: Fields): Fields {
+export function recordedDefaults(
+  actor: Actor,
+  versions: readonly VersionDefaults[],
+  declared: Fields,
+): Fields {
   let recorded: Fields = {}
   for (const { version, fields, excluded } of versions) {
     // A default from the other side of a step has another meaning.
@@ -48,5 +52,5 @@ export function loadVersions(actor: Actor, versions: readonly VersionDefaults[])
   // [BA11] Its library selects the columns.
   const foreign = actor.hasExternalSchema ? [] : foreignFields(actor, versions, fields)
   const hidden = [...new Set([...(actor.definition.removed ?? []), ...foreign])]
-  actor.earlierDefaults?.load(versions, without(keptDefaults(actor, versions, fields), hidden), hidden)
+  actor.earlierDefaults?.load(versions, without(recordedDefaults(actor, versions, fields), hidden), hidden)
 }
