@@ -1,4 +1,4 @@
-/** The steps of a run on one time  A row expands to its attempts, result and error. */
+/** The steps of a run on one time axis. A row expands to its attempts, result and error. */
 import { type ReactNode, useState } from 'react'
 import type { SagaStep } from '../../../server/actors/saga.ts'
 import type { RunView } from '../../../server/workflows/workflows.view.ts'
