@@ -180,7 +180,7 @@ export class BackgroundWork {
       this.#memberWorkers.invite(group, type)
       this.onWorkerWanted(group, type)
     }
-    ready.isPaused = () => runPause.isActive || budget.storage.pauses('runs')
+    ready.isPaused = () => runPause.isActive || budget.storage.pauses('sagas')
     offers.isStorageFull = () => budget.storage.rejectsNewData
     ready.onReady = (type, row, isAttended) => {
       if (!leads() || runPause.isActive) return
@@ -312,7 +312,7 @@ export class BackgroundWork {
     const needsCode = !due.some(name => timersWithoutCode.includes(name))
     if (needsCode && !this.#runs(type) && group.offers.has(type, row)) return true
     if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
-    if (registry.runTypes.has(type) && budget.storage.pauses('runs')) return true
+    if (registry.runTypes.has(type) && budget.storage.pauses('sagas')) return true
     if (!engine.hasWorker(row)) return false
     group.offers.offer(type, row)
     return true
@@ -330,7 +330,7 @@ export class BackgroundWork {
       group.journals.isJournal(row, stored) &&
       dueTimers(stored, group.now).every(name => name === timerNames.wake)
     const { storage } = this.#ports.budget
-    if (storage.isFull && isRunDue() && storage.pauses('runs')) return undefined
+    if (storage.isFull && isRunDue() && storage.pauses('sagas')) return undefined
     if (
       !unattended &&
       isRunDue() &&

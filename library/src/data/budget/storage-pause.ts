@@ -20,8 +20,8 @@ export function isCausedByFullStorage(error: unknown, depth = maxCauses): boolea
   return depth > 0 && error instanceof Error && isCausedByFullStorage(error.cause, depth - 1)
 }
 
-/** The writes that each kind of work needs. */
-const growthOfWork = { runs: storageGrowth.backlog, timers: storageGrowth.rows } as const
+/** The writes that each kind of work needs, by the name under which operators see its activity. */
+const growthOfWork = { sagas: storageGrowth.backlog, timers: storageGrowth.rows } as const
 type Work = keyof typeof growthOfWork
 
 export class StoragePause {
@@ -39,7 +39,7 @@ export class StoragePause {
 
   /** Whether storage is too full even for the runs that it already has (FU35). */
   get isFull(): boolean {
-    return this.#lacksSpace('runs')
+    return this.#lacksSpace('sagas')
   }
 
   get rejectsNewData(): boolean {

@@ -330,7 +330,7 @@ export class JournalClient {
   async #awaitSpace(rejections: number): Promise<void> {
     const { environment, storage, hasStopped } = this.#ports
     if (!storage.isFull) await environment.sleep(Math.min(commitRetryMs * 2 ** rejections, maxFullRetryMs))
-    while (!hasStopped() && storage.pauses('runs')) await environment.sleep(commitRetryMs)
+    while (!hasStopped() && storage.pauses('sagas')) await environment.sleep(commitRetryMs)
   }
 
   /**
