@@ -297,7 +297,7 @@ export async function until(
 
 /** In its first seconds, a new cluster also writes its state to `node.db`, and restores a lost state file from there (LG2). */
 export function untilNewestLevel(folders: readonly string[]): Promise<void> {
-  return until('all nodes write the newest level', () =>
+  return until('all nodes write the newest cluster version', () =>
     folders.every(folder => readLayout(folder)?.written === newestClusterVersion),
   )
 }
