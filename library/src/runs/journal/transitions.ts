@@ -313,7 +313,7 @@ function onSkip(journal: Journal, skip: Skip, out: RunEffects): boolean {
   return skipCompensations(journal, skip, out)
 }
 
-/** [SG15] */
+/** [SG15] Skips the parked compensations. One that waits for a retry is skipped only if it is named. */
 function skipCompensations(journal: Journal, { steps: names }: Skip, out: RunEffects): boolean {
   const steps = outstanding(journal).filter(({ name, parked, backoffMs }) => {
     if (parked !== undefined) return names?.includes(name) ?? true
