@@ -22,6 +22,7 @@ async function send(command: string, flags: readonly string[], response: object)
 test.each([
   ['restart', ['--from', 'check', '--from', 'poll#3'], { from: ['check', 'poll#3'] }],
   ['cancel', ['--force'], { force: true }],
+  ['skip', ['--step', 'charge#1'], { steps: ['charge#1'] }],
 ])(
   'saga %s sends its option only if given, and reports a node that rejects it',
   async (command, flags, options) => {
@@ -35,12 +36,13 @@ test.each([
   },
 )
 
-test('the routes log from and force, and pass them on', async () => {
+test('the routes log the options of a command, and pass them on', async () => {
   const [log, execute] = [vi.fn(), vi.fn(async () => details)]
   const routes = runRoutes({ log, sagas: () => ({ status: async () => details, execute }) as never })
   for (const [command, options] of Object.entries({
     restart: { from: ['check'] },
     cancel: { force: true },
+    skip: { steps: ['charge#1'] },
   })) {
     const body = { ...id, ...options }
     const headers = { 'content-type': 'application/json' }

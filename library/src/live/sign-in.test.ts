@@ -279,7 +279,7 @@ test.each([
       const [client, network] = connect(0, { token: () => cookie })
       const listeners: ((session: object) => void)[] = []
       const session = { get: () => ({}), set() {}, listen: listeners.push.bind(listeners) }
-      const notify = () => setTimeout(listeners[0] as () => void, 500, { data: { user: { id: cookie } } })
+      const notify = () => sleep(500).then(() => listeners[0]?.({ data: { user: { id: cookie } } }))
       Object(followSession(client)).getActions(undefined, { atoms: { session }, notify })
       notify()
       await sleep(1_000)
