@@ -44,6 +44,7 @@ export function dashboardServer(
   const forAll = door(open.fetch, 'everybody')
   const forDiscovery = door(targetsRoute(sources.cluster).fetch, 'metrics')
   const ofTraces = tracesDoor(traces)
+  // Even local callers must sign in, because their requests are forwarded with the admin token.
   const forAdmins = door(administration(sources, pages, access, settings.audit).fetch, 'admins', () =>
     closedPage('Sign in to view this cluster.', settings.port),
   )

@@ -1,4 +1,4 @@
-/** The shop on the base port: which paths are forwarded, and which nodes receive them (SPEC.md, DB40 to DB42). */
+/** The shop on the base port: which paths are forwarded, and which nodes receive them. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import {
   type Backend,
@@ -22,6 +22,7 @@ const listTimeoutMs = 5_000
 /** `deadlineMs` is the nodes' setting. */
 export function shopApplication(cluster: Cluster, deadlineMs = 10_000): GuardedApplication {
   const { launcher } = cluster
+  // `synod dashboard` has its own address and access token, so it could expose nodes that listen only on loopback.
   if (launcher === undefined) {
     const detail = 'the shop API is served by the nodes; only the base port of "synod start" forwards it'
     return door(new Hono().notFound(c => problem(c, 404, 'no-such-route', detail)).fetch, 'clients')
@@ -30,6 +31,7 @@ export function shopApplication(cluster: Cluster, deadlineMs = 10_000): GuardedA
     const view = (await getJson(`${launcher}/api/cluster`, cluster.adminToken, listTimeoutMs)) as ClusterView
     return view.nodes.filter(({ state }) => state === 'ready')
   }
+  // The list is not enough, because a node stays ready while it is partitioned or drained.
   const probe = ({ url }: Backend): Promise<Health> =>
     probeNode((path, timeoutMs) => getJson(url + path, cluster.adminToken, timeoutMs))
   const forwarder = new Forwarder({

@@ -1,4 +1,7 @@
-/** Shapes a trace for tracing backends: low-cardinality names (TR9), and no span outside its parent (TR11). */
+/**
+ * Shapes a trace for tracing backends. Span names have low cardinality, because Jaeger lists them in a menu and compares
+ * traces by them. No span lies outside its parent, because Jaeger would report that as clock skew.
+ */
 
 import { roundingMs } from './clock-alignment.ts'
 import { idOf } from './ids.ts'

@@ -10,6 +10,7 @@ export const loadSchema = z.strictObject({
   users: z.int().min(1).max(1_000).default(16),
   /** Checkouts per second, whatever the cluster does. */
   rate: z.int().min(1).max(10_000).default(50),
+  /** The load always ends, because the page that started it may be closed and forgotten. */
   seconds: z.int().min(1).max(86_400).default(300),
 })
 export type LoadOrder = z.output<typeof loadSchema>

@@ -1,4 +1,7 @@
-/** When nodes, links and groups were unavailable. This is the only place that derives it (SPEC.md). */
+/**
+ * Derives when nodes, links and groups were unavailable. The timeline, the map of a past time and the incidents all show
+ * this result, so that they agree. It is deterministic: `evidence.ts` reads its input.
+ */
 import { blocks, orderOfRecorded } from '@synod/cli/overview'
 import type { ClusterHistory, Downtime, Leadership } from '@synod/cluster/recording'
 import { maxRecordGapMs } from './activity.ts'
@@ -81,6 +84,7 @@ function nodeAvailability(id: string, evidence: Evidence): NodeAvailability {
     return first === undefined ? [] : [{ fromMs: first.fromMs, toMs }]
   })
   if (isDown) {
+    // The node may have run for seconds after its last record. Starting there would report a failover as an outage.
     const noticed = missed.filter(({ toMs }) => toMs > lastMs).map(({ fromMs }) => fromMs)
     // Without any record of the node, its peers' earlier reports may be about an earlier failure.
     const fromMs =
@@ -207,6 +211,7 @@ function groupOutages(group: string, nodes: Nodes, evidence: Evidence): Period[]
   const leaderless = subtract(existed, led)
   return union(
     configurations(group, evidence).flatMap(({ members, ...period }) => {
+      // Missing records do not show that a group had no leader, because the node without records may have been the leader.
       const accounted = members.map(id => [...downOf(id), ...(nodes.get(id)?.recorded ?? [])])
       const withoutQuorum = atLeast(Math.ceil(members.length / 2), members.map(downOf))
       return intersect(

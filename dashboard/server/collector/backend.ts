@@ -34,6 +34,7 @@ interface ObservedResponse {
 }
 
 const channel = 'http.client.request.created'
+/** After any other status, the backend would reject the same spans again. */
 const retryableStatuses = [429, 502, 503, 504]
 const maxMessageLength = 300
 

@@ -136,6 +136,7 @@ export class SdkSpans {
     const key = `${service} ${node} ${host}`
     const cached = this.#tracers.get(key)
     if (cached !== undefined) return cached
+    // `OTEL_RESOURCE_ATTRIBUTES` cannot replace these: the dashboard exports for all nodes, and may run on another host.
     const identity = resourceFromAttributes({
       [ATTR_SERVICE_NAME]: service,
       [ATTR_SERVICE_INSTANCE_ID]: node,

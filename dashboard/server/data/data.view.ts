@@ -125,7 +125,7 @@ export const indexes = view({
   },
 })
 
-/** One page of the actors that have a given value in an index [DB23]. */
+/** One page of the actors that have a given value in an index. */
 export const matches = view({
   query: z.strictObject({
     type: name,

@@ -1,4 +1,4 @@
-/** Finds the commits that overlap a time range, but began or ended far outside it (SPEC.md, DB16). */
+/** Finds the commits that overlap a time range, but began or ended far outside it. */
 import type { RecordingEntry } from '@synod/cli/edge'
 import { type EventLogNote, entriesOf } from '@synod/cluster/recording'
 

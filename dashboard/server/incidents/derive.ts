@@ -1,4 +1,7 @@
-/** Groups symptoms into incidents, and describes each from the records (SPEC.md, IC1, IC3 and IC4). */
+/**
+ * Groups symptoms into incidents, and describes each from the records. `history.ts` merges them with the stored ones.
+ * Both are deterministic, and `monitor.ts` performs the I/O.
+ */
 import { type ClusterEvent, downtimeKindOf } from '@synod/cluster/recording'
 import {
   type Availability,

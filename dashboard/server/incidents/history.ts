@@ -1,4 +1,4 @@
-/** Merges newly derived incidents into the stored ones, and applies retention (SPEC.md, IC6 and IC7). */
+/** Merges newly derived incidents into the stored ones, and applies retention. */
 import type { Evidence } from '../availability/evidence.ts'
 import { forever, longestOf, overlaps, type Period } from '../availability/periods.ts'
 import { abridged, countsBy, type Entry, type Incident, isOutage } from './incident.ts'

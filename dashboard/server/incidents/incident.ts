@@ -39,7 +39,7 @@ export const incidentSchema = z.object({
   failed: failureCounts,
   /** The duration of the slowest request. 0 if none took `minOutageMs`. */
   longestWaitMs: z.number().default(0),
-  /** Nodes without records for part of the incident. If there are any, `failed` is a lower bound. */
+  /** Nodes without records for part of the incident. If there are any, `failed` is a lower bound: no node counts a refused connection. */
   unrecorded: z.array(z.string()),
   /** The first and last events, of `eventCount`. */
   events: z.array(entry),

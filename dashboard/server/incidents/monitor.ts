@@ -1,4 +1,4 @@
-/** Polls the nodes' event logs and updates the incident history, whether or not a browser is open (SPEC.md, IC5). */
+/** Polls the nodes' event logs and updates the incident history, whether or not a browser is open. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { outcomeOf } from '@synod/cli'
 import { ClusterObserver, type DashboardSettings } from '@synod/cli/edge'

@@ -1,4 +1,7 @@
-/** Finds the periods in which an operator had shut the whole cluster down (SPEC.md, IC11). */
+/**
+ * Finds the periods in which an operator had shut the whole cluster down. Stopping only a majority, or restarting a cluster
+ * that was already unavailable, is still an outage.
+ */
 import type { Availability, Nodes } from '../availability/availability.ts'
 import type { Evidence } from '../availability/evidence.ts'
 import { intersect, lengthOf, overlaps, type Period, periodOf, subtract } from '../availability/periods.ts'

@@ -1,4 +1,4 @@
-/** The incident history in memory, backed by one file that is replaced atomically (SPEC.md, IC8). */
+/** The incident history in memory, backed by one file that is replaced atomically. */
 import { existsSync, readFileSync, renameSync } from 'node:fs'
 import { writeDurably } from '@synod/cli/edge'
 import { type Incident, incidentSchema } from './incident.ts'

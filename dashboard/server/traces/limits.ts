@@ -1,4 +1,4 @@
-/** Bounds of the trace store (SPEC.md). */
+/** Bounds of the trace store. */
 export const limits = {
   /** Of a request's body, before and after it is unpacked, unless its user chooses another size. */
   requestBytes: 64 << 20,

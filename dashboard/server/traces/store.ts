@@ -1,4 +1,4 @@
-/** The trace store: takes OTLP, keeps it in a bounded file, finds it again. Rules: SPEC.md. */
+/** The trace store: takes OTLP, keeps it in a bounded file, finds it again. */
 import { logToStderr } from '@synod/cli/edge'
 import Database from 'better-sqlite3'
 import { callsBetween, type ServiceDependency } from './calls.ts'

@@ -1,4 +1,4 @@
-/** [NP6] A warning above the page while one of its data sources is unreachable. */
+/** A warning above the page while a data source is unreachable, because an empty list would suggest that nothing happened. */
 import { isAside } from '@synod/cli/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
@@ -8,7 +8,7 @@ import { useTimeSelection } from '../time-selection/selection.ts'
 
 const list = new Intl.ListFormat('en-GB')
 
-/** `hasHeadline`: the page's health status already reports the present, and a notice would move the map (DB14). */
+/** `hasHeadline`: the page's health status already reports the present, and a notice would move the map. */
 export function SourceNotice({ hasHeadline }: { readonly hasHeadline: boolean }): ReactNode {
   const { isLive, query } = useTimeSelection()
   const silence = useSilence()

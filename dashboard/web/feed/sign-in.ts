@@ -1,4 +1,7 @@
-/** [DB32] A page that is no longer signed in reloads, because the server's response says how to sign in. */
+/**
+ * A page that is no longer signed in reloads, because the server's response says how to sign in. Otherwise it would look
+ * like a stopped cluster, and advise a restart.
+ */
 import { addressOf } from './root.ts'
 
 export function leaveIfSignedOut({ status }: Response): void {

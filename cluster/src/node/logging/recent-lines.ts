@@ -1,4 +1,7 @@
-/** The end of a log, parsed and redacted for remote readers (dashboard/server/nodes/SPEC.md). */
+/**
+ * The end of a log, parsed and redacted for remote readers. Log lines never enter a recording, because errors may quote
+ * values, and recordings are shared.
+ */
 
 import { open } from 'node:fs/promises'
 import pino from 'pino'

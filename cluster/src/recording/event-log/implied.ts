@@ -44,7 +44,8 @@ function noticedMs({ name, atMs, attributes }: EventLogNote, ended: string): rea
 
 /**
  * [EV5] When a node failed, if its last sign of life is from `aliveMs`, and it was back at `backMs`. The time between
- * two samples does not count as downtime unless a peer's record shows that it was.
+ * two samples does not count as downtime unless a peer's record shows that it was. Otherwise a failover would look like
+ * an outage.
  */
 function failureTime(notes: readonly EventLogNote[], node: string, aliveMs: number, backMs: number): number {
   const untilMs = Math.min(backMs, aliveMs + maxDetectionMs)

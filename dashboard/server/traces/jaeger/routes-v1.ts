@@ -55,6 +55,7 @@ export function routesV1(store: TraceStore): Hono {
   app.get('/metrics/*', context =>
     respondError(context, 501, 'metrics querying is not supported: see /metrics of the nodes'),
   )
+  // A page with status 200 would look like a result to an API client.
   app.all('/*', context =>
     respondError(context, 404, `no route for ${context.req.method} ${context.req.path}`),
   )

@@ -7,7 +7,7 @@ import { Sign } from '../../components/sign.tsx'
 export function Proof({ overview }: { readonly overview: Overview }): ReactNode {
   return (
     <>
-      {/* [DB14] Room for all three lines. */}
+      {/* Reserves all three lines, so that the map does not move while the user points at it. */}
       <div className="min-h-[66px]">
         <Proved overview={overview} />
       </div>
