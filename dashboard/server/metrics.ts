@@ -33,7 +33,7 @@ export function clusterMetrics(name: string | undefined): readonly Metric[] {
   return name === undefined ? [] : [clusterInfo(name, '')]
 }
 
-/** [OV30] */
+/** A check that has not run reports 0, so that its series always exists. */
 function checkMetric(proof: ChecksView | undefined): Metric {
   const samples = checks.map(check => ({
     labels: { check },

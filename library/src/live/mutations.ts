@@ -42,7 +42,10 @@ function sequenceKey({ user }: LiveCaller, client: string): string {
   return `${user}${mutationKeyInfix}~${client}`
 }
 
-/** [LQ24] */
+/**
+ * [LQ24] A client subscribes to its sequence number, to remove an optimistic update in the batch that reflects the mutation.
+ * The response comes later, so the page would otherwise show the change twice.
+ */
 export function sequenceQueryOf({ wiring }: Application): AnyFunction {
   return query({
     args: z.string().regex(/^[\w-]{8,64}$/),
