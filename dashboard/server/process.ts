@@ -45,7 +45,7 @@ const tryAgainMs = 5_000
 /** A stopping process exports its last traces for at most this time. A launcher kills it after 5 s. */
 const lastExportMs = 3_000
 
-const kept = { maxBytes: 256 << 20, maxAgeMs: 7 * 86_400_000 }
+const traceRetention = { maxBytes: 256 << 20, maxAgeMs: 7 * 86_400_000 }
 
 /** Runs until the process ends, and never throws. */
 export async function runDashboard(file: string): Promise<void> {
@@ -87,7 +87,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     rejections,
   }
   restrictFolder(settings.data, isDashboardFile)
-  const store = openTraceStore({ ...kept, file: join(settings.data, dashboardFiles.traces) })
+  const store = openTraceStore({ ...traceRetention, file: join(settings.data, dashboardFiles.traces) })
   process.once('exit', () => store.close())
   const maxBytes = settings.otlpBodyMiB && settings.otlpBodyMiB << 20
   let collecting: Collecting | undefined
@@ -147,12 +147,12 @@ async function start(settings: DashboardSettings): Promise<void> {
     version,
     store,
     settings,
-    reportProblem: tellTrouble,
+    reportProblem: reportExportProblem,
   })
 }
 
 /** In the log, and in `cluster status`. */
-function tellTrouble(trouble: string | undefined): void {
+function reportExportProblem(trouble: string | undefined): void {
   logToStderr(trouble ?? 'trace export resumed')
   parent.tell({ type: 'troubled', message: trouble ?? '' })
 }

@@ -26,7 +26,7 @@ async function quorumsOf(type: string, answer: string, secondMs: number, thirdMs
       fromMs: 900,
       toMs: 1_100,
       kinds: new Set(messageKinds),
-      most: 100,
+      maxMessages: 100,
       kindOf: () => 'replication',
       replicaSets: { 'presence.0': votes },
     },

@@ -103,10 +103,10 @@ export function putsInOneSlot(puts: number, clocks: Readonly<Record<string, numb
   tape.committed('n2', 1_003.2, 4)
   const accepted = tape.message(accept, 1_007.3, 1_008, 'n1/proposer/kv.0', 'accepted', { subject })
   const chosen = { from: accepted.actor, cause: accepted.event, subject }
-  const told = tape.handled(1_008.1, 'n1/acceptor/kv.0', 'chosen', chosen)
+  const learned = tape.handled(1_008.1, 'n1/acceptor/kv.0', 'chosen', chosen)
   const applied = tape.handled(1_008.2, 'n1/learner/kv.0', 'log.decided', {
-    from: told.actor,
-    cause: told.event,
+    from: learned.actor,
+    cause: learned.event,
   })
   for (const { transaction, call } of sessions) {
     tape.concerns(applied, transaction, 7)

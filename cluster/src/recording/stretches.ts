@@ -63,14 +63,14 @@ export function stretchesOf(
  */
 export function outlineOf(moments: readonly number[]): readonly number[] {
   const sorted = Float64Array.from(moments).sort()
-  const kept: number[] = []
+  const outline: number[] = []
   let last = Number.NEGATIVE_INFINITY
   for (const [index, atMs] of sorted.entries()) {
     if ((sorted[index + 1] ?? Number.POSITIVE_INFINITY) - last <= minFoldMs) continue
-    kept.push(atMs)
+    outline.push(atMs)
     last = atMs
   }
-  return kept
+  return outline
 }
 
 /** Moments outside of the axis are at its ends. */

@@ -7,7 +7,7 @@ const query: TimeSliceQuery = {
   fromMs: 900,
   toMs: 1_100,
   kinds: new Set(messageKinds),
-  most: 100,
+  maxMessages: 100,
   kindOf: () => 'replication',
 }
 
@@ -71,7 +71,7 @@ test('of too many messages some are reported, but every lost one, and only those
   const many = Array.from({ length: 80 }, (_, index) => {
     return { ...one, position: -1_000 - index, atMs: one.atMs + index / 100 }
   })
-  const found = await timeSliceOf(many, {}, { ...query, most: 10 }, noPause)
+  const found = await timeSliceOf(many, {}, { ...query, maxMessages: 10 }, noPause)
   expect(found).toMatchObject({ oneIn: 8, leftOut: 70 })
   expect(found.messages).toHaveLength(10)
   const others = await timeSliceOf(many, {}, { ...query, groups: new Set(['stock.0']) }, noPause)

@@ -21,7 +21,7 @@ export interface TimeSliceQuery {
   /** The replica sets of quorum keyspaces. */
   readonly replicaSets?: Readonly<Record<string, ReplicaVotes>>
   /** Above this number, messages are sampled. */
-  readonly most: number
+  readonly maxMessages: number
   readonly kindOf: (message: Pick<Sent, 'from' | 'to' | 'type'>) => MessageKind
 }
 
@@ -133,12 +133,12 @@ class SliceBuilder {
     const at = (entry: { readonly node: string; readonly atMs: number }) => {
       return entry.atMs + alignment.shift(entry.node)
     }
-    const { fromMs, toMs, most } = this.#query
+    const { fromMs, toMs, maxMessages } = this.#query
     const isWithin = (beginMs: number, endMs: number) => endMs >= fromMs && beginMs <= toMs
     const messages = this.#messages(alignment).filter(({ sentMs, arrivedMs = sentMs }) => {
       return isWithin(sentMs, arrivedMs)
     })
-    const included = sampled(messages, most)
+    const included = sampled(messages, maxMessages)
     const isShown = ({ group, atMs }: ChosenSlot | Quorum) => this.#isWanted(group) && isWithin(atMs, atMs)
     const fsyncs = [...this.#commits.values()]
       .flatMap(commit => this.#fsyncsOf(commit, at(commit)))
@@ -155,7 +155,7 @@ class SliceBuilder {
       .sort((one, other) => one.atMs - other.atMs)
     return {
       messages: included,
-      oneIn: oneInOf(messages, most),
+      oneIn: oneInOf(messages, maxMessages),
       leftOut: messages.length - included.length,
       unsent: [...this.#handled].filter(([key, event]) => {
         const { actor: to, from, type } = event
@@ -231,12 +231,16 @@ class SliceBuilder {
   }
 }
 
-const oneInOf = (all: readonly unknown[], most: number) => Math.max(1, Math.ceil(all.length / most))
+const oneInOf = (all: readonly unknown[], maxMessages: number) =>
+  Math.max(1, Math.ceil(all.length / maxMessages))
 
-/** Samples evenly: at most `most` ordinary messages, and as many losses and election messages. */
-function sampled(messages: readonly SliceMessage[], most: number): readonly SliceMessage[] {
+/** Samples evenly: at most `maxMessages` ordinary messages, and as many losses and election messages. */
+function sampled(messages: readonly SliceMessage[], maxMessages: number): readonly SliceMessage[] {
   const isSpecial = ({ kind, lost }: SliceMessage) => lost !== undefined || kind === 'elections'
-  const every = { usual: oneInOf(messages, most), special: oneInOf(messages.filter(isSpecial), most) }
+  const every = {
+    usual: oneInOf(messages, maxMessages),
+    special: oneInOf(messages.filter(isSpecial), maxMessages),
+  }
   const seen = { usual: 0, special: 0 }
   return messages.filter(message => {
     const sort = isSpecial(message) ? 'special' : 'usual'

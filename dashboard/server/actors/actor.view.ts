@@ -79,8 +79,11 @@ export const rows = view({
 async function inspect(cluster: Cluster, { node, type, name }: Query, withRows: boolean): Promise<Inspected> {
   const found = await cluster.running()
   const path = `/inspect/${encodeURIComponent(type)}/${encodeURIComponent(name)}?rows=${withRows}`
-  const told = await askAll<Inspected>({ ...found, nodes: found.nodes.filter(({ id }) => id === node) }, path)
-  const [one] = answered(told)
+  const responses = await askAll<Inspected>(
+    { ...found, nodes: found.nodes.filter(({ id }) => id === node) },
+    path,
+  )
+  const [one] = answered(responses)
   if (one === undefined) throw new Unreadable(503, `${node} is not responding.`)
   return one.answer
 }

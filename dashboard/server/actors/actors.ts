@@ -46,14 +46,14 @@ export class Actors {
 
   async #look(): Promise<readonly ActorSeen[]> {
     const found = await this.#cluster.running()
-    const [told, work] = await Promise.all([
+    const [responses, work] = await Promise.all([
       askAll<readonly ActorRow[]>(found, '/actors'),
       Promise.all(found.nodes.map(async ({ id, url }) => [id, await this.#read(id, url)] as const)),
     ])
     const works = new Map(work)
     const before = this.#handled
     this.#handled = new Map()
-    return answered(told).flatMap(({ id: node, answer }) =>
+    return answered(responses).flatMap(({ id: node, answer }) =>
       answer.map(summary =>
         this.#actor(node, summary, works.get(node)?.get(`${node}/${summary.id}`), before),
       ),

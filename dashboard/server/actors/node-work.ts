@@ -24,7 +24,7 @@ export interface ActorWork {
 
 type Handled = Extract<RecordingEntry, { kind: 'handled' }>
 
-const keptMessages = 12
+const retainedMessages = 12
 /** More is forgotten, the oldest first: enough for a second of a busy node. */
 const maxKnown = 100_000
 
@@ -50,11 +50,11 @@ export class NodeWork {
   /** What was added since the last time. An actor that did nothing keeps its last messages. */
   take(): ReadonlyMap<string, ActorWork> {
     const work = this.#work
-    const kept = [...work].map(([actor, { last }]): [string, ActorWork] => [
+    const retained = [...work].map(([actor, { last }]): [string, ActorWork] => [
       actor,
       { longestWaitMs: 0, tookMs: [], last },
     ])
-    this.#work = new Map(kept)
+    this.#work = new Map(retained)
     return work
   }
 
@@ -68,7 +68,7 @@ export class NodeWork {
     work.longestWaitMs = Math.max(work.longestWaitMs, waitedMs ?? 0)
     work.tookMs.push(tookMs)
     work.last.push(messageOf(event, waitedMs))
-    if (work.last.length > 2 * keptMessages) work.last = work.last.slice(-keptMessages)
+    if (work.last.length > 2 * retainedMessages) work.last = work.last.slice(-retainedMessages)
   }
 
   #note(number: number, atMs: number): void {

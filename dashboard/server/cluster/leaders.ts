@@ -17,15 +17,15 @@ interface Row {
 export async function ledBy(cluster: Cluster): Promise<Led> {
   const { nodes } = await cluster.view()
   const ready = nodes.filter(({ state }) => state === 'ready')
-  const told = await Promise.all(
+  const responses = await Promise.all(
     ready.map(async ({ id, url }) => {
-      const told = await cluster.ask<readonly Row[]>(url, '/groups')
-      return 'answer' in told ? [[id, told.answer] as const] : []
+      const response = await cluster.ask<readonly Row[]>(url, '/groups')
+      return 'answer' in response ? [[id, response.answer] as const] : []
     }),
   )
-  const rows = told.flat().flatMap(([, own]) => own)
+  const rows = responses.flat().flatMap(([, own]) => own)
   return {
-    by: new Map(told.flat().map(([id, own]) => [id, ledIn(own).sort()])),
+    by: new Map(responses.flat().map(([id, own]) => [id, ledIn(own).sort()])),
     groups: new Set(rows.map(({ group }) => group)).size,
     led: new Set(ledIn(rows)).size,
   }

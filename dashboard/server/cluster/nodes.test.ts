@@ -5,14 +5,14 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Nodes } from './nodes.ts'
 
 test('a node that is alone is asked where it has answered, whatever address it tells', async () => {
-  const told = {
+  const status = {
     cluster: 'app',
     ready: true,
     pid: 7,
     nodes: [{ id: 'n1', url: 'http://127.0.0.1:1/_synod' }],
   }
   const server = createServer((_, response) => {
-    response.setHeader('content-type', 'application/json').end(JSON.stringify(told))
+    response.setHeader('content-type', 'application/json').end(JSON.stringify(status))
   })
   onTestFinished(() => {
     server.close()

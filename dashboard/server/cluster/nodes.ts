@@ -53,10 +53,12 @@ export class Nodes {
   async #ask(): Promise<NodeStatus[]> {
     const ask = async (node: Known) => ({
       node,
-      told: await askNode<Status>(node.url, '/status', this.#adminToken()),
+      response: await askNode<Status>(node.url, '/status', this.#adminToken()),
     })
     const all = await Promise.all(this.#known.map(ask))
-    const statuses = all.flatMap(({ node, told }) => ('answer' in told ? [{ ...told.answer, node }] : []))
+    const statuses = all.flatMap(({ node, response }) =>
+      'answer' in response ? [{ ...response.answer, node }] : [],
+    )
     // A node that starts with an empty disk knows only the founding members.
     const first = statuses.find(({ ready }) => ready) ?? statuses[0]
     if (first !== undefined) {
@@ -68,10 +70,10 @@ export class Nodes {
       addRoutes(node.url, this.#known)
       this.#isComplete = true
     }
-    return all.map(({ node: { id, url }, told }) => {
-      if ('problem' in told)
-        return { id, url, state: 'stopped', pid: null, restarts: 0, detail: told.problem }
-      const { ready, pid } = told.answer
+    return all.map(({ node: { id, url }, response }) => {
+      if ('problem' in response)
+        return { id, url, state: 'stopped', pid: null, restarts: 0, detail: response.problem }
+      const { ready, pid } = response.answer
       return { id, url, state: ready ? 'ready' : 'starting', pid, restarts: 0, detail: '' }
     })
   }

@@ -55,7 +55,7 @@ function trace(number: number, attributes: Span['attributes'] = { 'synod.slot': 
 }
 
 function exportTo(url: string, environment: Environment = {}, pause: Promise<void> = Promise.resolve()) {
-  const told: (string | undefined)[] = []
+  const reported: (string | undefined)[] = []
   const pauses: number[] = []
   for (const [name, value] of Object.entries({ OTEL_EXPORTER_OTLP_TIMEOUT: '60000', ...environment }))
     vi.stubEnv(name, value)
@@ -65,13 +65,13 @@ function exportTo(url: string, environment: Environment = {}, pause: Promise<voi
   const exported = new SpanExport(
     url,
     spans => exportBatch(backend, sdk.convert(spans)),
-    trouble => told.push(trouble),
+    trouble => reported.push(trouble),
     ms => {
       pauses.push(ms)
       return pause
     },
   )
-  return { exported, told, pauses, log }
+  return { exported, reported, pauses, log }
 }
 
 interface Got {
@@ -104,10 +104,10 @@ test.each([
   ['http/json', 'application/json', jsonFormat],
 ])('[CT10] a store gets the spans of our own store as %s', async (protocol, type, format) => {
   const { url, got } = await storeWith()
-  const { exported, told } = exportTo(url, { OTEL_EXPORTER_OTLP_PROTOCOL: protocol })
+  const { exported, reported } = exportTo(url, { OTEL_EXPORTER_OTLP_PROTOCOL: protocol })
   exported.add([trace(1), trace(2)])
   await expect.poll(() => exported.figures()).toEqual({ sent: 2, rejected: 0, lost: 0, waiting: 0 })
-  expect(told).toEqual([])
+  expect(reported).toEqual([])
   expect(got).toMatchObject([{ headers: { 'content-type': type } }])
   const sent = batchesOf(got[0]?.body ?? Buffer.alloc(0), format).flatMap(read => read())
   expect([...clean(sent).traces]).toEqual([...clean(sdk.toOtlp([...trace(1), ...trace(2)])).traces])
@@ -117,20 +117,20 @@ test.each([
 
 test('[CT10] headers, packing and secrets in the URL are as the variables say', async () => {
   const { url, got } = await storeWith(says(500))
-  const { exported, told, log } = exportTo(url.replace('//', '//ann:secret@'), {
+  const { exported, reported, log } = exportTo(url.replace('//', '//ann:secret@'), {
     OTEL_EXPORTER_OTLP_HEADERS: 'X-Tenant=a%2Cb, x-both=all,, not valid=1',
     OTEL_EXPORTER_OTLP_TRACES_HEADERS: 'X-Both=traces',
     OTEL_EXPORTER_OTLP_COMPRESSION: 'GZIP',
   })
   exported.add([trace(1)])
-  await expect.poll(() => told).toHaveLength(1)
+  await expect.poll(() => reported).toHaveLength(1)
   const authorization = `Basic ${btoa('ann:secret')}`
   const [first] = got
   expect(first?.headers).toMatchObject({ 'x-tenant': 'a,b', 'x-both': 'traces', authorization })
   const body = await promisify(gunzip)(first?.body ?? '')
   expect(batchesOf(body, protobufFormat).flatMap(read => read())).toMatchObject([{}])
   expect(log).toEqual([expect.stringContaining('entry 3 is ignored')])
-  expect(told[0]).not.toContain('secret')
+  expect(reported[0]).not.toContain('secret')
 })
 
 const partial = { rejectedSpans: '2', errorMessage: 'the tenant\nis unknown' }
@@ -139,24 +139,28 @@ test.each([
   ['JSON', says(200, { 'content-type': 'application/json' }, JSON.stringify({ partialSuccess: partial }))],
 ])('[CT13] rejected spans are counted, explained and not sent again (%s)', async (_, answer) => {
   const { url, got } = await storeWith(answer)
-  const { exported, told } = exportTo(url)
+  const { exported, reported } = exportTo(url)
   exported.add([trace(1), trace(2), trace(3)])
   await expect.poll(() => exported.figures()).toEqual({ sent: 1, rejected: 2, lost: 0, waiting: 0 })
-  expect(told).toEqual([`${url} rejected some spans: the tenant is unknown; traces are still stored locally`])
+  expect(reported).toEqual([
+    `${url} rejected some spans: the tenant is unknown; traces are still stored locally`,
+  ])
   exported.add([trace(4)])
   await expect.poll(() => exported.figures().sent).toBe(2)
   expect(got).toHaveLength(2)
-  expect(told).toEqual([expect.any(String), undefined])
+  expect(reported).toEqual([expect.any(String), undefined])
 })
 
 test('[CT13] a warning of a store that takes everything is told, too', async () => {
   const { url } = await storeWith(
     says(200, proto, encodeResponse({ partialSuccess: { errorMessage: 'old' } })),
   )
-  const { exported, told } = exportTo(url)
+  const { exported, reported } = exportTo(url)
   exported.add([trace(1)])
   await expect.poll(() => exported.figures()).toMatchObject({ sent: 1, rejected: 0 })
-  expect(told).toEqual([`${url} accepted the traces with a warning: old; traces are still stored locally`])
+  expect(reported).toEqual([
+    `${url} accepted the traces with a warning: old; traces are still stored locally`,
+  ])
 })
 
 /** Expires the request's timeout in virtual time, so that a slow machine cannot. */
@@ -170,10 +174,13 @@ test.each<[string, RequestListener, string]>([
 ])('[CT14] a store that %s gets the spans later, and one line says why', async (_, answer, why) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const { url, got } = await storeWith(answer, answer, answer, answer)
-  const { exported, told, pauses } = exportTo(url)
+  const { exported, reported, pauses } = exportTo(url)
   exported.add([trace(1)])
   await expect.poll(() => exported.figures()).toEqual({ sent: 1, rejected: 0, lost: 0, waiting: 0 })
-  expect(told).toEqual([`cannot export traces to ${url}: ${why}; traces are still stored locally`, undefined])
+  expect(reported).toEqual([
+    `cannot export traces to ${url}: ${why}; traces are still stored locally`,
+    undefined,
+  ])
   expect(got).toHaveLength(5)
   expect(pauses).toHaveLength(4)
   // Each pause is longer than the one before, but for a random part.
@@ -196,10 +203,10 @@ test('[CT14] spans stay queued after the exporter gives up on closed connections
   skipExporterBackoff()
   const closes: RequestListener = request => request.socket.destroy()
   const { url } = await storeWith(...Array.from({ length: 20 }, () => closes))
-  const { exported, told } = exportTo(url)
+  const { exported, reported } = exportTo(url)
   exported.add([trace(1)])
   await expect.poll(() => exported.figures()).toEqual({ sent: 1, rejected: 0, lost: 0, waiting: 0 })
-  expect(told).toEqual([expect.stringContaining('socket hang up'), undefined])
+  expect(reported).toEqual([expect.stringContaining('socket hang up'), undefined])
 })
 
 test.each(['null', '{"partialSuccess":null}', '<html>'])(
@@ -220,24 +227,24 @@ test.each([
   [{ 'retry-after': '0' }, 500, 1_000],
   [{ 'retry-after': 'soon' }, 500, 1_000],
   [{ 'retry-after': date(0), date: date(9_000) }, 500, 1_000],
-])('[CT14] a busy store that answers %j is left alone for %i to %i ms', async (headers, least, most) => {
+])('[CT14] a busy store that answers %j is left alone for %i to %i ms', async (headers, minMs, maxMs) => {
   const { url } = await storeWith(says(503, headers))
   const { exported, pauses } = exportTo(url)
   exported.add([trace(1)])
   await expect.poll(() => exported.figures().sent).toBe(1)
   expect(pauses).toEqual([expect.any(Number)])
-  expect(pauses[0]).toBeGreaterThanOrEqual(least)
-  expect(pauses[0]).toBeLessThanOrEqual(most)
+  expect(pauses[0]).toBeGreaterThanOrEqual(minMs)
+  expect(pauses[0]).toBeLessThanOrEqual(maxMs)
 })
 
 test.each([301, 400, 401, 404, 413, 500, 501])(
   '[CT14] spans that a store refuses with %i are not sent again, but counted',
   async status => {
     const { url, got } = await storeWith(says(status, proto, encodeRefusal('no')))
-    const { exported, told, pauses } = exportTo(url)
+    const { exported, reported, pauses } = exportTo(url)
     exported.add([trace(1)])
     await expect.poll(() => exported.figures()).toEqual({ sent: 0, rejected: 0, lost: 1, waiting: 0 })
-    expect(told).toEqual([
+    expect(reported).toEqual([
       `cannot export traces to ${url}: HTTP ${status}: no; traces are still stored locally`,
     ])
     exported.add([trace(2)])
@@ -251,9 +258,11 @@ test('[CT11] a store that is gone is named with the reason', async () => {
   const url = await listening(() => undefined)
   servers[0]?.close()
   // The exporter never gives up, and a later test could listen on this port. So its first pause never ends.
-  const { exported, told } = exportTo(url, {}, new Promise(() => undefined))
+  const { exported, reported } = exportTo(url, {}, new Promise(() => undefined))
   exported.add([trace(1)])
-  await expect.poll(() => told).toEqual([expect.stringMatching(/^cannot export traces to .*ECONNREFUSED/)])
+  await expect
+    .poll(() => reported)
+    .toEqual([expect.stringMatching(/^cannot export traces to .*ECONNREFUSED/)])
 })
 
 test('[CT11] only so much waits, the oldest traces give way, and all are counted', async () => {

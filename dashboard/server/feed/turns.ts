@@ -3,8 +3,8 @@ export class Turns {
   readonly #waiting: (() => void)[] = []
   #free: number
 
-  constructor(most: number) {
-    this.#free = most
+  constructor(maxConcurrent: number) {
+    this.#free = maxConcurrent
   }
 
   /** Resolves when it is the caller's turn, to a function that ends the turn. */

@@ -47,7 +47,7 @@ export class Watched {
   }
 
   add(watcher: Watcher): void {
-    this.#watchers.set(watcher, this.#value !== undefined && this.#tellAll(watcher))
+    this.#watchers.set(watcher, this.#value !== undefined && this.#sendWholeValue(watcher))
     if (this.#problem !== undefined) watcher.tell({ number: this.#number, problem: this.#problem })
     if (this.#timer === undefined && !this.#isReading) void this.#begin()
   }
@@ -59,7 +59,7 @@ export class Watched {
     this.#timer = undefined
   }
 
-  #tellAll(watcher: Watcher): boolean {
+  #sendWholeValue(watcher: Watcher): boolean {
     return this.#value !== undefined && watcher.tell({ number: this.#number, value: this.#value })
   }
 
@@ -113,7 +113,7 @@ export class Watched {
     if (patch !== undefined || isBack) this.#number += 1
     this.#value = value
     for (const [watcher, isUpToDate] of this.#watchers) {
-      if (isFirst || !isUpToDate || isBack) this.#watchers.set(watcher, this.#tellAll(watcher))
+      if (isFirst || !isUpToDate || isBack) this.#watchers.set(watcher, this.#sendWholeValue(watcher))
       else if (patch !== undefined) this.#watchers.set(watcher, watcher.tell({ number: this.#number, patch }))
     }
   }

@@ -18,17 +18,20 @@ export function heatOf(
   fromMs: number,
   stepMs: number,
 ): Heat {
-  const told = new Array<boolean>(heatSteps).fill(false)
+  const isRecorded = new Array<boolean>(heatSteps).fill(false)
   const counts = new Map(shards.map(shard => [shard, new Array<number>(heatSteps).fill(0)]))
   for (const { name, atMs, attributes } of notes) {
     const step = Math.floor((atMs - fromMs) / stepMs)
     if ((name !== 'second' && name !== 'more') || step < 0 || step >= heatSteps) continue
-    told[step] = true
+    isRecorded[step] = true
     for (const [shard, count] of Object.entries((attributes.changes ?? {}) as Record<string, number>)) {
       const own = counts.get(shard)
       if (own !== undefined) own[step] = (own[step] ?? 0) + count
     }
   }
-  const rows = [...counts].map(([shard, row]) => [shard, row.map((count, step) => (told[step] ? count : -1))])
+  const rows = [...counts].map(([shard, row]) => [
+    shard,
+    row.map((count, step) => (isRecorded[step] ? count : -1)),
+  ])
   return { fromMs, stepMs, shards: Object.fromEntries(rows) }
 }

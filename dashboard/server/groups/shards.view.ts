@@ -13,10 +13,10 @@ export const shards = view({
     const {
       nodes: _nodes,
       next,
-      ...told
+      ...balance
     } = await askAny<Balance>(found, '/balance').catch((error: unknown) => {
       throw error instanceof Failure ? new Unreadable(503, 'Shard sizes are currently unavailable.') : error
     })
-    return { ...told, ...(next !== null && { next }) }
+    return { ...balance, ...(next !== null && { next }) }
   },
 })

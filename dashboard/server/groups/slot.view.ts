@@ -56,10 +56,10 @@ export const slot = view({
 const maxMs = 60_000
 
 async function requestOf(found: FoundCluster, tx: string, atMs: number): Promise<SlotView['request']> {
-  const told = await askAll<FoundRequests>(
+  const responses = await askAll<FoundRequests>(
     found,
     `/requests?limit=1&from=${atMs - maxMs}&to=${atMs + maxMs}&about=${encodeURIComponent(tx)}`,
   )
-  const request = answered(told).flatMap(({ answer }) => answer.requests)[0]
+  const request = answered(responses).flatMap(({ answer }) => answer.requests)[0]
   return request === undefined ? undefined : { title: nameOfRequest(request), trace: request.traceId }
 }

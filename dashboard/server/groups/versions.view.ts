@@ -18,10 +18,10 @@ export const versions = view({
     const running = await cluster.running()
     const nodes = running.nodes.filter(({ id }) => members.includes(id))
     const path = `/versions/${encodeURIComponent(set)}`
-    const told = answered(await askAll<Readonly<Record<string, number>>>({ ...running, nodes }, path))
-    if (told.length === 0) throw new Unreadable(503, `No replica of ${set} is responding.`)
+    const responses = answered(await askAll<Readonly<Record<string, number>>>({ ...running, nodes }, path))
+    if (responses.length === 0) throw new Unreadable(503, `No replica of ${set} is responding.`)
     const keys: Record<string, Record<string, number>> = {}
-    for (const { id, answer } of told) {
+    for (const { id, answer } of responses) {
       for (const [key, version] of Object.entries(answer)) keys[key] = { ...keys[key], [id]: version }
     }
     return { keys }

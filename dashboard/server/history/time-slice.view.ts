@@ -72,7 +72,7 @@ export const closeup = view({
       fromMs: from,
       toMs: to,
       kinds: new Set(kinds),
-      most: maxMessages,
+      maxMessages,
       kindOf,
       ...(groups !== undefined && { groups: new Set(groups) }),
       replicaSets: Object.fromEntries(Object.entries(replicaSets).map(([name, set]) => [name, votesIn(set)])),

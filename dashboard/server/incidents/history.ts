@@ -16,8 +16,8 @@ export function updateHistory(
     horizonMs <= fromMs &&
     witnesses.length > 0 &&
     witnesses.every(id => (activity.get(id)?.sinceMs ?? forever) <= fromMs)
-  const kept = stored.filter(incident => !isRevisable(incident))
-  const continued = kept.map(old =>
+  const retained = stored.filter(incident => !isRevisable(incident))
+  const continued = retained.map(old =>
     old.isFinal
       ? old
       : extend(

@@ -22,7 +22,7 @@ export interface SearchView {
 /** The first time is remembered here; of the second, the nodes search their recordings. */
 const timesMs = [300_000, 3_600_000]
 const maxSearched = 1_000
-const most = 6
+const maxResults = 6
 
 export const search = view({
   query: z.strictObject({ text: z.string().trim().min(1).max(200) }),
@@ -55,7 +55,7 @@ async function requestsLike(
     if (sorted.length === 0) continue
     return Object.fromEntries(
       sorted
-        .slice(0, most)
+        .slice(0, maxResults)
         .map(one => [one.traceId, { title: titleOfRequest(one), atMs: Math.round(one.atMs) }]),
     )
   }
@@ -68,7 +68,7 @@ async function eventsLike(words: string, { cluster, eventLogs }: Sources): Promi
   const alike = Object.entries(eventsOf(past.events)).flatMap(([id, { text, why = '', atMs }]) => {
     return `${text} ${why}`.toLowerCase().includes(words) ? [[id, { text, atMs }] as const] : []
   })
-  return Object.fromEntries(alike.slice(-most).toReversed())
+  return Object.fromEntries(alike.slice(-maxResults).toReversed())
 }
 
 /** `text`: a prefix of the key, or of `type/key`. */
@@ -83,7 +83,7 @@ async function actorsLike(text: string, { cluster }: Sources): Promise<SearchVie
   })
   const found: Record<string, string> = {}
   for (const query of queries) {
-    const limit = most - Object.keys(found).length
+    const limit = maxResults - Object.keys(found).length
     if (limit === 0) break
     const { actors, next } = await listActors(running, { ...query, limit }).catch(unreadable)
     for (const { type, key, version, isInvalid } of actors)

@@ -16,8 +16,8 @@ export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : []
 }
 
-export function textOf(value: unknown, most: number): string {
-  return typeof value === 'string' ? value.slice(0, most) : ''
+export function textOf(value: unknown, maxLength: number): string {
+  return typeof value === 'string' ? value.slice(0, maxLength) : ''
 }
 
 /** An id of so many bytes, from hexadecimal (JSON) or from bytes (protobuf). Undefined if it is malformed or zero. */
@@ -57,9 +57,9 @@ export function attributesOf(owner: Fields): Attributed {
 function keyValuesOf(given: readonly unknown[], depth: number): KeyValue[] {
   return given.flatMap(each => {
     const { key, value } = fieldsOf(each)
-    const kept = anyValueOf(value, depth)
-    return typeof key === 'string' && key !== '' && kept !== undefined
-      ? [{ key: key.slice(0, limits.name), value: kept }]
+    const cleaned = anyValueOf(value, depth)
+    return typeof key === 'string' && key !== '' && cleaned !== undefined
+      ? [{ key: key.slice(0, limits.name), value: cleaned }]
       : []
   })
 }

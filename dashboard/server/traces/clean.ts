@@ -149,7 +149,7 @@ function kindOf(given: unknown): number {
 
 function events(given: unknown, dropped: unknown, start: string) {
   const all = listOf(given)
-  const kept: SpanEvent[] = all.slice(0, limits.eventsPerSpan).map(each => {
+  const retained: SpanEvent[] = all.slice(0, limits.eventsPerSpan).map(each => {
     const event = fieldsOf(each)
     // Protobuf does not tell zero from no time.
     const time = timeOf(event.timeUnixNano)
@@ -159,13 +159,13 @@ function events(given: unknown, dropped: unknown, start: string) {
       ...attributesOf(event),
     }
   })
-  const left = countOf(dropped) + all.length - kept.length
-  return { ...(kept.length > 0 && { events: kept }), ...(left > 0 && { droppedEventsCount: left }) }
+  const left = countOf(dropped) + all.length - retained.length
+  return { ...(retained.length > 0 && { events: retained }), ...(left > 0 && { droppedEventsCount: left }) }
 }
 
 function links(given: unknown, dropped: unknown) {
   const all = listOf(given)
-  const kept: SpanLink[] = all.slice(0, limits.linksPerSpan).flatMap(each => {
+  const retained: SpanLink[] = all.slice(0, limits.linksPerSpan).flatMap(each => {
     const link = fieldsOf(each)
     const traceId = idOf(link.traceId, 16)
     const spanId = idOf(link.spanId, 8)
@@ -173,8 +173,8 @@ function links(given: unknown, dropped: unknown) {
     const more = { ...text('traceState', link.traceState, limits.text), ...count('flags', link.flags) }
     return [{ traceId, spanId, ...more, ...attributesOf(link) }]
   })
-  const left = countOf(dropped) + all.length - kept.length
-  return { ...(kept.length > 0 && { links: kept }), ...(left > 0 && { droppedLinksCount: left }) }
+  const left = countOf(dropped) + all.length - retained.length
+  return { ...(retained.length > 0 && { links: retained }), ...(left > 0 && { droppedLinksCount: left }) }
 }
 
 function statusOf(given: unknown) {
@@ -193,8 +193,8 @@ function schema(given: unknown) {
 }
 
 /** The field, if it has a text: protobuf does not tell an empty one from none. */
-function text<Name extends string>(name: Name, given: unknown, most: number) {
-  const value = textOf(given, most)
+function text<Name extends string>(name: Name, given: unknown, maxLength: number) {
+  const value = textOf(given, maxLength)
   return (value === '' ? {} : { [name]: value }) as { readonly [name in Name]?: string }
 }
 

@@ -45,15 +45,15 @@ export function linesAt(notes: readonly EventLogNote[], atMs: number): Omit<Past
   const since = new Map<string, number>()
   const doubts = new Map<string, Doubt>()
   const waits = new Map<string, Waiter>()
-  for (const { name, atMs: toldMs, attributes } of notes) {
+  for (const { name, atMs: loggedMs, attributes } of notes) {
     if (name !== 'second' && name !== 'more') continue
     const { inDoubt = {}, waits: waiting = {} } = attributes as unknown as Line
     for (const [tx, doubt] of Object.entries(inDoubt)) {
-      const sinceMs = since.get(tx) ?? toldMs
+      const sinceMs = since.get(tx) ?? loggedMs
       since.set(tx, sinceMs)
-      if (toldMs > atMs) doubts.set(tx, { ...doubt, sinceMs })
+      if (loggedMs > atMs) doubts.set(tx, { ...doubt, sinceMs })
     }
-    if (toldMs <= atMs) continue
+    if (loggedMs <= atMs) continue
     for (const [tx, wait] of Object.entries(waiting)) waits.set(tx, { ...wait, tx })
   }
   return { doubts, waits }

@@ -28,8 +28,8 @@ type Doubt = Extract<GroupTransactions, { type: 'transactions' }>['inDoubt'][num
 }
 
 /** By transaction, the oldest first. */
-export function openRows(told: TransactionsNow): Map<string, TransactionRow> {
-  const leaders = told.leaders.filter(one => one.type === 'transactions')
+export function openRows(snapshot: TransactionsNow): Map<string, TransactionRow> {
+  const leaders = snapshot.leaders.filter(one => one.type === 'transactions')
   const running = new Map(leaders.flatMap(one => one.running.map(run => [run.tx, run] as const)))
   const waiting = new Map(leaders.flatMap(one => one.waiting.map(wait => [wait.tx, wait] as const)))
   const decided = new Set(leaders.flatMap(one => one.unfinished.map(({ tx }) => tx)))
@@ -40,11 +40,11 @@ export function openRows(told: TransactionsNow): Map<string, TransactionRow> {
     prepared.filter(({ tx }) => !decided.has(tx)),
     ({ tx }) => tx,
   )
-  const open = new Map(told.open.map(one => [one.tx, one]))
+  const open = new Map(snapshot.open.map(one => [one.tx, one]))
   const all = [...new Set([...open.keys(), ...running.keys(), ...doubts.keys()])]
   const rows = all.map(tx => {
     const known = { open: open.get(tx), running: running.get(tx), waiting: waiting.get(tx) }
-    return [tx, openRow(told, known, doubts.get(tx) ?? [])] as const
+    return [tx, openRow(snapshot, known, doubts.get(tx) ?? [])] as const
   })
   return new Map(rows.sort(([, one], [, other]) => one.beganMs - other.beganMs))
 }
@@ -55,20 +55,20 @@ interface Known {
   readonly waiting: Waiting | undefined
 }
 
-function openRow(told: TransactionsNow, known: Known, doubts: readonly Doubt[]): TransactionRow {
+function openRow(snapshot: TransactionsNow, known: Known, doubts: readonly Doubt[]): TransactionRow {
   const { open, running } = known
   const groups = open?.groups ?? running?.groups ?? doubts[0]?.participants ?? []
   const keys = open?.keys ?? running?.keys ?? doubts[0]?.keys ?? []
   const promised = new Set([...(running?.votes ?? []), ...doubts.map(({ group }) => group)])
   const ageMs = Math.max(open?.ageMs ?? 0, running?.ranMs ?? 0, ...doubts.map(({ preparedMs }) => preparedMs))
   const [coordinator = ''] = groups
-  const isLed = told.groups.some(({ group, leader }) => group === coordinator && leader !== null)
+  const isLed = snapshot.groups.some(({ group, leader }) => group === coordinator && leader !== null)
   const isInDoubt = doubts.length > 0 && (!isLed || ageMs >= doubtMs)
   return {
     state: isInDoubt ? 'inDoubt' : 'underWay',
     title: nameOfKeys(keys, groups),
     groups: Object.fromEntries(groups.map(group => [group, promised.has(group) ? 'prepared' : 'works'])),
-    beganMs: Math.round(told.atMs - ageMs),
+    beganMs: Math.round(snapshot.atMs - ageMs),
     tries: Math.max(1, running?.attempt ?? 1, ...doubts.map(({ attempt }) => attempt)),
     why:
       isInDoubt && !isLed ? `coordinator ${coordinator} has no leader` : whyOpen(known, coordinator, isLed),

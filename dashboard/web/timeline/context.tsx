@@ -111,10 +111,10 @@ function useWindow(selection: TimeSelection): {
   readonly widen: (windowMs: number) => void
 } {
   const [zoomedMs, widen] = useState<number>()
-  const [keptMs, setKept] = useState(selection.windowMs)
+  const [previousWindowMs, setPreviousWindowMs] = useState(selection.windowMs)
   const { widen: keep } = selection
-  if (selection.windowMs !== keptMs) {
-    setKept(selection.windowMs)
+  if (selection.windowMs !== previousWindowMs) {
+    setPreviousWindowMs(selection.windowMs)
     widen(undefined)
   }
   useEffect(() => {

@@ -73,7 +73,7 @@ function closeupIn({ sources }: Run, { fromMs: from, toMs: to }: Span): Promise<
 
 /** With no message left out. */
 function all({ entries, clocks }: Run, { fromMs, toMs }: Span): Promise<TimeSlice> {
-  const query = { fromMs, toMs, kinds: new Set(messageKinds), most: Number.POSITIVE_INFINITY }
+  const query = { fromMs, toMs, kinds: new Set(messageKinds), maxMessages: Number.POSITIVE_INFINITY }
   return timeSliceOf(entries, clocks, { ...query, kindOf: () => 'replication' }, () => Promise.resolve())
 }
 

@@ -82,18 +82,18 @@ const longestDelayMs = 600_000
 /** Why a number that was typed cannot be used, by the name of the choice. */
 export function problemsOf({ diskMs, minMs, maxMs }: Draft): Partial<Record<keyof Draft, string>> {
   const disk = flawOf(diskMs, 0, slowestDiskMs)
-  const least = flawOf(minMs, 0, longestDelayMs)
-  const most = flawOf(maxMs, least === undefined ? Number(minMs) : 0, longestDelayMs)
+  const min = flawOf(minMs, 0, longestDelayMs)
+  const max = flawOf(maxMs, min === undefined ? Number(minMs) : 0, longestDelayMs)
   return {
     ...(disk && { diskMs: disk }),
-    ...(least && { minMs: least }),
-    ...(most && { maxMs: most }),
+    ...(min && { minMs: min }),
+    ...(max && { maxMs: max }),
   }
 }
 
-function flawOf(text: string, least: number, most: number): string | undefined {
-  const isFit = /^\d+$/.test(text.trim()) && Number(text) >= least && Number(text) <= most
-  return isFit ? undefined : `an integer from ${least} to ${most}`
+function flawOf(text: string, min: number, max: number): string | undefined {
+  const isFit = /^\d+$/.test(text.trim()) && Number(text) >= min && Number(text) <= max
+  return isFit ? undefined : `an integer from ${min} to ${max}`
 }
 
 /** Undefined while a number is wrong. */

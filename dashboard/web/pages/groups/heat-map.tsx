@@ -36,7 +36,7 @@ function Heat({ heat, colour }: { readonly heat: HeatView; readonly colour: stri
   const { shards, keyspaces, fromMs, stepMs } = heat
   const rows = Object.entries(shards)
   if (rows.length === 0) return <Empty title="This group stores the shard map and no application keys." />
-  const most = Math.max(1, ...rows.flatMap(([, counts]) => counts))
+  const maxCount = Math.max(1, ...rows.flatMap(([, counts]) => counts))
   const total = (counts: readonly number[]) => counts.reduce((sum, count) => sum + Math.max(0, count), 0)
   const all = rows.reduce((sum, [, counts]) => sum + total(counts), 0)
   const hottest = rows.toSorted(([, one], [, other]) => total(other) - total(one))[0]?.[0]
@@ -50,7 +50,7 @@ function Heat({ heat, colour }: { readonly heat: HeatView; readonly colour: stri
             <span className="w-16 shrink-0 font-semibold">{isFirst && keyspaces[shard]}</span>
             <Steps
               counts={counts}
-              most={most}
+              maxCount={maxCount}
               colour={colour}
               label={`Shard ${shard}: ${digits(total(counts))} writes`}
             />
@@ -76,13 +76,13 @@ function Heat({ heat, colour }: { readonly heat: HeatView; readonly colour: stri
 
 interface StepsProps {
   readonly counts: readonly number[]
-  readonly most: number
+  readonly maxCount: number
   readonly colour: string
   readonly label: string
 }
 
 /** The more changes, the stronger. A time that nobody recorded stays empty. */
-function Steps({ counts, most, colour, label }: StepsProps): ReactNode {
+function Steps({ counts, maxCount, colour, label }: StepsProps): ReactNode {
   return (
     <svg
       viewBox={`0 0 ${counts.length} 1`}
@@ -101,7 +101,7 @@ function Steps({ counts, most, colour, label }: StepsProps): ReactNode {
             width="1.02"
             height="0.92"
             fill={colour}
-            opacity={0.12 + 0.88 * (count / most)}
+            opacity={0.12 + 0.88 * (count / maxCount)}
           />
         ),
       )}

@@ -225,8 +225,8 @@ interface CellProps {
 }
 
 function CellView({ lesson, name, trouble, cell, isFirst }: CellProps): ReactNode {
-  const told = lesson.troubles[trouble]
-  const heading = <span className="text-ink2 min-[1000px]:hidden">When {told?.title}: </span>
+  const description = lesson.troubles[trouble]
+  const heading = <span className="text-ink2 min-[1000px]:hidden">When {description?.title}: </span>
   if (cell?.harm !== undefined) {
     return (
       <div className="pr-6">
@@ -248,7 +248,7 @@ function CellView({ lesson, name, trouble, cell, isFirst }: CellProps): ReactNod
       {heading}
       <p className="flex items-baseline gap-2 font-semibold">
         <ResultSign result={cell.result} />{' '}
-        {cell.result === 'complete' ? capitalized(told?.fine ?? '') : 'No violation found'}
+        {cell.result === 'complete' ? capitalized(description?.fine ?? '') : 'No violation found'}
       </p>
       <p className="mt-0.5 pl-[22px] text-ink2">{coverageText(cell)}</p>
       <a
@@ -306,14 +306,14 @@ function Held({ lesson, name, findings }: HeldProps): ReactNode {
   const names = Object.keys(lesson.protocols)
   const seconds = longest(name)
   if (seconds === undefined) return <p className="text-ink3">measuring</p>
-  const most = Math.max(...names.map(one => longest(one) ?? 0))
+  const maxSeconds = Math.max(...names.map(one => longest(one) ?? 0))
   return (
     <div>
       <span className="text-ink2 min-[1000px]:hidden">Longest lock: </span>
       <p>
         <span className="text-figure">{seconds.toFixed(1)}</span> <span className="text-ink2">s</span>
       </p>
-      <div className="h-[5px] bg-rule2" style={{ width: `${(seconds / most) * 100}%` }} />
+      <div className="h-[5px] bg-rule2" style={{ width: `${(seconds / maxSeconds) * 100}%` }} />
       {name === names[0] && <p className="mt-1.5 text-ink2 text-label">while a machine is down for 20 s</p>}
       {name === names.at(-1) && (
         <a href={hashOf(lesson, 'time')} className="mt-1.5 inline-block text-ink2 underline hover:text-ink">

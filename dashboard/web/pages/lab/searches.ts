@@ -55,13 +55,13 @@ function hasEnded(lesson: Lesson, protocol: string, trouble: string, limit: Pati
   if (type === undefined || kind === undefined) return true
   const cell = { lesson: lesson.name, protocol, trouble }
   const startedMs = performance.now()
-  let toldMs = startedMs
+  let reportedMs = startedMs
   let isOut = false
   const { states, result, bound, harm } = judge(lesson, type, kind, found => {
     const nowMs = performance.now()
-    if (nowMs - toldMs > everyMs) {
+    if (nowMs - reportedMs > everyMs) {
       tell({ ...cell, states: found })
-      toldMs = nowMs
+      reportedMs = nowMs
     }
     isOut = nowMs - startedMs > limit.maxMs && found >= limit.minStates
     return isOut

@@ -141,15 +141,15 @@ function Messages({ query, kinds, groups, isChosen, range }: MessagesProps): Rea
   const last = useRef<Shown>(undefined)
   if (news.value !== undefined) last.current = { slice: news.value, range }
   // The previous slice stays visible while the next one loads.
-  const kept = news.value === undefined && news.problem === undefined ? last.current : undefined
-  const shown = kept?.slice ?? news.value
+  const previous = news.value === undefined && news.problem === undefined ? last.current : undefined
+  const shown = previous?.slice ?? news.value
   const lanes = useMemo(
     () => (isChosen || shown === undefined ? groups : defaultLanes(shown, groups)),
     [isChosen, shown, groups],
   )
   return (
     <ViewBoundary
-      news={kept === undefined ? news : { value: kept.slice }}
+      news={previous === undefined ? news : { value: previous.slice }}
       reading="Loading recordings"
       lines={12}
     >
@@ -158,7 +158,7 @@ function Messages({ query, kinds, groups, isChosen, range }: MessagesProps): Rea
           <Picture
             past={past}
             slice={slice}
-            range={selection.isLive && kept !== undefined ? kept.range : range}
+            range={selection.isLive && previous !== undefined ? previous.range : range}
             groups={lanes}
           />
         )

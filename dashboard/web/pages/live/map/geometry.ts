@@ -29,8 +29,8 @@ export function compactSize(area: Size): Size {
 
 /** From 0 to 1. Values that are all the same stand in the middle. */
 function spread(values: readonly number[]): readonly number[] {
-  const [least, most] = [Math.min(...values), Math.max(...values)]
-  return values.map(value => (most - least < 1e-9 ? 0.5 : (value - least) / (most - least)))
+  const [min, max] = [Math.min(...values), Math.max(...values)]
+  return values.map(value => (max - min < 1e-9 ? 0.5 : (value - min) / (max - min)))
 }
 
 export type LineSegment = readonly [Point, Point]

@@ -40,7 +40,10 @@ const maxStretched = 30
 /** unless the whole request would then take more than this. */
 const wholeMs = 6_000
 
-type Told = Pick<MessageMark, 'id' | 'type' | 'from' | 'to' | 'group' | 'label' | 'sentMs' | 'arrivedMs'>
+type ReplayedMessage = Pick<
+  MessageMark,
+  'id' | 'type' | 'from' | 'to' | 'group' | 'label' | 'sentMs' | 'arrivedMs'
+>
 
 /** Of messages inside a group. */
 const labels: Readonly<Record<string, string>> = {
@@ -51,7 +54,7 @@ const labels: Readonly<Record<string, string>> = {
 }
 
 /** Messages inside a node, and those that did not arrive, are left out. */
-export function slowMotion(messages: readonly Told[], lines: RequestTrace['lines']): Replay {
+export function slowMotion(messages: readonly ReplayedMessage[], lines: RequestTrace['lines']): Replay {
   const travels = messages.flatMap(
     ({ id, type, from, to, group, label = labels[type], sentMs, arrivedMs }) => {
       const ends = { from: nodeOf(from), to: nodeOf(to) }

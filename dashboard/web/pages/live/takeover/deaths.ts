@@ -45,13 +45,13 @@ export function deathsIn(past: Pick<PastView, 'leads' | 'groups'>): readonly Dea
 function winners(leads: PastView['leads']): PastView['leads'] {
   const all = Object.entries(leads)
   const round = (ballot = ''): number => Number.parseInt(ballot, 10)
-  const kept = all.filter(([, lead]) =>
+  const winning = all.filter(([, lead]) =>
     all.every(([, next]) => {
       const isRival = next.group === lead.group && round(next.ballot) === round(lead.ballot)
       return !isRival || next.fromMs <= lead.fromMs || next.fromMs > lead.fromMs + togetherMs
     }),
   )
-  return Object.fromEntries(kept)
+  return Object.fromEntries(winning)
 }
 
 /** `n1 failed. Failover to n2 took 15 ms.` */

@@ -8,7 +8,7 @@ import { type Colours, paintOn } from '../../timeline/paint.ts'
 import { laneMarksOf, sceneOf } from '../../timeline/scene.ts'
 import { closeTo, type Death } from './deaths.ts'
 
-interface Told {
+interface PictureData {
   readonly death: Death
   readonly past: PastView
   readonly words: string
@@ -34,19 +34,19 @@ const gutter = nodeWidth + groupWidth + 20
 const plot = { top: 210, height: 340 }
 
 /** Downloads it as a PNG. Throws `RefusedRequest` if nobody has recorded the moment. */
-export async function savePicture(told: Told): Promise<void> {
-  const canvas = await draw(told)
+export async function savePicture(data: PictureData): Promise<void> {
+  const canvas = await draw(data)
   const blob = await new Promise<Blob | null>(resolve => canvas.toBlob(resolve, 'image/png'))
   if (blob === null) throw new Error('this browser cannot export the image')
   const link = document.createElement('a')
   link.href = URL.createObjectURL(blob)
-  const moment = new Date(told.death.fromMs).toISOString().slice(0, 19).replaceAll(':', '')
+  const moment = new Date(data.death.fromMs).toISOString().slice(0, 19).replaceAll(':', '')
   link.download = `synod-takeover-${moment}.png`
   link.click()
   URL.revokeObjectURL(link.href)
 }
 
-async function draw({ death, past, words, cost, cluster }: Told): Promise<HTMLCanvasElement> {
+async function draw({ death, past, words, cost, cluster }: PictureData): Promise<HTMLCanvasElement> {
   const { groups } = death
   const { from, to } = closeTo(death)
   const closeup = await readView('closeup', { from, to, groups: [...groups] })
