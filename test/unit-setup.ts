@@ -1,5 +1,5 @@
 /**
- * Runs before each unit test file, and raises the timeouts of clients to the hang timeout (CI10). Client and server
+ * Runs before each unit test file, and raises the timeouts of clients to the hang timeout. Client and server
  * share one process here, and after a stall its timers fire before its sockets are read.
  */
 import { Socket } from 'node:net'

@@ -28,7 +28,7 @@ export function metricsRoute(
   )
 }
 
-/** [OV35] Names the cluster in `ConsistencyCheckFailed`. That alert compares no nodes, so the ID is empty. */
+/** Names the cluster in `ConsistencyCheckFailed`. That alert compares no nodes, so the ID is empty. */
 export function clusterMetrics(name: string | undefined): readonly Metric[] {
   return name === undefined ? [] : [clusterInfo(name, '')]
 }

@@ -142,7 +142,7 @@ describe("the launcher's API", () => {
     ['a sandboxed page', { origin: 'null' }, 403],
     ['a proxy on this machine', { 'x-forwarded-for': '10.1.2.3' }, 401],
     ['the access token', { 'x-real-ip': '10.1.2.3', authorization: `Bearer ${tokens.access}` }, 401],
-  ])('[DB3] is closed to %s', async (_who, headers, status) => {
+  ])('is closed to %s', async (_who, headers, status) => {
     expect((await send('/api/faults', { ...order, headers })).status).toBe(status)
     // With its dots resolved, each path is the one above.
     for (const around of ['/healthz/..', '/healthz/%2e%2e', '/api/traces/../..', '/v1/..', '/']) {
@@ -151,7 +151,7 @@ describe("the launcher's API", () => {
     expect(asked).toEqual([])
   })
 
-  test('[DB3] is open to the admin token from everywhere', async () => {
+  test('is open to the admin token from everywhere', async () => {
     const headers = { 'x-forwarded-for': '10.1.2.3', authorization: `Bearer ${tokens.admin}` }
     expect((await send('/api/cluster', { headers })).status).toBe(200)
   })
@@ -205,7 +205,7 @@ test.each<[string, Headers, readonly number[]]>([
   ['a wrong token', { ...isAway, authorization: 'Bearer access-tokem' }, [401, 401, 401]],
   ['a foreign name that leads here', { host: 'evil.example' }, [401, 401, 401]],
   ['a page of another site that sends', { origin: 'https://evil.example' }, [403, 401, 401]],
-])('[DB4] traces, for %s', async (_who, headers, statuses) => {
+])('traces, for %s', async (_who, headers, statuses) => {
   const asked = ['POST /v1/traces', 'GET /metrics', 'GET /api/services'].map(async line => {
     const [method = '', path = ''] = line.split(' ')
     const { status, body } = await send(path, { method, headers })
@@ -215,7 +215,7 @@ test.each<[string, Headers, readonly number[]]>([
   expect(await Promise.all(asked)).toEqual(statuses)
 })
 
-describe('[DB7] a browser on another machine', () => {
+describe('a browser on another machine', () => {
   const html = { accept: 'text/html' }
 
   test('gets a page that says how to enter', async () => {

@@ -47,7 +47,7 @@ async function basePort(nodes: readonly object[] | undefined) {
   }
 }
 
-test("[DB40] only the shop's paths are forwarded, and without the dashboard's token", async () => {
+test("only the shop's paths are forwarded, and without the dashboard's token", async () => {
   const post = await basePort([await node('n1')])
   for (const path of ['/orders/checkout/1', '/stock/add/1/1', '/payment/create_user', '/orders/unknown'])
     expect(await post(path)).toBe('200 n1 undefined')
@@ -62,7 +62,7 @@ test("[DB40] only the shop's paths are forwarded, and without the dashboard's to
   for (const path of others) expect(await post(path), path).toMatch(/^401 /)
 })
 
-test('[DB41] nodes that are paused, not ready, cut off or drained get no requests while another is healthy', async () => {
+test('nodes that are paused, not ready, cut off or drained get no requests while another is healthy', async () => {
   const nodes = [
     await node('n1', { state: 'paused' }),
     await node('n2', { isReady: false }),
@@ -75,7 +75,7 @@ test('[DB41] nodes that are paused, not ready, cut off or drained get no request
   await expect.poll(async () => new Set(await six())).toEqual(new Set(['200 n4 undefined']))
 })
 
-test('[DB42] without a launcher, the response says where the shop is', async () => {
+test('without a launcher, the response says where the shop is', async () => {
   const post = await basePort(undefined)
   expect(await post('/payment/create_user')).toMatch(/^404 .*the shop API is served by the nodes/)
 })

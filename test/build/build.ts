@@ -1,5 +1,5 @@
 /**
- * Bundles the programs that tests start, once for each state of the sources (CI12). From the sources, a process spends
+ * Bundles the programs that tests start, once for each state of the sources. From the sources, a process spends
  * most of its startup on resolving and loading a thousand modules.
  *
  * Unlike the package, this build behaves as the clone does. Each module keeps the `import.meta` of its source file, so

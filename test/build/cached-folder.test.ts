@@ -12,14 +12,14 @@ beforeEach(() => {
 const writes = (name: string) => async (draft: string) => writeFileSync(join(draft, name), '')
 const contents = () => readdirSync(cache, { recursive: true })
 
-test('[CI13] concurrent and later runs share the folder that was completed first', async () => {
+test('concurrent and later runs share the folder that was completed first', async () => {
   const folder = join(cache, 'entry')
   await Promise.all([cachedFolder(folder, writes('first')), cachedFolder(folder, writes('second'))])
   await cachedFolder(folder, () => Promise.reject(new Error('created again')))
   expect(contents()).toEqual(['entry', 'entry/first'])
 })
 
-test('[CI13] an incomplete folder is never visible', async () => {
+test('an incomplete folder is never visible', async () => {
   const failing = cachedFolder(join(cache, 'entry'), async draft => {
     await writes('half')(draft)
     expect(contents()).not.toContain('entry')
@@ -29,7 +29,7 @@ test('[CI13] an incomplete folder is never visible', async () => {
   expect(contents()).toEqual([])
 })
 
-test('[CI13] the least recently used folder is evicted', async () => {
+test('the least recently used folder is evicted', async () => {
   const names = Array.from({ length: maxCachedFolders }, (_, index) => `old${index}`)
   for (const [seconds, name] of names.entries()) {
     mkdirSync(join(cache, name))

@@ -1,4 +1,4 @@
-/** A folder that is expensive to create, and that concurrent and later test runs share (CI13). */
+/** A folder that is expensive to create, and that concurrent and later test runs share. */
 
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs'

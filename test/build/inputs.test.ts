@@ -12,7 +12,7 @@ test.each([
   ['pnpm-lock.yaml', true],
   ['cluster/src/node/main.test.ts', false],
   ['README.md', false],
-])('[CI12] an edit of %s renews the build: %s', (file, isRenewed) => {
+])('an edit of %s renews the build: %s', (file, isRenewed) => {
   const root = mkdtempSync(join(tmpdir(), 'synod-inputs-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
   mkdirSync(dirname(join(root, file)), { recursive: true })

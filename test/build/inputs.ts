@@ -1,4 +1,4 @@
-/** The files that determine the test build, and the name that their contents give it (CI12). */
+/** The files that determine the test build, and the name that their contents give it. */
 import { createHash } from 'node:crypto'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -62,7 +62,7 @@ async function node() {
 }
 
 test.each([1, 2, 3, 4, 5])(
-  '[CT3] each request is read once, across restarts of the node and the collector, seed %i',
+  'each request is read once, across restarts of the node and the collector, seed %i',
   async seed => {
     const random = seededRandom(seed)
     const { state, respond, restart, url } = await node()
@@ -96,7 +96,7 @@ test.each([1, 2, 3, 4, 5])(
   },
 )
 
-test('[CT3, CT7] a node is followed into a new folder, which like a purge counts as a gap', async () => {
+test('a node is followed into a new folder, which like a purge counts as a gap', async () => {
   const { state, respond, restart, url } = await node()
   const options = {
     id: 'n1',
@@ -143,7 +143,7 @@ async function collectAll(url: string, isExported: (request: Requested) => boole
   return { stored, exported, figures: collector.figures() }
 }
 
-test('[CT1, CT6] the store gets every request, the backend those of the sampler, and neither gets polls', async () => {
+test('the store gets every request, the backend those of the sampler, and neither gets polls', async () => {
   const { respond, url } = await node()
   respond(100)
   respond(5, dashboardClient)
@@ -153,7 +153,7 @@ test('[CT1, CT6] the store gets every request, the backend those of the sampler,
   expect(figures).toMatchObject({ made: 100, unstored: 0 })
 })
 
-test('[CT4, CT7] above the rate, each exported request has its root, marked and counted', async () => {
+test('above the rate, each exported request has its root, marked and counted', async () => {
   const { respond, url } = await node()
   respond(5_000)
   const { stored, exported, figures } = await collectAll(url, () => true)
@@ -169,7 +169,7 @@ test('[CT4, CT7] above the rate, each exported request has its root, marked and 
   })
 })
 
-test('[CT4] a steady rate within the limit is complete, and a flood leaves failed requests complete', () => {
+test('a steady rate within the limit is complete, and a flood leaves failed requests complete', () => {
   const budget = new TraceBudget()
   let atMs = 0
   const admitted = (perSecond: number, seconds: number, status = 200) =>
@@ -186,7 +186,7 @@ test('[CT4] a steady rate within the limit is complete, and a flood leaves faile
   expect(admitted(100, 10)).toBe(1_000)
 })
 
-test('[RC18] a request is in the file before a response that is sent from a later microtask', async () => {
+test('a request is in the file before a response that is sent from a later microtask', async () => {
   const { folder, state, respond } = await node()
   respond(1)
   state.recordings.flushSoon()

@@ -23,7 +23,7 @@ test('[PX1, PX2, PX5, PX6, PX9] Paxos with 3 acceptors, 2 proposers and 1 crash'
   expect({ broken, missed, depth }).toEqual({ broken: undefined, missed: [], depth: 6 })
 })
 
-test('[PX60, SE12] Paxos with a commit that ends late, and 1 crash', { timeout }, () => {
+test('[PX60] Paxos with a commit that ends late, and 1 crash', { timeout }, () => {
   const { broken, missed, depth } = search(slowCommitModel(), { depth: 6, states })
   expect({ broken, missed, depth }).toEqual({ broken: undefined, missed: [], depth: 6 })
 })

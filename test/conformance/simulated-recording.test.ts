@@ -33,7 +33,7 @@ function fates(entry: RecordingEntry): string[] {
 describe('the recording of a simulated run', () => {
   const runs = suites.flatMap(({ name }) => seeds.map(seed => ({ name, seed })))
   test.each(runs)(
-    '[RC30] tells the same as its trace, event for event: $name, seed $seed',
+    'tells the same as its trace, event for event: $name, seed $seed',
     async ({ name, seed }) => {
       const { lines, bytes } = await run(name, seed)
       const history = recorded(bytes, startMs)
@@ -42,7 +42,7 @@ describe('the recording of a simulated run', () => {
     },
   )
 
-  test.each(seeds)('[RC32] has the fate of each message that left, seed %i', async seed => {
+  test.each(seeds)('has the fate of each message that left, seed %i', async seed => {
     const { bytes } = await run('shop', seed)
     const entries = [...readBlocks(bytes)].flatMap(block => [...block.entries()])
     const endedMs = Math.max(...entries.map(({ atMs }) => atMs))
@@ -53,7 +53,7 @@ describe('the recording of a simulated run', () => {
     expect(open.filter(({ atMs }) => atMs < endedMs - heldMs)).toEqual([])
   })
 
-  test('[RC31] changes nothing, and is the same every time', async () => {
+  test('changes nothing, and is the same every time', async () => {
     const [once, again] = [await run('shop', 7), await run('shop', 7)]
     expect(once.bytes.equals(again.bytes)).toBe(true)
     expect((await runSeed({ suite: 'shop', seed: 7 })).hash).toBe(once.hash)

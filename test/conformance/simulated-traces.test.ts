@@ -50,13 +50,13 @@ describe('traces of simulated requests', () => {
     ['shop', 8],
     ['shop', 9],
     ['transactions', 4],
-  ])('[TR1, TR3, TR4] are whole: %s, seed %i', async (suite, seed) => {
+  ])('are whole: %s, seed %i', async (suite, seed) => {
     const traces = await tracesOf(suite, seed)
     expect(traces.length).toBeGreaterThan(50)
     expect(traces.flatMap(trace => faultsOf(trace).map(fault => `${trace.name}: ${fault}`))).toEqual([])
   })
 
-  test('[TR1] a checkout that changed two groups shows both, and the decision', async () => {
+  test('a checkout that changed two groups shows both, and the decision', async () => {
     const checkouts = (await tracesOf('shop', 1)).filter(({ name }) => name === 'orders checkout')
     const whole = checkouts.filter(({ spans }) => {
       const groups = new Set(spans.map(span => span.attributes['synod.group']))

@@ -17,6 +17,11 @@ function idsIn(text: string): string[] {
   return [...text.matchAll(titleIds)].flatMap(match => (match[1] ?? '').split(/[\s,]+/))
 }
 
+/** The comments that cite a rule, but give no reason. */
+function bareIdsIn(text: string): string[] {
+  return text.match(/(?:\/\*\*|\/\/) *(?:\[[A-Z]{2}\d[^\]]*\] *)+(?:\*\/|$)/gm) ?? []
+}
+
 function files(pattern: string): string[] {
   return globSync(pattern, { cwd: root }).filter(file => !/node_modules|conformance\/specs/.test(file))
 }
@@ -56,9 +61,16 @@ test('every rule ID in a test title belongs to a rule', () => {
   expect(unknown).toEqual([])
 })
 
+test('every rule ID in the code belongs to a rule, and no comment is only an ID', () => {
+  const sources = '{runtime,actors,cluster,library,cli,dashboard,bench,test}/**/*.{ts,tsx}'
+  expect([...collect(sources, idsIn)].filter(([id]) => !rules.has(id)).map(located)).toEqual([])
+  expect([...collect(sources, bareIdsIn)].map(located)).toEqual([])
+})
+
 test('a missing test and a missing rule would be noticed', () => {
   expect(
     rulesIn('- **ZZ1** a rule\n## ZZ2 another\n| ZZ3 | a third |\ntext about ZZ4\n**ZZ1.** its rationale'),
   ).toEqual(['ZZ1', 'ZZ2', 'ZZ3'])
   expect(idsIn('test("[ZZ1] one"); test("[ZZ2, ZZ3] two"); array[0]')).toEqual(['ZZ1', 'ZZ2', 'ZZ3'])
+  expect(bareIdsIn('/** [ZZ1] */\n// [ZZ2] A reason.\n// [ZZ3]\n')).toEqual(['/** [ZZ1] */', '// [ZZ3]'])
 })

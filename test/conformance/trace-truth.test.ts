@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { checkTraces } from './trace-truth.fixture.ts'
 
-test('[TR10, TR11, TR12] traces under faults agree with the simulator', {
+test('traces under faults agree with the simulator', {
   timeout: 600_000,
 }, async () => {
   const seen = new Set<unknown>()

@@ -107,7 +107,7 @@ export class Deployment {
     this.#watchdogs.add(timer)
     try {
       await Promise.race([work, hang.promise])
-      // [DC3] While other cases finish, the machine may just be slow.
+      // While other cases finish, the machine may just be slow.
       for (const watchdog of this.#watchdogs) watchdog.refresh()
     } catch (error) {
       this.#hasFailed = true

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { allVariants, dimensions, nameOf, pairwiseVariants, webVariant } from './matrix.ts'
 
-test('[DC2] the full suite has every combination', () => {
+test('the full suite has every combination', () => {
   expect(new Set(allVariants.map(nameOf)).size).toBe(48)
 })
 
-test('[DC2] six variants cover every pair of settings', () => {
+test('six variants cover every pair of settings', () => {
   const selected = pairwiseVariants()
   expect(selected).toHaveLength(6)
   expect(selected).toContain(webVariant)

@@ -1,4 +1,4 @@
-/** The ways to deploy an application, and the pairwise selection of them (DC2). */
+/** The ways to deploy an application, and the pairwise selection of them. */
 
 export const dimensions = {
   caller: ['member', 'client'],

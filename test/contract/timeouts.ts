@@ -1,4 +1,4 @@
-/** [DC3] The product's recovery timeouts, raised beyond the time that a case may take. */
+/** The product's recovery timeouts, raised beyond the time that a case may take. */
 import type { Patch } from './patches.ts'
 
 /** Counts from the last case that passed in the same deployment. */

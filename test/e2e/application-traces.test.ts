@@ -45,10 +45,7 @@ async function diskMs(page: Page): Promise<number> {
 }
 
 for (const host of ['member', 'client']) {
-  test(`[TR3, TR8, TR16, TR17] the traces of a ${host} show its disk time, changes and errors`, async ({
-    page,
-    cluster,
-  }) => {
+  test(`the traces of a ${host} show its disk time, changes and errors`, async ({ page, cluster }) => {
     test.setTimeout(600_000)
     const bid = `${host}Bid`
     const cases: readonly (readonly [call: CallName, name: string, title?: string])[] = [

@@ -177,10 +177,9 @@ for (const [deployment, test] of [
   test.describe(deployment, () => {
     test.slow()
     for (const [name, expected] of Object.entries(cases))
-      test(`[AV4] the page agrees with a client about ${name}`, ({ page, site }) =>
-        compare(page, site, expected))
+      test(`the page agrees with a client about ${name}`, ({ page, site }) => compare(page, site, expected))
 
-    test('[AV5] a fault that has expired is no longer active', async ({ page, site }) => {
+    test('a fault that has expired is no longer active', async ({ page, site }) => {
       await page.goto(site.dashboard)
       const startMs = Date.now()
       await site.inject({ kind: 'duplicate', to: 'n1', durationMs: 3_000 })
@@ -193,7 +192,7 @@ for (const [deployment, test] of [
       await expect(page.getByRole('heading', { name: 'Healthy.' })).toBeVisible()
     })
 
-    test('[DB32] a page that is signed out says how to sign in', async ({ page, site }) => {
+    test('a page that is signed out says how to sign in', async ({ page, site }) => {
       const sockets: { close(): Promise<void> }[] = []
       await page.routeWebSocket(/\/api\/feed/, socket => void sockets.push(socket.connectToServer()))
       await page.goto(site.dashboard)

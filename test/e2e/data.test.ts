@@ -27,10 +27,7 @@ function partsOf(page: Page) {
   }
 }
 
-test('[DB19, DB20, DB28] a viewer finds an actor, and pages through its collection', async ({
-  page,
-  site,
-}) => {
+test('a viewer finds an actor, and pages through its collection', async ({ page, site }) => {
   const { keys, entries, details, open, find } = partsOf(page)
 
   await test.step('the server knows the URL of every page', async () => {
@@ -110,7 +107,7 @@ test('[DB19, DB20, DB28] a viewer finds an actor, and pages through its collecti
   })
 })
 
-test('[DB23] a viewer finds actors by an index, with the keyboard', async ({ page, site }) => {
+test('a viewer finds actors by an index, with the keyboard', async ({ page, site }) => {
   const { keys, details, open } = partsOf(page)
   const region = page.getByRole('region', { name: 'Keys', exact: true })
   const index = page.getByRole('combobox', { name: 'Find by' })
@@ -171,7 +168,7 @@ test('[DB23] a viewer finds actors by an index, with the keyboard', async ({ pag
   })
 })
 
-withCluster('[DB19] the Data page shows the keyspaces of a cluster', async ({ page, cluster }) => {
+withCluster('the Data page shows the keyspaces of a cluster', async ({ page, cluster }) => {
   const { keys, details, open, find } = partsOf(page)
   const operations = ['..', '1e3'].map(key => ({
     op: 'put',

@@ -39,7 +39,7 @@ test('a story is played to its end, step by step', async ({ page }) => {
   await expect(page.getByRole('img', { name: 'as expected', exact: true })).toHaveCount(6)
 })
 
-test('[FS9] three buyers get two goods from the shop, and three from quorums', async ({ page }) => {
+test('three buyers get two goods from the shop, and three from quorums', async ({ page }) => {
   await page.goto('/faults/three-sell-two')
   await page.getByRole('button', { name: 'Run scenario' }).click()
   await expect(page.getByText('Scenario passed')).toBeVisible()

@@ -9,7 +9,7 @@ const pidOf = (cluster: Cluster, node: string) => Number(cluster.nodes.find(({ i
 const readiness = (cluster: Cluster, path = '') =>
   Promise.all(cluster.nodes.map(async ({ url }) => (await fetch(`${url}${path}/readyz`)).status))
 
-test('[FE1, FE2, FE5] each call resolves when its effect holds @ci', async ({ cluster, request }) => {
+test('each call resolves when its effect holds @ci', async ({ cluster, request }) => {
   await expect(await request.post('/payment/create_user')).toBeOK()
   const first = await cluster.leader()
   const pid = pidOf(cluster, first)
@@ -36,7 +36,7 @@ test('[FE1, FE2, FE5] each call resolves when its effect holds @ci', async ({ cl
   await cluster.verify()
 })
 
-test('[FE3] after the loss of all nodes, they can be restarted one by one', async ({ cluster }) => {
+test('after the loss of all nodes, they can be restarted one by one', async ({ cluster }) => {
   for (const { id } of cluster.nodes) await cluster.kill(id)
   await expect(cluster.leader()).rejects.toThrow('no node is running')
   await cluster.restart('n1')
@@ -49,7 +49,7 @@ test('[FE3] after the loss of all nodes, they can be restarted one by one', asyn
   expect(await readiness(cluster)).toEqual([200, 200, 200])
 })
 
-test('[FE4] errors name their cause', async ({ cluster }) => {
+test('errors name their cause', async ({ cluster }) => {
   await expect(cluster.kill('n9')).rejects.toThrow('there is no node n9; known nodes: n1, n2, n3')
   await expect(cluster.isolate('n9')).rejects.toThrow('there is no node n9')
   await expect(cluster.leader('nothing')).rejects.toThrow('there is no group nothing; known groups: ')
@@ -67,7 +67,7 @@ test('[FE4] errors name their cause', async ({ cluster }) => {
 test.describe('an application with several groups', () => {
   test.use({ app: 'counter-server.ts', nodes: 5 })
 
-  test('[FE5, FE6] each group has its own leader', async ({ cluster, request }) => {
+  test('each group has its own leader', async ({ cluster, request }) => {
     await expect(await request.get('/')).toBeOK()
     expect(await cluster.leader()).toMatch(/^n[123]$/)
     const first = await cluster.leader('app.2')
@@ -98,7 +98,7 @@ test.describe('an application with several groups', () => {
 test.describe('with --no-restart', () => {
   test.use({ nodes: 1, startArgs: ['--no-restart'] })
 
-  test('[FE3] a reset leaves a node down that has exited, and heal starts it', async ({ cluster }) => {
+  test('a reset leaves a node down that has exited, and heal starts it', async ({ cluster }) => {
     process.kill(pidOf(cluster, 'n1'), 'SIGKILL')
     await expect.poll(() => pidOf(cluster, 'n1')).toBeNaN()
     await cluster.run('fault', 'reset')
@@ -114,14 +114,14 @@ for (const reuseCluster of [false, true]) {
     test.use({ reuseCluster, nodes: 1 })
     let data = ''
 
-    test('[PW2] a test leaves data and a dead node', async ({ cluster }) => {
+    test('a test leaves data and a dead node', async ({ cluster }) => {
       expect(cluster.nodes).toHaveLength(1)
       data = cluster.data
       await cluster.run('kv', 'put', 'left', '1')
       await cluster.kill('n1')
     })
 
-    test('[PW1] the next test inherits no fault, and the data only on request', async ({ cluster }) => {
+    test('the next test inherits no fault, and the data only on request', async ({ cluster }) => {
       expect(await readiness(cluster)).toEqual([200])
       expect((await fetch(`${cluster.nodes[0]?.url}/kv/kv/left`)).ok).toBe(reuseCluster)
       expect(existsSync(data)).toBe(reuseCluster)

@@ -6,9 +6,7 @@ import { connect } from '../../library/src/index.ts'
 import { Account, Mail, useAccounts } from '../processes/function-traces.fixture.ts'
 import { withDashboard } from './standalone.ts'
 
-test("[TR16] the list names functions, shows Synod's requests last, and filters by function", async ({
-  page,
-}) => {
+test("the list names functions, shows Synod's requests last, and filters by function", async ({ page }) => {
   test.setTimeout(300_000)
   const site = await startOrders(1, { actors: [Account], runs: [] })
   const worker = await connect({ urls: [site.url], token: site.token, actors: [Account], runs: [Mail] })

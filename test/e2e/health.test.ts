@@ -5,7 +5,7 @@ import { test } from './cluster.ts'
 // A cluster of its own, on which no check has run yet.
 test.use({ flags: '--nodes 3' })
 
-test('[OV31] the consistency check passes although the cluster is never idle', async ({ cluster, page }) => {
+test('the consistency check passes although the cluster is never idle', async ({ cluster, page }) => {
   const post = async (path: string) =>
     (await fetch(`${cluster.nodes[0]?.url}${path}`, { method: 'POST' })).text()
   await post('/payment/batch_init/10/100')

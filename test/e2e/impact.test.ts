@@ -47,7 +47,7 @@ for (const { name, app, path, group } of deployments) {
   test.describe(name, () => {
     test.use({ app, nodes: 3 })
 
-    test('[IC4] the incident of a partitioned leader has the wait that a client observed', async ({
+    test('the incident of a partitioned leader has the wait that a client observed', async ({
       page,
       cluster,
     }) => {
@@ -85,7 +85,7 @@ for (const { name, app, path, group } of deployments) {
       await takeScreenshots(page, 'partition')
     })
 
-    test('[DB13] Live and the incident both count the requests that a killed leader had in flight', async ({
+    test('Live and the incident both count the requests that a killed leader had in flight', async ({
       page,
       cluster,
     }) => {

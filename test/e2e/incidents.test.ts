@@ -47,7 +47,7 @@ async function checkLayout(page: Page, name: string): Promise<void> {
   }
 }
 
-test('[IC10] completed requests can be paged', async ({ page, cluster }) => {
+test('completed requests can be paged', async ({ page, cluster }) => {
   for (let index = 0; index < 130; index++) expect(await put(cluster, `key${index}x`)).toBe(200)
   await page.goto('/traces?sort=newest')
   const rows = page.getByRole('table', { name: 'Requests' }).getByText(/key\d+x/)
@@ -73,10 +73,7 @@ test('[IC10] completed requests can be paged', async ({ page, cluster }) => {
   await expect(rows).toHaveText(keys(130, 60))
 })
 
-test('[IC4] [IC5] SIGSTOP of a majority is reported with its cause, failures and traces', async ({
-  page,
-  cluster,
-}) => {
+test('SIGSTOP of a majority is reported with its cause, failures and traces', async ({ page, cluster }) => {
   const suspended = cluster.nodes.slice(1)
   for (const { pid } of suspended) process.kill(Number(pid), 'SIGSTOP')
   try {
@@ -110,7 +107,7 @@ test('[IC4] [IC5] SIGSTOP of a majority is reported with its cause, failures and
   await checkLayout(page, 'traces')
 })
 
-test('[IC9] events can be filtered and expanded, and an injected partition is named as the cause', async ({
+test('events can be filtered and expanded, and an injected partition is named as the cause', async ({
   page,
   cluster,
 }) => {
@@ -134,7 +131,7 @@ test('[IC9] events can be filtered and expanded, and an injected partition is na
   await checkLayout(page, 'events')
 })
 
-test('[IC5] [IC6] kill -9 of every process is reported, also after the recordings are gone', async ({
+test('kill -9 of every process is reported, also after the recordings are gone', async ({
   page,
   cluster,
 }) => {

@@ -27,7 +27,7 @@ async function expectCleanTrace(page: Page, { spans, warnings }: TraceV1) {
   await expect(page.getByText('Warnings')).toHaveCount(0)
 }
 
-test('[CT10] Jaeger finds a checkout and shows it without warnings', async ({ cluster, jaeger, page }) => {
+test('Jaeger finds a checkout and shows it without warnings', async ({ cluster, jaeger, page }) => {
   const traceId = await checkout(cluster)
   const trace = await exportedTrace(cluster, jaeger, traceId)
   await page.goto(`${jaeger.ui}/search?service=stock&limit=100`)
@@ -41,11 +41,7 @@ test('[CT10] Jaeger finds a checkout and shows it without warnings', async ({ cl
   await expect(rows(page)).toHaveCount(spans.length)
 })
 
-test("[TS30] the guide's proxy shows Synod's store in the Jaeger UI", async ({
-  cluster,
-  jaeger,
-  page,
-}, info) => {
+test("the guide's proxy shows Synod's store in the Jaeger UI", async ({ cluster, jaeger, page }, info) => {
   const caddy = await ensureServer('caddy')
   const guide = await readFile(new URL('../../docs/reference/tracing.md', import.meta.url), 'utf8')
   const proxy = `http://127.0.0.1:${await freeBasePort()}`
@@ -71,7 +67,7 @@ test("[TS30] the guide's proxy shows Synod's store in the Jaeger UI", async ({
   })
 })
 
-test('[CT2] Jaeger shows the failover in a checkout whose coordinator is killed', async ({
+test('Jaeger shows the failover in a checkout whose coordinator is killed', async ({
   cluster,
   jaeger,
   page,

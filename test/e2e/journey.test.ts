@@ -80,7 +80,7 @@ test('a leader dies under load: another one leads, and in the end money and good
   await expect(ticked(page)).toHaveCount(2)
   await page.getByRole('button', { name: 'Stop load' }).click()
   await expect(page.getByRole('button', { name: 'Start load' })).toBeVisible()
-  // [OV15] A proof that meets a late command is tried again after 20 s.
+  // A proof that meets a late command is tried again after 20 s.
   await expect(ticked(page)).toHaveCount(3, { timeout: 90_000 })
   await expect(page.getByText(/^Consistency check passed/)).toBeVisible()
   for (const check of ['money', 'goods']) {
@@ -131,7 +131,7 @@ test('a node is paused on the map, and resumed', async ({ page }) => {
   await heading(page, 'Healthy.')
 })
 
-test('[DB1, DB8] the dashboard dies: the open page recovers, and knows what happened meanwhile', async ({
+test('the dashboard dies: the open page recovers, and knows what happened meanwhile', async ({
   cluster,
   page,
 }) => {

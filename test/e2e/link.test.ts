@@ -36,7 +36,7 @@ async function newLink(): Promise<string> {
   return stdout.split('\n', 1)[0] ?? ''
 }
 
-test('[DB6] a wrong link and an expired one lead to a page with the command that makes another', async ({
+test('a wrong link and an expired one lead to a page with the command that makes another', async ({
   page,
 }) => {
   const token = adminToken(readFileSync(join(folder, 'secret'), 'utf8'))
@@ -49,9 +49,7 @@ test('[DB6] a wrong link and an expired one lead to a page with the command that
   }
 })
 
-test('[DB6, DB7] a browser elsewhere enters by a link on another site, which itself gets nothing', async ({
-  page,
-}) => {
+test('a browser elsewhere enters by a link on another site, which itself gets nothing', async ({ page }) => {
   const link = await newLink()
   const { origin } = new URL(link)
   expect((await page.goto(origin))?.status()).toBe(401)

@@ -56,7 +56,7 @@ test('a line that is drawn across two links cuts off their node; Clear injected 
 })
 
 for (const width of [1000, 1280]) {
-  test(`[DB14] in a window of ${width}, changes that wait for a proof do not move the map`, async ({
+  test(`in a window of ${width}, changes that wait for a proof do not move the map`, async ({
     cluster,
     page,
   }) => {

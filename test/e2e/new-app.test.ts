@@ -44,9 +44,7 @@ async function start(
   return { child, url: /http\S+/.exec(String(line))?.[0] ?? '' }
 }
 
-test('[DB30, DB31, IC11] the dashboard opens without setup, and follows a restart of the application', async ({
-  page,
-}) => {
+test('the dashboard opens without setup, and follows a restart of the application', async ({ page }) => {
   const port = await freeBasePort()
   const env = { HOST: '127.0.0.1', PORT: String(port + 1) }
   const app = await start([...applicationFlags, 'server.ts'], env)
@@ -67,7 +65,7 @@ test('[DB30, DB31, IC11] the dashboard opens without setup, and follows a restar
   await expect(page.getByRole('link', { name: /Planned shutdown/ })).toBeVisible()
 })
 
-test("[DB30] the command changes neither the user's folder nor the settings of a running dashboard", async () => {
+test("the command changes neither the user's folder nor the settings of a running dashboard", async () => {
   const port = await freeBasePort()
   await start([...applicationFlags, 'server.ts'], { HOST: '127.0.0.1', PORT: String(port + 1) })
   mkdirSync(join(project, 'dashboard'))

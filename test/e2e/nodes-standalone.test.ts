@@ -13,7 +13,7 @@ import { withDashboard } from './standalone.ts'
 
 test.slow()
 
-test('[NP3] a viewer sees the node of an application, and no secret in its log', async ({ page }) => {
+test('a viewer sees the node of an application, and no secret in its log', async ({ page }) => {
   const orders = await startOrders()
   await withDashboard(orders, async dashboard => {
     orders.service.error = `rejected ${readFileSync(orders.secretFile, 'utf8')} and ${orders.token}`
@@ -30,7 +30,7 @@ test('[NP3] a viewer sees the node of an application, and no secret in its log',
   }).finally(orders.stop)
 })
 
-test('[NP4] a dead node, and a dead dashboard', async ({ page }) => {
+test('a dead node, and a dead dashboard', async ({ page }) => {
   const nodes = new Nodes({
     members: localMembers(await freeBasePort()),
     command: () => [process.execPath, clusterProgram, 'node', '--config'],

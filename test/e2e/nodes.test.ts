@@ -31,10 +31,7 @@ test('in a low window, the link labels stay above the controls', async ({ page }
   }).toPass()
 })
 
-test('[NP6] pages warn of a dead node, and still list the requests that it served', async ({
-  page,
-  cluster,
-}) => {
+test('pages warn of a dead node, and still list the requests that it served', async ({ page, cluster }) => {
   const response = await fetch(`${cluster.nodes[0]?.url}/kv/kv/colour`, {
     method: 'PUT',
     body: '1',
@@ -58,7 +55,7 @@ test('[NP6] pages warn of a dead node, and still list the requests that it serve
   await expect(notice).toBeHidden()
 })
 
-test('[NP1] a node on the map leads to its page, which outlives the node', async ({ page }) => {
+test('a node on the map leads to its page, which outlives the node', async ({ page }) => {
   test.slow()
   await page.goto('/')
   await page.getByRole('button', { name: 'Node n2, ready' }).click()
@@ -96,10 +93,7 @@ test('[NP1] a node on the map leads to its page, which outlives the node', async
   await checkAppearance(page, 'list')
 })
 
-test('[NP5] the map stays readable from 4 to 7 nodes, and labels groups and shards', async ({
-  page,
-  cluster,
-}) => {
+test('the map stays readable from 4 to 7 nodes, and labels groups and shards', async ({ page, cluster }) => {
   test.slow()
   await page.goto('/')
   const placement = page.getByRole('table', { name: 'Replica placement' })

@@ -32,7 +32,7 @@ async function clickBetween(page: Page, minMs: number, maxMs: number): Promise<n
   }
 }
 
-test('[DB12] a click on the time when a node was down shows it on every page, until the page goes live', async ({
+test('a click on the time when a node was down shows it on every page, until the page goes live', async ({
   cluster,
   page,
 }) => {

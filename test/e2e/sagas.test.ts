@@ -20,10 +20,7 @@ const test = base.extend<{ orders: Awaited<ReturnType<typeof startOrders>> & { d
   ],
 })
 
-test('[DB15] a viewer sees parked sagas, and an operator skips, retries and cancels', async ({
-  page,
-  orders,
-}) => {
+test('a viewer sees parked sagas, and an operator skips, retries and cancels', async ({ page, orders }) => {
   await orders.schedule('later')
   await orders.app.transaction(tx => tx.run(Invoice, 'march', { dueAt: Date.UTC(2100, 0) }))
   await orders.park('eu/7 & ?#')
@@ -92,7 +89,7 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   )
 })
 
-test('[DB15] the notice lists a stuck run that is not parked, and links to its report', async ({ page }) => {
+test('the notice lists a stuck run that is not parked, and links to its report', async ({ page }) => {
   const send = { call: (): Promise<void> => Promise.reject(new Error('connection refused')) }
   const Mail = saga({ type: 'mails', steps: { send } })
   const site = await startOrders(1, { runs: [Mail] })

@@ -7,7 +7,7 @@ import { test } from './cluster.ts'
 // A cluster of its own, because leadership returns to the slow member only after a while.
 test.use({ flags: '--faults --nodes 3' })
 
-test('[OV33] a leader with a slow disk is named, and hands over', async ({ cluster, page }) => {
+test('a leader with a slow disk is named, and hands over', async ({ cluster, page }) => {
   const post = async (path: string): Promise<string> =>
     (await fetch(`${cluster.nodes[0]?.url}${path}`, { method: 'POST' })).text()
   await post('/payment/batch_init/10/100')
@@ -38,7 +38,7 @@ test('[OV33] a leader with a slow disk is named, and hands over', async ({ clust
   }
 })
 
-test('[OV34, DB16] a stalled commit is named, and appears in the timeline once it has ended', async ({
+test('a stalled commit is named, and appears in the timeline once it has ended', async ({
   cluster,
   page,
 }) => {

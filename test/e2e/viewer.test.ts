@@ -39,7 +39,7 @@ async function enter(cluster: Cluster, page: Page, role: string): Promise<string
   return new URL(link).origin
 }
 
-test('[DB7] a viewer sees every page; each button that would change something says why it is off', async ({
+test('a viewer sees every page; each button that would change something says why it is off', async ({
   cluster,
   page,
 }) => {
@@ -61,7 +61,7 @@ test('[DB7] a viewer sees every page; each button that would change something sa
   expect(changes).toEqual([])
 })
 
-test('[DB7] a viewer who sends the requests by hand is refused', async ({ cluster, page }) => {
+test('a viewer who sends the requests by hand is refused', async ({ cluster, page }) => {
   const origin = await enter(cluster, page, 'viewer')
   for (const [method, path] of actions) {
     const data = { kind: 'kill', node: 'n1' }
@@ -72,7 +72,7 @@ test('[DB7] a viewer who sends the requests by hand is refused', async ({ cluste
   expect(JSON.parse(await cluster.run('fault', 'list', '--json'))).toEqual([])
 })
 
-test('[DB7] an operator may break something, and mend it', async ({ cluster, page }) => {
+test('an operator may break something, and mend it', async ({ cluster, page }) => {
   await enter(cluster, page, 'operator')
   await page.getByRole('button', { name: 'Node n1, ready' }).click()
   await page.getByRole('menuitem', { name: 'Pause' }).click()

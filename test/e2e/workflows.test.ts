@@ -122,10 +122,7 @@ function partsOf(page: Page, site: { readonly dashboard: string; readonly token:
   return { list, rows, report, steps, dialog, button, link, cells, find, confirm, enter }
 }
 
-test('[DB17] the Workflows page shows queues and runs, and an operator repairs runs', async ({
-  page,
-  site,
-}) => {
+test('the Workflows page shows queues and runs, and an operator repairs runs', async ({ page, site }) => {
   const { app } = site
   const { list, rows, report, steps, dialog, button, link, cells, find, confirm, enter } = partsOf(page, site)
 
@@ -219,7 +216,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     expect(await app.sagas.status(Purchase, 'eu/7 & ?#')).toMatchObject({ state: 'completed', restarts: 1 })
   })
 
-  await test.step('[RT11] pause, limit, drain and resume a queue', async () => {
+  await test.step('pause, limit, drain and resume a queue', async () => {
     const command = (name: string): Promise<void> =>
       page.getByRole('button', { name: `${name}: mail` }).click()
     await command('Pause')
@@ -241,7 +238,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
   })
 })
 
-test('[DB17, WF20, SG15] an operator ends a run, wherever its bug is', async ({ page, site }) => {
+test('[WF20, SG15] an operator ends a run, wherever its bug is', async ({ page, site }) => {
   const { report, button, find, confirm, enter } = partsOf(page, site)
   await enter('operator')
   for (const [place, state, remedy] of [
@@ -264,12 +261,12 @@ test('[DB17, WF20, SG15] an operator ends a run, wherever its bug is', async ({ 
   }
 })
 
-test('[DB21, DB22] an operator finds, repairs and traces runs', async ({ page, site }) => {
+test('an operator finds, repairs and traces runs', async ({ page, site }) => {
   const { app } = site
   const { list, rows, report, dialog, button, link, find, enter } = partsOf(page, site)
   await enter('operator')
 
-  await test.step('[DB21] search by prefix, and bulk commands', async () => {
+  await test.step('search by prefix, and bulk commands', async () => {
     const bulk = async (name: string): Promise<void> => {
       await list.getByRole('button', { name: `${name} selected` }).click()
       await dialog.getByRole('button', { name: `${name} runs` }).click()
@@ -305,7 +302,7 @@ test('[DB21, DB22] an operator finds, repairs and traces runs', async ({ page, s
     await expect(report).toBeHidden()
   })
 
-  await test.step('[DB22] a trace shows the whole run', async () => {
+  await test.step('a trace shows the whole run', async () => {
     await withTracer(async () => (await app.start(Delivery, {}, { key: 'd1' })).result())
     await find('deliveries/d1')
     await link('Open trace').click()
@@ -315,7 +312,7 @@ test('[DB21, DB22] an operator finds, repairs and traces runs', async ({ page, s
     await checkAppearance(page, 'workflows-trace')
   })
 
-  await test.step('[DB19] the Data page does not count runs as actors', async () => {
+  await test.step('the Data page does not count runs as actors', async () => {
     await link('Data').click()
     await expect(page.getByRole('region', { name: 'Types' })).toContainText('No actors are stored.')
     await expect(list).toContainText('exports 59')

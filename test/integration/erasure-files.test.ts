@@ -122,7 +122,7 @@ test('[ER7] a client without actor definitions erases a tenant from three member
   }
 })
 
-test('[RC16] recordValues: false deletes recorded values, and records no more', async () => {
+test('recordValues: false deletes recorded values, and records no more', async () => {
   const outsideStore = (text: string) => filesWith('data', text).filter(name => !name.startsWith('node.db'))
   const writeUntilTraced = async (app: Joined, tenant: string, file: string) => {
     await populate(app, tenant)

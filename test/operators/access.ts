@@ -1,4 +1,4 @@
-/** [OS6] Checks which credentials each node accepts. */
+/** Checks which credentials each node accepts. */
 import assert from 'node:assert/strict'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Deployment } from './deployment.ts'

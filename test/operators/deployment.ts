@@ -133,7 +133,7 @@ export class Deployment {
     if (signal === 'SIGTERM') assert.equal(await node.ended, 0, `${id} did not exit cleanly: ${node.said()}`)
   }
 
-  /** [OS8] Throws if the node does not survive it. Does nothing without constraints. */
+  /** Throws if the node does not survive it. Does nothing without constraints. */
   async exhaustDescriptors(id: string): Promise<void> {
     const node = this.#nodes.running(id)
     assert.ok(node, `${id} has exited unexpectedly`)
@@ -142,7 +142,7 @@ export class Deployment {
     })
   }
 
-  /** [OS8] The same, once the copy of the data to a starting node saturates a link. */
+  /** The same, once the copy of the data to a starting node saturates a link. */
   async exhaustDescriptorsDuringCopy(id: string): Promise<void> {
     const { constraints } = this
     if (constraints === undefined) return

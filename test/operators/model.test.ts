@@ -6,12 +6,12 @@ import { drawSequences, riskyPairs } from './sequences.ts'
 const sequences = drawSequences(testSeed)
 const modelAfter = (text: string) => parseSteps(text).reduce(applyStep, initialModel())
 
-test('[OS1] a seed determines the sequences', () => {
+test('a seed determines the sequences', () => {
   expect(drawSequences(testSeed)).toEqual(sequences)
   expect(drawSequences(testSeed + 1)).not.toEqual(sequences)
 })
 
-test('[OS1] every drawn sequence meets its preconditions, and can be replayed from its text', () => {
+test('every drawn sequence meets its preconditions, and can be replayed from its text', () => {
   expect(sequences.map(formatSteps).map(parseSteps)).toEqual(sequences)
 })
 
@@ -26,11 +26,11 @@ test.each([
   ['addReadReplica n4, drain n1 live', '"drain n1 live" is not allowed'],
   ['createToken t1, backup, restore 3 dropFlag, revokeToken t1', '"revokeToken t1" is not allowed'],
   ['backup, reboot', 'unknown action "reboot"'],
-])('[OS1] the sequence "%s" is rejected', (text, message) => {
+])('the sequence "%s" is rejected', (text, message) => {
   expect(() => parseSteps(text)).toThrow(message)
 })
 
-test('[OS2] a run covers every action and every risky pair', () => {
+test('a run covers every action and every risky pair', () => {
   expect(sequences).toHaveLength(30)
   expect(new Set(sequences.flat().map(({ action }) => action))).toEqual(new Set(actionNames))
   const pairs = sequences.flatMap(steps =>

@@ -62,7 +62,7 @@ export async function runSequence(steps: readonly Step[], options: DeploymentOpt
     }
   }
 
-  /** [OS8] Fills the disks before the first check. Before each later one, another node runs out of descriptors. */
+  /** Fills the disks before the first check. Before each later one, another node runs out of descriptors. */
   async function strain(): Promise<void> {
     if (cluster.constraints === undefined) return
     if (strains++ === 0) return cluster.constraints.atFullSpeed(() => fillDisks(cluster))

@@ -21,7 +21,7 @@ export const extendedSequence: readonly Step[] = parseSteps(
   replace n2 n5 dead, promote n4, emptyDisk n4, addReadReplica n6, removeReadReplica n6 live, restore 3 dropFlag, export`,
 )
 
-/** [OS8] Together, they contain every way of copying data. */
+/** Together, they contain every way of copying data. */
 export const constrainedSequences: readonly (readonly Step[])[] = [
   fixedSequence,
   parseSteps(

@@ -76,7 +76,7 @@ export class Workload {
       client.backedUp = { writes: [...client.acknowledged], minLength }
   }
 
-  /** [OS4] Like `during`, and checks the export that `run` returns. */
+  /** Like `during`, and checks the export that `run` returns. */
   async duringExport(keyspaces: readonly string[], run: () => Promise<string>): Promise<void> {
     const before = this.#clients.map(client => ({ client, minLength: client.acknowledged.length }))
     const exported: Record<string, Rows> = Object.fromEntries(keyspaces.map(name => [name, {}]))
@@ -99,7 +99,7 @@ export class Workload {
       expectRows(rows, atCut, keyspace, `the export of ${keyspace} is wrong`)
   }
 
-  /** [OS4] The restored counters say which of the concurrent writes the backup holds. `check` then expects their rows. */
+  /** The restored counters say which of the concurrent writes the backup holds. `check` then expects their rows. */
   async rewindToBackup(): Promise<void> {
     const rows = await this.#scan('kv')
     for (const client of this.#clients) {
@@ -126,7 +126,7 @@ export class Workload {
     await this.#checkRows('kv', 'a retried write ran twice')
   }
 
-  /** [OS7] Throws unless the node's own replicas hold exactly the acknowledged writes. */
+  /** Throws unless the node's own replicas hold exactly the acknowledged writes. */
   async checkReadReplica(url: string, keyspaces: readonly string[]): Promise<void> {
     for (const keyspace of keyspaces) {
       const rows = await scan(keyspace, path => this.#localRead(url, path))

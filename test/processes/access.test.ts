@@ -42,7 +42,7 @@ test('[ND8] each route has a row', () => {
 })
 
 test.each(Object.entries(callers).filter(([, { way }]) => way === undefined))(
-  '[ND8, TK1, TK10] %s',
+  '[ND8] %s',
   async (_who, caller) => {
     expect(await violations(base, caller)).toEqual([])
   },

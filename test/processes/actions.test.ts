@@ -32,7 +32,7 @@ test('an order is paid, and its story is kept', async () => {
 
 const running = () => act<LoadView>('GET', '/api/views/load')
 
-test('[DB5] a load runs until it is stopped, and no second one beside it', async () => {
+test('a load runs until it is stopped, and no second one beside it', async () => {
   const order = { users: 2, rate: 20 }
   expect(await act('POST', '/api/load', order)).toMatchObject({ state: 'starting', order })
   expect(await act('POST', '/api/load', order)).toMatchObject({
@@ -45,7 +45,7 @@ test('[DB5] a load runs until it is stopped, and no second one beside it', async
   expect(await running()).toEqual({ state: 'none' })
 })
 
-test('[DB5] a load ends with the process that started it', async () => {
+test('a load ends with the process that started it', async () => {
   await act('POST', '/api/load', { users: 2, rate: 20 })
   await until('it runs', async () => (await running()).state === 'running')
   expect(loads()).toHaveLength(1)

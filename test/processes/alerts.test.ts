@@ -72,7 +72,7 @@ test('the shipped alerts are raised in time, and only then', async () => {
 })
 
 test.for(Object.entries(configs))(
-  '[OV35] a cluster with another %s neither silences nor raises an alert',
+  'a cluster with another %s neither silences nor raises an alert',
   async ([, config]) => {
     const file = join(temporaryFolder(), 'test.yml')
     for (const [interval, group] of Map.groupBy(singleCluster, scenario => scenario.interval)) {

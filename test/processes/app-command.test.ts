@@ -9,7 +9,7 @@ import { Receipt, Wallet } from '../../library/src/data/inspection/wallets.fixtu
 import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
 import { connect } from '../../library/src/index.ts'
 
-test('[DA1, DA2, DA4, DA5] a scoped token reads all groups, and calls a method from a module', async () => {
+test('a scoped token reads all groups, and calls a method from a module', async () => {
   const site = await startOrders(5, { replicas: 3, runs: [] })
   onTestFinished(site.stop)
   const { url } = site

@@ -30,7 +30,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-test('[BU1, BU3, BU4, BU5, VF9] everything that was confirmed is in a backup, and begins one node, and five', async () => {
+test('[BU1, BU3, BU4, BU5] everything that was confirmed is in a backup, and begins one node, and five', async () => {
   const key = { 'Idempotency-Key': 'once' }
   const order = async (url: string) =>
     (await fetch(`${url}/kv/kv/a`, { method: 'PUT', body: '1', headers: key })).json()

@@ -5,7 +5,7 @@ import { testSeed } from '../seed.ts'
 
 const frames = 2_000
 
-test('[MS6, MS9, GW4] damaged frames, unauthorised peers, silence: nodes go on, links close with their codes', async () => {
+test('[MS6, MS9] damaged frames, unauthorised peers, silence: nodes go on, links close with their codes', async () => {
   const said: string[] = []
   const seed = testSeed
   const failures = await besiege({ frames, seed, idle: 200, rounds: 2 }, line => said.push(line))

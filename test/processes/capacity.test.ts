@@ -22,7 +22,7 @@ const value = 'x'.repeat(1_000_000)
 const body = JSON.stringify(value)
 const usedMb = (detail: string) => [...detail.matchAll(/uses (\d+) of/g)].map(([, mb]) => Number(mb))
 
-test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again together; deleting makes room', async () => {
+test('[FU1] nodes accept as much quorum data as they can load again together; deleting makes room', async () => {
   const running = new Nodes({
     members: localMembers(await freeBasePort()),
     config: { keyspaces: { memory: { replication: 'registers', read: 1, write: 3 } } },
@@ -65,7 +65,7 @@ test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again to
   client.close()
 })
 
-test('[AP16, FU8] an application stores more than its heap, but rejects growth while its own objects fill the heap', async () => {
+test('[AP16] an application stores more than its heap, but rejects growth while its own objects fill the heap', async () => {
   const data = mkdtempSync(join(tmpdir(), 'synod-full-'))
   const program = join(import.meta.dirname, 'application', 'full.ts')
   try {

@@ -34,7 +34,7 @@ async function checkout(): Promise<string> {
 const traceIdOf = (headers: Headers) => headers.get('traceparent')?.split('-')[1] ?? ''
 const json = async (url: string) => (await asOwner(url)).json() as Promise<{ readonly data?: unknown }>
 
-test('[CT1] a checkout is one trace with all services and no orphan', async () => {
+test('a checkout is one trace with all services and no orphan', async () => {
   const traceId = await checkout()
   expect(servicesOf(await traceAt(cluster.dashboard, traceId))).toEqual(allServices)
   const calls = await json(`${cluster.dashboard}/api/dependencies?endTs=${Date.now()}&lookback=600000`)
@@ -47,7 +47,7 @@ test('[CT1] a checkout is one trace with all services and no orphan', async () =
   )
 })
 
-test('[CT10] another store gets the same spans', async () => {
+test('another store gets the same spans', async () => {
   const traceId = await checkout()
   await traceAt(other.url, traceId)
   const [ours, theirs] = await Promise.all(
@@ -56,7 +56,7 @@ test('[CT10] another store gets the same spans', async () => {
   expect(theirs).toEqual(ours)
 })
 
-test("[CT10] an export has the caller's tracestate, its remote parent and its method", async () => {
+test("an export has the caller's tracestate, its remote parent and its method", async () => {
   const { traceId } = askedTrace()
   const parentSpanId = '1'.repeat(16)
   const headers = { traceparent: `00-${traceId}-${parentSpanId}-01`, tracestate: 'shop=7,edge=eu' }
@@ -75,7 +75,7 @@ test("[CT10] an export has the caller's tracestate, its remote parent and its me
   })
 })
 
-test('[CT16] an unsampled request reaches only the built-in store', async () => {
+test('an unsampled request reaches only the built-in store', async () => {
   const { traceId } = askedTrace()
   const headers = { traceparent: `00-${traceId}-${'1'.repeat(16)}-00` }
   await fetch(`${cluster.url(0)}/kv/kv`, { headers })
@@ -84,7 +84,7 @@ test('[CT16] an unsampled request reaches only the built-in store', async () => 
   expect((await asOwner(`${other.url}/api/traces/${traceId}`)).ok).toBe(false)
 })
 
-test('[CT1, CT16] every checkout without a traceparent is stored and exported', async () => {
+test('every checkout without a traceparent is stored and exported', async () => {
   const user = await shop.createUser(1_000)
   const item = await shop.createItem(1, 1_000)
   const orders = []
@@ -97,14 +97,14 @@ test('[CT1, CT16] every checkout without a traceparent is stored and exported', 
   }
 })
 
-test('[CT6] the reads of the Data page are not traced', async () => {
+test('the reads of the Data page are not traced', async () => {
   expect((await asOwner(`${cluster.dashboard}/api/views/keys?of=keyspace&name=orders`)).status).toBe(200)
   await traceAt(other.url, await checkout())
   const query = new URLSearchParams({ service: 'gateway', tags: '{"url.path":"/kv/orders"}' })
   expect((await json(`${other.url}/api/traces?${query}`)).data).toEqual([])
 })
 
-test('[CT3] after the death of the dashboard, each trace is there once', async () => {
+test('after the death of the dashboard, each trace is there once', async () => {
   const before = await checkout()
   await traceAt(cluster.dashboard, before)
   const between = await checkout()
@@ -118,7 +118,7 @@ test('[CT3] after the death of the dashboard, each trace is there once', async (
   }
 })
 
-test('[CT3] the last request before a quiet time has all its parts after a long outage', async () => {
+test('the last request before a quiet time has all its parts after a long outage', async () => {
   const pid = readRunning(cluster.data)?.dashboardProcess?.pid
   if (pid === undefined) throw new Error('there is no dashboard')
   process.kill(pid, 'SIGSTOP')
@@ -132,7 +132,7 @@ test('[CT3] the last request before a quiet time has all its parts after a long 
   expect(servicesOf(await traceAt(cluster.dashboard, last))).toEqual(allServices)
 })
 
-test('[CT11] a store that does not answer harms nothing, and the status names it', async () => {
+test('a store that does not answer harms nothing, and the status names it', async () => {
   other.broken = () => undefined
   expect(servicesOf(await traceAt(cluster.dashboard, await checkout()))).toEqual(allServices)
   const trouble = `cannot export traces to ${other.url}/v1/traces`
@@ -142,7 +142,7 @@ test('[CT11] a store that does not answer harms nothing, and the status names it
   await until('the trouble is over', async () => !(await cluster.cli('status')).stdout.includes(trouble))
 })
 
-test('[CT3] traces that wait for the backend survive the death of the dashboard', async () => {
+test('traces that wait for the backend survive the death of the dashboard', async () => {
   other.broken = (_, response) => response.writeHead(503).end()
   const traceId = await checkout()
   await traceAt(cluster.dashboard, traceId)
@@ -154,7 +154,7 @@ test('[CT3] traces that wait for the backend survive the death of the dashboard'
   expect(servicesOf(await traceAt(cluster.dashboard, traceId))).toEqual(allServices)
 })
 
-test('[CT13] the status has the reason of a store that rejects spans, and the metrics their number', async () => {
+test('the status has the reason of a store that rejects spans, and the metrics their number', async () => {
   const partialSuccess = { rejectedSpans: '1', errorMessage: 'the tenant is unknown' }
   other.broken = (_, response) =>
     response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ partialSuccess }))
@@ -167,7 +167,7 @@ test('[CT13] the status has the reason of a store that rejects spans, and the me
   other.broken = undefined
 })
 
-test('[CT2] a request that was answered just before its node was killed is exported whole', async () => {
+test('a request that was answered just before its node was killed is exported whole', async () => {
   const order = await shop.createOrder(await shop.createUser(10), [await shop.createItem(1, 1), 1])
   const node = (await cluster.nodes())[0]
   const { headers } = await fetch(`${node?.url}/orders/checkout/${order}`, { method: 'POST' })
@@ -178,7 +178,7 @@ test('[CT2] a request that was answered just before its node was killed is expor
   await cluster.allReady()
 })
 
-test('[CT2] a trace without the records of a node says so', async () => {
+test('a trace without the records of a node says so', async () => {
   await until('the groups are led', async () => (await cluster.groups(0)).every(({ leader }) => leader))
   await asOwner(`${cluster.url(2)}/admin/recording`, { method: 'PUT', body: '{"on":false}' })
   const { headers } = await fetch(`${cluster.url(0)}/payment/create_user`, { method: 'POST' })
@@ -190,7 +190,7 @@ test('[CT2] a trace without the records of a node says so', async () => {
   })
 })
 
-test('[CT5] the last request before a shutdown is exported', async () => {
+test('the last request before a shutdown is exported', async () => {
   const { headers } = await fetch(`${cluster.url(0)}/payment/create_user`, { method: 'POST' })
   await cluster.stop()
   await traceAt(other.url, traceIdOf(headers))

@@ -92,7 +92,7 @@ test('a value changed in one replica: verify names the group and the replicas, a
   expect(replicas?.detail).toMatch(new RegExp(`group ${group} on .*n2.*: their states differ`))
 })
 
-test('[OV1, OV15] the same change in all replicas: money appeared from nowhere, and the overview says so', async () => {
+test('the same change in all replicas: money appeared from nowhere, and the overview says so', async () => {
   cluster = await RealCluster.startWithDashboard()
   const shop = new Shop(cluster)
   await shop.must(shop.post('/payment/batch_init/10/100'))
@@ -115,7 +115,7 @@ test('[OV1, OV15] the same change in all replicas: money appeared from nowhere, 
   })
 })
 
-test('[VF11, VF13, OV30, OV31] under steady writes, verify, the dashboard, its metric and status report a diverged replica', async () => {
+test('under steady writes, verify, the dashboard, its metric and status report a diverged replica', async () => {
   const running = await RealCluster.startWithDashboard()
   cluster = running
   const shop = new Shop(running)
@@ -161,7 +161,7 @@ test('[VF11, VF13, OV30, OV31] under steady writes, verify, the dashboard, its m
   })
 })
 
-test('[VF13, VF14] without a dashboard, a wrong majority is reported across restarts until the remedy repairs it', async () => {
+test('without a dashboard, a wrong majority is reported across restarts until the remedy repairs it', async () => {
   const nodes = new Nodes({ members: localMembers(await freeBasePort()) })
   onTestFinished(() => nodes.destroy())
   const run = (...args: string[]) => cli(...args, '--url', nodes.url('n1'))

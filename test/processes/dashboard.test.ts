@@ -19,7 +19,7 @@ function dashboardPid(): number {
   return pid
 }
 
-test('[DB1] the shop goes on while its dashboard is killed and started again', async () => {
+test('the shop goes on while its dashboard is killed and started again', async () => {
   await sendSpan(cluster.dashboard)
   const pid = dashboardPid()
   process.kill(pid, 'SIGKILL')
@@ -64,7 +64,7 @@ test('shows nodes that have no common launcher, of which it was told one', async
   expect(cluster.processes().filter(({ command }) => command.includes(data))).toEqual([])
 })
 
-test('[DB2] a paused dashboard does not outlive its cluster', async () => {
+test('a paused dashboard does not outlive its cluster', async () => {
   const pid = dashboardPid()
   process.kill(pid, 'SIGSTOP')
   const launcher = readRunning(cluster.data)?.launcher.pid ?? 0

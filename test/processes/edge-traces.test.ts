@@ -38,7 +38,7 @@ async function recorded(found: (request: Requested) => boolean) {
   return { request, events }
 }
 
-test('[GW27] over HTTP, a request continues the trace of its caller, and causes events', async () => {
+test('over HTTP, a request continues the trace of its caller, and causes events', async () => {
   const [traceId, parentId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331']
   const headers = { traceparent: `00-${traceId}-${parentId}-01` }
   const response = await fetch(`${cluster.url(0)}/kv/kv/a?`, { method: 'PUT', body: '"secret"', headers })
@@ -49,7 +49,7 @@ test('[GW27] over HTTP, a request continues the trace of its caller, and causes 
   expect(events).toMatchObject([{ actor: 'n1/session/main', type: 'transact' }])
 })
 
-test('[GW27] over the client socket, a request has a trace, and causes events', async () => {
+test('over the client socket, a request has a trace, and causes events', async () => {
   await db.put('kv', 'b', 1)
   const { request, events } = await recorded(entry => entry.path === 'kv/b')
   expect(request).toMatchObject({ route: 'transact', outcome: 'ok', client: 'synod-client' })
@@ -57,7 +57,7 @@ test('[GW27] over the client socket, a request has a trace, and causes events', 
   expect(events).toMatchObject([{ actor: 'n1/session/main', type: 'transact' }])
 })
 
-test('[GW28] an error names its trace, over HTTP and over the client socket', async () => {
+test('an error names its trace, over HTTP and over the client socket', async () => {
   const response = await fetch(`${cluster.url(0)}/kv/kv/nothing`)
   const { trace } = (await response.json()) as { trace: string }
   expect((await recorded(({ traceId }) => traceId === trace)).request?.outcome).toBe('not-found')

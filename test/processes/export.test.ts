@@ -31,7 +31,7 @@ function largeBackup(groups: number) {
   return file
 }
 
-test('[XP1, XP2] money is conserved in exports taken under transfers and a shard move', async () => {
+test('money is conserved in exports taken under transfers and a shard move', async () => {
   const config = join(folder, 'cluster.yaml')
   writeFileSync(config, 'shop: false\nkeyspaces: { kv: { groups: 3 }, presence: { replication: registers } }')
   const cluster = await RealCluster.start('--config', config)
@@ -78,7 +78,7 @@ test('[XP1, XP2] money is conserved in exports taken under transfers and a shard
   await Promise.all([operate(), ...[1, 3, 7].map(transfer)])
 })
 
-test('[XP4] 200 MB in 20 groups are exported with a heap of 100 MB', async () => {
+test('200 MB in 20 groups are exported with a heap of 100 MB', async () => {
   const { child, ended } = startExport([largeBackup(20)], { NODE_OPTIONS: '--max-old-space-size=100' })
   let last = ''
   for await (const line of createInterface(child.stdout)) last = line
@@ -86,14 +86,14 @@ test('[XP4] 200 MB in 20 groups are exported with a heap of 100 MB', async () =>
   expect(last).toBe('{"type":"end","rows":1000}')
 })
 
-test('[XP3] a closed pipe ends the export silently, but not successfully', async () => {
+test('a closed pipe ends the export silently, but not successfully', async () => {
   const { child, ended } = startExport([largeBackup(1)])
   await once(child.stdout, 'readable')
   child.stdout.destroy()
   expect(await ended).toEqual({ status: 141, stderr: '' })
 })
 
-test('[XP3, XP5] an interrupted export keeps the previous file, and leaves nothing behind', async () => {
+test('an interrupted export keeps the previous file, and leaves nothing behind', async () => {
   const target = mkdtempSync(join(folder, 'target-'))
   const output = join(target, 'out')
   writeFileSync(output, 'previous')

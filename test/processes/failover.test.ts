@@ -25,13 +25,13 @@ test('every acknowledged write is applied exactly once when the leader is killed
   await cluster.verified()
 })
 
-test('[CI12] the launcher and the nodes run from the same build as the CLI', () => {
+test('the launcher and the nodes run from the same build as the CLI', () => {
   const count = (program: string) =>
     cluster.processes().filter(({ command }) => command.includes(program)).length
   expect([count(builtProgram('launcher')), count(builtProgram('node'))]).toEqual([1, 3])
 })
 
-test('[DB1] with --no-dashboard, the base port stays free, and commands work or name the cause', async () => {
+test('with --no-dashboard, the base port stays free, and commands work or name the cause', async () => {
   expect(await isFree(cluster.port)).toBe(true)
   expect(await cluster.cli('token')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\S+\n$/) })
   expect((await cluster.cli('link')).stderr).toContain('the dashboard is disabled by --no-dashboard')

@@ -59,7 +59,7 @@ async function diskOf(mb: number) {
 
 const newData: Command = { type: 'fill', key: 'new', mb: 1 }
 
-test('[ST60, FU2, DF61] a killed node starts with no free space, serves reads, deletes, and accepts writes again', async () => {
+test('[ST60, DF61] a killed node starts with no free space, serves reads, deletes, and accepts writes again', async () => {
   const disk = await diskOf(1_500)
   let member = disk.start()
   expect(await member.run({ type: 'fill', key: 'kept', mb: 1 })).toBe(true)
@@ -119,7 +119,7 @@ test('[FU31, RP63] a member with a smaller disk pauses, and returns after a dele
   expect(await n3.run({ type: 'count', key: 'kept/' })).toBe(10)
 })
 
-test('[IM9] an import waits while the disk is full, and then finishes', async () => {
+test('an import waits while the disk is full, and then finishes', async () => {
   const disk = await diskOf(600)
   const port = await freeBasePort()
   const member = disk.start({ port })

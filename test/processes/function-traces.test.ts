@@ -48,7 +48,7 @@ afterAll(async () => {
 test.each([
   ['member', 'application'],
   ['client', 'connect'],
-])('[FN4, FN6, TR17] slow code in a %s has a trace with its whole duration', async (host, client) => {
+])('[FN4, FN6] slow code in a %s has a trace with its whole duration', async (host, client) => {
   for (const [kind, name] of [
     ['transaction', `${host} checkout`],
     ['query', `${host}Report`],
@@ -79,7 +79,7 @@ test("[FN5] a client's requests name their function, and share the trace ID of t
   expect(list).not.toContain('app/')
 })
 
-test('[FN5, TR17] a shared commit says how many calls it serves', async () => {
+test('[FN5] a shared commit says how many calls it serves', async () => {
   for (const route of ['accounts.deposit', 'transact']) {
     await expect
       .poll(async () =>
@@ -89,7 +89,7 @@ test('[FN5, TR17] a shared commit says how many calls it serves', async () => {
   }
 })
 
-test('[FN7, TR16] a job that fails at once in a worker has a retained trace under its type', async () => {
+test('[FN7] a job that fails at once in a worker has a retained trace under its type', async () => {
   await expect
     .poll(() => tracesOf(Mail.type))
     .toContainEqual(expect.objectContaining({ route: 'mails.run', outcome: 'refused', kept: true }))

@@ -98,7 +98,7 @@ const all = (state: RegExp) => async () => {
   throw new Error(`${JSON.stringify(await states())} ${said}`)
 }
 
-test('[GW14] every check sees that a node is ready, that it is not, and that it is ready again', async () => {
+test('every check sees that a node is ready, that it is not, and that it is ready again', async () => {
   await until('up', all(/^UP L7OK 20[04]$/))
   whyNot = 'it lost its data'
   await until('down', all(/^DOWN L7STS 503$/))

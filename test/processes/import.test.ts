@@ -55,7 +55,7 @@ describe('a cluster with TLS', () => {
   })
   afterAll(() => cluster.destroy())
 
-  test('[IM10, IM11] an operator imports the shop and a quorum keyspace', async () => {
+  test('an operator imports the shop and a quorum keyspace', async () => {
     const rows = [
       { keyspace: 'orders', key: '1', value: { user: '1', items: [['1', 2, 5]], total: 10, paid: true } },
       { keyspace: 'payment', key: '1', value: 90 },
@@ -70,7 +70,7 @@ describe('a cluster with TLS', () => {
     await cluster.verified()
   })
 
-  test('[IM4, XP6] an import from standard input resumes after kill -9, and keeps later changes', async () => {
+  test('an import from standard input resumes after kill -9, and keeps later changes', async () => {
     const db = connect([access.url], { token: access.token, ca: readFileSync(access.caFile) })
     onTestFinished(() => db.close())
     const input = ndjson(numbers(30_000).map(value => ({ key: `k${value}`, value })))
@@ -102,13 +102,13 @@ describe('a cluster with TLS', () => {
     ['NDJSON', ndjson],
     ['a JSON array', JSON.stringify],
     ['CSV', rows => `key,value\n${rows.map(({ key, value }) => `${key},${value}\n`).join('')}`],
-  ])('[IM1, IM16] 120 MB of %s are checked with a heap of 80 MB', async ([, write]) => {
+  ])('120 MB of %s are checked with a heap of 80 MB', async ([, write]) => {
     const input = write(numbers(600).map(key => ({ key, value: 'x'.repeat(200_000) })))
     expect(JSON.parse(await succeed([...scoped, '--dry-run'], input))).toMatchObject({ created: 600 })
   })
 })
 
-test('[IM2, IM6] actors move to five partitions whose members have no actor code, with a scoped token', async () => {
+test('actors move to five partitions whose members have no actor code, with a scoped token', async () => {
   const source = await startOrders(1, { actors: [Chat] })
   onTestFinished(source.stop)
   const keys = numbers(20).map(at => `chat${at}`)

@@ -42,7 +42,7 @@ async function relay(port: number, isCut: () => boolean): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-test('[IC3] [IC5] a real partition and a killed node are reported as far as the records explain them', async () => {
+test('a real partition and a killed node are reported as far as the records explain them', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-incidents-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'secret'), randomBytes(32).toString('hex'), { mode: 0o600 })
@@ -86,13 +86,13 @@ test('[IC3] [IC5] a real partition and a killed node are reported as far as the 
   const causes = async () => (await latest())?.causes.map(({ text }) => text).join('\n')
   await expect.poll(view).not.toHaveProperty('warning')
 
-  // The dashboard is cut off too, so it learns of the outage only afterwards (AV6).
+  // The dashboard is cut off too, so it learns of the outage only afterwards.
   isCut = true
   for (const index of [1, 2, 3]) {
     const metrics = async () => (await fetch(`http://127.0.0.1:${base + index}/metrics`)).text()
     await expect.poll(async () => (await metrics()).match(/^synod_link_up\{.*\} 0$/gm)).toHaveLength(2)
   }
-  // An idle node closes a silent connection after 5 s, and the link counts as broken 3 s later (AV3).
+  // An idle node closes a silent connection after 5 s, and the link counts as broken 3 s later.
   const brokenAt = Date.now() + 15_000
   await expect.poll(Date.now).toBeGreaterThan(brokenAt)
   expect(await latest()).toBeUndefined()

@@ -65,7 +65,7 @@ async function additionalRows(backup: string) {
   return total - rows
 }
 
-test('[BU38, BU39, BU41, VF12, XP4] 400 MB pass through every command with heaps of 128 MB', {
+test('[BU38, BU39, BU41] 400 MB pass through every command with heaps of 128 MB', {
   timeout: 900_000,
 }, async () => {
   const cluster = new RealCluster(join(folder, 'data'), await freeBasePort())

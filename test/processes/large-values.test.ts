@@ -20,7 +20,7 @@ async function metric(node: number, name: RegExp): Promise<number[]> {
   return [...text.matchAll(name)].map(([, found]) => Number(found))
 }
 
-test('[GW20, GW24, TX28] hundreds of large values are read at once through each node', async () => {
+test('[TX28] hundreds of large values are read at once through each node', async () => {
   for (const node of [0, 1, 2]) {
     const db = connect([cluster.url(node)], { deadlineMs: 120_000 })
     await db.put('kv', 'large', value)

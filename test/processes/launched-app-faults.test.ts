@@ -13,7 +13,7 @@ async function faultsAt(port: number, token: string | undefined): Promise<Respon
   return fetch(`http://127.0.0.1:${port}/_synod/admin/faults`, { headers })
 }
 
-test('[LA4] the service avoids a member with a fault, and a restarted member keeps its rules', async () => {
+test('the service avoids a member with a fault, and a restarted member keeps its rules', async () => {
   const project = await Project.create()
   await project.run('--faults')
   const { port } = project
@@ -53,7 +53,7 @@ test('[LA4] the service avoids a member with a fault, and a restarted member kee
   expect(await project.cli('verify')).toMatchObject({ code: 0 })
 })
 
-test('[LA4] without --faults, or with a copy of the environment, a member has no faults', async () => {
+test('without --faults, or with a copy of the environment, a member has no faults', async () => {
   const project = await Project.create({ last: 'console.log(JSON.stringify(process.env))' })
   const port = project.port + 1
   await project.run('--nodes', '1')
@@ -76,7 +76,7 @@ test('[LA4] without --faults, or with a copy of the environment, a member has no
   await expect.poll(async () => (await faultsAt(port, serverAt(port)?.token)).status).toBe(404)
 })
 
-test('[LA5] a member that keeps crashing stays down, and status says why', async () => {
+test('a member that keeps crashing stays down, and status says why', async () => {
   const project = await Project.create()
   await project.run()
   project.write({ last: "throw new Error('the license has expired')" })
@@ -93,7 +93,7 @@ test('[LA5] a member that keeps crashing stays down, and status says why', async
   expect(await project.states()).toEqual(allReady)
 })
 
-test('[LA7] a rolling restart deploys changed code, stops at a member that fails, and rolls back', async () => {
+test('a rolling restart deploys changed code, stops at a member that fails, and rolls back', async () => {
   const project = await Project.create()
   await project.run()
   const versionAt = async (index: number) => (await project.visit(project.port + index)).version

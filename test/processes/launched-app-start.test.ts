@@ -8,7 +8,7 @@ import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { main, processesWith } from './cluster.fixture.ts'
 import { Project, type Source } from './launched-app.fixture.ts'
 
-test('[LA1] three members serve at one address, and a start without --app runs the same program on the same data', async () => {
+test('three members serve at one address, and a start without --app runs the same program on the same data', async () => {
   const project = await Project.create()
   const service = `http://127.0.0.1:${project.port + 4}`
   const started = JSON.parse((await project.start('--app', 'server.mjs')).stdout)
@@ -29,14 +29,14 @@ test('[LA1] three members serve at one address, and a start without --app runs t
   expect(existsSync(join(project.folder, 'data'))).toBe(false)
 })
 
-test("[LA1] the command of a clone keeps an application's data in the current folder", async () => {
+test("the command of a clone keeps an application's data in the current folder", async () => {
   const project = await Project.create()
   rmdirSync(project.data)
   const { stdout } = await project.start('--app', 'server.mjs', '--nodes', '1')
   expect(JSON.parse(stdout).data).toBe(project.data)
 })
 
-test('[LA1] the data of the shop is not given to an application', async () => {
+test('the data of the shop is not given to an application', async () => {
   const project = await Project.create()
   expect((await project.start('--nodes', '1')).code).toBe(0)
   await project.cli('stop')
@@ -76,7 +76,7 @@ const mistakes: [string, Source, RegExp][] = [
   ['exits', { first: 'process.exit(0)' }, /exit code 0\)\s+The program must call join/],
 ]
 test.for(mistakes)(
-  '[LA2] a program that %s fails the start, and leaves nothing behind',
+  'a program that %s fails the start, and leaves nothing behind',
   async ([, source, error]) => {
     const project = await Project.create(source)
     const { code, stderr } = await project.start('--app', 'server.mjs')
@@ -87,7 +87,7 @@ test.for(mistakes)(
   },
 )
 
-test('[LA2] a program that never joins, or never listens, fails the start', async () => {
+test('a program that never joins, or never listens, fails the start', async () => {
   const idle = await Project.create({ first: 'await new Promise(() => setInterval(() => {}, 1000))' })
   const deaf = await Project.create({ listen: '' })
   const results = await Promise.all([idle, deaf].map(one => one.start('--app', 'server.mjs', '--nodes', '1')))
@@ -97,7 +97,7 @@ test('[LA2] a program that never joins, or never listens, fails the start', asyn
   ])
 })
 
-test('[LA3] the output is prefixed, the threads and children of the program work, and Ctrl-C stops everything', async () => {
+test('the output is prefixed, the threads and children of the program work, and Ctrl-C stops everything', async () => {
   const project = await Project.create({
     first:
       "import { fork } from 'node:child_process'\nimport { Worker } from 'node:worker_threads'\nprocess.send?.({ type: 'refused' })",
@@ -127,7 +127,7 @@ test('[LA3] the output is prefixed, the threads and children of the program work
   await expect.poll(() => processesWith(project.folder)).toEqual([])
 })
 
-test('[LA3] the launcher does not buffer output without limit while nothing reads it', async () => {
+test('the launcher does not buffer output without limit while nothing reads it', async () => {
   const project = await Project.create({
     last: "for (let at = 0; at < 8000; at++) console.log('x'.repeat(1000))\nconsole.log('printed all')",
   })
@@ -143,7 +143,7 @@ test('[LA3] the launcher does not buffer output without limit while nothing read
   expect(printed.length).toBeLessThan(4_000_000)
 })
 
-test('[LA6] no process outlives a killed launcher, not even one that is paused, loops, or was spawned by the program', async () => {
+test('no process outlives a killed launcher, not even one that is paused, loops, or was spawned by the program', async () => {
   const project = await Project.create({
     first: "import { spawn } from 'node:child_process'",
     last: "spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)', process.cwd()], { stdio: 'inherit' })",

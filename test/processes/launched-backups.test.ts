@@ -17,7 +17,7 @@ function whenFound(cwd: string, pattern: string): Promise<void> {
   return expect.poll(() => globSync(pattern, { cwd })).not.toEqual([])
 }
 
-test('[LA8, LA10] a program with the options of production uses its bucket only with --real-backups', async () => {
+test('a program with the options of production uses its bucket only with --real-backups', async () => {
   const s3 = await startS3Server()
   const options = `...${JSON.stringify(production)}`
   const project = await Project.create({
@@ -40,7 +40,7 @@ test('[LA8, LA10] a program with the options of production uses its bucket only 
   expect(await project.start()).toMatchObject(refused)
 })
 
-test('[LA9, LA10] a standalone cluster needs --real-backups once for its configured location', async () => {
+test('a standalone cluster needs --real-backups once for its configured location', async () => {
   const project = await Project.create()
   const settings = { nodes: 1, shop: false, backup: { folder: 'share' } }
   writeFileSync(join(project.folder, 'cluster.yaml'), JSON.stringify(settings))

@@ -87,7 +87,7 @@ describe('a detached cluster', () => {
     })
   })
 
-  test('[DB2] a launcher that is killed takes its processes with it; the data is good for the next start', async () => {
+  test('a launcher that is killed takes its processes with it; the data is good for the next start', async () => {
     await cluster.cli('kv', 'put', 'kept', '"yes"')
     await killLauncher(cluster)
     await until('no orphan is left', () => cluster.processes().length === 0)

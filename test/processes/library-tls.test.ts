@@ -6,7 +6,7 @@ import { threeLevels, writeTlsFiles } from '../../cluster/src/config/tls.fixture
 import { Counter, members } from '../../library/src/hosts/join/tls.fixture.ts'
 import type { Joined } from '../../library/src/index.ts'
 
-test('[TL11] every member serves calls after each restart of a rolling move', async () => {
+test('every member serves calls after each restart of a rolling move', async () => {
   const [mesh, web] = [threeLevels(), threeLevels({ leaf: { extension: 'extendedKeyUsage=serverAuth' } })]
   const files = writeTlsFiles({ ...mesh.leaf, ca: mesh.issuer.cert })
   const { start } = await members(3)

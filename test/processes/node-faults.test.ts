@@ -32,7 +32,7 @@ test.each([
   ['after prepare, before the vote', 'vote', 'before'],
   ['with the vote, before the others have the decision', 'vote', 'committed'],
   ['after the decision', 'finished', 'before'],
-])('[FT4, ND5] a coordinator dies %s: the next leader settles the transaction', async (_, type, when) => {
+])('[ND5] a coordinator dies %s: the next leader settles the transaction', async (_, type, when) => {
   const item = await shop.createItem(5, 10)
   const user = await shop.createUser(100)
   const order = await shop.createOrder(user, [item, 2])
@@ -82,7 +82,7 @@ test('[PX29] a node leads a group on request, and the others do so again when it
   })
 })
 
-test('[FT1, FT2] the commits of a slow disk are recorded as long, and short again after the end', async () => {
+test('the commits of a slow disk are recorded as long, and short again after the end', async () => {
   const slowMs = 200
   let sinceMs = Date.now()
   const commits = async () => {

@@ -108,7 +108,7 @@ test('control: a capture of the plaintext mesh contains a stored value', async (
   expect(await isCaptured('stored in plaintext')).toBe(true)
 })
 
-test('[TL2] a node that skips two steps gets no link, and both ends say why', async () => {
+test('a node that skips two steps gets no link, and both ends say why', async () => {
   const node = await restart('n3', 'require')
   await until('n3 logs the cause', async () => node.said().includes('responded in plaintext'))
   await until('status shows the cause', async () =>
@@ -122,7 +122,7 @@ test.for([
   ['off', 'allow'],
   ['allow', 'prefer'],
   ['prefer', 'require'],
-] as const)('[TL1] a rolling restart from %s to %s loses no write', async ([before, mode]) => {
+] as const)('a rolling restart from %s to %s loses no write', async ([before, mode]) => {
   streams.length = 0
   await load.during(async () => {
     for (const id of nodes.ids) {
@@ -134,11 +134,11 @@ test.for([
   expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
 })
 
-test('[TL2] a capture of the TLS mesh contains no stored value', async () => {
+test('a capture of the TLS mesh contains no stored value', async () => {
   expect(await isCaptured('stored with TLS')).toBe(false)
 })
 
-test('[TL5, TL6] the CA is replaced under load without a restart', async () => {
+test('the CA is replaced under load without a restart', async () => {
   const trust = async (id: string, ca: string, count: number) => {
     write(id, { ca })
     await until(`${id} has ${count} CAs`, async () => (await tlsOf(id)).trustedCas === count)
@@ -157,7 +157,7 @@ test('[TL5, TL6] the CA is replaced under load without a restart', async () => {
   expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
 })
 
-test('[TL5, TL7] status and metrics report rejected files and a near expiry', async () => {
+test('status and metrics report rejected files and a near expiry', async () => {
   const metrics = async () => (await fetch(`${nodes.url('n2')}/metrics`)).text()
   const notAfter = inDays(3)
   const { cert, key } = await issueCertificate(newCa, [host], { notBefore: inDays(-90), notAfter })
@@ -169,7 +169,7 @@ test('[TL5, TL7] status and metrics report rejected files and a near expiry', as
   expect(await metrics()).toContain(`expiry_timestamp_seconds ${Math.floor(notAfter.getTime() / 1_000)}`)
 })
 
-test('[TL2, TL4] a node joins only with a valid certificate, and no connection was plaintext', async () => {
+test('a node joins only with a valid certificate, and no connection was plaintext', async () => {
   const start = () => restart('n4', 'require', { later: { n4: `${host}:${proxyBase + 4}` } })
   for (const [own, cause] of [
     [await issueCertificate(newCa, ['n9']), 'host name 127.0.0.1'],

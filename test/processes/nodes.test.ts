@@ -168,7 +168,7 @@ describe('nodes without a launcher', () => {
     expect((await fetch(`${url('n1')}/stock/find/1`, { headers: shown })).status).toBe(503)
   })
 
-  test('[TL14] a node with a remote peer needs TLS or consent', async () => {
+  test('a node with a remote peer needs TLS or consent', async () => {
     nodes.configure('n1', { later: { n4: 'n4.synod.invalid:8001' } })
     const refused = nodes.start('n1')
     expect(await refused.ended).toBe(2)

@@ -49,7 +49,7 @@ const inspections = [
   'verify --wait 60',
 ]
 
-test('[RT1] a TLS cluster is operated through a TCP load balancer, also after a node has died', async () => {
+test('a TLS cluster is operated through a TCP load balancer, also after a node has died', async () => {
   const ca = await createCa()
   const { cert, key } = await issueCertificate(ca, ['127.0.0.1', 'node.synod.invalid'])
   const tls = writeTlsFiles({ cert, key, ca: ca.cert })
@@ -131,7 +131,7 @@ test('[RT1] a TLS cluster is operated through a TCP load balancer, also after a 
   )
 })
 
-test('[RT1] an application is operated through a round-robin proxy with a path prefix', async () => {
+test('an application is operated through a round-robin proxy with a path prefix', async () => {
   const { ports, members } = await hiddenAddresses()
   const folder = temporaryFolder()
   for (const name of Object.keys(members)) {

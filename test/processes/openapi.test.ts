@@ -29,7 +29,7 @@ const operations = [
   { op: 'delete', ...on('e') },
 ]
 
-test('[GW6] the response of every operation matches its schema, with no undocumented fields', async () => {
+test('the response of every operation matches its schema, with no undocumented fields', async () => {
   const document: OpenApi = JSON.parse(text, (_, value) =>
     value?.properties ? { ...value, additionalProperties: false } : value,
   )

@@ -220,7 +220,7 @@ test('[OT5] a saga continues its trace in another process after kill -9', async 
     .toContain('transaction > orders.charge > bank')
 })
 
-test("[OT1, TR16] the dashboard exports an embedded node's spans under those of the library", async () => {
+test("[OT1] the dashboard exports an embedded node's spans under those of the library", async () => {
   const port = await freeBasePort()
   const exported = await backend(port + 2)
   const app = await serve(port, 'exported')

@@ -10,8 +10,4 @@ import { constrainedSequences } from '../operators/sequences.ts'
 const replayed = process.env.SYNOD_TEST_STEPS
 
 for (const steps of replayed ? [parseSteps(replayed)] : constrainedSequences)
-  test(
-    `[OS8] ${formatSteps(steps)}`,
-    () => runSequence(steps, { isConstrained: true }),
-    testTimeoutMsOf(steps),
-  )
+  test(`${formatSteps(steps)}`, () => runSequence(steps, { isConstrained: true }), testTimeoutMsOf(steps))

@@ -4,4 +4,4 @@ import { formatSteps } from '../operators/model.ts'
 import { runSequence, testTimeoutMsOf } from '../operators/run-sequence.ts'
 import { extendedSequence as steps } from '../operators/sequences.ts'
 
-test(`[OS3, OS4, OS6, OS7] ${formatSteps(steps)}`, () => runSequence(steps), testTimeoutMsOf(steps))
+test(`${formatSteps(steps)}`, () => runSequence(steps), testTimeoutMsOf(steps))

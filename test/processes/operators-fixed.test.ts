@@ -7,4 +7,4 @@ import { fixedSequence } from '../operators/sequences.ts'
 const replayed = process.env.SYNOD_TEST_STEPS
 const steps = replayed ? parseSteps(replayed) : fixedSequence
 
-test(`[OS3, OS4] ${formatSteps(steps)}`, () => runSequence(steps), testTimeoutMsOf(steps))
+test(`${formatSteps(steps)}`, () => runSequence(steps), testTimeoutMsOf(steps))

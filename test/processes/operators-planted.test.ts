@@ -6,7 +6,7 @@ import { formatSteps } from '../operators/model.ts'
 import { runSequence, SequenceFailure } from '../operators/run-sequence.ts'
 import { fixedSequence } from '../operators/sequences.ts'
 
-test('[OS5] the fixed sequence finds a node that waits for a replaced founder', async () => {
+test('the fixed sequence finds a node that waits for a replaced founder', async () => {
   const env = { NODE_OPTIONS: `--import=${new URL('../operators/planted-bug.ts', import.meta.url)}` }
   // The bug is planted while a source file is loaded.
   const program = sourceProgram('cli')

@@ -11,6 +11,6 @@ const parts = 3
 export function testRandomSequences(part: 1 | 2 | 3): void {
   for (const [index, steps] of drawSequences(testSeed).entries()) {
     if (index % parts === part - 1)
-      test.concurrent(`[OS3, OS4] sequence ${index + 1}: ${formatSteps(steps)}`, () => runSequence(steps))
+      test.concurrent(`sequence ${index + 1}: ${formatSteps(steps)}`, () => runSequence(steps))
   }
 }

@@ -25,7 +25,7 @@ afterAll(async () => {
   await rm(config)
 })
 
-test('[GW1, GW3, GW6] a crowd is refused clearly, is served exactly once, and leaves nothing behind', async () => {
+test('a crowd is refused clearly, is served exactly once, and leaves nothing behind', async () => {
   const shop = new Shop(cluster)
   const item = await shop.createItem(price, crowd)
   const user = await shop.createUser(crowd * price)

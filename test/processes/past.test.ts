@@ -17,7 +17,7 @@ async function view<Value>(path: string): Promise<Value> {
   return (await answer.json()) as Value
 }
 
-test('[DB8] a killed leader ends its leads, is down until it is back, and its successor asked for votes', async () => {
+test('a killed leader ends its leads, is down until it is back, and its successor asked for votes', async () => {
   const killed = await cluster.leaderOf('orders.0')
   await cluster.fault({ kind: 'kill', node: killed })
   let past = await view<PastView>('past')

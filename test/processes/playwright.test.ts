@@ -61,7 +61,7 @@ test("the guide shows the auction's tests", () => {
   expect(examples.map(([, code = '']) => tests.includes(code))).toEqual([true, true])
 })
 
-test('[PW2, PW4] a test that fails or times out has the logs and the recording attached', async () => {
+test('a test that fails or times out has the logs and the recording attached', async () => {
   writeTest(
     'failing',
     `test('fails', async ({ cluster }) => {
@@ -102,7 +102,7 @@ test('[PW2, PW4] a test that fails or times out has the logs and the recording a
   expect(existsSync(data)).toBe(false)
 })
 
-test('[PW6, PW7] env adds to the configuration, and only a beforeAll that would lose its data fails', async () => {
+test('env adds to the configuration, and only a beforeAll that would lose its data fails', async () => {
   writeFileSync(
     join(project, 'env.mjs'),
     `import { createServer } from 'node:http'
@@ -154,7 +154,7 @@ test.each([
   ['SIGKILL', 'run'],
   ['SIGINT', 'run'],
   ['SIGKILL', 'worker'],
-] as const)('[PW5] nothing is left after %s of the %s, with a paused node', async (signal, target) => {
+] as const)('nothing is left after %s of the %s, with a paused node', async (signal, target) => {
   writeTest(
     'hanging',
     `test('hangs', async ({ cluster }) => {

@@ -64,7 +64,7 @@ const namesOf = ({ spans }: Trace) => spans.map(({ name }) => name.replace(/slot
 /** Each group has heard the end of the transaction. */
 const isFinished = ({ choices }: Trace) => choices.at(-1)?.group === 'stock.0' && choices.length >= 3
 
-test('[TR1, TR3] a checkout over two groups is one trace with every group and node', async () => {
+test('a checkout over two groups is one trace with every group and node', async () => {
   const path = `/orders/checkout/${await orderOf(10, 2)}`
   expect(await shop.post(path)).toMatchObject({ status: 200 })
   const trace = await traceOf(path, isFinished)
@@ -94,7 +94,7 @@ test('a refused checkout ends in the phase that refused it', async () => {
   expect(trace.committedMs).toBeUndefined()
 })
 
-test('[TR2] 64 checkouts at once have traces of their own', async () => {
+test('64 checkouts at once have traces of their own', async () => {
   const orders = await inParallel(
     16,
     Array.from({ length: 64 }, () => () => orderOf(10, 1)),
@@ -117,7 +117,7 @@ test('[TR2] 64 checkouts at once have traces of their own', async () => {
   expect(new Set(traces.map(({ choices }) => choices[0]?.transaction)).size).toBe(64)
 })
 
-test('[RC10] a story that was kept is as whole as in the detail', async () => {
+test('a story that was kept is as whole as in the detail', async () => {
   const path = `/orders/checkout/${await orderOf(10, 2)}`
   const sampled = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
   expect(await shop.post(path, { traceparent: sampled })).toMatchObject({ status: 200 })
@@ -133,7 +133,7 @@ test('[RC10] a story that was kept is as whole as in the detail', async () => {
   await until('the kept trace equals that of the detail', isWhole)
 })
 
-test('[TR7] a request that waits for a lock says so', async () => {
+test('a request that waits for a lock says so', async () => {
   await until('one of several checkouts of the same order waits', async () => {
     const path = `/orders/checkout/${await orderOf(100, 1)}`
     await Promise.all(Array.from({ length: 8 }, () => shop.post(path)))
@@ -163,7 +163,7 @@ test('an attempt that was aborted and its successor are in the same trace', asyn
   if (found !== undefined) expectSound(found)
 })
 
-test('[TR7] a checkout whose leader is killed shows the wait for the next one, and the retry', async () => {
+test('a checkout whose leader is killed shows the wait for the next one, and the retry', async () => {
   const path = `/orders/checkout/${await orderOf(10, 2)}`
   const leader = await cluster.leaderOf('orders.0')
   const edge = cluster.urls.findIndex((_, node) => `n${node + 1}` !== leader)
@@ -193,7 +193,7 @@ test('[TR7] a checkout whose leader is killed shows the wait for the next one, a
   })
 })
 
-test('[TR13, RC10] the retained trace of a request without a quorum is short, and names the cause', async () => {
+test('the retained trace of a request without a quorum is short, and names the cause', async () => {
   for (const node of ['n1', 'n2']) await cluster.fault({ kind: 'kill', node })
   const response = await fetch(`${cluster.url(2)}/kv/kv/a`, { method: 'PUT', body: '1' })
   expect(response.status).toBeGreaterThanOrEqual(503)

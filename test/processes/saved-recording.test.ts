@@ -63,7 +63,7 @@ async function requestsIn(path: string): Promise<FoundRequest[]> {
     .map(line => JSON.parse(line) as FoundRequest)
 }
 
-test('[GW29] no recording has a value, a body or a token', () => {
+test('no recording has a value, a body or a token', () => {
   const files = readdirSync(join(cluster.data, 'n1')).filter(name => name.endsWith('.rec'))
   expect(files).toContain('values.rec')
   const own = files.filter(name => name !== 'values.rec')

@@ -12,7 +12,7 @@ afterEach(() => cluster.destroy())
 
 const credit = 1_000_000
 
-test('[DB40, DB41, FW2] no payment is applied twice while nodes are killed, paused and cut off', async () => {
+test('no payment is applied twice while nodes are killed, paused and cut off', async () => {
   cluster = await RealCluster.startWithDashboard('--faults')
   const shop = new Shop({ url: () => cluster.dashboard })
   await until(
@@ -74,7 +74,7 @@ test('[DB40, DB41, FW2] no payment is applied twice while nodes are killed, paus
   expect(await shop.get('/payment/unknown')).toMatchObject({ status: 404 })
 })
 
-test('[FW1] with TLS and an access token, every caller needs the token, under any host name', async () => {
+test('with TLS and an access token, every caller needs the token, under any host name', async () => {
   cluster = await RealCluster.start()
   await cluster.stop()
   const tokenFile = join(cluster.data, 'token')

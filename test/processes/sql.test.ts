@@ -37,7 +37,7 @@ async function firstOutput({ stdout, stderr }: ChildProcessWithoutNullStreams): 
   if (chunk === undefined) throw new Error(await errors)
 }
 
-test('[XP13] Ctrl-C ends an endless statement, even if the module listens for it, and leaves no file', async () => {
+test('Ctrl-C ends an endless statement, even if the module listens for it, and leaves no file', async () => {
   const module = join(folder, 'module.mjs')
   const actors = JSON.stringify(join(root, 'cli/src/program/sql.fixture.ts'))
   writeFileSync(module, `export * from ${actors}; process.on('SIGINT', () => {})`)
@@ -50,7 +50,7 @@ test('[XP13] Ctrl-C ends an endless statement, even if the module listens for it
 
 // Package runners are found through /proc.
 if (existsSync('/proc/self')) {
-  test('[XP13] an endless statement ends with the package runner that started it', async () => {
+  test('an endless statement ends with the package runner that started it', async () => {
     const runner = join(folder, 'npx')
     writeFileSync(
       runner,
@@ -64,7 +64,7 @@ if (existsSync('/proc/self')) {
   })
 }
 
-test('[XP15] a result may exceed the heap, and the command ends silently when its reader does', async () => {
+test('a result may exceed the heap, and the command ends silently when its reader does', async () => {
   const child = start(
     '--max-old-space-size=64',
     main,

@@ -13,7 +13,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.destroy())
 
-test.each(scenarios)('[FS2, FS3, FS6] $title', async ({ name, seconds }) => {
+test.each(scenarios)('$title', async ({ name, seconds }) => {
   const short = seconds === undefined ? [] : ['--seconds', '1']
   const { code, stdout, stderr } = await cluster.cli('story', name, '--json', ...short)
   const lines = stdout.split('\n').flatMap(line => (line === '' ? [] : [JSON.parse(line) as ScenarioLine]))
@@ -36,7 +36,7 @@ async function beginFromPage(): Promise<void> {
   await until('messages are lost', async () => (await look()).stories.messages?.steps[2]?.state === 'ok')
 }
 
-test('[FS4, FS7] a page stops a story, which undoes its faults and proves the data', async () => {
+test('a page stops a story, which undoes its faults and proves the data', async () => {
   await beginFromPage()
   expect(await ask('POST', '/api/stories/leader-dies')).toMatchObject({
     detail: 'messages is already running; wait for it to finish, or stop it: DELETE /api/stories',
@@ -54,7 +54,7 @@ test('[FS4, FS7] a page stops a story, which undoes its faults and proves the da
 
 const playing = (launcher = readRunning(cluster.data)?.launcherUrl ?? '') => processesWith(launcher)
 
-test('[FS4, DB5] a story ends with the process that started it, and undoes its faults', async () => {
+test('a story ends with the process that started it, and undoes its faults', async () => {
   await beginFromPage()
   expect(playing()).toHaveLength(1)
   process.kill(readRunning(cluster.data)?.dashboardProcess?.pid ?? 0, 'SIGKILL')
@@ -62,7 +62,7 @@ test('[FS4, DB5] a story ends with the process that started it, and undoes its f
   expect((await cluster.cli('fault', 'list')).stdout).toBe('no injected faults\n')
 })
 
-test('[FS3, DB2, DB5] neither a story nor a load outlives its cluster', async () => {
+test('neither a story nor a load outlives its cluster', async () => {
   await until('the page is back', async () => (await asOwner(cluster.dashboard)).ok)
   await beginFromPage()
   await asOwner(`${cluster.dashboard}/api/load`, { method: 'POST' })

@@ -56,7 +56,7 @@ async function checkDashboard(output: string) {
   await asOwner(`${origin}/api/load`, { method: 'DELETE' })
 }
 
-test('[LT4] the client and the commands work, by data folder or by port', async () => {
+test('the client and the commands work, by data folder or by port', async () => {
   const client = connect(cluster.urls, { ca: readFileSync(path('tls/ca.crt')) })
   onTestFinished(() => client.close())
   await client.put('kv', 'greeting', 'hello')
@@ -71,7 +71,7 @@ test('[LT4] the client and the commands work, by data folder or by port', async 
   await succeeds('verify')
 })
 
-test('[LT5] a plaintext URL is rejected with the remedy', async () => {
+test('a plaintext URL is rejected with the remedy', async () => {
   const url = cluster.url(0).replace('https', 'http')
   expect((await cli('status', '--url', url)).stderr).toContain('https')
   const client = connect([url], { deadlineMs: 100 })
@@ -79,11 +79,11 @@ test('[LT5] a plaintext URL is rejected with the remedy', async () => {
   await expect.poll(() => client.get('kv', 'greeting').catch(String)).toContain('requires TLS')
 })
 
-test("[LT4] the launcher's dashboard serves and uses TLS", async () => {
+test("the launcher's dashboard serves and uses TLS", async () => {
   await checkDashboard(await succeeds('link'))
 })
 
-test('[LT4] a standalone dashboard serves and uses TLS', async () => {
+test('a standalone dashboard serves and uses TLS', async () => {
   const place = ['--port', String(await freeBasePort()), '--data', path('standalone')]
   const nodes = ['--nodes', new URL(cluster.url(0)).host, '--secret-file', path('secret')]
   const child = spawn(process.execPath, [main, 'dashboard', ...place, ...nodes, ...ownFiles()], {
@@ -105,7 +105,7 @@ test('a token with keyspace permissions runs data commands with --url', async ()
   expect((await run('nodes')).stderr).toContain('requires the viewer role')
 })
 
-test('[LT4] an emptied node and a joined node have certificates', async () => {
+test('an emptied node and a joined node have certificates', async () => {
   await cluster.loseDisk('n2')
   await succeeds('join')
   expect(await (await fetch(`https://127.0.0.1:${cluster.port + 4}/kv/kv/greeting`)).text()).toContain(
@@ -126,7 +126,7 @@ test.each([
   ['certificate files replace it', ownFiles, 'own/node.crt'],
   ['--tls keeps those files', () => ['--tls'], 'own/node.crt'],
   ['--no-tls turns TLS off', () => ['--no-tls'], undefined],
-])('[LT3] at the next start, %s', async (_title, options, certFile) => {
+])('at the next start, %s', async (_title, options, certFile) => {
   await cluster.stop()
   await cluster.start(...options())
   expect(new URL(cluster.url(0)).protocol).toBe(certFile ? 'https:' : 'http:')

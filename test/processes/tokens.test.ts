@@ -64,7 +64,7 @@ async function socket(token: string, url: string) {
   return opened
 }
 
-test('[TK10] anonymous callers get only health checks, and the CLI keeps working', async () => {
+test('anonymous callers get only health checks, and the CLI keeps working', async () => {
   for (const path of ['/', '/healthz']) expect(await status('', cluster.url(0) + path)).toBe(200)
   const home = await fetch(cluster.url(0), { headers: { accept: 'text/html' } })
   expect(await home.json()).toEqual({ status: 'ready', node: 'n1' })
@@ -80,7 +80,7 @@ test('[TK10] anonymous callers get only health checks, and the CLI keeps working
   await run('load', 'register', '--users', '1', '--seconds', '1')
 })
 
-test('[TK9] the launcher serves no route to anonymous callers, clients or Prometheus', async () => {
+test('the launcher serves no route to anonymous callers, clients or Prometheus', async () => {
   for (const route of routesIn(ofLaunchers)) {
     const [method, path] = route.replace('ALL', 'PUT').split(' ')
     const url = `${readRunning(cluster.data)?.launcherUrl}${path}`
@@ -92,7 +92,7 @@ test('[TK9] the launcher serves no route to anonymous callers, clients or Promet
   }
 })
 
-test('[TK3, TK4] permissions apply to HTTP, the client and stored results', async () => {
+test('[TK4] permissions apply to HTTP, the client and stored results', async () => {
   const other = await create('other', { read: ['kv'] })
   const body = { operations: [{ op: 'add', keyspace: 'kv', key: 'n', amount: 1, initial: 0 }] }
   const add = (token: string, node: number) =>
@@ -126,7 +126,7 @@ test('[TK3, TK4] permissions apply to HTTP, the client and stored results', asyn
   expect(await request(other, { type: 'lookup', keyspace: 'kv', key: 'n' })).not.toContain('committed')
 })
 
-test('[TK5, TK9] revocation and expiry close sockets on nodes and the dashboard', async () => {
+test('revocation and expiry close sockets on nodes and the dashboard', async () => {
   const ann = await create('ann', { role: 'operator' })
   await run('fault', 'list', '--token', ann)
   const urls = [...cluster.urls.map(url => `${url}/client`), `${cluster.dashboard}/api/feed`]
@@ -147,7 +147,7 @@ test('[TK5, TK9] revocation and expiry close sockets on nodes and the dashboard'
   expect(unaffected.readyState).toBe(WebSocket.OPEN)
 })
 
-test('[TK11, TK13] the rejections and the expiry above are in the metrics and audit logs', async () => {
+test('the rejections and the expiry above are in the metrics and audit logs', async () => {
   const scrape = async (url: string) => (await send(metrics, `${url}/metrics`)).text
   const log = (file: string) => readFileSync(join(cluster.data, file), 'utf8')
   const text = await scrape(cluster.url(1))
@@ -222,7 +222,7 @@ test('[TK8] a restored cluster rejects a token until it is enabled or registered
   expect(await status(web, url)).toBe(200)
 })
 
-test('[TK1] an application accepts a metrics token for metrics only', async () => {
+test('an application accepts a metrics token for metrics only', async () => {
   const { url, secretFile, stop } = await startOrders()
   onTestFinished(stop)
   const created = await cli(

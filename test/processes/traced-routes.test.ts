@@ -119,7 +119,7 @@ async function useShop(node: number) {
     for (const prefix of ['', '/own']) await post(path + prefix)
 }
 
-test('[TR1, TR14, TR15] every route has one root and the spans of its roles, through each node and replication', async () => {
+test('every route has one root and the spans of its roles, through each node and replication', async () => {
   for (const node of [0, 1, 2]) {
     await useKeyspace(node, 'kv', paxos, ['shard'])
     await useKeyspace(node, 'vr', ['coordinator', 'primary', 'backup', 'learner'], ['shard'])
@@ -147,7 +147,7 @@ test('[TR1, TR14, TR15] every route has one root and the spans of its roles, thr
   expect(documented.filter(route => !routes.has(route))).toEqual([])
 })
 
-test('[TR14] concurrent quorum writes share their rounds, and each has the calls in its own trace', async () => {
+test('concurrent quorum writes share their rounds, and each has the calls in its own trace', async () => {
   sent.length = 0
   const write = (_: unknown, key: number) => send(0, 'PUT', `/kv/quorum/c${key}`, ['quorum replica'], key)
   await Promise.all(Array.from({ length: 30 }, write))
@@ -159,7 +159,7 @@ test('[TR14] concurrent quorum writes share their rounds, and each has the calls
   }
 })
 
-test('[TR12] calls on the client socket follow the RPC conventions', async () => {
+test('calls on the client socket follow the RPC conventions', async () => {
   const db = connect([cluster.url(1)])
   for (const keyspace of ['kv', 'vr', 'quorum']) {
     await db.put(keyspace, 'socket', 1)
@@ -179,7 +179,7 @@ test('[TR12] calls on the client socket follow the RPC conventions', async () =>
   }
 })
 
-test('[TR11] the work after a checkout is a trace of its own, which links to the request', async () => {
+test('the work after a checkout is a trace of its own, which links to the request', async () => {
   const shop = new Shop(cluster)
   const order = await shop.createOrder(await shop.createUser(10), [await shop.createItem(1, 1), 1])
   const traceId = (await shop.post(`/orders/checkout/${order}`)).headers.get('traceparent')?.split('-')[1]

@@ -55,7 +55,7 @@ export function testBackups(named: (kind: string) => string[]): void {
     await cluster.verified()
   })
 
-  test.each(named('backup'))('[XP1] exports of %s have the values of their restore points', async name => {
+  test.each(named('backup'))('exports of %s have the values of their restore points', async name => {
     const { data, confirmed } = await opened<ConfirmedByBackup>(name)
     for (const { at, reads } of [confirmed.earlier, confirmed.latest]) {
       const rows = parseExport(await outputOf(cli('export', data, '--at', at, '--timeline', 'original')))

@@ -5,7 +5,7 @@ import { temporaryFolder } from '../../cluster/src/config/tls.fixture.ts'
 import { actor, join } from '../../library/src/index.ts'
 import { libraryIn, previousSources } from './previous.fixture.ts'
 
-test('[TL14, BU160] the previous release starts with the consents to plaintext, before an upgrade and after a rollback', async () => {
+test('[BU160] the previous release starts with the consents to plaintext, before an upgrade and after a rollback', async () => {
   const previous = libraryIn(await previousSources())
   await startS3Server()
   const server = createServer()

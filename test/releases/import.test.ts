@@ -17,7 +17,7 @@ function valuesIn(exported: string): Record<string, unknown> {
 }
 
 test.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106', 'b9e0fc3f'])(
-  '[IM2, IM11] an export of %s loads into a new cluster',
+  'an export of %s loads into a new cluster',
   async commit => {
     const source = await checkOut(commit)
     onTestFinished(() => rmSync(source, { recursive: true }))

@@ -34,7 +34,7 @@ test('a shallow clone fetches the commit, and then needs no origin', async () =>
   await ensureCommit(missing, clone)
 })
 
-test('[CI2] without an origin or without any history, the error names the remedy', async () => {
+test('without an origin or without any history, the error names the remedy', async () => {
   const { clone, missing } = shallowClone()
   git(clone, 'remote', 'remove', 'origin')
   await expect(ensureCommit(missing, clone)).rejects.toThrow('git fetch --unshallow')

@@ -74,7 +74,7 @@ async function extract(commit: string, folder: string): Promise<void> {
 }
 
 /**
- * Returns the folder with the sources and dependencies of a commit, which all test runs share (CI13). It is outside the
+ * Returns the folder with the sources and dependencies of a commit, which all test runs share. It is outside the
  * clone, because there a missing dependency would resolve to the current code.
  */
 export async function installationOf(commit: string): Promise<string> {

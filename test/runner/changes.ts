@@ -1,4 +1,4 @@
-/** Finds the changed files of a clone, and the stages of the full suite that each file concerns (CI11). */
+/** Finds the changed files of a clone, and the stages of the full suite that each file concerns. */
 import { spawnSync } from 'node:child_process'
 import { matchesGlob } from 'node:path'
 import { filesOf, partsOf, type VitestStage } from './selection.ts'

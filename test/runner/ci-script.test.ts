@@ -17,7 +17,7 @@ test.each([
   { args: [], quick: passes, rest: crashes, status: 1, last: '21 passed, 1 failed' },
   { args: [], quick: 'echo nothing ran', rest: passes, status: 1, last: '0 passed, 1 failed' },
   { args: ['rest'], quick: passes, rest: fails, status: 1, last: '3 passed, 2 failed' },
-])('[CI3, CI4] .ci/run $args ends with $last', ({ args, quick, rest, ...expected }) => {
+])('.ci/run $args ends with $last', ({ args, quick, rest, ...expected }) => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-ci-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const mock = `#!/bin/sh\ncase "$*" in "-y pnpm test") ${quick};; "-y pnpm test rest") ${rest};; esac\n`

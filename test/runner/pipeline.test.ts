@@ -40,7 +40,7 @@ const script =
     return passes()
   }
 
-test('[CI1] the CI suite stops at the first failing stage', async () => {
+test('the CI suite stops at the first failing stage', async () => {
   const result = await pipeline({ first: passes, second: fails, third: passes })
   expect(result).toMatchObject({ isSuccess: false, lastLine: '3 passed, 1 failed' })
   expect(result.text).toMatch(
@@ -48,7 +48,7 @@ test('[CI1] the CI suite stops at the first failing stage', async () => {
   )
 })
 
-test('[CI1] the full suite continues after a failure', async () => {
+test('the full suite continues after a failure', async () => {
   const result = await pipeline({ first: passes, second: fails, third: passes }, { stopOnFailure: false })
   expect(result).toMatchObject({ isSuccess: false, lastLine: '5 passed, 1 failed' })
 })
@@ -56,7 +56,7 @@ test('[CI1] the full suite continues after a failure', async () => {
 test.each([
   { requireAllStages: false, isSuccess: true, lastLine: '2 passed, 0 failed' },
   { requireAllStages: true, isSuccess: false, lastLine: '2 passed, 1 failed' },
-])('[CI2] a missing program is reported: $lastLine', async ({ requireAllStages, ...expected }) => {
+])('a missing program is reported: $lastLine', async ({ requireAllStages, ...expected }) => {
   const browser = () => Promise.reject(new MissingProgramError('install it'))
   const result = await pipeline({ unit: passes, browser }, { requireAllStages })
   expect(result).toMatchObject(expected)
@@ -66,7 +66,7 @@ test.each([
 test.each([
   ['true', 'ci', /^CI suite, seed 1\n.*\n0 passed, 1 failed\n$/s],
   ['', 'all', /^full suite, seed 20\d{6}\n.*\n0 passed, 0 failed\n$/s],
-])('[CI2, CI5] the command without Chromium, with CI=%j and the suite %s', (CI, suite, output) => {
+])('the command without Chromium, with CI=%j and the suite %s', (CI, suite, output) => {
   const env = { ...process.env, CI, CHROMIUM: '/nowhere/chromium', SYNOD_TEST_SEED: undefined }
   const options = { cwd: root, env, encoding: 'utf8' } as const
   const { stdout, status } = spawnSync(process.execPath, ['test/run.ts', suite, 'browser'], options)
@@ -79,7 +79,7 @@ test.each([
 test.each([
   ['the stage ran no test', async () => ({ passed: 0, failed: 0 })],
   ['out of disk space', () => Promise.reject(new Error('out of disk space'))],
-])('[CI3] a stage fails with "%s"', async (message, second) => {
+])('a stage fails with "%s"', async (message, second) => {
   const result = await pipeline({ first: passes, second })
   expect(result).toMatchObject({ isSuccess: false, text: expect.stringContaining(message) })
 })
@@ -94,7 +94,7 @@ function vitestOn(sources: Record<string, string | undefined>) {
   return pipeline({ unit: context => vitest(context, { config, files }) })
 }
 
-test('[CI3] a test or file that Vitest did not run is a failure, with its cause', async () => {
+test('a test or file that Vitest did not run is a failure, with its cause', async () => {
   const { text, isSuccess } = await vitestOn({
     'skips.test.js': "test('runs', () => {}); test.skip('left out', () => {}); test.todo('later')",
     'hook.test.js': "beforeAll(() => { throw new Error('no cluster') }); test('needs it', () => {})",
@@ -107,20 +107,20 @@ test('[CI3] a test or file that Vitest did not run is a failure, with its cause'
   expect(text).toContain('renamed.test.js: the file was selected but did not run')
 })
 
-test('[CI3] an unhandled rejection fails a stage whose tests pass', async () => {
+test('an unhandled rejection fails a stage whose tests pass', async () => {
   const source = "test('runs', () => { Promise.reject(new Error('x')); return new Promise(setImmediate) })"
   expect(await vitestOn({ 'leaks.test.js': source })).toMatchObject({ lastLine: '1 passed, 1 failed' })
 })
 
-test('[CI5] the programs of a stage get the seed', async () => {
+test('the programs of a stage get the seed', async () => {
   const output: string[] = []
   const unit = script("console.log('seed ' + process.env.SYNOD_TEST_SEED)")
   await pipeline({ unit }, { write: text => output.push(text) })
   expect(output.join('')).toContain('seed 7\n')
 })
 
-test('[CI6] a stage that hangs fails', async () => {
-  // [CI10] Without this, the stage would hang for a minute.
+test('a stage that hangs fails', async () => {
+  // Without this, the stage would hang for a minute.
   const timeout = vi.spyOn(AbortSignal, 'timeout').mockImplementation(ms => {
     const controller = new AbortController()
     setTimeout(() => controller.abort(), ms)
@@ -131,7 +131,7 @@ test('[CI6] a stage that hangs fails', async () => {
   expect(text).toContain('not ok: unit: the stage timed out after 0.1 s')
 })
 
-test('[CI6] an interrupt stops the run and its processes, including detached ones', async () => {
+test('an interrupt stops the run and its processes, including detached ones', async () => {
   const marker = `leftover-${process.pid}-`
   const clusters = script(`
     const idle = ['--eval', 'setTimeout(() => {}, 600000)']
@@ -147,7 +147,7 @@ test('[CI6] an interrupt stops the run and its processes, including detached one
   await expect.poll(() => processesWith(marker)).toEqual([])
 })
 
-test('[CI6] a leftover process that holds the output pipes is killed, but a reader of the logs is not', async () => {
+test('a leftover process that holds the output pipes is killed, but a reader of the logs is not', async () => {
   let reader!: ChildProcess
   const clusters: Stage['run'] = context => {
     reader = spawn('tail', ['-F', join(context.folder, 'node.log')], { stdio: 'ignore' })
@@ -165,7 +165,7 @@ test('[CI6] a leftover process that holds the output pipes is killed, but a read
   expect(await once(reader, 'exit')).toEqual([null, 'SIGTERM'])
 })
 
-test('[CI6] only a failed stage keeps its temporary files', async () => {
+test('only a failed stage keeps its temporary files', async () => {
   const folders: string[] = []
   const writing =
     (result: typeof passes): Stage['run'] =>

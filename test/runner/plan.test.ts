@@ -18,7 +18,7 @@ test.each([
   ['unit', 'all: unit'],
   ['all processes processes-2', 'all: processes-1 processes-2 processes-3'],
   ['operators-2', 'all: operators-2'],
-])('[CI4, CI14] "pnpm test %s" runs %s', (line, expected) => {
+])('"pnpm test %s" runs %s', (line, expected) => {
   expect(planned(line)).toBe(expected)
 })
 
@@ -47,11 +47,11 @@ test.each([
   ['test/processes/stories.test.ts', 'chaos'],
   ['test/processes/cluster.fixture.ts', undefined],
   ['pnpm-lock.yaml', undefined],
-])('[CI11] %s concerns: %s', (file, stages) => {
+])('%s concerns: %s', (file, stages) => {
   expect(stagesConcerning(file)?.join(' ')).toBe(stages)
 })
 
-test('[CI11] every kind of change since the merge base counts, and an unknown path selects everything', () => {
+test('every kind of change since the merge base counts, and an unknown path selects everything', () => {
   const clone = mkdtempSync(join(tmpdir(), 'synod-changes-'))
   onTestFinished(() => rmSync(clone, { recursive: true }))
   const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgSign=false']

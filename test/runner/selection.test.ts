@@ -18,7 +18,7 @@ const testFiles = globSync('**/*.{test,spec}.{ts,tsx,js,mjs}', {
   exclude: ['**/node_modules', '**/dist'],
 })
 
-test('[CI4] the full suite runs every test file once', () => {
+test('the full suite runs every test file once', () => {
   // Playwright finds the browser tests, and `packages.test.ts` runs the test of the application template.
   const expected = testFiles.filter(
     file => !/^(test\/e2e|library\/examples\/new-app)\/.*\.test\.ts$/.test(file),
@@ -31,24 +31,24 @@ test('[CI4] the full suite runs every test file once', () => {
   )
 })
 
-test('[CI4] the selection of the CI suite names only files that exist', () => {
+test('the selection of the CI suite names only files that exist', () => {
   const named = [...Object.values(filesOf('ci')).flat(), ...slowUnitFiles]
   expect(named.filter(file => !testFiles.includes(file))).toEqual([])
 })
 
-test('[CI4] the CI suite has a stage for its selected files, and no empty one', () => {
+test('the CI suite has a stage for its selected files, and no empty one', () => {
   const stages = stagesOf('ci').map(({ name }) => name)
   for (const [name, files] of Object.entries(filesOf('ci')))
     expect(stages.includes(name), name).toBe(files.length > 0)
 })
 
-test('[CI4] no file runs in both halves of the CI suite, and no unit test in neither', () => {
+test('no file runs in both halves of the CI suite, and no unit test in neither', () => {
   const files = [filesOf('quick'), filesOf('rest')].flatMap(stages => Object.values(stages).flat())
   expect(files.toSorted()).toEqual([...new Set(Object.values(filesOf('ci')).flat())].sort())
   expect([...filesOf('ci').unit, ...slowUnitFiles].sort()).toEqual(filesOf('all').unit)
 })
 
-test('[CI4] both halves together simulate and repeat the same seeds as the CI suite', async () => {
+test('both halves together simulate and repeat the same seeds as the CI suite', async () => {
   const runsOf = async (...suites: ('quick' | 'rest' | 'ci')[]) => {
     const runs: string[] = []
     const record =
@@ -67,12 +67,12 @@ test('[CI4] both halves together simulate and repeat the same seeds as the CI su
   expect(await runsOf('quick', 'rest')).toEqual(await runsOf('ci'))
 })
 
-test('[CI14] the nightly workflow has a job for each stage', () => {
+test('the nightly workflow has a job for each stage', () => {
   const { jobs } = parse(readFileSync(join(root, '.github/workflows/night.yml'), 'utf8'))
   expect(jobs.test.strategy.matrix.stage).toEqual(stagesOf('all').map(({ name }) => name))
 })
 
-test('[CI5] the full suite simulates new histories every day, and the CI suite the same ones', () => {
+test('the full suite simulates new histories every day, and the CI suite the same ones', () => {
   const today = seedOfDate(new Date('2027-01-30T23:59:59Z'))
   const tomorrow = seedOfDate(new Date('2027-01-31T00:00:00Z'))
   expect(seedRangesOf('ci', today)).toEqual(seedRangesOf('ci', tomorrow))
@@ -80,7 +80,7 @@ test('[CI5] the full suite simulates new histories every day, and the CI suite t
   expect(seedRangesOf('all', tomorrow).at(-1)).toEqual({ from: 2027013100, seeds: 100 })
 })
 
-test('[CI5] a test draws the same values whichever tests ran before it', () => {
+test('a test draws the same values whichever tests ran before it', () => {
   const [first, other, again] = ['damage', 'kill', 'damage'].map(name => {
     reseed(name)
     return [random(), random()]
@@ -89,7 +89,7 @@ test('[CI5] a test draws the same values whichever tests ran before it', () => {
   expect(other).not.toEqual(first)
 })
 
-test('[CI7] no test sets a short timeout', () => {
+test('no test sets a short timeout', () => {
   const short = testFiles.flatMap(file =>
     [
       ...readFileSync(join(root, file), 'utf8').matchAll(
@@ -102,7 +102,7 @@ test('[CI7] no test sets a short timeout', () => {
   expect(short).toEqual([])
 })
 
-test('[CI7] waits outlast the one second that Vitest allows by default', async () => {
+test('waits outlast the one second that Vitest allows by default', async () => {
   const dueMs = performance.now() + 1_200
   const isDue = () => performance.now() > dueMs
   await Promise.all([
@@ -112,7 +112,7 @@ test('[CI7] waits outlast the one second that Vitest allows by default', async (
   ])
 })
 
-test('[CI10] request and socket timeouts only catch hangs', async () => {
+test('request and socket timeouts only catch hangs', async () => {
   const signal = AbortSignal.timeout(1)
   await new Promise(resolve => setTimeout(resolve, 2))
   expect(signal.aborted).toBe(false)
@@ -124,7 +124,7 @@ test.each([
   { catching: [1, ...seedsOf(ledger, 'ackBeforeCommit')], found: seedsOf(ledger, 'ackBeforeCommit')[0] },
   { catching: [998, 999], found: 998 },
   { catching: [1_001], found: undefined },
-])('[CI8] a planted bug that the seeds $catching catch is found with $found', async ({ catching, found }) => {
+])('a planted bug that the seeds $catching catch is found with $found', async ({ catching, found }) => {
   const run = async ({ seed }: Task) =>
     ({ seed, error: catching.includes(seed) ? { message: 'lost', stack: '' } : undefined }) as Outcome
   expect((await catchPlanted({ run, runFresh: run }, ledger, 'ackBeforeCommit', 3))?.seed).toBe(found)

@@ -18,7 +18,7 @@ function temporaryFolder(prefix: string) {
   return folder
 }
 
-test('[CI9] the busy processes run only during the work, even if it throws', async () => {
+test('the busy processes run only during the work, even if it throws', async () => {
   const failing = withSlowdown({ cpuSlowdown: 3 }, async () => {
     await expect.poll(() => competitorsOf(process.pid)).toHaveLength(2)
     throw new Error('a stage threw')
@@ -27,7 +27,7 @@ test('[CI9] the busy processes run only during the work, even if it throws', asy
   await expect.poll(() => competitorsOf(process.pid)).toEqual([])
 })
 
-test('[CI9] the busy processes exit when the runner is killed', async () => {
+test('the busy processes exit when the runner is killed', async () => {
   const script =
     "import('./slowdown.ts').then(m => m.withSlowdown({ cpuSlowdown: 2 }, () => new Promise(() => {})))"
   const env = { ...process.env, TMPDIR: temporaryFolder('synod-runner-') }
@@ -38,28 +38,25 @@ test('[CI9] the busy processes exit when the runner is killed', async () => {
   await expect.poll(() => competitorsOf(runner.pid)).toEqual([])
 })
 
-test.runIf(isLinux)(
-  '[CI9] fsync, fdatasync and SQLite commits are delayed, and errors are preserved',
-  async () => {
-    const script = `
+test.runIf(isLinux)('fsync, fdatasync and SQLite commits are delayed, and errors are preserved', async () => {
+  const script = `
     const duration = action => { const start = performance.now(); action(); return performance.now() - start }
     const fd = fs.openSync(process.argv[1] + '/file', 'w')
     const db = require('better-sqlite3')(process.argv[1] + '/db')
     const actions = [() => fs.fsyncSync(fd), () => fs.fdatasyncSync(fd), () => db.exec('create table t (a)')]
     assert.throws(() => fs.fsyncSync(999), { code: 'EBADF' })
     String(Math.min(...actions.map(duration)))`
-    const args = ['--print', script, temporaryFolder('synod-runner-')]
-    const { stdout } = await withSlowdown({ fsyncDelayMs: 100 }, env =>
-      execute(process.execPath, args, { cwd: root, env: { ...process.env, ...env } }),
-    )
-    expect(Number(stdout)).toBeGreaterThanOrEqual(100)
-  },
-)
+  const args = ['--print', script, temporaryFolder('synod-runner-')]
+  const { stdout } = await withSlowdown({ fsyncDelayMs: 100 }, env =>
+    execute(process.execPath, args, { cwd: root, env: { ...process.env, ...env } }),
+  )
+  expect(Number(stdout)).toBeGreaterThanOrEqual(100)
+})
 
 test.runIf(isLinux).each([
   ['PATH', 'needs a C compiler'],
   ['TMPDIR', 'cannot preload'],
-])('[CI9] with an unusable %s, no test runs without the delay', async (variable, message) => {
+])('with an unusable %s, no test runs without the delay', async (variable, message) => {
   vi.stubEnv(variable, temporaryFolder('synod runner '))
   vi.stubEnv('CC', '')
   onTestFinished(() => void vi.unstubAllEnvs())
@@ -68,7 +65,7 @@ test.runIf(isLinux).each([
   expect(work).not.toHaveBeenCalled()
 })
 
-test('[CI9] the command that repeats a stage has the same slowdown', async () => {
+test('the command that repeats a stage has the same slowdown', async () => {
   const env = { ...process.env, CI: 'true', CHROMIUM: '/nowhere/chromium' }
   const args = ['test/run.ts', 'ci', 'browser', '--seed', '4', '--cpu-slowdown', '2']
   await expect(execute(process.execPath, args, { cwd: root, env })).rejects.toMatchObject({

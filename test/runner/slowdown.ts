@@ -1,4 +1,4 @@
-/** Imitates a slow CPU and a slow disk, to find tests that depend on the machine's speed (CI9). */
+/** Imitates a slow CPU and a slow disk, to find tests that depend on the machine's speed. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmod, mkdtemp, realpath, rm } from 'node:fs/promises'

@@ -30,7 +30,7 @@ export interface VitestRun {
   readonly args?: readonly string[]
 }
 
-/** Skipped tests and files that did not run count as failures (CI3). */
+/** Skipped tests and files that did not run count as failures. */
 export async function vitest(context: StageContext, { config, files, args = [] }: VitestRun): Promise<Count> {
   const reportFile = join(context.folder, 'report.json')
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`]

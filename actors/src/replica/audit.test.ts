@@ -12,7 +12,7 @@ function large(): Replica {
   return replica
 }
 
-test('[VF8] an audit in steps pauses, and counts the same as one at once', () => {
+test('an audit in steps pauses, and counts the same as one at once', () => {
   const { state } = large()
   const walk = auditInSteps(state, listMachine)
   let pauses = 0
@@ -26,19 +26,16 @@ test('[VF8] an audit in steps pauses, and counts the same as one at once', () =>
 test.each<[string, (replica: Replica) => unknown]>([
   ['a command', replica => decided(replica, 2, [slot('another')])],
   ['a flush', replica => [replica.timer('tick'), replica.timer('tick'), settle(replica)]],
-])(
-  '[VF8] after %s between its steps, an audit still describes the slot at which it started',
-  (_what, change) => {
-    const replica = large()
-    const before = finished(auditInSteps(replica.state, listMachine))
-    const walk = auditInSteps(replica.state, listMachine)
-    walk.next()
-    change(replica)
-    expect(finished(walk)).toEqual(before)
-  },
-)
+])('after %s between its steps, an audit still describes the slot at which it started', (_what, change) => {
+  const replica = large()
+  const before = finished(auditInSteps(replica.state, listMachine))
+  const walk = auditInSteps(replica.state, listMachine)
+  walk.next()
+  change(replica)
+  expect(finished(walk)).toEqual(before)
+})
 
-test('[VF9] a member that has just started tells the digest of its last slot', () => {
+test('a member that has just started tells the digest of its last slot', () => {
   const replica = list()
   decided(replica, 1, [slot('a')])
   replica.timer('tick')
@@ -64,7 +61,7 @@ test('members that are up to 256 slots apart remember the digest of a common slo
   expect(Object.keys(landmarksOf(near.state)).length).toBeLessThanOrEqual(10)
 })
 
-test('[VF11] the state of a requested slot is hashed although later slots arrive with it', () => {
+test('the state of a requested slot is hashed although later slots arrive with it', () => {
   const [busy, idle] = [large(), large()]
   onAudit(busy.state, listMachine, { type: 'group.audit', captureAt: 2 })
   expect(auditAt(busy.state, 2).isPending).toBe(true)
@@ -79,14 +76,14 @@ test('[VF11] the state of a requested slot is hashed although later slots arrive
   expect([isPending, busy.state.auditPoint]).toEqual([false, undefined])
 })
 
-test('[VF11] a replica that is past the requested slot reports no state hash', () => {
+test('a replica that is past the requested slot reports no state hash', () => {
   const { state } = large()
   onAudit(state, listMachine, { type: 'group.audit', captureAt: 0 })
   const { walk, isPending } = auditAt(state, 0)
   expect([isPending, finished(walk)]).toMatchObject([false, { applied: 1, stateHash: null }])
 })
 
-test('[VF8] a query does not scan a large state in one event', () => {
+test('a query does not scan a large state in one event', () => {
   const replica = list()
   decided(replica, 1, [slot(...Array.from({ length: 20_001 }, (_, at) => `${at}`))])
   expect(onAudit(replica.state, listMachine, { type: 'group.audit' })).toMatchObject({
@@ -95,25 +92,22 @@ test('[VF8] a query does not scan a large state in one event', () => {
   })
 })
 
-test.each(['finished', 'cancelled', 'closed', 'replaced', 'expired'])(
-  '[VF12] a %s audit holds no snapshot',
-  end => {
-    const { state } = large()
-    onAudit(state, listMachine, { type: 'group.audit', captureAt: 1 })
-    const rows = state.auditPoint?.rows
+test.each(['finished', 'cancelled', 'closed', 'replaced', 'expired'])('a %s audit holds no snapshot', end => {
+  const { state } = large()
+  onAudit(state, listMachine, { type: 'group.audit', captureAt: 1 })
+  const rows = state.auditPoint?.rows
+  expireAudit(state)
+  expect(rows?.isClosed).toBe(false)
+  if (end === 'replaced') onAudit(state, listMachine, { type: 'group.audit', captureAt: 2 })
+  else if (end === 'expired') {
+    state.clock.now = { ...state.clock.now, monotonicMs: state.clock.now.monotonicMs + 10_000 }
     expireAudit(state)
-    expect(rows?.isClosed).toBe(false)
-    if (end === 'replaced') onAudit(state, listMachine, { type: 'group.audit', captureAt: 2 })
-    else if (end === 'expired') {
-      state.clock.now = { ...state.clock.now, monotonicMs: state.clock.now.monotonicMs + 10_000 }
-      expireAudit(state)
-    } else {
-      const { walk } = auditAt(state, 1)
-      walk.next()
-      if (end === 'closed') rows?.release()
-      if (end === 'cancelled') walk.return(undefined as never)
-      else expect(finished(walk).stateHash === null).toBe(end === 'closed')
-    }
-    expect(rows?.isClosed).toBe(true)
-  },
-)
+  } else {
+    const { walk } = auditAt(state, 1)
+    walk.next()
+    if (end === 'closed') rows?.release()
+    if (end === 'cancelled') walk.return(undefined as never)
+    else expect(finished(walk).stateHash === null).toBe(end === 'closed')
+  }
+  expect(rows?.isClosed).toBe(true)
+})

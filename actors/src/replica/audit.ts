@@ -15,7 +15,7 @@ export interface AuditPoint {
   readonly rows?: StoreSnapshot
 }
 
-/** [VF8] A query is answered within one event, so larger states need `auditInSteps`. */
+/** A query is answered within one event, so larger states need `auditInSteps`. */
 const maxRowsAtOnce = 20_000
 const auditPointMs = 10_000
 
@@ -74,7 +74,7 @@ export function onAudit(
   return null
 }
 
-/** [VF11] Called after each slot. */
+/** Called after each slot. */
 export function captureForAudit(state: ReplicaState): void {
   const { auditPoint, host } = state
   if (auditPoint?.slot !== host.applied || auditPoint.rows !== undefined) return

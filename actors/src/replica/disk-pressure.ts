@@ -30,7 +30,7 @@ function minFreeBytesOf({ place }: ReplicaState): number {
   return place.tuning.minFreeBytes ?? 32 << 20
 }
 
-/** The space for a recovery. Unlike the budget's figure, it is negative while the reserve is in use (FU30). */
+/** The space for a recovery. Unlike the budget's figure, it is negative while the reserve is in use. */
 export function recoveryBytes(state: ReplicaState): number {
   const work = activitiesOf(state.files)
   return (

@@ -51,7 +51,7 @@ export function findActors(found: FoundCluster, query: IndexQuery): Promise<Inde
   return fromDefiningMember(found, `/find?${queryString(query)}`)
 }
 
-/** [DA5] Adds a call that this process runs to the audit log of a member. */
+/** Adds a call that this process runs to the audit log of a member. */
 export async function reportCall(
   found: FoundCluster,
   call: MethodCall,
@@ -61,7 +61,7 @@ export async function reportCall(
   await fromAnyNode(found, '/call-report', post({ phase, ...call }, idempotencyKey))
 }
 
-/** [DA4] Retries on all members. Unless the `Failure` has `outcomeUnknownExitCode`, this call applied no changes. */
+/** Retries on all members. Unless the `Failure` has `outcomeUnknownExitCode`, this call applied no changes. */
 export async function callActor(
   found: FoundCluster,
   call: MethodCall,
@@ -109,7 +109,7 @@ async function fromAnyNode<Body>(found: FoundCluster, path: string, call: Reques
   throw mostRelevant(failed)
 }
 
-/** [DA14] During a deployment, only some members may have the type. */
+/** During a deployment, only some members may have the type. */
 async function fromDefiningMember<Body>(found: FoundCluster, path: string): Promise<Body> {
   const failed: FailedRequest[] = []
   for await (const reply of repliesOf<Body>(found, path, {})) {

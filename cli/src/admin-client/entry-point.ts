@@ -39,7 +39,7 @@ export function fetchNode(base: string, node: string, request: NodeRequest): Pro
   return fetch(`${base}${path}`, { ...init, headers })
 }
 
-/** [RT7] Repeats a read that a load balancer gave to a node that is down, starting or stopping. */
+/** Repeats a read that a load balancer gave to a node that is down, starting or stopping. */
 export async function fetchBalanced(entry: string, node: string, request: NodeRequest): Promise<Response> {
   for (let attempt = 1; request.method === 'GET' && attempt < maxAttempts; attempt++) {
     try {

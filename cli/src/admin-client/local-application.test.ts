@@ -25,13 +25,13 @@ function publish(port: number, token: string, folder: string): string {
   return url
 }
 
-test('[DB30] every folder of a project finds its members, and no others', () => {
+test('every folder of a project finds its members, and no others', () => {
   const members = [publish(1, 'a', 'shop'), publish(2, 'a', 'shop/dist')]
   publish(3, 'b', 'blog')
   expect(localApplicationUrls(join(home, 'shop/src'))).toEqual(members)
 })
 
-test('[DB30] without exactly one application, the error lists the choices', () => {
+test('without exactly one application, the error lists the choices', () => {
   const find = (): string[] => localApplicationUrls(join(home, 'shop'))
   expect(find).toThrow('no application is running')
   const other = publish(3, 'c', 'blog')

@@ -80,21 +80,21 @@ function relayed(url: string, node: string, init: RequestInit = {}, bearer = tok
   return fetch(url, { ...init, headers: { 'Synod-Node': node, Authorization: `Bearer ${bearer}` } })
 }
 
-test('[RT1] each node is reached through a round-robin balancer while its advertised address hangs', async () => {
+test('each node is reached through a round-robin balancer while its advertised address hangs', async () => {
   const nodes = await startNodes({ advertised: await hanging() })
   const found = await findCluster({ url: await httpBalancer(urlsOf(nodes)), token })
   expect(await responders(found)).toEqual(ids)
   for (const _ of ids) expect(await askOne(found, 'n2', '/groups')).toMatchObject({ node: 'n2' })
 })
 
-test('[RT1] a tunnel may listen at the advertised address of another node', async () => {
+test('a tunnel may listen at the advertised address of another node', async () => {
   const advertised = await resetting()
   const [, n2] = await startNodes({ advertised })
   advertised[0] = n2.url
   expect(await responders(await findCluster({ url: n2.url, token }))).toEqual(ids)
 })
 
-test('[RT2] the relay adds no privileges, and reaches only members', async () => {
+test('the relay adds no privileges, and reaches only members', async () => {
   const [n1, n2, n3] = await startNodes()
   const viewer = viewerToken(token)
   const statusOf = async (path: string, node: string, bearer: string, method = 'GET'): Promise<number> =>
@@ -113,14 +113,14 @@ test('[RT2] the relay adds no privileges, and reaches only members', async () =>
   expect(n2.requests[0]?.headers.get('authorization')).toBe(`Bearer ${viewer}`)
 })
 
-test('[RT2] a client token uses the entry point without a rejected request', async () => {
+test('a client token uses the entry point without a rejected request', async () => {
   const [{ url, http }] = await startNodes()
   const check = vi.spyOn(http.access, 'check')
   expect(urlsOf((await findCluster({ url, token: 'client' }, { isDataOnly: true })).nodes)).toEqual([url])
   expect(check.mock.results.map(({ value }) => value)).toEqual([undefined])
 })
 
-test('[RT3] a slow reader holds the member back, and a truncated response is an error', async () => {
+test('a slow reader holds the member back, and a truncated response is an error', async () => {
   const [n1, n2] = await startNodes()
   const chunk = new Uint8Array(2 ** 20)
   let sentMb = 0
@@ -135,7 +135,7 @@ test('[RT3] a slow reader holds the member back, and a truncated response is an 
   await expect(response.arrayBuffer()).rejects.toThrow('terminated')
 })
 
-test('[RT3] requests to a member that hangs are limited, and released when their callers give up', async () => {
+test('requests to a member that hangs are limited, and released when their callers give up', async () => {
   const [n1, n2] = await startNodes()
   n2.handle = () => new Promise(() => undefined)
   const callers = Array.from({ length: maxRelayedRequests }, () => new AbortController())
@@ -148,7 +148,7 @@ test('[RT3] requests to a member that hangs are limited, and released when their
   await expect.poll(() => statusOf('n2')).toBe(200)
 })
 
-test('[RT4] a write moves to the next node only if it was not sent', async () => {
+test('a write moves to the next node only if it was not sent', async () => {
   const nodes = await startNodes({ advertised: await resetting() })
   const [n1, n2, n3] = nodes
   const found = await findCluster({ url: n3.url, token })
@@ -164,7 +164,7 @@ test('[RT4] a write moves to the next node only if it was not sent', async () =>
   expect(writesTo(nodes)).toEqual([1, 1, 0])
 })
 
-test('[RT5] a command continues on the advertised addresses when its entry point stops', async () => {
+test('a command continues on the advertised addresses when its entry point stops', async () => {
   const [n1] = await startNodes()
   const found = await findCluster({ url: n1.url, token })
   expect(await responders(found)).toEqual(ids)
@@ -172,7 +172,7 @@ test('[RT5] a command continues on the advertised addresses when its entry point
   expect(await responders(found)).toEqual([expect.stringContaining('ECONNREFUSED'), 'n2', 'n3'])
 })
 
-test('[RT6] another cluster at the advertised addresses gets neither a token nor a write', async () => {
+test('another cluster at the advertised addresses gets neither a token nor a write', async () => {
   const others = await startNodes()
   const [n1, n2] = await startNodes({ advertised: urlsOf(others) })
   n1.http.close()
@@ -183,14 +183,14 @@ test('[RT6] another cluster at the advertised addresses gets neither a token nor
   expect(received.filter(({ headers }) => headers.has('authorization'))).toEqual([])
 })
 
-test('[RT7] a backend that is down fails no read', async () => {
+test('a backend that is down fails no read', async () => {
   const [n1, n2] = await startNodes({ advertised: await resetting() })
   const [down = ''] = await resetting()
   const found = await findCluster({ url: await httpBalancer([down, n1.url, n2.url]), token })
   for (const node of ids) expect(await askOne(found, node, '/groups')).toMatchObject({ node })
 })
 
-test('[RT6] [RT8] a node that cannot relay serves its own state and cluster-wide requests', async () => {
+test('a node that cannot relay serves its own state and cluster-wide requests', async () => {
   const others = await startNodes({ old: ids, admin: 'another' })
   const nodes = await startNodes({ advertised: urlsOf(others), old: ids })
   const found = await findCluster({ url: nodes[1].url, token })
@@ -203,13 +203,13 @@ test('[RT6] [RT8] a node that cannot relay serves its own state and cluster-wide
 test.each([
   [['n1', 'n2'], '/groups'],
   [ids, '/now'],
-])('[RT8] behind a balancer whose nodes %s cannot relay, %s comes from the right node', async (old, path) => {
+])('behind a balancer whose nodes %s cannot relay, %s comes from the right node', async (old, path) => {
   const nodes = await startNodes({ advertised: await resetting(), old })
   const found = await findCluster({ url: await httpBalancer(urlsOf(nodes)), token })
   expect(await responders(found, path)).toEqual(ids)
 })
 
-test('[RT9] load generators use the entry point if the advertised addresses lead elsewhere', async () => {
+test('load generators use the entry point if the advertised addresses lead elsewhere', async () => {
   const urlsFrom = async (url: string): Promise<string[]> =>
     urlsOf(await clientNodes((await findCluster({ url, token })).nodes, token))
   const local = await startNodes()
@@ -221,7 +221,7 @@ test('[RT9] load generators use the entry point if the advertised addresses lead
   expect(await urlsFrom(url)).toEqual([n2.url, n2.url, n2.url])
 })
 
-test('[RT10] the certificate behind a port forward must cover the given name', async () => {
+test('the certificate behind a port forward must cover the given name', async () => {
   const ca = await createCa()
   const { caFile } = writeTlsFiles({ ca: ca.cert })
   const server = createTlsServer(await issueCertificate(ca, ['n1.test']), (_, response) =>

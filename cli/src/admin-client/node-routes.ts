@@ -129,7 +129,7 @@ class NodeRoutes {
     } catch (error) {
       if (error instanceof CannotRelay) throw error
       if (member.route === route) Object.assign(member, { route: undefined, search: undefined })
-      // [RT4] A write that may have arrived is never repeated.
+      // A write that may have arrived is never repeated.
       const isSafe =
         request.method === 'GET' || error instanceof NotSent || causeCode(error) === 'ECONNREFUSED'
       if (!mayRetry || !isCached || !isSafe || request.signal.aborted) throw error
@@ -281,7 +281,7 @@ export function nextHop(url: string): string {
 }
 
 /**
- * [RT9] For clients that open their own connections, which any node can serve. A node whose advertised address is
+ * For clients that open their own connections, which any node can serve. A node whose advertised address is
  * unusable gets the URL of another node, or of the entry point. Throws `Failure` if there is none.
  */
 export function clientNodes<Node extends NodeAt>(

@@ -19,7 +19,7 @@ import { overviewOf } from './observer.ts'
 /** A node with much data must replay its log first. */
 const readyWithinMs = 180_000
 const pollMs = 200
-/** [LA7] How long a new process of an application must keep running before the next member follows. */
+/** How long a new process of an application must keep running before the next member follows. */
 const minReadyMs = 2000
 
 interface Watched extends FoundCluster {
@@ -60,7 +60,7 @@ export async function rollingRestart(
   report('the dashboard restarted')
 }
 
-/** [LA7] A failed deployment leaves a member down, and the cluster cannot become healthy before that one runs again. */
+/** A failed deployment leaves a member down, and the cluster cannot become healthy before that one runs again. */
 async function startDownMembers(
   found: FoundCluster,
   data: string,
@@ -76,7 +76,7 @@ async function startDownMembers(
   return down
 }
 
-/** [LA7] New code that starts, and crashes a moment later, must not reach the remaining members. */
+/** New code that starts, and crashes a moment later, must not reach the remaining members. */
 async function watchExits(found: FoundCluster, data: string): Promise<() => Promise<void>> {
   const before = new Map((await viewOf(found)).nodes.map(({ id, restarts }) => [id, restarts]))
   return async () => {

@@ -1,4 +1,4 @@
-/** [RT10] `--tls-server-name`: a port forward has a local address, which the node's certificate rarely covers. */
+/** `--tls-server-name`: a port forward has a local address, which the node's certificate rarely covers. */
 import tls from 'node:tls'
 
 export const tlsServerNameOption = [

@@ -28,7 +28,7 @@ export async function findByIndex(
   else print(matchesText(page))
   const { unreadable } = page
   if (unreadable.length === 0) return
-  // [DA13] The exit code keeps a script from taking the output for the whole result.
+  // The exit code keeps a script from taking the output for the whole result.
   const lines = unreadable.slice(0, maxNamedActors).map(({ key, reason }) => printable(`  ${key}: ${reason}`))
   if (unreadable.length > lines.length) lines.push(`  and at least ${unreadable.length - lines.length} more`)
   throw new Failure(

@@ -191,7 +191,7 @@ export async function rejectTags(value: unknown): Promise<void> {
     throw new Failure(`the value has a tag such as {"$date":"…"}: ${remedy}`, exitCode.usage)
 }
 
-/** [DA11] The output always has the tagged form, so that its reader need not know how the row is stored. */
+/** The output always has the tagged form, so that its reader need not know how the row is stored. */
 async function printState({ type, key, state, isLiteral }: ActorDetails): Promise<void> {
   if (state === undefined) throw new Failure(`${type} ${key} has its initial state, which is not stored`)
   printJson(isLiteral ? (await tags()).tag(state) : state)

@@ -1,4 +1,4 @@
-/** [XP3] Writes an export to standard output, a pipe or a file. */
+/** Writes an export to standard output, a pipe or a file. */
 import { resolve } from 'node:path'
 import { exitCode, Failure, systemProblem } from '@synod/cluster/process/failure.ts'
 import { interruptible, isStdout, writeToStdout } from '../program/data-output.ts'

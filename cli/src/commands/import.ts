@@ -266,7 +266,7 @@ async function act(file: string, options: Options): Promise<void> {
     effect = () =>
       `at least ${totalOf(loader.counts)} of ${records} done; run the command again${options.restart ? ', without --restart,' : ''} to resume`
     if (options.restart) await loader.restart()
-    // [IM4] A process that is killed before it has reported the result must be able to resume.
+    // A process that is killed before it has reported the result must be able to resume.
     printResult(await loader.write(), staged, resumed, options)
     effect = () => 'the import is complete, but its checkpoint keys (*~import/#import/*) may remain'
     await loader.deleteCheckpoints()

@@ -187,7 +187,7 @@ async function act(options: Options, remedy: string): Promise<void> {
 
 const maxUnreadOutputBytes = 1024 * 1024
 
-/** [LA3] Omits lines while the reader, such as a pager, is far behind. They would otherwise fill the launcher's memory. */
+/** Omits lines while the reader, such as a pager, is far behind. They would otherwise fill the launcher's memory. */
 function memberOutput(stream: NodeJS.WriteStream, write: (line: string) => void): (line: string) => void {
   let omitted = 0
   stream.on('drain', () => {
@@ -269,7 +269,7 @@ function configOf(options: Options): ClusterConfig {
   return { ...config, app, backup, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
 }
 
-/** [LA9, LA10] A deployment keeps the location of its last start, so that a forgotten flag cannot end its backups. */
+/** A deployment keeps the location of its last start, so that a forgotten flag cannot end its backups. */
 function confinedBackup(
   { backup, data }: ClusterConfig,
   lastFolder: string | undefined,

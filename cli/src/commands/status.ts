@@ -227,7 +227,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
 
 const dashboardTimeoutMs = 3_000
 
-/** [OV30] Reads the dashboard's metric first, because reading its overview would start a consistency check. */
+/** Reads the dashboard's metric first, because reading its overview would start a consistency check. */
 async function failedCheck(
   { launcher, token }: FoundCluster,
   options: QueryCommandOptions,

@@ -31,21 +31,21 @@ test.each([
       state: { name: 'Ann', isPrivate: true, since: { $date: '1970-01-01T00:00:00.000Z' } },
     }),
   ],
-])('[XP16] an import into version %i keeps the state that the source showed', async (version, row) => {
+])('an import into version %i keeps the state that the source showed', async (version, row) => {
   const text = (await toArray(exportLines(await backup()))).map(line => `${JSON.stringify(line)}\n`).join('')
   const initialState = async () => ({ version, latest: { fields: {}, counters: {} } }) as never
   const { values } = await staged(text, {}, { ...clusterWith('app'), initialState })
   expect(values).toEqual({ 'ann/profiles': row })
 })
 
-test('[XP16] an import into the source leaves the rows as they are', async () => {
+test('an import into the source leaves the rows as they are', async () => {
   const text = (await toArray(exportLines(await backup()))).map(line => `${JSON.stringify(line)}\n`).join('')
   const defaults = async () => recordedDefaults(await backup()).profiles ?? []
   const { values } = await staged(text, {}, { ...clusterWith('app'), defaults })
   expect(values).toEqual({ 'ann/profiles': { state: { name: 'Ann' } } })
 })
 
-test('[XP11, SC1] a SQLite export migrates with the recorded defaults', async ({ onTestFinished }) => {
+test('[SC1] a SQLite export migrates with the recorded defaults', async ({ onTestFinished }) => {
   const Profile = actor({
     type: 'profiles',
     version: 2,
@@ -89,7 +89,7 @@ test.for(
   },
 )
 
-test('[XP16, SC9] an import stores the kept default if the target has another one', async () => {
+test('[SC9] an import stores the kept default if the target has another one', async () => {
   const lines = await toArray(exportLines(await withChangedDefault()))
   const target = {
     ...clusterWith('app'),

@@ -1,4 +1,4 @@
-/** [XP16] Reads the recorded defaults of each actor type from a backup. */
+/** Reads the recorded defaults of each actor type from a backup. */
 
 import type { GroupStates } from '@synod/cluster/backup/group-states.ts'
 import { recordedVersions, versionRecordPrefix } from '@synod/library/data/calls/version-record.ts'

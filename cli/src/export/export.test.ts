@@ -19,7 +19,7 @@ const rowsOf = (frames: BackupFrame[], keyspaces?: string[]) =>
     { memoryBytes: 0 },
   )
 
-test('[XP1] an export under transfers conserves money, and matches a restore', async () => {
+test('an export under transfers conserves money, and matches a restore', async () => {
   const bank = new Bank(1)
   bank.open()
   let inDoubt = 0
@@ -41,7 +41,7 @@ test('[XP1] an export under transfers conserves money, and matches a restore', a
   expect(inDoubt).toBeGreaterThan(0)
 })
 
-test('[XP1] a key that both groups of a move hold appears once', async () => {
+test('a key that both groups of a move hold appears once', async () => {
   const frames = [...backupOf({ kv: { both: 1, waiting: 2 }, other: {} })]
   const [shard] = (frames[0] as Begin).map.keyspaces.kv?.shards ?? []
   const moving = { ...shard, keyspace: 'kv', group: 'other.0', source: { group: 'kv.0', since: 2 } }
@@ -55,7 +55,7 @@ test('[XP1] a key that both groups of a move hold appears once', async () => {
   expect(rows.map(({ key }) => key).sort()).toEqual(['arrived', 'both', 'waiting'])
 })
 
-test('[XP2] the filter matches whole keyspace names, and rejects unknown ones', async () => {
+test('the filter matches whole keyspace names, and rejects unknown ones', async () => {
   const source = [...backupOf({ kv: { 'a/b': null }, kv2: { c: 1 } })]
   expect(await rowsOf(source, ['kv'])).toEqual([
     { type: 'row', keyspace: 'kv', key: 'a/b', value: null, version: 1 },
@@ -63,7 +63,7 @@ test('[XP2] the filter matches whole keyspace names, and rejects unknown ones', 
   await expect(rowsOf(source, ['kv', 'k'])).rejects.toThrow('there is no keyspace "k": use kv, kv2')
 })
 
-test('[XP3, XP4] rows are read only after the previous ones were written, and an error leaves no end marker', async () => {
+test('rows are read only after the previous ones were written, and an error leaves no end marker', async () => {
   const frames = [...backupOf({ first: { a: 'x'.repeat(100_000) }, second: { b: 1 } })]
   let written = ''
   const source = await loadGroupStates(streamOf(frames))
@@ -76,7 +76,7 @@ test('[XP3, XP4] rows are read only after the previous ones were written, and an
   expect(written.match(/(?<="type":")\w+/g)).toEqual(['header', 'row'])
 })
 
-test('[XP7] buffered signals and erasures are counted, without the names of tenants', async () => {
+test('buffered signals and erasures are counted, without the names of tenants', async () => {
   const app = {
     'a/orders': { state: { $signals: [{ name: 'paid' }, { name: 'sent' }] } },
     'acme/#erasure': { state: { phase: 'deleting' } },

@@ -30,9 +30,9 @@ export interface Header {
   readonly at: string
   readonly keyspaces: readonly string[]
   readonly warnings: readonly string[]
-  /** [XP7] Missing if nothing was counted. */
+  /** Missing if nothing was counted. */
   readonly omitted?: Omitted
-  /** [XP16] By actor type, with tags. Missing if none are recorded. */
+  /** By actor type, with tags. Missing if none are recorded. */
   readonly defaults?: Json
 }
 

@@ -1,4 +1,4 @@
-/** [XP7] Counts what an export leaves out, and warns of the work that an import of it would not continue. */
+/** Counts what an export leaves out, and warns of the work that an import of it would not continue. */
 
 import type { GroupStates } from '@synod/cluster/backup/group-states.ts'
 import { counted } from '@synod/cluster/text/format.ts'

@@ -5,7 +5,7 @@ import { clockJumpsIn } from '@synod/library/data/timers/model/clock-jumps.ts'
 
 export type Row = Keys[number] & {
   readonly keyspace: string
-  /** [XP6] The clock of the row's group. */
+  /** The clock of the row's group. */
   readonly clockMs?: number | undefined
   /** [WT29] The clock jumps that the row's group has recorded. */
   readonly jumpsMs?: number | undefined

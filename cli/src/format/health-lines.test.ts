@@ -3,7 +3,7 @@ import { healthStatusOf } from '../overview/health/status.ts'
 import { down, overviewWith, partition } from '../overview/overview.fixture.ts'
 import { healthLines } from './health-lines.ts'
 
-test('[OV7] each remedy is a command for the same cluster that can be copied', () => {
+test('each remedy is a command for the same cluster that can be copied', () => {
   const verdict = healthStatusOf(overviewWith(3, partition(['n1', 'n2'], ['n3']), down('n1')))
   const [first, requests, ...ways] = healthLines(verdict, ['--data', '/my data'])
   expect(first).toMatch(/^The cluster is unavailable\. n1 was killed and n3 is isolated/)
@@ -18,7 +18,7 @@ test('a cluster without trouble needs one line', () => {
   expect(healthLines(healthStatusOf(overviewWith(3)), [])).toHaveLength(1)
 })
 
-test('[OV27] suggested commands reach the same cluster, and outranked problems are listed', () => {
+test('suggested commands reach the same cluster, and outranked problems are listed', () => {
   const verdict = healthStatusOf({
     ...overviewWith(3, down('n1', 'silent')),
     backup: { problem: 'no space' },

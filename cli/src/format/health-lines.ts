@@ -24,7 +24,7 @@ export function healthLines(
   ]
 }
 
-/** [OV27] Completes the commands that a text suggests in parentheses, so that they reach the same cluster. */
+/** Completes the commands that a text suggests in parentheses, so that they reach the same cluster. */
 function withOptions(text: string, where: readonly string[], hasLauncher: boolean): string {
   return text.replace(/\(synod ((?:replace|drain|saga|events)\b[^)]*)\)/g, (_, command: string) => {
     // Only a launcher can name and start the new node.

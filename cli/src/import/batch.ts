@@ -1,4 +1,4 @@
-/** [IM4, IM5] One step of a lane: from a checkpoint and the existing rows to a transaction and the next checkpoint. */
+/** One step of a lane: from a checkpoint and the existing rows to a transaction and the next checkpoint. */
 
 import { type Operation, sizeOf } from '@synod/actors'
 import { type Heads, headIn, markerKey } from '@synod/library/data/collections/model/format.ts'
@@ -206,7 +206,7 @@ function lengthOf(heads: Heads): number {
   return Object.values(heads).reduce((sum, { length }) => sum + length, 0)
 }
 
-/** [IM6] Adds what survives of the stored row. No request in its outbox is lost (WT8, OB8). */
+/** Adds what survives of the stored row. No request in its outbox is lost (WT8, OB8). */
 function replacement(
   stored: Row,
   row: Row | undefined,

@@ -1,4 +1,4 @@
-/** [IM4] The progress of an import, as the cluster stores it: one row per lane. */
+/** The progress of an import, as the cluster stores it: one row per lane. */
 import { placement } from '@synod/actors'
 import { position } from '@synod/cluster/text/format.ts'
 
@@ -13,7 +13,7 @@ export interface Lane {
 export type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped'
 export type Counts = Record<Outcome, number>
 
-/** [IM5] An actor whose entries take several batches. */
+/** An actor whose entries take several batches. */
 export type PartialActor = {
   readonly key: string
   /** By field. */

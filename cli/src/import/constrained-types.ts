@@ -1,4 +1,4 @@
-/** [IM17] Decides, before the first write, with which definition an import checks the unique constraints of each type. */
+/** Decides, before the first write, with which definition an import checks the unique constraints of each type. */
 import { constraintKeys, entriesOfRecord } from '@synod/actors'
 import { Failure } from '@synod/cluster/process/failure.ts'
 import { Counter } from '@synod/library/data/model/actors/counter.ts'

@@ -1,4 +1,4 @@
-/** [IM3] Reads what the cluster holds for each record, and compares the two. */
+/** Reads what the cluster holds for each record, and compares the two. */
 import { sizeOf } from '@synod/actors'
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import { type Heads, headIn, markerKey } from '@synod/library/data/collections/model/format.ts'

@@ -1,4 +1,4 @@
-/** [IM2] Stages the lines of an export (docs/reference/data-formats.md), and joins the rows of each actor into one record. */
+/** Stages the lines of an export (docs/reference/data-formats.md), and joins the rows of each actor into one record. */
 
 import { shopKeyspaces } from '@synod/actors'
 import { isShopValue } from '@synod/cluster/node/socket/shop-import.ts'
@@ -240,7 +240,7 @@ export class ExportRows {
     return { ...owner, value: carried(row, -(sourceMs ?? 0)), actor: {} }
   }
 
-  /** [XP16] A default that the target has recorded too is left out, so that an import into the source finds identical rows. */
+  /** A default that the target has recorded too is left out, so that an import into the source finds identical rows. */
   #withDefaults(type: string, stored: Json & Row): Json & Row {
     const { source = [], target = [], targetVersion } = this.#defaults.get(type) ?? {}
     const version = stateVersionOf(stored)

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { staged } from './import.fixture.ts'
 import { readJsonArray } from './json-array.ts'
 
-test('[IM16] an array gives its elements, however it is divided into chunks', async () => {
+test('an array gives its elements, however it is divided into chunks', async () => {
   const elements = fc.array(fc.record({ value: fc.jsonValue({ maxDepth: 2 }) }), { maxLength: 3 })
   await fc.assert(
     fc.asyncProperty(elements, fc.nat(2), fc.integer({ min: 1, max: 30 }), async (values, indent, size) => {
@@ -26,7 +26,7 @@ test.for<[RegExp, string]>([
   [/^line 1: element 1: invalid JSON/, '[{"id":1} {"id":2}]'],
   [/^line 1: element 1: expected a JSON object/, '[["id"]]'],
   [/^line 2: element 1: .*would be rounded/, '[\n{"id":1,"n":12345678901234567891}]'],
-])('[IM16] an array is rejected with %s', async ([message, input]) => {
+])('an array is rejected with %s', async ([message, input]) => {
   const { result, messages } = await staged(input, { skipInvalid: true })
   expect([result, messages[0]]).toEqual([undefined, expect.stringMatching(message)])
 })

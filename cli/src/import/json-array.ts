@@ -1,4 +1,4 @@
-/** [IM16] Reads a JSON array one element at a time. It finds only their boundaries, and `JSON.parse` validates each. */
+/** Reads a JSON array one element at a time. It finds only their boundaries, and `JSON.parse` validates each. */
 import { type InputRow, invalidInput, maxRowLength, parseObject } from './input.ts'
 
 /** Yields the elements of each chunk together. */

@@ -84,7 +84,7 @@ const crash: Target['commit'] = async operations => {
   throw new Failure('killed')
 }
 
-test('[IM5] entries of an actor that the application creates meanwhile are collected', async () => {
+test('entries of an actor that the application creates meanwhile are collected', async () => {
   const rows = [{ id: 'raced', ledger: numbers(600) }]
   await expect(load(rows, 'skip', crash)).rejects.toThrow('killed')
   await wallet('raced').book(['own'])
@@ -97,7 +97,7 @@ test('[IM5] entries of an actor that the application creates meanwhile are colle
 })
 
 test.for(['resumed', 'erased'])(
-  '[IM5] an actor with a large collection appears at once, if it is %s halfway',
+  'an actor with a large collection appears at once, if it is %s halfway',
   async id => {
     const rows = [{ id, points: 5, ledger: numbers(600) }]
     await expect(load(rows, 'fail', crash)).rejects.toThrow('killed')
@@ -108,7 +108,7 @@ test.for(['resumed', 'erased'])(
   },
 )
 
-test('[IM4] a retry after a lost response keeps later changes and deletions', async () => {
+test('a retry after a lost response keeps later changes and deletions', async () => {
   const lose = once(async operations => {
     await real.commit(operations)
     await Promise.all([wallet('lost/a').move('later'), wallet('lost/b').remove()])
@@ -122,7 +122,7 @@ test('[IM4] a retry after a lost response keeps later changes and deletions', as
   ])
 })
 
-test('[IM4] a run does not resume past records that an interrupted one omitted or skipped', async () => {
+test('a run does not resume past records that an interrupted one omitted or skipped', async () => {
   const rows = [{ id: 'omitted/a', balance: -1 }, { id: 'omitted/b' }]
   await expect(load(rows, 'fail', crash, [], { skipInvalid: true })).rejects.toThrow('killed')
   await expect(load(rows, 'fail', undefined, [], { actor: undefined })).rejects.toThrow('add --restart')
@@ -133,7 +133,7 @@ test('[IM4] a run does not resume past records that an interrupted one omitted o
   await expect(load(changed, 'replace')).rejects.toThrow('add --restart')
 })
 
-test('[IM4] a delayed batch is rejected, even if its rows were deleted', async () => {
+test('a delayed batch is rejected, even if its rows were deleted', async () => {
   let deliver = async (): Promise<number> => 0
   const delay = once(async operations => {
     deliver = () => real.commit(operations)
@@ -144,7 +144,7 @@ test('[IM4] a delayed batch is rejected, even if its rows were deleted', async (
   await expect(deliver()).rejects.toMatchObject({ reason: 'conflict' })
 })
 
-test('[IM3] an actor that is created after the check is not overwritten', async () => {
+test('an actor that is created after the check is not overwritten', async () => {
   const race = once(operations =>
     wallet('late')
       .move('own')
@@ -155,7 +155,7 @@ test('[IM3] an actor that is created after the check is not overwritten', async 
   )
 })
 
-test('[IM3] existing rows may exceed one response', async () => {
+test('existing rows may exceed one response', async () => {
   const rows = numbers(5).map(at => ({ id: `large/${at}` }))
   for (const { id } of rows) {
     const value = { state: { zip: '', balance: 0, note: 'x'.repeat(1e6) }, form: 2 }
@@ -164,7 +164,7 @@ test('[IM3] existing rows may exceed one response', async () => {
   expect(await load(rows, 'skip')).toMatchObject({ skipped: 5 })
 })
 
-test('[IM9] rejected batches shrink, and their pauses grow until the timeout', async () => {
+test('rejected batches shrink, and their pauses grow until the timeout', async () => {
   const sizes: number[] = []
   const pauses: number[] = []
   const reject: Target['commit'] = async ({ length }) => {

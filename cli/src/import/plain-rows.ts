@@ -1,4 +1,4 @@
-/** [IM6] Converts rows of JSON or of a table to keys or actors. */
+/** Converts rows of JSON or of a table to keys or actors. */
 
 import { socketLimits } from '@synod/cluster/node/socket/socket-codes.ts'
 import { codeOf } from '@synod/cluster/process/failure.ts'
@@ -192,7 +192,7 @@ export class ActorRows implements PlainRows {
     return this.#build(this.#rowKey(key), given, line)
   }
 
-  /** [IM20] The state is stored as it was, so that the application migrates it as it would have. */
+  /** The state is stored as it was, so that the application migrates it as it would have. */
   #fromPrinted(printed: PrintedActor, line: number): ImportRecord {
     const actor = this.#actor
     const key = this.#rowKey(printed.key)

@@ -1,4 +1,4 @@
-/** [IM20] Recognizes an actor as `synod app get --json` prints it. */
+/** Recognizes an actor as `synod app get --json` prints it. */
 import { isFields } from '@synod/library/data/model/actors/row.ts'
 import type { Fields } from './input.ts'
 import { excerpt, InvalidRow, untagInput } from './record.ts'

@@ -26,7 +26,7 @@ export interface ImportRecord {
 
 export interface ActorParts {
   readonly counters?: Readonly<Record<string, number>>
-  /** [IM6] For a plain row, the collections that it names. An exported actor replaces everything. */
+  /** For a plain row, the collections that it names. An exported actor replaces everything. */
   readonly replaces?: readonly string[]
 }
 

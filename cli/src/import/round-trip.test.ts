@@ -6,7 +6,7 @@ import type { StageOptions } from './stage.ts'
 
 type Row = { id: number; text: string | null; amount: number | null }
 
-/** A number with a comma is left out, because its quotes do not show that it is text (IM12). */
+/** A number with a comma is left out, because its quotes do not show that it is text. */
 const pieces = [...'"\\\t\n\r;| nNé🙂', ', ', '1.10', '+49', '1E5', 'true', '\\N', '\\.']
 const fields = fc.record({
   text: fc.option(fc.string({ unit: fc.constantFrom(...pieces), maxLength: 3 })),
@@ -44,7 +44,7 @@ test.for<[string, (rows: Row[]) => string, StageOptions]>([
   ['mysql --batch', batch, { format: 'mysql', columns }],
   ['INTO OUTFILE', outfile, { format: 'mysql-outfile', columns }],
   ['INTO OUTFILE with quotes', enclosed, { format: 'mysql-outfile' }],
-])('[IM12, IM13, IM14, IM16] rows survive a round trip through %s', async ([, write, options]) => {
+])('rows survive a round trip through %s', async ([, write, options]) => {
   await fc.assert(
     fc.asyncProperty(tables, async rows => {
       const { values, staging } = await staged(write(rows.map((row, id) => ({ id, ...row }))), options)

@@ -1,4 +1,4 @@
-/** [IM12] Lets the input be read several times, even from a pipe, by keeping its text in the staging file. */
+/** Lets the input be read several times, even from a pipe, by keeping its text in the staging file. */
 import type { Reporter } from './record.ts'
 import type { Staging } from './staging.ts'
 

@@ -26,24 +26,24 @@ test.for<[string, string | Buffer[], StageOptions?]>([
   ['empty rows and columns', `${clean.replaceAll('e\n', 'e,,\n')},,,,,,,\n\n`],
   ['spaces, and no last line feed', clean.replaceAll(',', ' , ').trim()],
   ['a text formula', clean.replace('01067', '"=""01067"""')],
-])('[IM8] a file with %s gives the same values', async ([, input, options]) => {
+])('a file with %s gives the same values', async ([, input, options]) => {
   const { values, result } = await staged(input, options)
   expect(result).toMatchObject({ invalid: 0 })
   expect(values).toEqual(expected)
 })
 
-test('[IM8] addresses, codes and carriage returns in cells are preserved', async () => {
+test('addresses, codes and carriage returns in cells are preserved', async () => {
   const { values } = await staged('id,ip,kg,code,text\na,192.168.100.200,1.250,01.10,"x\r\ny\rz"\r\n')
   expect(values).toEqual({ a: { ip: '192.168.100.200', kg: 1.25, code: '01.10', text: 'x\r\ny\rz' } })
 })
 
-test('[IM8] the null marker of a database causes a warning', async () => {
+test('the null marker of a database causes a warning', async () => {
   expect((await staged('id,n\na,NULL\nb,NULL\nc,5')).messages).toEqual([
     expect.stringContaining('including NULL'),
   ])
 })
 
-test('[IM6] a newer module and fields that are reset cause one warning each', async () => {
+test('a newer module and fields that are reset cause one warning each', async () => {
   const state = { fields: {}, counters: {} }
   const record = { version: 1, revision: 1, mayOmit: false, accepted: state, latest: state }
   const { messages } = await staged(
@@ -97,13 +97,13 @@ test.for<[RegExp, string | Buffer[]]>([
   [/lacks its header/, exported.replace(/.*\n/, '')],
   [/should have 1 rows, but has 0/, exported.replace(/\n.*/, '')],
   [/line 4 follows the end/, exported + exported],
-])('[IM1, IM8] bad input is rejected with %s', async ([message, input]) => {
+])('bad input is rejected with %s', async ([message, input]) => {
   const { result, messages } = await staged(input)
   expect(result).toBeUndefined()
   expect(messages[0]).toMatch(message)
 })
 
-test('[IM1, IM7] rows are omitted only on request, and are counted', async () => {
+test('rows are omitted only on request, and are counted', async () => {
   const input = 'key,value\na,1\na,2\nb,x\nacme,3\nacme/c,4\nacme2,5'
   const options = { skipInvalid: true, excludedTenants: new Set(['acme']) }
   const first = await staged(input, { ...options, onDuplicate: 'first' })
@@ -116,7 +116,7 @@ test('[IM1, IM7] rows are omitted only on request, and are counted', async () =>
   expect(last.result?.id).not.toBe(first.result?.id)
 })
 
-test('[IM6] plain rows must match the definition of their actor', async () => {
+test('plain rows must match the definition of their actor', async () => {
   const rows = ndjson([
     { id: 'a', balance: -1 },
     { id: 'b', points: 101 },
@@ -141,7 +141,7 @@ test('[IM6] plain rows must match the definition of their actor', async () => {
   expect((await staged(rows, { type: 'wallets' }, clusterWith('app'))).messages[0]).toContain('add --module')
 })
 
-test('[IM2] a delay is staged as the time that is left, and is never early if that is unknown', async () => {
+test('a delay is staged as the time that is left, and is never early if that is unknown', async () => {
   const row = { key: 'a/wallets', value: { state: {}, timers: { fee: 9_000 } } }
   const left = (fee: number, messages: unknown[] = []) => ({
     values: { [row.key]: { timers: { fee } } },
@@ -155,7 +155,7 @@ test('[IM2] a delay is staged as the time that is left, and is never early if th
   )
 })
 
-test('[IM1] an export must have every entry of its collections, also after packed rows', async () => {
+test('an export must have every entry of its collections, also after packed rows', async () => {
   const value = { state: {}, collections: { ledger: { generation: 'g', length: 503, packed: 501 } } }
   const entries = [0, 500, 501].map(index => ({
     key: `a/wallets#ledger[]/g.${index}`,
@@ -169,7 +169,7 @@ test('[IM1] an export must have every entry of its collections, also after packe
   expect(messages).toEqual(['line 5: the export lacks entry 502 of "ledger" of actor wallets "a"'])
 })
 
-test('[IM2] a pending saga request is kept, with a warning', async () => {
+test('a pending saga request is kept, with a warning', async () => {
   const value = { state: {}, outbox: [{ type: 'receipts', key: 'a', args: {}, atMs: 1 }] }
   expect(await staged(exportOf([{ key: 'a/wallets', value }]), {}, clusterWith('app'))).toMatchObject({
     values: { 'a/wallets': value },
@@ -177,7 +177,7 @@ test('[IM2] a pending saga request is kept, with a warning', async () => {
   })
 })
 
-test('[IM8] dates that a spreadsheet has reformatted cause a warning', async () => {
+test('dates that a spreadsheet has reformatted cause a warning', async () => {
   const { messages } = await staged('id,paidAt,salary,born\na,46023,96023,24.12.1990\n')
   expect(messages).toEqual([
     expect.stringMatching(/paidAt.*day numbers/),

@@ -1,4 +1,4 @@
-/** [IM1] Reads and validates the whole input, and collects its records. */
+/** Reads and validates the whole input, and collects its records. */
 import { createHash, type Hash } from 'node:crypto'
 import { shopKeyspaces } from '@synod/actors'
 import { prepend } from '@synod/cluster/process/async.ts'
@@ -48,7 +48,7 @@ export interface OmittedRows {
 }
 
 export interface Staged extends OmittedRows {
-  /** [IM4] The same for the same text and the same interpretation of it. */
+  /** The same for the same text and the same interpretation of it. */
   readonly id: string
   readonly table?: TableSummary | undefined
 }
@@ -266,7 +266,7 @@ async function stagePlain(
   return { invalid, ...omitted, table: summary }
 }
 
-/** [IM22] Even a type without rows is compared, because the application would then misread the imported ones. */
+/** Even a type without rows is compared, because the application would then misread the imported ones. */
 function requireFit(actor: Actor, versions: readonly VersionDefaults[], revision = 1): void {
   const declared = declaredBy(actor, initialStateOf(actor))
   if (versions.length === 0 || isRecorded(actor, declared, versions)) return

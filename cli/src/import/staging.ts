@@ -1,4 +1,4 @@
-/** [IM1] A temporary SQLite file that sorts the records by lane and key. It has no name, so it ends with the process. */
+/** A temporary SQLite file that sorts the records by lane and key. It has no name, so it ends with the process. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { DiskReservation } from '@synod/cluster/backup/disk-space.ts'
@@ -110,7 +110,7 @@ export class Staging {
     return found && JSON.parse(found)
   }
 
-  /** [IM17] Returns the line of another record, if that has claimed the value first. */
+  /** Returns the line of another record, if that has claimed the value first. */
   claimValue({ actor, index: name, value, key }: UniqueEntry, line: number): number | undefined {
     const index = `${actor.type}/${name}`
     // UTF-8 would make all unpaired surrogates equal.

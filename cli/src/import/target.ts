@@ -25,7 +25,7 @@ export interface Target extends Cluster {
   read(keyspace: string, keys: readonly string[]): Promise<readonly Found[]>
   /** All keys of a keyspace, or undefined if they exceed one page. */
   fewKeys(keyspace: string): Promise<ReadonlySet<string> | undefined>
-  /** Atomic, except in a quorum keyspace, where the last operation follows all others (IM10). Returns its version. */
+  /** Atomic, except in a quorum keyspace, where the last operation follows all others. Returns its version. */
   commit(operations: readonly Operation[]): Promise<number>
   clock(group: string): Promise<TargetClock>
 }
@@ -69,7 +69,7 @@ export interface RetryOptions {
 const systemClock = { nowMs: () => performance.now(), sleep }
 const backoffMs = { first: 20, max: 5_000, reported: 500 } as const
 
-/** [IM9] Repeats `attempt` while it throws `Retryable`. It receives the previous error. */
+/** Repeats `attempt` while it throws `Retryable`. It receives the previous error. */
 export async function withRetries<Result>(
   { timeoutMs, reporter, clock = systemClock }: RetryOptions,
   attempt: (previous: Retryable | undefined) => Promise<Result>,

@@ -28,7 +28,7 @@ test.for<[value: unknown, utc: string, options?: TimeOptions]>([
   [1_801_396_800, '2027-01-31T12:00:00.000Z', { numericDates: 'seconds' }],
   ['1801396800123', '2027-01-31T12:00:00.123Z', { numericDates: 'milliseconds' }],
   ['2461437.25', '2027-01-31T18:00:00.000Z', { numericDates: 'julian' }],
-])('[IM18] %j is %s', ([value, utc, options]) => {
+])('%j is %s', ([value, utc, options]) => {
   expect(parse(value, options)).toBe(utc)
 })
 
@@ -46,12 +46,12 @@ test.for<[value: unknown, message: RegExp, options?: TimeOptions]>([
   [true, /must be a date/],
   ['1801396800', /--numeric-dates/],
   ['1801396800123', /years 1 to 9999/, { numericDates: 'seconds' }],
-])('[IM18] %j is rejected with %s', ([value, message, options]) => {
+])('%j is rejected with %s', ([value, message, options]) => {
   expect(() => parse(value, options)).toThrow(message)
 })
 
 test.for(['America/St_Johns', 'Australia/Lord_Howe', 'America/Santiago'])(
-  '[IM18] what the clocks in %s show is read back',
+  'what the clocks in %s show is read back',
   timeZone => {
     const clock = new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' })
     const parsers = (['earlier', 'later'] as const).map(onDst => new TimeParser({ timeZone, onDst }))
@@ -66,7 +66,7 @@ test.for(['America/St_Johns', 'Australia/Lord_Howe', 'America/Santiago'])(
   },
 )
 
-test('[IM18] a time zone is not an abbreviation', () => {
+test('a time zone is not an abbreviation', () => {
   const names = ['utc', '-08:00', 'Europe/London', 'BST', 'EST', 'Europe/Nowhere', '']
   expect(names.filter(isTimeZone)).toEqual(['utc', '-08:00', 'Europe/London'])
 })

@@ -1,4 +1,4 @@
-/** [IM18] Reads dates as SQL databases print them. */
+/** Reads dates as SQL databases print them. */
 
 import { parseDate } from '@synod/library/data/model/values/tags.ts'
 import { dayMs, offsetMsIn, TimeZone } from '@synod/library/data/model/values/time-zone.ts'

@@ -66,7 +66,7 @@ test.for<Case>([
     /only the milliseconds/,
     { dates: ['paidAt'] },
   ],
-])('[IM18] the times in %j', check)
+])('the times in %j', check)
 
 test.for<Case>([
   [
@@ -97,9 +97,9 @@ test.for<Case>([
     /no row has the field "items.att"/,
     { dates: ['items.att'] },
   ],
-])('[IM19] the types in %j', check)
+])('the types in %j', check)
 
-test('[IM19] the entries of a collection are converted, and columns report their types', async () => {
+test('the entries of a collection are converted, and columns report their types', async () => {
   const input = `id,paidAt,log\na,,"[{""at"":""${text}""}]"`
   const { staging, row, result } = await load(input, { dates: ['paidAt', 'log.at'] })
   const place = { field: 'log', generation: row?.collections?.log?.generation ?? '', index: 0 }
@@ -120,7 +120,7 @@ test.for<Case>([
     undefined,
     { tagged: true },
   ],
-])('[IM20] the tags in %j', check)
+])('the tags in %j', check)
 
 const release = (fields: object) => actor({ type: 'orders', state: () => fields }) as Actor
 
@@ -136,7 +136,7 @@ test('[SC9] a new actor gets the current value of a counter that its row omits',
   expect(staging.first(1)[0]?.actor?.counters).toEqual({ credit: 100 })
 })
 
-test('[IM22] a module must fit the recorded definition', async () => {
+test('a module must fit the recorded definition', async () => {
   const loadWith = (fields: object) =>
     staged(json(fields), { type: 'orders', actor: release(fields) }, clusterAfter(release({ total: 0 })))
   expect((await loadWith({ total: '5' })).messages).toEqual([
@@ -147,7 +147,7 @@ test('[IM22] a module must fit the recorded definition', async () => {
   })
 })
 
-test('[IM20] a printed actor keeps its state version and its counters', async () => {
+test('a printed actor keeps its state version and its counters', async () => {
   const { row, staging, messages } = await load(
     printed({ state: { old: { $bigint: '7' } }, counters: [{ name: 'views', value: 4 }], timers: [{}] }),
   )
@@ -169,17 +169,17 @@ test.for<[RegExp, string, StageOptions?]>([
   [/^line 1: the state cannot be read: no note/, printed({ state: { isBroken: true } })],
   [/^line 1: .*"users", but --type is orders/, printed({ type: 'users' })],
   [/add --json/, 'orders a  (row version 3)\n{}\n'],
-])('[IM19, IM20] a row is rejected with %s', async ([message, input, options]) => {
+])('a row is rejected with %s', async ([message, input, options]) => {
   const { result, messages } = await load(input, options)
   expect([result, messages[0]]).toEqual([undefined, expect.stringMatching(message)])
 })
 
-test('[IM19] a keyspace has no dates', async () => {
+test('a keyspace has no dates', async () => {
   const { messages } = await staged(`id,at\na,${text}`, { columns: new Map([['at', 'date']]) })
   expect(messages).toEqual([expect.stringContaining('stores only JSON')])
 })
 
-test('[IM4, IM18] the same text in another zone is another import', async () => {
+test('the same text in another zone is another import', async () => {
   const results = await Promise.all([{}, utc, { timeZone: '+01:00' }].map(zone => load(json({}), zone)))
   expect(new Set(results.map(({ result }) => result?.id)).size).toBe(3)
 })
@@ -201,13 +201,13 @@ test.for<[string, string, z.ZodType?]>([
   ['"size" is null, but an object', printed({ state: { ...item, size: null } })],
   ['"cents" is null, but a number', json({ cents: null }), z.object({ tags: z.array(z.string()) })],
   ['"cents" is null, but a number', json({ cents: null }), z.object({ cents: z.coerce.number() })],
-])('[IM21] a row is rejected because %s: %s', async ([message, input, schema]) => {
+])('a row is rejected because %s: %s', async ([message, input, schema]) => {
   const nullText = input.startsWith('id') ? { nullText: 'none' } : {}
   const { result, messages } = await load(input, { actor: itemWith(schema), ...nullText })
   expect([result, messages[0]]).toEqual([undefined, expect.stringContaining(message)])
 })
 
-test('[IM21] a schema, or an initial null, allows another type', async () => {
+test('a schema, or an initial null, allows another type', async () => {
   const fields = { cents: null, note: 7, size: { width: 1, unit: null } }
   const { row } = await load(json(fields), { actor: itemWith(z.object({ cents: z.number().nullable() })) })
   expect(row?.state).toEqual({ ...item, ...fields })

@@ -1,4 +1,4 @@
-/** [IM19] Converts the parts of a row that are dates or bigints, which files can only express as text. */
+/** Converts the parts of a row that are dates or bigints, which files can only express as text. */
 
 import { quoted } from '@synod/cluster/config/command.ts'
 import { isFields } from '@synod/library/data/model/actors/row.ts'

@@ -1,4 +1,4 @@
-/** [IM17] Makes an import a writer that checks the unique constraints of its types. */
+/** Makes an import a writer that checks the unique constraints of its types. */
 import { type Operation, transactionLimits } from '@synod/actors'
 import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import { Failure } from '@synod/cluster/process/failure.ts'

@@ -11,7 +11,7 @@ const { protocols } = commit
 const verdict = (protocol: string, trouble: string, change?: Change) =>
   verdictOf(commit, protocol, trouble, change)
 
-describe('[LB1, LB3] what can go wrong', () => {
+describe('what can go wrong', () => {
   test('two-phase commit: a machine dies, and another waits for it for ever', () => {
     const { harm } = verdict('2pc', 'dies')
     expect(harm).toMatchObject({ words: 'the survivors block', steps: 2 })
@@ -31,7 +31,7 @@ describe('[LB1, LB3] what can go wrong', () => {
 test.each([
   ['3pc', 'dies'],
   ['paxos', 'dies'],
-])('[LB1] %s when %s: nothing is found in all situations', (protocol, trouble) => {
+])('%s when %s: nothing is found in all situations', (protocol, trouble) => {
   expect(verdict(protocol, trouble)).toMatchObject({ harm: undefined, isComplete: true })
 })
 
@@ -68,7 +68,7 @@ const bugs: readonly (readonly [string, string, string, string, Change])[] = [
   ],
 ]
 
-test('[LB2, LB6] Paxos that needs all three promises retries forever after a crash, and does not pass', () => {
+test('Paxos that needs all three promises retries forever after a crash, and does not pass', () => {
   const change: Change = (state, event) => {
     if (event.kind !== 'message' || event.message.type !== 'promise') return event
     const isSecond = state.answersFor === event.message.number
@@ -84,19 +84,15 @@ test('[LB2, LB6] Paxos that needs all three promises retries forever after a cra
 /** Some searches go far, and take long on a busy machine. */
 const timeout = 90_000
 
-test.each(bugs)(
-  '[LB2] %s when %s: it is found that %s',
-  { timeout },
-  (protocol, trouble, _bug, words, change) => {
-    expect(verdict(protocol, trouble, change).harm).toMatchObject({ words })
-  },
-)
+test.each(bugs)('%s when %s: it is found that %s', { timeout }, (protocol, trouble, _bug, words, change) => {
+  expect(verdict(protocol, trouble, change).harm).toMatchObject({ words })
+})
 
 test.each([
   ['2pc', 6, 5, 2],
   ['3pc', 10, 8, 4],
   ['paxos', 10, 8, 4],
-])('[LB1] %s costs %i messages and %i disk writes, and answers after %i hops', (name, ...figures) => {
+])('%s costs %i messages and %i disk writes, and answers after %i hops', (name, ...figures) => {
   const type = protocols[name]?.type
   assert(type !== undefined, name)
   const { messages, diskWrites, hops } = costs(commit, type)
@@ -108,15 +104,12 @@ test.each([
   ['3pc', 'shop', 2, 'cancelled'],
   ['paxos', 'shop', 1, 'cancelled'],
   ['3pc', 'stock', 2, 'half paid'],
-] as const)(
-  '[LB1] %s without the %s: a purchase is held for %i s, and %s',
-  (name, away, seconds, outcome) => {
-    const type = protocols[name]?.type
-    assert(type !== undefined, name)
-    const { purchases } = overTime(type, away)
-    const hit = purchases.toSorted((one, other) => (other.heldMs ?? 0) - (one.heldMs ?? 0))[0]
-    expect(Math.round((hit?.heldMs ?? 0) / 1_000)).toBe(seconds)
-    expect(purchases.map(one => one.outcome)).toContain(outcome)
-    expect(purchases).toHaveLength(100)
-  },
-)
+] as const)('%s without the %s: a purchase is held for %i s, and %s', (name, away, seconds, outcome) => {
+  const type = protocols[name]?.type
+  assert(type !== undefined, name)
+  const { purchases } = overTime(type, away)
+  const hit = purchases.toSorted((one, other) => (other.heldMs ?? 0) - (one.heldMs ?? 0))[0]
+  expect(Math.round((hit?.heldMs ?? 0) / 1_000)).toBe(seconds)
+  expect(purchases.map(one => one.outcome)).toContain(outcome)
+  expect(purchases).toHaveLength(100)
+})

@@ -39,7 +39,7 @@ test.each([
   ['three-phase commit that waits 300 times', patient(threePhase, 300)],
   ['three-phase commit that sends numbered pings', patient(threePhase, 30, count => count)],
   ['Paxos that pings, then forgets a promise', patient(forgetful, 20, () => 0)],
-])('[LB7] a violation beyond the timeout bound is found: %s', { timeout }, (_name, type) => {
+])('a violation beyond the timeout bound is found: %s', { timeout }, (_name, type) => {
   expect(judge(commit, type, late)).toMatchObject({ result: 'violated', harm: { words: 'partial commit' } })
 })
 
@@ -47,11 +47,11 @@ test.each([
   ['still waiting after 1,000 timeouts', patient(threePhase, 1e9), late],
   ['recovery needs more than 4 timeouts', patient(threePhase, 1e9, count => count), late],
   ['undecided after 100 rounds of timeouts', patient(threePhase, 1e9), dies],
-])('[LB6] a protocol that outlasts the search is inconclusive: %s', { timeout }, (bound, type, trouble) => {
+])('a protocol that outlasts the search is inconclusive: %s', { timeout }, (bound, type, trouble) => {
   expect(judge(commit, type, trouble)).toMatchObject({ result: 'inconclusive', bound, isComplete: false })
 })
 
-test('[LB6] a search names the bound that it reached', () => {
+test('a search names the bound that it reached', () => {
   expect(judge(commit, twoPhase, late)).toMatchObject({ result: 'bounded', bound: '4 timeouts' })
   expect(judge(commit, threePhase, late, states => states > 50)).toMatchObject({
     result: 'inconclusive',
@@ -67,7 +67,7 @@ function lab(...args: string[]) {
 test.each([
   ['threePhase', 1e9, 1, '? inconclusive: still waiting after 1,000 timeouts'],
   ['paxosDecides', 20, 0, '(✓) up to 4 timeouts and 100,000 states'],
-])('[LB6] %s that waits %i times exits with %i', { timeout }, (name, waits, status, text) => {
+])('%s that waits %i times exits with %i', { timeout }, (name, waits, status, text) => {
   const protocols = new URL('../../../actors/src/lab/index.ts', import.meta.url)
   const source = `import { ${name} } from '${protocols}'\nexport default (${patient})(${name}, ${waits})`
   writeFileSync(join(folder, 'patient.mjs'), source)

@@ -1,5 +1,5 @@
 /**
- * [LB7] Checks beyond the timeout bound of the breadth-first search, where a protocol could hide a violation by waiting.
+ * Checks beyond the timeout bound of the breadth-first search, where a protocol could hide a violation by waiting.
  * Each run here is possible in an asynchronous network: a message that is left out is delayed until after the run.
  */
 import { type AnyActorType, assert, type Event, nodeOf, type Outbox } from '@synod/runtime/protocol'

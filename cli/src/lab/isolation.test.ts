@@ -17,7 +17,7 @@ test.each([
   ['committed', 'leave', 'both guards left', 6],
   ['repeatable', 'count', 'Bob counted 2, then 3', 4],
   ['snapshot', 'leave', 'both guards left', 6],
-])('[LB1] %s when %s: %s, in %i steps', (protocol, trouble, words, steps) => {
+])('%s when %s: %s, in %i steps', (protocol, trouble, words, steps) => {
   expect(verdict(protocol, trouble).harm).toMatchObject({ words, steps })
 })
 
@@ -38,7 +38,7 @@ test.each([
   ['serializable', 'add', 'commit', 'read committed'],
   ['serializable', 'leave', 'commit', 'snapshot'],
 ])(
-  '[LB1, LB2] %s when %s: nothing is found in all situations, but for a %s as with %s',
+  '%s when %s: nothing is found in all situations, but for a %s as with %s',
   (protocol, trouble, request, weaker) => {
     expect(verdict(protocol, trouble)).toMatchObject({ harm: undefined, isComplete: true })
     const change: Change = (state, event) => {

@@ -8,7 +8,7 @@ test.each([
   ['wait', 'known'],
   ['wait', 'look'],
   ['order', 'look'],
-])('[LB1] %s when %s: they wait for each other, in 4 steps', (protocol, trouble) => {
+])('%s when %s: they wait for each other, in 4 steps', (protocol, trouble) => {
   expect(verdictOf(locks, protocol, trouble).harm).toMatchObject(circle)
 })
 
@@ -23,10 +23,7 @@ test.each([
   ['order', 'known', 'somebody forgets the order', forgetsOrder],
   ['older', 'known', 'the younger one does not give way', keepsLock],
   ['older', 'look', 'the younger one does not give way', keepsLock],
-])(
-  '[LB1, LB2] %s when %s: nothing is found in all situations, unless %s',
-  (protocol, trouble, _bug, change) => {
-    expect(verdictOf(locks, protocol, trouble)).toMatchObject({ harm: undefined, isComplete: true })
-    expect(verdictOf(locks, protocol, trouble, change).harm).toMatchObject(circle)
-  },
-)
+])('%s when %s: nothing is found in all situations, unless %s', (protocol, trouble, _bug, change) => {
+  expect(verdictOf(locks, protocol, trouble)).toMatchObject({ harm: undefined, isComplete: true })
+  expect(verdictOf(locks, protocol, trouble, change).harm).toMatchObject(circle)
+})

@@ -24,13 +24,13 @@ function problem(change: Partial<AnyActorType>): string {
   throw new Error('nothing is wrong')
 }
 
-test('[LB1] the example works when all goes well, and pays half when messages are late', () => {
+test('the example works when all goes well, and pays half when messages are late', () => {
   const { late } = commit.troubles
   expect(costs(commit, impatient).messages).toBe(6)
   expect(late && judge(commit, impatient, late).harm).toMatchObject({ words: 'partial commit', steps: 6 })
 })
 
-test('[LB4] who never pays, or pays although one refuses, is refused', () => {
+test('who never pays, or pays although one refuses, is refused', () => {
   expect(problem({ receive: () => {} })).toContain(
     'without faults, the shop ends with the step "new", not "paid"',
   )
@@ -41,7 +41,7 @@ test('[LB4] who never pays, or pays although one refuses, is refused', () => {
   expect(problem({ receive })).toContain('when the bank votes no, the shop ends with the step "paid"')
 })
 
-test('[LB4] an actor that throws, one with a function in its state, and endless messages: the step and the remedy', () => {
+test('an actor that throws, one with a function in its state, and endless messages: the step and the remedy', () => {
   const throwing = problem({
     receive(state, event, out) {
       if (state.refuses) throw new Error('no money')
@@ -61,7 +61,7 @@ test('[LB4] an actor that throws, one with a function in its state, and endless 
   expect(problem({ describe: () => ({}) })).toContain('To fix it: `describe` must return')
 })
 
-test('[LB4] a file without a protocol, and a file that cannot be loaded', async () => {
+test('a file without a protocol, and a file that cannot be loaded', async () => {
   const file = join(folder, 'mine.ts')
   writeFileSync(file, 'export const mine = { type: "mine" }')
   await expect(ownProtocol(file)).rejects.toThrow(

@@ -16,7 +16,7 @@ function played(protocol: string, trouble: string) {
   return { play, type, way: () => play.numbers(judge(commit, type, found).harm?.way ?? []) }
 }
 
-test('[LB5] the shortest way to a trouble is a list of choices, and leads to the trouble', () => {
+test('the shortest way to a trouble is a list of choices, and leads to the trouble', () => {
   const late = played('3pc', 'late')
   // If this list changes, links of this version lead elsewhere: give the lesson its next version.
   expect(late.way()).toEqual([0, 0, 0, 0, 0, 2, 4, 6, 8])
@@ -26,7 +26,7 @@ test('[LB5] the shortest way to a trouble is a list of choices, and leads to the
   expect(late.play.at([0, 99])).toBeUndefined()
 })
 
-test('[LB5] whoever takes any choices at all cannot break Paxos, and it ends', () => {
+test('whoever takes any choices at all cannot break Paxos, and it ends', () => {
   const { play } = played('paxos', 'late')
   for (let seed = 1; seed <= 30; seed++) {
     let position = play.at([])
@@ -43,7 +43,7 @@ test('[LB5] whoever takes any choices at all cannot break Paxos, and it ends', (
   }
 })
 
-test('[LB5] what would have saved it was on its way, and was tried', () => {
+test('what would have saved it was on its way, and was tried', () => {
   const { play, way } = played('3pc', 'late')
   const found = rescues(play, way())
   expect(
@@ -51,7 +51,7 @@ test('[LB5] what would have saved it was on its way, and was tried', () => {
   ).toContainEqual([9, 'sure'])
 })
 
-test('[LB5] a message that comes before another one would have saved it, too', () => {
+test('a message that comes before another one would have saved it, too', () => {
   const { type } = quorums.protocols.one ?? {}
   const { late } = quorums.troubles
   assert(type !== undefined && late !== undefined, 'one and one')
@@ -60,7 +60,7 @@ test('[LB5] a message that comes before another one would have saved it, too', (
   expect(rescues(play, way)).toMatchObject([{ step: 2, choice: { kind: 'arrives', machine: 'second' } }])
 })
 
-test('[LB5] a machine knows after a crash what is on its disk, and no more', () => {
+test('a machine knows after a crash what is on its disk, and no more', () => {
   const { play, type, way } = played('3pc', 'late')
   const world = play.at(way().slice(0, 8))?.world
   assert(world !== undefined, 'eight steps')

@@ -6,7 +6,7 @@ test.each([
   ['one', 'dies', 'stale read (10 instead of 12)', 2],
   ['one', 'late', 'stale read (10 instead of 12)', 2],
   ['all', 'dies', 'writes are unavailable', 1],
-])('[LB1] %s when %s: %s, in %i steps', (protocol, trouble, words, steps) => {
+])('%s when %s: %s, in %i steps', (protocol, trouble, words, steps) => {
   expect(verdictOf(quorums, protocol, trouble).harm).toMatchObject({ words, steps })
 })
 
@@ -29,10 +29,7 @@ test.each([
   ['all', 'late', 'one copy counts as two', 'stale read (10 instead of 12)', countsTwice],
   ['majority', 'dies', 'a look needs all three', 'reads are unavailable', asksAll],
   ['majority', 'late', 'a look ignores the others', 'stale read (10 instead of 12)', ignoresOthers],
-])(
-  '[LB1, LB2] %s when %s: nothing is found in all situations, unless %s',
-  (protocol, trouble, _bug, words, change) => {
-    expect(verdictOf(quorums, protocol, trouble)).toMatchObject({ harm: undefined, isComplete: true })
-    expect(verdictOf(quorums, protocol, trouble, change).harm).toMatchObject({ words })
-  },
-)
+])('%s when %s: nothing is found in all situations, unless %s', (protocol, trouble, _bug, words, change) => {
+  expect(verdictOf(quorums, protocol, trouble)).toMatchObject({ harm: undefined, isComplete: true })
+  expect(verdictOf(quorums, protocol, trouble, change).harm).toMatchObject({ words })
+})

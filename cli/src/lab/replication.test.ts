@@ -14,7 +14,7 @@ test.each([
   ['first', 'dies', 'withdrawals are unavailable', 1],
   ['masters', 'dies', '150 withdrawn from 120', 2],
   ['masters', 'late', '150 withdrawn from 120', 2],
-])('[LB1] %s when %s: %s, in %i steps', (protocol, trouble, words, steps) => {
+])('%s when %s: %s, in %i steps', (protocol, trouble, words, steps) => {
   expect(verdict(protocol, trouble).harm).toMatchObject({ words, steps })
 })
 
@@ -22,7 +22,7 @@ test.each([
 test.each([
   ['first', 'late'],
   ['third', 'dies'],
-])('[LB1] %s when %s: nothing is found in all situations', (protocol, trouble) => {
+])('%s when %s: nothing is found in all situations', (protocol, trouble) => {
   expect(verdict(protocol, trouble)).toMatchObject({ harm: undefined, isComplete: true })
 })
 
@@ -62,15 +62,11 @@ const bugs: readonly (readonly [string, string, string, string, Change])[] = [
 /** Some searches go far, and take long on a busy machine. */
 const timeout = 90_000
 
-test.each(bugs)(
-  '[LB2] %s when %s: it is found that %s',
-  { timeout },
-  (protocol, trouble, _bug, words, change) => {
-    expect(verdict(protocol, trouble, change).harm).toMatchObject({ words })
-  },
-)
+test.each(bugs)('%s when %s: it is found that %s', { timeout }, (protocol, trouble, _bug, words, change) => {
+  expect(verdict(protocol, trouble, change).harm).toMatchObject({ words })
+})
 
-test('[LB1] when all goes well, both customers have an answer, and nobody pays twice', () => {
+test('when all goes well, both customers have an answer, and nobody pays twice', () => {
   for (const { type } of Object.values(protocols))
     expect(costs(replication, type).messages).toBeGreaterThan(1)
 })

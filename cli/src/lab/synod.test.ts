@@ -6,7 +6,7 @@ import { costs } from './verdict.ts'
 /** Some searches go far, and take long on a busy machine. */
 const timeout = 90_000
 
-test('[LB1] a purchase of Synod’s own: nothing is found within the timeout bound', { timeout }, () => {
+test('a purchase of Synod’s own: nothing is found within the timeout bound', { timeout }, () => {
   expect(verdictOf(synod, 'commit', 'late')).toMatchObject({ result: 'bounded', bound: '2 timeouts' })
   const type = synod.protocols.commit?.type
   expect(type && costs(synod, type)).toMatchObject({ messages: 8, diskWrites: 5, hops: 2 })
@@ -34,6 +34,6 @@ test.each([
     'it throws "PX6: a chosen value is never replaced"',
     forgetsLines,
   ],
-])('[LB2] Synod’s own %s: it is found that %s', { timeout }, (protocol, _bug, words, change) => {
+])('Synod’s own %s: it is found that %s', { timeout }, (protocol, _bug, words, change) => {
   expect(verdictOf(synod, protocol, 'late', change).harm).toMatchObject({ words })
 })

@@ -23,7 +23,7 @@ const timeLimit = 'time limit reached'
 const maxMessages = 1_000
 
 export interface Verdict {
-  /** [LB6] `complete` and `bounded` pass. */
+  /** `complete` and `bounded` pass. */
   readonly result: 'violated' | 'inconclusive' | 'bounded' | 'complete'
   /** What cut off a `bounded` or `inconclusive` search. */
   readonly bound: string | undefined

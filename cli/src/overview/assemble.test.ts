@@ -26,7 +26,7 @@ function launcher(states: Partial<Record<string, NodeStatus['state']>>, ...order
   } satisfies Partial<ClusterAnswers>
 }
 
-test('[OV12] the leader is who says so; of two, the one with the higher ballot', () => {
+test('the leader is who says so; of two, the one with the higher ballot', () => {
   const successor = nodeNow('n2', { member: { role: 'leader', leader: nodeId('n2'), ballot: '10.n2.1-a' } })
   const old = nodeNow('n1', { member: { ballot: '9.n1.1-a' } })
   expect(overviewOf(pollOf({ n1: old, n2: successor, n3 })).groups['kv.0']).toMatchObject({
@@ -38,14 +38,14 @@ test('[OV12] the leader is who says so; of two, the one with the higher ballot',
   expect(groups['kv.0']).not.toHaveProperty('leader')
 })
 
-test('[OV12] a leader that is too busy to answer us still leads those that hear it', () => {
+test('a leader that is too busy to answer us still leads those that hear it', () => {
   const overview = overviewOf(pollOf({ n1: undefined, n2, n3 }))
   expect(overview.nodes.n1).toMatchObject({ state: 'silent', detail: 'does not answer', hears: 2 })
   expect(overview.groups['kv.0']?.leader).toBe('n1')
   expect(overview.verdict.trouble).toBe('none')
 })
 
-test('[OV13] a group has been without a leader since the last member lost it', () => {
+test('a group has been without a leader since the last member lost it', () => {
   const lost = (node: string, leaderlessForMs: number) =>
     nodeNow(node, { member: { role: 'follower', leader: null, leaderlessForMs } })
   const first = overviewOf(pollOf({ n1: undefined, n2: lost('n2', 3_000), n3: lost('n3', 2_000) }))
@@ -73,7 +73,7 @@ test('the launcher knows the process of a node, and the node whether it takes pa
   expect([nodes.n2?.state, nodes.n3?.state]).toEqual(['starting', 'ready'])
 })
 
-test('[OV25] a node without a group joins while it starts, and has left if it was told to', () => {
+test('a node without a group joins while it starts, and has left if it was told to', () => {
   const n4 = nodeNow('n4', { now: { ready: false, groups: n1.groups } })
   const nodes = [...n1.nodes, { id: 'n4', url: '', leaves: true as const }]
   const leaves = nodeNow('n1', { now: { nodes } })
@@ -170,7 +170,7 @@ test('[BU26] a stale backup is a problem even if no node reports one', () => {
   expect(overviewOf({ ...poll, atMs: 61_501 }).backup?.problem).toContain('no recent full backup')
 })
 
-test('[OV3] a group whose members name a leader that does not lead is not healthy', () => {
+test('a group whose members name a leader that does not lead is not healthy', () => {
   const poll = pollOf({ n1: nodeNow('n1', { member: { role: 'candidate' } }), n2, n3 })
   const before = overviewOf(poll)
   expect(before.verdict.trouble).toBe('electing')
@@ -180,7 +180,7 @@ test('[OV3] a group whose members name a leader that does not lead is not health
 const everyMessage = { probability: 1, seed: 1 }
 const withFaults = (...orders: FaultOrder[]) => overviewOf(pollOf({ n1, n2, n3 }, launcher({}, ...orders)))
 
-test('[OV37] the round trip of a link includes the delay of each direction, and the status names the fault', () => {
+test('the round trip of a link includes the delay of each direction, and the status names the fault', () => {
   const { links, verdict } = withFaults(
     { kind: 'delay', ...everyMessage, delayMs: 200, jitterMs: 0 },
     { kind: 'reorder', ...everyMessage, to: 'n3', delayMs: 50 },
@@ -190,7 +190,7 @@ test('[OV37] the round trip of a link includes the delay of each direction, and 
   expect(verdict.reason).toContain('messages are delayed by 200 ms')
 })
 
-test('[OV37] a link shows its loss, and a fault on one message type apart from its figures', () => {
+test('a link shows its loss, and a fault on one message type apart from its figures', () => {
   const { links, verdict } = withFaults(
     { kind: 'drop', ...everyMessage, from: 'n1', to: 'n2', probability: 0.25 },
     { kind: 'drop', ...everyMessage, to: 'n3', messageType: 'accept' },
@@ -201,7 +201,7 @@ test('[OV37] a link shows its loss, and a fault on one message type apart from i
   expect(verdict.headline).toBe('Messages are lost.')
 })
 
-test('[OV22, OV37] a node that loses every message is isolated, and no relay replaces a link that only drops', () => {
+test('a node that loses every message is isolated, and no relay replaces a link that only drops', () => {
   const { nodes, links, verdict } = withFaults({ kind: 'drop', ...everyMessage, to: 'n3' })
   expect(nodes.n3?.hears).toBe(0)
   expect(links['n1-n3']).not.toHaveProperty('rttMs')
@@ -211,7 +211,7 @@ test('[OV22, OV37] a node that loses every message is isolated, and no relay rep
   )
 })
 
-test('[OV37] a rule that was sent directly to a node counts once, and offers no remedy', () => {
+test('a rule that was sent directly to a node counts once, and offers no remedy', () => {
   const rule = { id: '0', action: 'delay', delayMs: 200, jitterMs: 0, ...everyMessage } as const
   const nodes = { n1, n2: nodeNow('n2', { now: { faults: [rule, { ...rule, id: 'other', to: 'n1' }] } }), n3 }
   const { links, faults, verdict } = overviewOf(pollOf(nodes))
@@ -222,7 +222,7 @@ test('[OV37] a rule that was sent directly to a node counts once, and offers no 
   expect(overviewOf(pollOf(nodes, launcher({}, order))).links['n1-n2']?.rttMs).toBe(200.5)
 })
 
-test('[OV38] a link is slow if both ends have measured unusually long round trips for three seconds', () => {
+test('a link is slow if both ends have measured unusually long round trips for three seconds', () => {
   const headline = (...slowForMs: number[]) => {
     const end = (id: string, peer: string, index: number) =>
       nodeNow(id, { now: { links: { [peer]: { rttMs: 300, slowForMs: slowForMs[index] ?? 0 } } } })
@@ -235,7 +235,7 @@ test('[OV38] a link is slow if both ends have measured unusually long round trip
   ])
 })
 
-test('[OV39] a node is down unless it starts, responds, or is heard by a node that responds', () => {
+test('a node is down unless it starts, responds, or is heard by a node that responds', () => {
   const lost = (id: string) => nodeNow(id, { now: { links: { n1: { silentForMs: 10 } } } })
   expect(isDown(overviewOf(pollOf({ n1: undefined, n2, n3 })), 'n1')).toBe(false)
   expect(isDown(overviewOf(pollOf({ n1: undefined, n2: lost('n2'), n3: lost('n3') })), 'n1')).toBe(true)

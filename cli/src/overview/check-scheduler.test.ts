@@ -57,7 +57,7 @@ function watched() {
   return { scheduler, cluster, asked, ask: () => get('http://n1/'), look, watch }
 }
 
-test('[OV15] an idle cluster is checked once, and again after something has moved', async () => {
+test('an idle cluster is checked once, and again after something has moved', async () => {
   const { cluster, asked, watch } = watched()
   expect((await watch(5)).checks.money).toBe('unknown')
   expect(asked).toEqual([])
@@ -70,7 +70,7 @@ test('[OV15] an idle cluster is checked once, and again after something has move
   expect(asked).toHaveLength(2)
 })
 
-test('[OV15] elections and silent moments do not disturb a check, and a node that comes back calls for one', async () => {
+test('elections and silent moments do not disturb a check, and a node that comes back calls for one', async () => {
   const { cluster, asked, look, watch } = watched()
   await watch(5)
   cluster.elections++
@@ -83,7 +83,7 @@ test('[OV15] elections and silent moments do not disturb a check, and a node tha
   expect(asked).toHaveLength(2)
 })
 
-test('[OV15, VF10] a new leader has its whole time to finish what was left', async () => {
+test('a new leader has its whole time to finish what was left', async () => {
   const { cluster, asked, watch } = watched()
   await watch(5)
   cluster.elections++
@@ -91,14 +91,14 @@ test('[OV15, VF10] a new leader has its whole time to finish what was left', asy
   expect(asked).toMatchObject([{ stillForMs: 1_000 }])
 })
 
-test('[OV15, VF10] time without a leader does not count, although one may be elected during the check', async () => {
+test('time without a leader does not count, although one may be elected during the check', async () => {
   const { cluster, asked, watch } = watched()
   cluster.isLed = false
   await watch(7)
   expect(asked).toMatchObject([{ stillForMs: 0 }])
 })
 
-test('[OV1, VF10] a check that is inconclusive leaves a violation its counterexample and its moment', async () => {
+test('a check that is inconclusive leaves a violation its counterexample and its moment', async () => {
   const { cluster, asked, watch } = watched()
   cluster.findings = [
     { check: 'conservation', verdict: 'violated', detail: '1 missing', measures: { money: 'violated' } },
@@ -111,7 +111,7 @@ test('[OV1, VF10] a check that is inconclusive leaves a violation its counterexa
   expect(asked).toHaveLength(2)
 })
 
-test('[OV15] a large cluster is checked rarely, and without its rows', async () => {
+test('a large cluster is checked rarely, and without its rows', async () => {
   const { cluster, asked, watch } = watched()
   Object.assign(cluster, { keys: 2_000_000, tookMs: 5_000 })
   await watch(12)
@@ -123,7 +123,7 @@ test('[OV15] a large cluster is checked rarely, and without its rows', async () 
   expect(asked).toHaveLength(2)
 })
 
-test('[OV16] a check that requests interrupted changes nothing', async () => {
+test('a check that requests interrupted changes nothing', async () => {
   const { cluster, asked, watch } = watched()
   const { comparedMs: _, ...before } = await watch(8)
   const findings: Finding[] = [
@@ -137,7 +137,7 @@ test('[OV16] a check that requests interrupted changes nothing', async () => {
   expect(comparedMs).toBe(Date.now())
 })
 
-test('[OV16] it says when all was last checked, and how much has happened since', async () => {
+test('it says when all was last checked, and how much has happened since', async () => {
   const { cluster, watch } = watched()
   const first = await watch(8)
   expect(first).not.toHaveProperty('unchecked')
@@ -152,7 +152,7 @@ test('[OV16] it says when all was last checked, and how much has happened since'
   expect(third).not.toHaveProperty('unchecked')
 })
 
-test('[OV15] a check ends as soon as the cluster works again', async () => {
+test('a check ends as soon as the cluster works again', async () => {
   const { cluster, asked, ask, watch } = watched()
   cluster.tookMs = 5_000
   while (asked.length < 1) await watch(1)
@@ -162,13 +162,13 @@ test('[OV15] a check ends as soon as the cluster works again', async () => {
   await expect(ask()).rejects.toThrow('the cluster is not idle')
 })
 
-test('[OV16] a check that has nothing to judge stays unknown', async () => {
+test('a check that has nothing to judge stays unknown', async () => {
   const { cluster, watch } = watched()
   cluster.findings = ok.map(one => (one.check === 'conservation' ? { ...one, measures: {} } : one))
   expect((await watch(8)).checks).toEqual({ ...allOk, money: 'unknown', goods: 'unknown' })
 })
 
-test('[OV1, OV15] a failed check reports the counterexample and its moment, until it passes again', async () => {
+test('a failed check reports the counterexample and its moment, until it passes again', async () => {
   const { cluster, watch } = watched()
   const detail = 'money: 100 in − 0 out = 100, but 90 held (10 missing)'
   cluster.findings = [
@@ -182,7 +182,7 @@ test('[OV1, OV15] a failed check reports the counterexample and its moment, unti
   expect(await watch(30)).not.toHaveProperty('violatedMs')
 })
 
-test('[OV14] logs that differ at a common slot are a violation, also under load', () => {
+test('logs that differ at a common slot are a violation, also under load', () => {
   const { cluster, look } = watched()
   expect(look().comparedMs).toBe(Date.now())
   cluster.slot = 9
@@ -197,7 +197,7 @@ test('[OV14] logs that differ at a common slot are a violation, also under load'
   expect(look().checks['replicas equal']).toBe('unknown')
 })
 
-test('[OV31] under steady traffic, a check runs once a minute, finds a divergence, and passes after a repair', async () => {
+test('under steady traffic, a check runs once a minute, finds a divergence, and passes after a repair', async () => {
   const { cluster, asked, watch } = watched()
   cluster.isBusy = true
   const first = await watch(16)
@@ -213,7 +213,7 @@ test('[OV31] under steady traffic, a check runs once a minute, finds a divergenc
   expect(asked).toHaveLength(1)
 })
 
-test('[OV16, OV31] a check under traffic keeps a violation that it cannot examine', async () => {
+test('a check under traffic keeps a violation that it cannot examine', async () => {
   const { cluster, watch } = watched()
   cluster.findings = [{ check: 'locks', verdict: 'violated', detail: 'an orphaned lock' }]
   await watch(8)
@@ -224,31 +224,28 @@ test('[OV16, OV31] a check under traffic keeps a violation that it cannot examin
   })
 })
 
-test.each([false, true])(
-  '[OV32] without a viewer, a violation is found within an hour (busy: %s)',
-  async isBusy => {
-    const { scheduler, cluster, look } = watched()
-    const errors: unknown[] = []
-    let looks = 0
-    cluster.findings = [{ check: 'replicas', verdict: 'violated', detail: 'their states differ' }]
-    void scheduler.runUnattended(
-      async () => {
-        if (++looks === 1) throw new Error('no response')
-        if (isBusy) cluster.slot++
-        look()
-      },
-      error => errors.push(error),
-    )
-    await vi.advanceTimersByTimeAsync(59 * 60_000)
-    expect(looks).toBe(0)
-    await vi.advanceTimersByTimeAsync(30 * 60_000)
-    expect(scheduler.hasFailed).toBe(true)
-    expect(errors).toHaveLength(1)
-    expect(looks).toBeLessThan(60)
-  },
-)
+test.each([false, true])('without a viewer, a violation is found within an hour (busy: %s)', async isBusy => {
+  const { scheduler, cluster, look } = watched()
+  const errors: unknown[] = []
+  let looks = 0
+  cluster.findings = [{ check: 'replicas', verdict: 'violated', detail: 'their states differ' }]
+  void scheduler.runUnattended(
+    async () => {
+      if (++looks === 1) throw new Error('no response')
+      if (isBusy) cluster.slot++
+      look()
+    },
+    error => errors.push(error),
+  )
+  await vi.advanceTimersByTimeAsync(59 * 60_000)
+  expect(looks).toBe(0)
+  await vi.advanceTimersByTimeAsync(30 * 60_000)
+  expect(scheduler.hasFailed).toBe(true)
+  expect(errors).toHaveLength(1)
+  expect(looks).toBeLessThan(60)
+})
 
-test('[VF13] a recorded mismatch is checked again without new commands, until it is cleared', async () => {
+test('a recorded mismatch is checked again without new commands, until it is cleared', async () => {
   let verdict: Finding['verdict'] = 'violated'
   const now: { mismatch?: { id: string; detail: string; sinceMs: number } | undefined } = {}
   const findings = (): Finding[] => [{ check: 'replicas', verdict, detail: 'kv.0' }]

@@ -1,5 +1,5 @@
 /**
- * [OV14–OV16] Schedules consistency checks from an observer's polls: continuously if a page is open, else hourly
+ * Schedules consistency checks from an observer's polls: continuously if a page is open, else hourly
  * for the alert.
  */
 import type { NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'
@@ -15,7 +15,7 @@ import { checks as allChecks, type Check, type CheckResult, type ChecksView } fr
 
 export interface Verifier {
   get(url: string, timeoutMs: number): Promise<unknown>
-  /** [VF13] Without it, results are not recorded on the nodes. */
+  /** Without it, results are not recorded on the nodes. */
   readonly recording?: { readonly send: Send; warn(message: string): void }
   /** Defaults to `verifyCluster`, which is loaded on first use. */
   readonly verify?: (cluster: Cluster, options: VerifyOptions) => Promise<Verification>
@@ -32,9 +32,9 @@ const minIntervalMs = 20_000
 const maxTimeShare = 1 / 5
 const maxRows = 1_000_000
 const responseTimeoutMs = 10_000
-/** [OV31] A check under traffic competes with requests, so it has tighter limits. */
+/** A check under traffic competes with requests, so it has tighter limits. */
 const online = { afterMs: 15_000, intervalMs: 60_000, maxTimeShare: 1 / 20, maxCutRows: 250_000 } as const
-/** [OV32] The polls last longer than `online.afterMs`, so that a busy cluster is checked too. */
+/** The polls last longer than `online.afterMs`, so that a busy cluster is checked too. */
 const unattended = { intervalMs: 3_600_000, polls: 30, pollMs: 1_000 } as const
 
 export class CheckScheduler {
@@ -64,7 +64,7 @@ export class CheckScheduler {
     )
   }
 
-  /** [OV32] `poll` must lead to a call of `look`. */
+  /** `poll` must lead to a call of `look`. */
   async runUnattended(poll: () => Promise<unknown>, onError: (error: Error) => void): Promise<never> {
     const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
     for (;;) {
@@ -128,7 +128,7 @@ export class CheckScheduler {
     this.#isRunning = false
   }
 
-  /** [VF13] `nodes`: their responses before the check started. */
+  /** `nodes`: their responses before the check started. */
   async #record(nodes: readonly PolledNode[], findings: readonly Finding[]): Promise<void> {
     const { recording } = this.#verifier
     if (recording === undefined) return
@@ -138,7 +138,7 @@ export class CheckScheduler {
     for (const warning of await recordComparison(checked, findings, recording.send)) recording.warn(warning)
   }
 
-  /** [VF13] When another check has cleared the record, this one's results are obsolete. */
+  /** When another check has cleared the record, this one's results are obsolete. */
   #followRecords(nodes: readonly PolledNode[]): void {
     const before = this.#recordedOn
     this.#recordedOn = nodes
@@ -199,7 +199,7 @@ export class CheckScheduler {
     }
   }
 
-  /** [OV16] A check under traffic is partial, and must not clear a violation that it has not examined. */
+  /** A check under traffic is partial, and must not clear a violation that it has not examined. */
   #notRechecked(found: ChecksView['checks']): Finding | undefined {
     const check = allChecks.find(name => this.#view.checks[name] === 'violated' && found[name] === 'unknown')
     return check && { check, verdict: 'unknown', detail: 'not checked under traffic' }

@@ -1,4 +1,4 @@
-/** [OV37] The injected faults of a cluster, and their effect on the messages of a link. */
+/** The injected faults of a cluster, and their effect on the messages of a link. */
 import { describeFault } from '@synod/cluster/launcher/faults/describe-fault.ts'
 import type { FaultOrder, MessageFault } from '@synod/cluster/launcher/faults/fault-requests.ts'
 import type { FaultRuleReport } from '@synod/cluster/node/status/node-status.ts'

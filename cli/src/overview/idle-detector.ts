@@ -17,7 +17,7 @@ export class IdleDetector {
     return performance.now() - this.#since
   }
 
-  /** [VF10] The part of `forMs` in which each group has had the same leader. */
+  /** The part of `forMs` in which each group has had the same leader. */
   get ledForMs(): number {
     return Math.min(this.forMs, performance.now() - this.#ledSince)
   }

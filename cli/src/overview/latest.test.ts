@@ -6,7 +6,7 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-test('[OV11] whoever stood still hears what was answered meanwhile', async () => {
+test('whoever stood still hears what was answered meanwhile', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   const latest = new Latest<{ readonly answer: number }>()

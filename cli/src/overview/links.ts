@@ -33,7 +33,7 @@ function linkOf(poll: ClusterAnswers, nodes: Nodes, faults: ActiveFaults, betwee
 
 type Quality = Pick<LinkView, 'rttMs' | 'isDelayed' | 'loss' | 'faultyTypes'>
 
-/** [OV37] For a link whose heartbeats arrive. */
+/** For a link whose heartbeats arrive. */
 function qualityOf(orders: readonly FaultOrder[], [one, other]: Pair, [first, second]: Ends): Quality {
   const [forth, back] = [impairmentOf(orders, one, other), impairmentOf(orders, other, one)]
   const reports = [first?.links[other], second?.links[one]].filter(report => report !== undefined)

@@ -29,7 +29,7 @@ export function takesPart(seen: Seen, id: string): boolean {
   )
 }
 
-/** [OV39] The map, the timeline and the incidents all decide by this whether a node is down now. */
+/** The map, the timeline and the incidents all decide by this whether a node is down now. */
 export function isDown(seen: Seen, id: string): boolean {
   return seen.nodes[id]?.state !== 'starting' && !takesPart(seen, id)
 }

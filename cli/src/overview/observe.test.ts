@@ -32,7 +32,7 @@ function observing(answers: Record<string, unknown>, launcher?: string) {
 const allAnswer = (): Record<string, NodeStatusReport | Promise<NodeStatusReport>> =>
   Object.fromEntries(['n1', 'n2', 'n3'].map(id => [`http://${id}/admin/now`, nodeNow(id)]))
 
-test('[OV10] one node is enough to find all, and then each look asks each node once', async () => {
+test('one node is enough to find all, and then each look asks each node once', async () => {
   const { asked, look } = observing(allAnswer())
   expect(Object.keys((await look()).nodes)).toEqual(['n1', 'n2', 'n3'])
   asked.length = 0
@@ -40,7 +40,7 @@ test('[OV10] one node is enough to find all, and then each look asks each node o
   expect(asked).toEqual(['http://n1/admin/now', 'http://n2/admin/now', 'http://n3/admin/now'])
 })
 
-test('[OV10] many watchers cost no more than one, and nobody costs nothing', async () => {
+test('many watchers cost no more than one, and nobody costs nothing', async () => {
   const { asked, look, observer } = observing(allAnswer())
   await look()
   asked.length = 0
@@ -51,7 +51,7 @@ test('[OV10] many watchers cost no more than one, and nobody costs nothing', asy
   expect(asked).toHaveLength(3)
 })
 
-test('[OV11] a node that hangs delays nobody, and is silent after three seconds', async () => {
+test('a node that hangs delays nobody, and is silent after three seconds', async () => {
   const answers = allAnswer()
   const { asked, look } = observing(answers)
   await look()
@@ -63,7 +63,7 @@ test('[OV11] a node that hangs delays nobody, and is silent after three seconds'
   expect(asked.filter(url => url.startsWith('http://n2'))).toHaveLength(2)
 })
 
-test('[OV11] a slow node gets its three seconds also after nobody has looked for a while', async () => {
+test('a slow node gets its three seconds also after nobody has looked for a while', async () => {
   const answers = allAnswer()
   const { look } = observing(answers)
   await look()
@@ -77,7 +77,7 @@ test('[OV11] a slow node gets its three seconds also after nobody has looked for
   expect((await seen).nodes.n2?.state).toBe('ready')
 })
 
-test('[OV11] nodes that the launcher has killed or paused are not asked', async () => {
+test('nodes that the launcher has killed or paused are not asked', async () => {
   const nodes = ['n1', 'n2', 'n3'].map(id => {
     const state = { n1: 'paused', n2: 'killed' }[id] ?? 'ready'
     return { id, url: `http://${id}`, state, detail: '' }

@@ -32,7 +32,7 @@ function seenAt(atMs: number, ...notes: readonly (readonly EventLogNote[])[]) {
   return overviewAt({ present, past: clusterHistoryOf(all), disconnections: [], lines: near }, beganMs + atMs)
 }
 
-test('[OV17] a past moment shows who led and what was done then, and says what is unknown', () => {
+test('a past moment shows who led and what was done then, and says what is unknown', () => {
   const work = {
     requests: { 'POST /orders/checkout': { ok: 40, p99Ms: 9 } },
     node: { waitMs: 0.5 },
@@ -52,7 +52,7 @@ test('[OV17] a past moment shows who led and what was done then, and says what i
   expect(seen).not.toHaveProperty('proof')
 })
 
-test('[OV17] its verdict is the one of then, and offers no way out', () => {
+test('its verdict is the one of then, and offers no way out', () => {
   const sides = [['n2'], ['n3']]
   const text = 'partition n2|n3'
   const seen = seenAt(
@@ -78,21 +78,21 @@ test('[OV17] its verdict is the one of then, and offers no way out', () => {
   ])
 })
 
-test('[OV6, OV17] a node that was slow then is slow, although it is not now', () => {
+test('a node that was slow then is slow, although it is not now', () => {
   const slow = lines('n3', 9, { node: { waitMs: 80 } })
   expect(seenAt(5_000, lines('n1', 9), lines('n2', 9), slow)?.verdict.headline).toBe('n3 is slow.')
   const disk = lines('n3', 9, { node: { waitMs: 0.1, diskMs: 200, loopMs: 0 } })
   expect(seenAt(5_000, lines('n1', 9), lines('n2', 9), disk)?.verdict.headline).toBe('n3 has a slow disk.')
 })
 
-test('[OV18] a node without a line is silent, and without any line there is no overview', () => {
+test('a node without a line is silent, and without any line there is no overview', () => {
   const seen = seenAt(4_200, lines('n1', 9), lines('n2', 9), lines('n3', 2))
   expect(seen?.nodes.n3).toMatchObject({ state: 'silent', detail: 'no recorded data' })
   expect(seenAt(60_000, lines('n1', 9), lines('n2', 9))).toBeUndefined()
   expect(seenAt(-60_000, lines('n1', 9), lines('n2', 9))).toBeUndefined()
 })
 
-test('[OV17] before a node joined, it is not missed, and the groups had other members', () => {
+test('before a node joined, it is not missed, and the groups had other members', () => {
   const changes = ['orders.0', 'stock.0', 'kv.0', 'directory'].map(group =>
     note('n1', 6_000, 'other members', { group, members: 'n1 n2 n3', former: 'n1' }),
   )

@@ -9,7 +9,7 @@ const groups = ['orders.0', 'stock.0', 'kv.0', 'directory']
 const on = (...members: readonly string[]) => groups.map(name => group(name, { members, leader: 'n1' }))
 const change = (id: string, what: NonNullable<NodeView['change']>) => node(id, { change: what })
 
-test('[OV25] a node that joins, or has left and is stopped, is no trouble', () => {
+test('a node that joins, or has left and is stopped, is no trouble', () => {
   const joins = node('n4', { state: 'starting', change: 'joins' })
   const left = [down('n4'), change('n4', 'left')]
   for (const changes of [[joins], left]) {
@@ -23,12 +23,12 @@ test('[OV25] a node that joins, or has left and is stopped, is no trouble', () =
   expect(other.wayOut.map(({ words }) => words)).toEqual(['Restart n3'])
 })
 
-test('[OV25] a dead node that still has groups is missed until others have them', () => {
+test('a dead node that still has groups is missed until others have them', () => {
   const verdict = healthStatusOf(overviewWith(4, ...on('n1', 'n2', 'n3'), down('n3'), change('n3', 'leaves')))
   expect(verdict.headline).toBe('One node is down.')
 })
 
-test('[OV26] each change is told with what is left', () => {
+test('each change is told with what is left', () => {
   const next = { group: 'stock.0', members: ['n1', 'n2', 'n4'] }
   const moving = [...on('n1', 'n2', 'n3'), group('orders.0', { members: ['n1', 'n2', 'n4'], changes: true })]
   expect(progressOf(overviewWith(4, ...moving), { next, left: 2 })).toBe(
@@ -40,7 +40,7 @@ test('[OV26] each change is told with what is left', () => {
   expect(progressOf(overviewWith(3))).toBe('')
 })
 
-test('[OV26] what stands still has a reason', () => {
+test('what stands still has a reason', () => {
   const next = { group: 'stock.0', members: ['n1', 'n2', 'n4'] }
   const moving = [...on('n1', 'n2', 'n3'), group('orders.0', { members: ['n1', 'n2', 'n4'], changes: true })]
   expect(progressOf(overviewWith(4, ...moving, down('n4')), { left: 0 })).toBe(
@@ -59,7 +59,7 @@ test('[OV26] what stands still has a reason', () => {
   expect(progressOf(overviewWith(4, ...on('n1', 'n2', 'n3'), waits))).toBe('n4 is joining: it waits for n1.')
 })
 
-test('[OV27] a node that may be dead, or has joined by a typing error, is told with the command that ends it', () => {
+test('a node that may be dead, or has joined by a typing error, is told with the command that ends it', () => {
   const textOf = (nodes: number, ...changes: readonly ReturnType<typeof down>[]) =>
     healthStatusOf(overviewWith(nodes, ...on('n1', 'n2', 'n3'), ...changes)).requests
   expect(textOf(3, down('n2', 'silent'))).toMatch(

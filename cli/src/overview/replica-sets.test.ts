@@ -8,13 +8,13 @@ import { canRead, canWrite, spareIn } from './replica-sets.ts'
 
 const presence = replicaSet('presence.0')
 
-test('[OV19] a replica that is away is no trouble while the others have the votes', () => {
+test('a replica that is away is no trouble while the others have the votes', () => {
   const verdict = healthStatusOf(overviewWith(3, presence, down('n3')))
   expect(verdict).toMatchObject({ trouble: 'down', headline: 'One node is down.' })
   expect(healthStatusOf(overviewWith(3, presence)).trouble).toBe('none')
 })
 
-test('[OV19, OV7] without enough votes, the reason counts them, and names the way out', () => {
+test('without enough votes, the reason counts them, and names the way out', () => {
   const all = replicaSet('presence.0', { read: 1, write: 3 })
   expect(healthStatusOf(overviewWith(3, all, down('n3')))).toMatchObject({
     trouble: 'voteless',
@@ -28,14 +28,14 @@ test('[OV19, OV7] without enough votes, the reason counts them, and names the wa
   )
 })
 
-test('[OV19, OV2] keys without a log are served while no group has a leader', () => {
+test('keys without a log are served while no group has a leader', () => {
   const weak = replicaSet('presence.0', { read: 1, write: 1, eventual: true })
   const lost = ['orders.0', 'stock.0', 'kv.0', 'directory'].map(name => leaderless(name, nowMs - 5_000))
   const verdict = healthStatusOf(overviewWith(3, weak, down('n1'), down('n2'), ...lost))
   expect(verdict).toMatchObject({ trouble: 'leaderless', headline: '4 groups have no leader.' })
 })
 
-test('[OV19] a replica that has lost its memory votes for writes only', () => {
+test('a replica that has lost its memory votes for writes only', () => {
   const set = (...recovering: readonly string[]) => {
     const change = Object.fromEntries(recovering.map(id => [id, { recovering: true as const }]))
     return overviewWith(3, replicaSet('presence.0', undefined, change))
@@ -52,7 +52,7 @@ test('[OV19] a replica that has lost its memory votes for writes only', () => {
   )
 })
 
-test('[OV19] each node tells of its own replica, and a set that is gone is no longer shown', () => {
+test('each node tells of its own replica, and a set that is gone is no longer shown', () => {
   const statusWith = (keys: number): ReplicaSetStatus => ({
     set: 'presence.0',
     votes: { n1: 1, n2: 1, n3: 1 },

@@ -1,4 +1,4 @@
-/** [PW7] Refuses a `beforeAll` hook that uses a cluster which no test would get. */
+/** Refuses a `beforeAll` hook that uses a cluster which no test would get. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -30,7 +30,7 @@ function environment({ env }: Launch): NodeJS.ProcessEnv {
 }
 
 export function startCluster(launch: Launch): SupervisedCluster {
-  // [PW5] The flag would win: the test would change that data, and its cluster would never be stopped.
+  // The flag would win: the test would change that data, and its cluster would never be stopped.
   if (launch.args.some(arg => arg.split('=', 1)[0] === '--data'))
     throw new Error(
       'startArgs cannot contain --data: a test cluster has its own temporary folder, which is cluster.data',

@@ -75,7 +75,7 @@ export function createTest(program: string): ClusterTest {
         const { configFile } = info.config
         const cwd = configFile ? dirname(configFile) : process.cwd()
         const startMs = Date.now()
-        // [PW6] For a test object of `mergeTests`, whose `use` replaces the value.
+        // For a test object of `mergeTests`, whose `use` replaces the value.
         const configured = (info.project.use as Partial<ClusterOptions>).env
         const launch = { program, args, cwd, env: { ...configured, ...env } }
         const cluster = await _clusterSlot.acquire(launch, reuseCluster)

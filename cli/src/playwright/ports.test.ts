@@ -4,7 +4,7 @@ import { freeBasePort } from '@synod/cluster/launcher/ports.fixture.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { reservePorts } from './ports.ts'
 
-test('[PW3] a block is reserved once, although none of its nodes listens', async () => {
+test('a block is reserved once, although none of its nodes listens', async () => {
   const base = await freeBasePort()
   const results = await Promise.allSettled([1, 2, 3].map(() => reservePorts(`${base - 3}-${base + 12}`)))
   const reserved = results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
@@ -12,7 +12,7 @@ test('[PW3] a block is reserved once, although none of its nodes listens', async
   expect(reserved).toMatchObject([{ base }])
 })
 
-test("[PW3] a block with another program's port is passed over", async () => {
+test("a block with another program's port is passed over", async () => {
   const base = await freeBasePort()
   const other = createServer().listen(base + 2, '127.0.0.1')
   onTestFinished(() => void other.close())

@@ -17,7 +17,7 @@ beforeAll(async () => {
 })
 afterAll(() => site.stop())
 
-test('[DA12] the output shows which value has matched, and the next page', async () => {
+test('the output shows which value has matched, and the next page', async () => {
   const { out } = await find('users', 'code', '42', '--limit', '1')
   const [, cursor = ''] = /\nann +42 +\{.*\nnext page: --after (\S+)\n$/.exec(out) ?? []
   expect((await find('users', 'code', '42', '--after', cursor)).out).toMatch(/state\nbo +"42" +\{.*\n$/)
@@ -25,7 +25,7 @@ test('[DA12] the output shows which value has matched, and the next page', async
   expect(await find('users', 'email', 'a', '--after', cursor)).toMatchObject({ code: 2 })
 })
 
-test('[DA14] an unknown index or type is reported with the known ones', async () => {
+test('an unknown index or type is reported with the known ones', async () => {
   expect(await find('users', 'mail', 'a')).toMatchObject({
     code: 2,
     err: expect.stringContaining('users has no index mail (defined indexes: email, code, team, tag)'),
@@ -33,7 +33,7 @@ test('[DA14] an unknown index or type is reported with the known ones', async ()
   expect((await find('user', 'email', 'a')).err).toContain('did you mean "users"?')
 })
 
-test('[DA3, DA14] a search needs read permission, and a rejection is logged', async () => {
+test('a search needs read permission, and a rejection is logged', async () => {
   const get = (path: string, token: string, init?: RequestInit) =>
     fetch(site.url + path, { ...init, headers: { authorization: `Bearer ${token}` } })
   const create = async (name: string, scope: object): Promise<string> => {
@@ -58,7 +58,7 @@ test('[DA3, DA14] a search needs read permission, and a rejection is logged', as
   expect(log()).not.toContain('example.com')
 })
 
-test('[DA14] a search skips the members that cannot serve it, and reports the best cause', async () => {
+test('a search skips the members that cannot serve it, and reports the best cause', async () => {
   const failing = async (status: number, type: string, detail: string) => {
     const node = await fakeNode({ 'GET /app/find': { status, type: `urn:synod:problem:${type}`, detail } })
     onTestFinished(() => void node.close())
@@ -78,7 +78,7 @@ test('[DA14] a search skips the members that cannot serve it, and reports the be
   await expect(search(standalone)).rejects.toThrow('this cluster serves no actors')
 })
 
-test('[DA13] an unreadable actor makes the result incomplete, even without a match', async () => {
+test('an unreadable actor makes the result incomplete, even without a match', async () => {
   const kv = (...args: string[]) => runAs(site.token, 'kv', ...args, '--keyspace', 'app')
   expect(await runAs(site.token, 'app', 'drop-constraint', 'users', 'email')).toMatchObject({ code: 0 })
   expect(await kv('put', 'newer/users', '{"state":{},"form":2}')).toMatchObject({ code: 0 })

@@ -29,13 +29,13 @@ beforeAll(async () => {
 })
 afterAll(() => site.stop())
 
-test('[DA1] the counts exclude counters, entries and idempotency keys', async () => {
+test('the counts exclude counters, entries and idempotency keys', async () => {
   await json('call', 'wallets', 'w1', 'reward', '7')
   expect(await json('list')).toEqual({ types: [{ type: 'wallets', count: 300 }], more: false })
   expect((await run('app', 'list', 'walets')).err).toContain('did you mean "wallets"?')
 })
 
-test('[DA1] an actor has its state, counters, timers and paged entries', async () => {
+test('an actor has its state, counters, timers and paged entries', async () => {
   const key = 'acme/../%2F +?#&\u001b\u009b\u202e'
   for (const amount of [1, 2, 3]) await wallet(key).deposit({ amount, note: key })
   await Promise.all([wallet(key).subscribe(), wallet(key).reward(4), wallet('acme').reward(9)])
@@ -64,7 +64,7 @@ test('[DA1] an actor has its state, counters, timers and paged entries', async (
   expect((await run('app', 'get', 'wallets', 'missing')).err).toContain('is not stored')
 })
 
-test('[DA2] pages follow any prefix, and large states shorten them', async () => {
+test('pages follow any prefix, and large states shorten them', async () => {
   const first = await json('list', 'wallets', '--prefix', 'w2')
   const second = await json('list', 'wallets', '--prefix', 'w2', '--after', first.next, '--limit', '11')
   const expected = Array.from({ length: 300 }, (_, at) => `w${at}`).filter(key => key.startsWith('w2'))
@@ -79,7 +79,7 @@ test('[DA2] pages follow any prefix, and large states shorten them', async () =>
   expect(await run('tx', JSON.stringify(operations))).toMatchObject({ code: 0, err: '' })
 })
 
-test('[DA3, DA5] keyspace permissions apply, and the audit log names the caller', async () => {
+test('keyspace permissions apply, and the audit log names the caller', async () => {
   const create = async (name: string, scope: object) =>
     (await http('PUT', `/admin/tokens/${name}`, scope)).token
   const reader = await create('reader', { read: ['app'] })
@@ -101,7 +101,7 @@ test('[DA3, DA5] keyspace permissions apply, and the audit log names the caller'
   ])
 })
 
-test('[DA4] retries take effect once, and a failed call does not use up its key', async () => {
+test('retries take effect once, and a failed call does not use up its key', async () => {
   const deposit = (args: string) =>
     run('app', 'call', 'wallets', 'w3', 'deposit', args, '--idempotency-key', 'a "b"')
   expect(await deposit('{"amount":-9}')).toMatchObject({
@@ -119,7 +119,7 @@ test('[DA4] retries take effect once, and a failed call does not use up its key'
   expect(await run('app', 'call', 'wallets', 'w3', 'constructor')).toMatchObject({ code: 2 })
 })
 
-test('[DA4] without a response, the command prints the key for a retry', async () => {
+test('without a response, the command prints the key for a retry', async () => {
   const node = await fakeNode({ 'POST /app/call': 'hang up' })
   onTestFinished(() => void node.close())
   const { code, err } = await cluster('app', 'call', 'wallets', 'w1', 'subscribe', '--url', node.url)
@@ -127,7 +127,7 @@ test('[DA4] without a response, the command prints the key for a retry', async (
   expect(err).toMatch(/idempotency key: (\S+)\n.*--idempotency-key \1/s)
 })
 
-test('[DA6] every kind of raw write is rejected if it would drop data', async () => {
+test('every kind of raw write is rejected if it would drop data', async () => {
   const { value, version } = await http('GET', '/kv/app/w4%2Fwallets')
   const corrected = '{"state":{"balance":5}}'
   for (const { code, err } of [
@@ -151,7 +151,7 @@ test('[DA6] every kind of raw write is rejected if it would drop data', async ()
   )
 })
 
-test('[DA6, DA7] over HTTP, a loss is rejected, but the retry of a harmless write is not', async () => {
+test('over HTTP, a loss is rejected, but the retry of a harmless write is not', async () => {
   const put = (headers = {}) => http('PUT', '/kv/app/raw%2Fwallets', { state: { balance: 5 } }, headers)
   const [first, second] = [{ 'Idempotency-Key': 'first' }, { 'Idempotency-Key': 'second' }]
   const written = await put(first)
@@ -163,7 +163,7 @@ test('[DA6, DA7] over HTTP, a loss is rejected, but the retry of a harmless writ
   expect(await put({ ...second, 'Synod-On-Loss': 'warn' })).toHaveProperty('warnings')
 })
 
-test('[DA15] synod/client reads the row of an actor, but does not replace it', async () => {
+test('synod/client reads the row of an actor, but does not replace it', async () => {
   const db = connect([site.url], { token: site.token })
   onTestFinished(() => db.close())
   const before = await db.get('app', 'w6/wallets')
@@ -174,7 +174,7 @@ test('[DA15] synod/client reads the row of an actor, but does not replace it', a
   await db.delete('app', 'setting')
 })
 
-test('[DA6] a loss that is allowed causes a warning, from which it can be undone', async () => {
+test('a loss that is allowed causes a warning, from which it can be undone', async () => {
   const [path, state] = ['/kv/app/w5%2Fwallets', { balance: 5 }]
   const put = () => http('PUT', path, { state }, { 'Idempotency-Key': 'raw', 'Synod-On-Loss': 'warn' })
   const { warnings } = await put()
@@ -189,7 +189,7 @@ test('[DA6] a loss that is allowed causes a warning, from which it can be undone
   })
 })
 
-test('[DA6] a write that omits the state version is a loss', async () => {
+test('a write that omits the state version is a loss', async () => {
   const put = (row: object) => kv('put', 'a/plans', JSON.stringify(row))
   await put({ state: { cents: 1 }, form: 2 })
   expect((await put({ state: { cents: 2 } })).err).toContain('would drop the state version (2, so migrations')
@@ -197,7 +197,7 @@ test('[DA6] a write that omits the state version is a loss', async () => {
   expect(await kv('delete', 'a/plans')).toMatchObject({ code: 0 })
 })
 
-test('[DA8] an actor that stores only counters is listed and counted once', async () => {
+test('an actor that stores only counters is listed and counted once', async () => {
   const putAll = (keys: string[], value: unknown) =>
     http('POST', '/tx', { operations: keys.map(key => ({ op: 'put', keyspace: 'app', key, value })) })
   await putAll(['a/pages#views', 'a/pages#likes', 'a/pages#likes/x', 'c/pages#views'], 1)

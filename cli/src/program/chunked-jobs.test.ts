@@ -47,30 +47,27 @@ beforeAll(async () => {
 })
 afterAll(() => member.stop())
 
-test.each(['1', '3', '100'])(
-  '[DA2, DA10, JB72] pages of %s have each job with a prefix once, in order',
-  async limit => {
-    for (const prefix of [
-      queued.slice(0, 1),
-      queued.slice(0, 9),
-      queued.slice(0, -3),
-      queued.slice(0, -1),
-      queued,
-      cancelled,
-    ]) {
-      const expected = mails.filter(key => key.startsWith(prefix))
-      expect(await keysOf('admin/sagas/runs', { type: 'mails', prefix, limit })).toEqual(expected)
-      expect(await keysOf('app/actors', { type: 'mails', prefix, limit })).toEqual(expected)
-    }
-    expect(await keysOf('app/actors', { type: 'mails', limit })).toEqual(mails)
-    expect(
-      await keysOf('admin/sagas/runs', { prefix: queued.slice(0, 9), state: 'completed', limit }),
-    ).toEqual([completed])
-    expect(await get('app/actors', { type: 'accounts', limit })).toEqual({ actors: [] })
-  },
-)
+test.each(['1', '3', '100'])('[JB72] pages of %s have each job with a prefix once, in order', async limit => {
+  for (const prefix of [
+    queued.slice(0, 1),
+    queued.slice(0, 9),
+    queued.slice(0, -3),
+    queued.slice(0, -1),
+    queued,
+    cancelled,
+  ]) {
+    const expected = mails.filter(key => key.startsWith(prefix))
+    expect(await keysOf('admin/sagas/runs', { type: 'mails', prefix, limit })).toEqual(expected)
+    expect(await keysOf('app/actors', { type: 'mails', prefix, limit })).toEqual(expected)
+  }
+  expect(await keysOf('app/actors', { type: 'mails', limit })).toEqual(mails)
+  expect(await keysOf('admin/sagas/runs', { prefix: queued.slice(0, 9), state: 'completed', limit })).toEqual(
+    [completed],
+  )
+  expect(await get('app/actors', { type: 'accounts', limit })).toEqual({ actors: [] })
+})
 
-test('[DA1, JB72] synod app counts and shows the jobs in chunks, and not the chunks', async () => {
+test('[JB72] synod app counts and shows the jobs in chunks, and not the chunks', async () => {
   expect(JSON.parse((await run('app', 'list', '--json')).out).types).toEqual([
     { type: 'mails', count: 17, hasRuns: true },
     { type: 'texts', count: 20, hasRuns: true },
@@ -87,7 +84,7 @@ test('[SG70, JB72] synod saga lists and shows the jobs in chunks', async () => {
   expect((await run('saga', 'status', 'mails', completed)).out).toContain('1970-01-01T00:00:00.005Z')
 })
 
-test('[XP2, XP7] an export counts the jobs of a chunk as runs, and has none of its rows', async () => {
+test('an export counts the jobs of a chunk as runs, and has none of its rows', async () => {
   const file = join(member.folder, 'export.ndjson')
   const { err } = await run('export', '-o', file)
   const [header, ...lines] = readFileSync(file, 'utf8')

@@ -76,7 +76,7 @@ test('[UQ2] [TX71] a restore into another layout keeps the constraint in every g
   expect(await restored.app.constraints.list()).toMatchObject([{ state: 'enforced' }])
 })
 
-test('[IM17] an import checks the constraint with a module, and is rejected without one', async () => {
+test('an import checks the constraint with a module, and is rejected without one', async () => {
   const { site, app, run, load } = await start()
   await app.get(User, 'stored').create({ email: 'taken' })
   for (const flags of [[], ['--dry-run']])
@@ -100,7 +100,7 @@ test('[IM17] an import checks the constraint with a module, and is rejected with
   expect((await load(exported, ...module, '--on-conflict', 'replace')).out).toContain('1 replaced')
 })
 
-test('[IM17] a value that is taken between the lookup of a batch and its commit stops the import', async () => {
+test('a value that is taken between the lookup of a batch and its commit stops the import', async () => {
   const { site, app } = await start()
   const silent = { problem() {}, warning() {}, note() {}, progress() {} }
   const retry = { timeoutMs: 60_000, reporter: silent }
@@ -121,7 +121,7 @@ test('[IM17] a value that is taken between the lookup of a batch and its commit 
   )
 })
 
-test('[IM17] an export imports with a module for its functions, and without one for its lists of fields', async () => {
+test('an export imports with a module for its functions, and without one for its lists of fields', async () => {
   const Badge = actor({
     type: 'badges',
     state: () => ({ site: { name: 'main' }, code: null as string | null }),

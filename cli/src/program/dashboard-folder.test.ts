@@ -20,7 +20,7 @@ test.each<[Record<string, string>, string[]]>([
   [{}, ['.gitignore']],
   [{ 'page.tsx': '' }, ['.gitignore']],
   [{ '.gitignore': 'mine' }, ['mine']],
-])("[DB30] git ignores the dashboard's files in a folder with %j, and also %j", (files, ignored) => {
+])("git ignores the dashboard's files in a folder with %j, and also %j", (files, ignored) => {
   const { folder: cwd, prepare } = projectWith(files)
   prepare()
   const git = (...args: string[]) =>
@@ -67,7 +67,7 @@ test.each([
   ['dashboard.json', '{"secretFile":"mine"}'],
   ['incidents.json', '[]'],
   ['collected.json', '{}'],
-])("[DB30] the user's %s with %j selects a subfolder", (name, text) => {
+])("the user's %s with %j selects a subfolder", (name, text) => {
   const { project, folder, warn } = projectWith({ [name]: text })
   expect(chooseDataFolder(project, warn)).toBe(join(project, '.synod-dashboard'))
   expect(warn.mock.calls).toEqual([[expect.stringContaining(join(folder, name))]])
@@ -78,7 +78,7 @@ test.each<Record<string, string>>([
   { 'dashboard.json': '' },
   { 'dashboard.json': '{"secretFile":"secret","nodes":[],"listen":{"port":8000}}', 'incidents.json': '[]' },
   { 'traces.db': 'a', 'audit.log': 'b', secret: 'c' },
-])('[DB30] a folder with %j is used as given', files => {
+])('a folder with %j is used as given', files => {
   const { project, warn } = projectWith(files)
   expect(chooseDataFolder(project, warn)).toBe(project)
   expect(warn).not.toHaveBeenCalled()

@@ -36,7 +36,7 @@ async function listen(server: Server) {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-test('[XP3, XP5] a complete export replaces the file, is private, and leaves no temporary file', async () => {
+test('a complete export replaces the file, is private, and leaves no temporary file', async () => {
   vi.stubEnv('TMPDIR', folder)
   expect(await cluster('export', backup, '-o', output)).toMatchObject({
     code: 0,
@@ -47,7 +47,7 @@ test('[XP3, XP5] a complete export replaces the file, is private, and leaves no 
   expect(readdirSync(folder)).toEqual(['a.synod', 'out'])
 })
 
-test('[XP3] a failed export names the cause, and changes no file', async () => {
+test('a failed export names the cause, and changes no file', async () => {
   const fails = async (code: number, message: string, ...args: string[]) => {
     expect(await cluster('export', '-o', output, ...args)).toEqual({
       code,
@@ -70,7 +70,7 @@ test('[XP3] a failed export names the cause, and changes no file', async () => {
   await fails(1, 'is truncated', backup)
 })
 
-test('[XP5] another node replaces one that fails while it sends', async () => {
+test('another node replaces one that fails while it sends', async () => {
   const server = createServer(({ url: path }, response) => {
     if (path?.startsWith('/n1/admin/backup?')) response.write(bytes.subarray(0, -1), () => response.destroy())
     else if (path?.startsWith('/n2/admin/backup?')) response.end(bytes)
@@ -85,7 +85,7 @@ test('[XP5] another node replaces one that fails while it sends', async () => {
   expect(exported()).toHaveLength(2)
 })
 
-test("[XP2, XP7] an application's export names its actors and counters, and omits the library's records", async () => {
+test("an application's export names its actors and counters, and omits the library's records", async () => {
   const Show = actor({
     type: 'shows',
     state: () => ({ buyer: '', left: counter(10) }),
@@ -117,7 +117,7 @@ test("[XP2, XP7] an application's export names its actors and counters, and omit
   }
 })
 
-test('[XP7] an export warns of unfinished runs, and so does its import', async () => {
+test('an export warns of unfinished runs, and so does its import', async () => {
   const Review = workflow({
     type: 'reviews',
     signals: { score: z.number() },

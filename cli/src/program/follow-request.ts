@@ -66,7 +66,7 @@ export async function follow(
   }
 }
 
-/** [TR17] The requests of a client's call have its trace ID, but only the call has the whole duration. */
+/** The requests of a client's call have its trace ID, but only the call has the whole duration. */
 function longestCall(requests: readonly FoundRequest[], traceId: string): FoundRequest | undefined {
   const calls = requests.filter(
     one => one.traceId === traceId && one.origin !== undefined && !isPartOfCall(one),

@@ -28,7 +28,7 @@ async function exportFrom({ folder, url }: Member): Promise<string> {
 const ledgerOf = async ({ app }: Member, key: string): Promise<unknown[]> =>
   (await app.entries(Wallet, key, 'ledger')).entries.map(({ value }) => value)
 
-test('[IM2, IM5, XP6] a round trip keeps every part of an actor, and replaces every part', async () => {
+test('a round trip keeps every part of an actor, and replaces every part', async () => {
   const target = await startOrders(1, { actors: [Wallet] })
   onTestFinished(target.stop)
   const ann = source.app.get(Wallet, 'acme/ann')
@@ -60,13 +60,13 @@ test('[IM2, IM5, XP6] a round trip keeps every part of an actor, and replaces ev
   expect(await ledgerOf(target, 'acme/ann')).toEqual([1, null])
 })
 
-test('[IM2] a timer from a much older cluster fires after its remaining time', async () => {
+test('a timer from a much older cluster fires after its remaining time', async () => {
   const value = { state: { zip: '', balance: 0 }, form: 2, timers: { fee: 1e12 + 10 } }
   await importInto(source, exportOf([{ key: 'due/wallets', value, clockMs: 1e12 }]))
   await expect.poll(() => ledgerOf(source, 'due')).toEqual(['fee'])
 })
 
-test('[IM3, IM6] plain rows replace an actor only on request, and keep its timers and collections', async () => {
+test('plain rows replace an actor only on request, and keep its timers and collections', async () => {
   const cy = source.app.get(Wallet, 'cy')
   await Promise.all([cy.book([1]), cy.arm()])
   const run = (...options: string[]) =>
@@ -82,7 +82,7 @@ test('[IM3, IM6] plain rows replace an actor only on request, and keep its timer
   expect(await exportFrom(source)).toMatch(/"cy\/wallets".*"fee".*"renew"/)
 })
 
-test('[IM7] a tenant with a pending erasure is rejected', async () => {
+test('a tenant with a pending erasure is rejected', async () => {
   const marker = JSON.stringify({ state: { id: 'a', phase: 'deleting' }, timers: { resume: 1e12 } })
   await cluster('kv', 'put', 'gone/#erasure', marker, '--keyspace', 'app', '--url', source.url)
   const { code, err } = await importInto(
@@ -96,7 +96,7 @@ test('[IM7] a tenant with a pending erasure is rejected', async () => {
   expect([code, err]).toEqual([1, expect.stringContaining('line 2: tenant "gone" is being erased')])
 })
 
-test('[IM15] the type of each column is printed, also in a dry run', async () => {
+test('the type of each column is printed, also in a dry run', async () => {
   const options = ['--type', 'wallets', '--header', 'id,balance', '--null', 'none', '--json']
   for (const extra of [['--dry-run'], []]) {
     const { out, err } = await importInto(source, 'typed\t12.50\n', ...options, ...extra)

@@ -33,7 +33,7 @@ test.each([
   [['--role', 'viewer'], 'http://127.0.0.1:8001', 'viewer'],
   [['--address', 'https://synod.example'], 'https://synod.example', 'viewer'],
   [['--address', 'http://localhost:9000/'], 'http://localhost:9000', 'operator'],
-])('[DB6] link %j leads to %s, for a %s', async (options, origin, role) => {
+])('link %j leads to %s, for a %s', async (options, origin, role) => {
   const { out } = await cluster('link', '--url', '8001', ...options)
   const link = new URL(out.split('\n')[0] ?? '')
   expect([link.origin, link.pathname]).toEqual([origin, '/enter'])

@@ -427,7 +427,7 @@ test.each(['export', 'backup'])('a failed download is reported as a failed %s', 
 test.each([
   [{ tls: true }, 'start once with --no-tls'],
   [{ access: { requireToken: true } }, 'set access.requireToken to true or false'],
-])('[LT3] start refuses a configuration that omits %j of the last start', async (last, remedy) => {
+])('start refuses a configuration that omits %j of the last start', async (last, remedy) => {
   const used = mkdtempSync(join(folder, 'used-'))
   writeFileSync(join(used, 'settings.json'), JSON.stringify(last))
   writeFileSync(join(folder, 'open.yaml'), 'nodes: 1')

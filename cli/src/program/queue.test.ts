@@ -18,7 +18,7 @@ test.each([
   'drain mail',
   'purge mail',
   'purge mail --phase running --confirm',
-])('[RT11] queue %s sends no command', async line => {
+])('queue %s sends no command', async line => {
   expect(await run(line)).toMatchObject({ code: 2, posts: 0 })
 })
 
@@ -38,12 +38,12 @@ test.each([
     { code: 0, out: expect.stringContaining('7 cancelled') },
   ],
   ['hang up', { code: 3, err: expect.stringContaining('may be incomplete') }],
-])('[RT12] a long drain is polled, and never sent again: %j', async (response, expected) => {
+])('a long drain is polled, and never sent again: %j', async (response, expected) => {
   const routes = { 'POST /admin/sagas/queues/drain': { id: 'x' }, 'GET /admin/sagas/queues/drain': response }
   expect(await run('drain mail --confirm', routes)).toMatchObject({ ...expected, posts: 1 })
 })
 
-test('[RT13] a long purge is polled, and reports the runs that it has skipped', async () => {
+test('a long purge is polled, and reports the runs that it has skipped', async () => {
   const routes = {
     'POST /admin/sagas/queues/purge': { id: 'x' },
     'GET /admin/sagas/queues/purge': { id: 'x', deleted: 7, skipped: 2 },

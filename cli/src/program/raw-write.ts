@@ -1,4 +1,4 @@
-/** [DA6] Sends the writes of `synod kv` and `synod tx`, which can drop data of an application's actors. */
+/** Sends the writes of `synod kv` and `synod tx`, which can drop data of an application's actors. */
 
 import { type LossWarning, onLossHeader } from '@synod/cluster/node/routes/actor-messages.ts'
 import { Failure } from '@synod/cluster/process/failure.ts'

@@ -66,7 +66,7 @@ describe.each([
     expect(await json('list', '--state', 'all', '--until', '1h')).toEqual({ runs: [] })
   })
 
-  test('[DA9] runs are counted by type and state', async () => {
+  test('runs are counted by type and state', async () => {
     expect(await (await get('/admin/sagas/counts')).json()).toEqual({
       counts: [
         { type: 'renewals', state: 'compensated', count: 4 },
@@ -75,7 +75,7 @@ describe.each([
     })
   })
 
-  test('[DA10] runs are found by key prefix', async () => {
+  test('runs are found by key prefix', async () => {
     const filter = ['--prefix', 'r', '--state', 'failed', '--limit', '1']
     const { runs, next } = await json('list', ...filter)
     expect(runs).toMatchObject([{ type: 'renewals', isChild: true }])
@@ -143,11 +143,11 @@ describe.each([
     await expect.poll(metrics).toContain('synod_app_queue_suspended{queue="daily",cause="operator"} 0\n')
   })
 
-  test('[DA1] the list of types counts runs separately from actors', async () => {
+  test('the list of types counts runs separately from actors', async () => {
     expect((await cluster('app', 'list', ...where())).out).toMatch(/actors.*\n\n\s*type +runs\n.*mails +2/is)
   })
 
-  test('[XP2, XP7] an export has the collections of actors, but no queues, histories or streams', async () => {
+  test('an export has the collections of actors, but no queues, histories or streams', async () => {
     await app.get(Account, 'ann').open()
     const file = join(member.folder, 'export.ndjson')
     expect(await cluster('export', '-o', file, ...where())).toMatchObject({
@@ -159,7 +159,7 @@ describe.each([
     expect(rows.map(row => JSON.parse(row).actor.type)).toEqual(['accounts', 'accounts'])
   })
 
-  test('[RT11] an operator pauses, limits, drains and resumes a queue, and each command is audited', async () => {
+  test('an operator pauses, limits, drains and resumes a queue, and each command is audited', async () => {
     const operate = (line: string) => cluster('queue', ...line.split(' '), ...where())
     await operate('pause daily')
     await operate('limit daily --rate 5/200ms')
@@ -181,7 +181,7 @@ describe.each([
       .toMatch(/queues\/pause.*queues\/limit.*queues\/drain.*queues\/resume/s)
   })
 
-  test('[RT13] an operator deletes a run and purges a queue, and both commands are audited', async () => {
+  test('an operator deletes a run and purges a queue, and both commands are audited', async () => {
     const operate = (line: string) => cluster(...line.split(' '), ...where())
     for (const key of ['p1', 'p2', 'p3']) await app.transaction(tx => tx.run(Mail, key))
     expect(await operate('saga delete mails p1')).toMatchObject({

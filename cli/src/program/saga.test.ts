@@ -43,7 +43,7 @@ describe('with a real application', () => {
     expect(await (await get('/admin/status')).json()).toHaveProperty('stuck.length', 20)
   })
 
-  test('[OV29] parked sagas degrade the health status', async () => {
+  test('parked sagas degrade the health status', async () => {
     expect(await run('status', '--check')).toMatchObject({
       code: 4,
       out: expect.stringContaining('Runs are parked.'),

@@ -40,7 +40,7 @@ beforeEach(() => {
   }
 })
 
-test('[XP8, XP11] the statements of the guide work on a running application', async () => {
+test('the statements of the guide work on a running application', async () => {
   const server = createServer()
   const app = await joinApplication({ actors: [Account], data: join(folder, 'data'), server })
   try {
@@ -77,7 +77,7 @@ test('[XP8, XP11] the statements of the guide work on a running application', as
   }
 })
 
-test('[XP11, XP14] a kept copy is private, says how old it is, and repeats its warnings', async () => {
+test('a kept copy is private, says how old it is, and repeats its warnings', async () => {
   const query = 'select sum(credit) as total from accounts'
   const err = expect.stringMatching(
     /copy\.db is \d+ days old \(as of 19.*\nwarning: accounts has mixed state versions/,
@@ -94,7 +94,7 @@ test('[XP11, XP14] a kept copy is private, says how old it is, and repeats its w
   expect(readdirSync(folder)).toEqual(['a.synod', 'copy.db'])
 })
 
-test('[XP14] a statement that could write is rejected, on a new copy and on a kept one', async () => {
+test('a statement that could write is rejected, on a new copy and on a kept one', async () => {
   await cluster('export', backup, '--format', 'sqlite', '-o', copy)
   const before = readFileSync(copy)
   const other = join(folder, 'other.db')
@@ -117,7 +117,7 @@ test('[XP14] a statement that could write is rejected, on a new copy and on a ke
   expect(readdirSync(folder)).toEqual(['a.synod', 'copy.db'])
 })
 
-test('[XP12, XP13] a failure names its cause, and changes no file', async () => {
+test('a failure names its cause, and changes no file', async () => {
   const sqlite = ['export', backup, '--format', 'sqlite']
   await cluster(...sqlite, '-o', copy)
   const foreign = join(folder, 'own.db')

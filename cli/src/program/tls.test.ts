@@ -42,7 +42,7 @@ test.each([
   ['not valid for this host name', await issueCertificate(ca, ['other.test'])],
   ['not signed by a trusted CA', await issueCertificate(await createCa(), hosts)],
   ['responded in plaintext', undefined],
-])('[LT5] the error says "%s", and a write goes to the next node', async (cause, credentials) => {
+])('the error says "%s", and a write goes to the next node', async (cause, credentials) => {
   const url = await serve(credentials)
   expect(await cluster('nodes', '--url', url, '--ca-file', caFile)).toMatchObject({
     code: 1,
@@ -56,7 +56,7 @@ test.each([
   expect(await callAny(found, '/kv/kv/a', { method: 'PUT' })).toMatchObject({ status: 200 })
 })
 
-test('[LT5] a CA file without a certificate is a usage error', async () => {
+test('a CA file without a certificate is a usage error', async () => {
   const keyFile = join(folder, 'ca.key')
   writeFileSync(keyFile, ca.key)
   expect(await cluster('nodes', '--url', await serve(valid), '--ca-file', keyFile)).toMatchObject({
@@ -65,18 +65,18 @@ test('[LT5] a CA file without a certificate is a usage error', async () => {
   })
 })
 
-test('[LT6] with a CA file, a bare port and advertised addresses use TLS', async () => {
+test('with a CA file, a bare port and advertised addresses use TLS', async () => {
   const found = await findCluster({ url: new URL(await serve(valid)).port, caFile })
   expect(found.nodes.map(({ url }) => url)).toEqual(['https://n1.test:8001', 'https://n2.test:8001'])
 })
 
-test('[LT6] without a CA file, only a plaintext cluster behind a proxy keeps its addresses', () => {
+test('without a CA file, only a plaintext cluster behind a proxy keeps its addresses', () => {
   expect(advertisedNodes('https://proxy.test', { nodes })).toEqual(nodes)
   const [first] = advertisedNodes('https://proxy.test', { nodes, tls: { mode: 'allow' } })
   expect(first?.url).toBe('https://n1.test:8001')
 })
 
-test('[LT6] the client rejects a CA without an https: URL', async () => {
+test('the client rejects a CA without an https: URL', async () => {
   const url = (await serve(undefined)).replace('https:', 'http:')
   expect(() => connect([url], { ca: ca.cert }).close()).toThrow('ca requires https:// URLs')
   connect([url, await serve(valid)], { ca: ca.cert }).close()
@@ -89,22 +89,19 @@ test.each([
   expect(troubleWith('https://n1.test', Object.assign(new Error('rejected'), { status }))).toContain(cause)
 })
 
-test.for(['P-256', 'brainpoolP256r1'])(
-  '[TL8, TL9] commands and clients trust an issuing CA with %s',
-  async curve => {
-    const { issuer, files } = threeLevels({ issuer: { curve } })
-    const url = await serve(files)
-    const [error] = await once(
-      socketTo(url, undefined, 60_000, checkedTls([url], { ca: issuer.cert })),
-      'error',
-    )
-    expect(troubleWith(url, error)).toContain('HTTP status 200')
-    const issuerFile = join(folder, 'issuer.crt')
-    writeFileSync(issuerFile, issuer.cert + ca.cert)
-    trustCaFile(issuerFile)
-    expect((await fetch(url)).ok).toBe(true)
-    expect((await fetch(await serve(valid))).ok).toBe(true)
-    trustCaFile(caFile)
-    await expect(fetch(await serve(files))).rejects.toThrow('fetch failed')
-  },
-)
+test.for(['P-256', 'brainpoolP256r1'])('commands and clients trust an issuing CA with %s', async curve => {
+  const { issuer, files } = threeLevels({ issuer: { curve } })
+  const url = await serve(files)
+  const [error] = await once(
+    socketTo(url, undefined, 60_000, checkedTls([url], { ca: issuer.cert })),
+    'error',
+  )
+  expect(troubleWith(url, error)).toContain('HTTP status 200')
+  const issuerFile = join(folder, 'issuer.crt')
+  writeFileSync(issuerFile, issuer.cert + ca.cert)
+  trustCaFile(issuerFile)
+  expect((await fetch(url)).ok).toBe(true)
+  expect((await fetch(await serve(valid))).ok).toBe(true)
+  trustCaFile(caFile)
+  await expect(fetch(await serve(files))).rejects.toThrow('fetch failed')
+})

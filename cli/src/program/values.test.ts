@@ -80,7 +80,7 @@ test('[VL5] a table has the types of the initial state, and those that options n
   expect((await load('e,1,2027-01-31\n', 'paid')).err).toContain('has no field "paid"')
 })
 
-test('[IM18] a time without an offset needs a zone', async () => {
+test('a time without an offset needs a zone', async () => {
   const file = join(site.folder, 'local.csv')
   writeFileSync(file, 'id,paidAt\nlocal,2027-01-31 01:00:00\n')
   const load = (...options: string[]) =>
@@ -94,7 +94,7 @@ test('[IM18] a time without an offset needs a zone', async () => {
 test.for<[string, unknown]>([
   ['tags', [at, 2n ** 70n, at.toISOString(), '7', tagged, undefined, '\ud83d', '\u202e']],
   ['lookalikes', [at.toISOString(), tagged, { $$bigint: '7' }, { $date: 'soon' }]],
-])('[IM20, DA11] what app get prints of a state with %s is valid input', async ([key, body]) => {
+])('what app get prints of a state with %s is valid input', async ([key, body]) => {
   const file = join(site.folder, key)
   const bodyOf = async (copy: string) => (await site.app.read(Memo, copy)).state.body
   await site.app.get(Memo, key).create({ body })

@@ -6,7 +6,7 @@ import type { ScenarioContext } from './scenario.ts'
 import { checkTotals } from './shoppers.ts'
 import { failover } from './steps.ts'
 
-test('[FS1] every scenario can be read without a cluster, and names nodes while it runs', () => {
+test('every scenario can be read without a cluster, and names nodes while it runs', () => {
   expect(new Set(scenarios.map(({ name }) => name)).size).toBe(scenarios.length)
   for (const scenario of scenarios) {
     const { name, title, question, steps } = describeScenario(scenario)
@@ -21,7 +21,7 @@ const ready = { state: 'ready', restarts: 0, detail: '', pid: 1 } as const
 const nodes = ['n1', 'n2', 'n3'].map(id => ({ ...ready, id, url: '' }))
 const view = { faultsAllowed: true, faults: [], nodes, data: '/data' } as unknown as ClusterView
 
-test('[FS5] a scenario is rejected with a remedy', () => {
+test('a scenario is rejected with a remedy', () => {
   expect(unmetPrecondition(view)).toBeUndefined()
   expect(unmetPrecondition({ ...view, faultsAllowed: false })).toMatch(
     /^fault injection is disabled; .* start --faults --data \/data/,
@@ -35,7 +35,7 @@ test('[FS5] a scenario is rejected with a remedy', () => {
   )
 })
 
-test('[FS6] exactly the paid orders have taken goods and money', () => {
+test('exactly the paid orders have taken goods and money', () => {
   expect(checkTotals(3, 6, 6)).toBe('3 orders paid, 6 units sold, 6 paid for them')
   expect(() => checkTotals(3, 8, 6)).toThrow(
     '3 orders paid, 8 units sold, 6 paid for them; expected 6 for both',
@@ -43,7 +43,7 @@ test('[FS6] exactly the paid orders have taken goods and money', () => {
   expect(() => checkTotals(3, 6, 4)).toThrow('expected 6 for both')
 })
 
-test('[FS10] another node leads so many milliseconds after the death of the leader', async () => {
+test('another node leads so many milliseconds after the death of the leader', async () => {
   const overview = (sinceMs: number) => ({
     nodes: { n1: { state: 'killed', sinceMs } },
     groups: { 'orders.0': { leader: 'n2' } },

@@ -1,4 +1,4 @@
-/** [FS9] Two transactions lock an order and its stock in opposite order. Message delays make them deadlock. */
+/** Two transactions lock an order and its stock in opposite order. Message delays make them deadlock. */
 import { locate, type ShardMap, type TransactionsStatus } from '@synod/actors'
 import type { Overview } from '../overview/overview.ts'
 import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'

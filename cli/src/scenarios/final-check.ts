@@ -1,4 +1,4 @@
-/** [FS6] The consistency check that ends a scenario. It is skipped if other clients keep the cluster busy. */
+/** The consistency check that ends a scenario. It is skipped if other clients keep the cluster busy. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../verify/finding.ts'
 import { type Cluster, positions } from '../verify/snapshot.ts'

@@ -25,7 +25,7 @@ function setUp() {
   return { left, run: (step: number) => grow.steps[step]?.run(context as ScenarioContext) }
 }
 
-test('[FS2] two nodes join, receive replicas, and leave', async () => {
+test('two nodes join, receive replicas, and leave', async () => {
   const { left, run } = setUp()
   expect(await run(1)).toMatch(/^n4 and n5; 0 more orders paid/)
   expect(await run(2)).toMatch(/^n4 hosts kv\.0, n5 hosts kv\.0; /)

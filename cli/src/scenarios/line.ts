@@ -4,7 +4,7 @@ import type { Roles } from './scenario.ts'
 export type StepState = 'running' | 'ok' | 'unexpected' | 'stopped'
 export type Result = 'as expected' | 'not as expected' | 'stopped'
 
-/** [FS7] The current state of one step. */
+/** The current state of one step. */
 export interface ScenarioLine {
   /** The name of the scenario. */
   readonly story: string

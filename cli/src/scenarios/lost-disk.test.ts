@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { LostDisk } from './lost-disk.ts'
 
-test('[FS8] a lost disk is kept until everything is proved', () => {
+test('a lost disk is kept until everything is proved', () => {
   const data = mkdtempSync(join(tmpdir(), 'synod-lost-'))
   onTestFinished(() => rmSync(data, { recursive: true }))
   const folder = join(data, 'n1')

@@ -1,4 +1,4 @@
-/** [FS8] Simulates disk loss by moving aside the data of a node that is down. */
+/** Simulates disk loss by moving aside the data of a node that is down. */
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeFolder } from '@synod/cluster/launcher/data/data-folder.ts'

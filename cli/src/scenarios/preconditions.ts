@@ -1,4 +1,4 @@
-/** [FS5] Rejects a cluster on which a scenario cannot run, or could not distinguish its own faults from others. */
+/** Rejects a cluster on which a scenario cannot run, or could not distinguish its own faults from others. */
 
 import { clusterLine } from '@synod/cluster/config/command.ts'
 import type { ClusterView } from '@synod/cluster/launcher/http.ts'

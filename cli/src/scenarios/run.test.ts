@@ -38,7 +38,7 @@ async function runSteps(...steps: readonly ScenarioStep[]) {
 const fine = (expected: string): ScenarioStep => ({ expected, run: async () => `seen: ${expected}` })
 const failing = (error: Error): ScenarioStep => ({ expected: 'it fails', run: () => Promise.reject(error) })
 
-test('[FS2, FS3] steps run in order, and the last two clean up and check', async () => {
+test('steps run in order, and the last two clean up and check', async () => {
   const { result, states, done } = await runSteps(fine('one'), fine('two'))
   expect(result).toBe('as expected')
   expect(states.map(({ step, expected }) => [step, expected])).toEqual([
@@ -54,7 +54,7 @@ test.each([
   ['not as expected', 'unexpected', new Unexpected('nobody led')],
   ['stopped', 'stopped', new Stopped()],
 ])(
-  '[FS2, FS3, FS4] a scenario that ends as "%s" skips its other steps, but never the last two',
+  'a scenario that ends as "%s" skips its other steps, but never the last two',
   async (result, state, error) => {
     const { states, done, ...ended } = await runSteps(failing(error), fine('never'))
     expect(ended.result).toBe(result)
@@ -67,20 +67,20 @@ test.each([
   },
 )
 
-test('[FS3] a bug in a step is thrown, but only after the end', async () => {
+test('a bug in a step is thrown, but only after the end', async () => {
   const bug = new TypeError('a bug')
   const { result, done } = await runSteps(failing(bug))
   expect(result).toBe(bug)
   expect(done).toContain('prove')
 })
 
-test('[FS3] a scenario ends with its cluster', async () => {
+test('a scenario ends with its cluster', async () => {
   const { result, states } = await runSteps(failing(new Ended('the cluster has ended')))
   expect(result).toBe('stopped')
   expect(states).toMatchObject([{ state: 'stopped', seen: 'the cluster has ended' }])
 })
 
-test('[FS7] a line reports the state of its step, with the names of nodes, and the last one has the result', async () => {
+test('a line reports the state of its step, with the names of nodes, and the last one has the result', async () => {
   const names: ScenarioStep = {
     expected: '{leader} dies',
     async run(context: ScenarioContext) {

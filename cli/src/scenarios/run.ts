@@ -1,4 +1,4 @@
-/** [FS2–FS4] Runs the steps of a scenario. The cleanup and the final check run whatever the outcome. */
+/** Runs the steps of a scenario. The cleanup and the final check run whatever the outcome. */
 
 import { Failure } from '@synod/cluster/process/failure.ts'
 import { errorMessage } from '@synod/runtime/errors'

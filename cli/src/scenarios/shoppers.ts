@@ -1,5 +1,5 @@
 /**
- * [FS6] The workload of a scenario. It has its own users, items and orders, so other clients cannot affect its totals.
+ * The workload of a scenario. It has its own users, items and orders, so other clients cannot affect its totals.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeAt } from '../verify/snapshot.ts'

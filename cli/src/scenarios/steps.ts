@@ -117,7 +117,7 @@ export function others({ nodes, cast }: ScenarioContext): string[] {
 
 const noticedMs = 300
 
-/** [FS10] When the leader exited, as in the timeline. If it still runs, when the fault was injected. */
+/** When the leader exited, as in the timeline. If it still runs, when the fault was injected. */
 function failedAt({ cast: { leader = '' }, brokenMs }: ScenarioContext, { nodes }: Overview): number {
   const { state, sinceMs } = nodes[leader] ?? {}
   return state === 'killed' && sinceMs !== undefined ? sinceMs : brokenMs
@@ -139,7 +139,7 @@ export const failover: ScenarioStep = {
   },
 }
 
-/** [FS3] The cleanup and the final check. */
+/** The cleanup and the final check. */
 export function finalSteps(healed: string): readonly ScenarioStep[] {
   return [
     { expected: healed, run: heal },

@@ -24,13 +24,13 @@ function setUp(before = (_method: string) => undefined as unknown) {
   return { calls, run }
 }
 
-test('[FS9] all buyers have read before any of them writes, so three are sold each time', async () => {
+test('all buyers have read before any of them writes, so three are sold each time', async () => {
   const { calls, run } = setUp()
   expect(await run(3)).toBe('3 sold of 2, and the stored count is 1')
   expect(calls).toEqual([...['PUT n1', 'GET n1', 'GET n2', 'GET n3', 'PUT n1', 'PUT n2', 'PUT n3'], 'GET n1'])
 })
 
-test('[FS2] a buyer who reads something else ends the scenario', async () => {
+test('a buyer who reads something else ends the scenario', async () => {
   const { run } = setUp(method => (method === 'GET' ? 1 : undefined))
   await expect(run(2)).rejects.toThrow('they read 1, 1, 1')
 })

@@ -1,5 +1,5 @@
 /**
- * [FS9] The same sale in a quorum keyspace and in the shop. All reads precede all writes, so an update is always lost.
+ * The same sale in a quorum keyspace and in the shop. All reads precede all writes, so an update is always lost.
  */
 
 import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'

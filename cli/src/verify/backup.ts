@@ -1,4 +1,4 @@
-/** [VF9] Judges a backup: one consistent cut through all groups, so it need not wait until a cluster is at rest. */
+/** Judges a backup: one consistent cut through all groups, so it need not wait until a cluster is at rest. */
 import { type GroupCopy, shopKeyspaces, valuesIn } from '@synod/actors'
 import type { GroupStates } from '@synod/cluster/backup/group-states.ts'
 import { checkConservation } from './conservation.ts'

@@ -1,5 +1,5 @@
 /**
- * [VF2] Goods and money are conserved: the sum that came in from outside, minus the sum that went out, equals the sum
+ * Goods and money are conserved: the sum that came in from outside, minus the sum that went out, equals the sum
  * held now. This covers all keyspaces together, because a checkout moves both from one keyspace to another.
  * Everything starts empty.
  */

@@ -1,5 +1,5 @@
 /**
- * [VF3] Nothing is left behind: at rest, no transaction is prepared, nothing is locked or reserved, and no decision
+ * Nothing is left behind: at rest, no transaction is prepared, nothing is locked or reserved, and no decision
  * waits for a participant. Transactions in doubt are resolved within seconds. Whatever stays while nothing moves is
  * orphaned.
  */

@@ -26,7 +26,7 @@ function restartingNode() {
   return { startCheck, recorded: () => open().current?.detail }
 }
 
-test('[VF13] a mismatch survives restarts, and only a comparison of all states clears it', async () => {
+test('a mismatch survives restarts, and only a comparison of all states clears it', async () => {
   const { startCheck, recorded } = restartingNode()
   expect(await startCheck()({ verdict: 'violated' })).toEqual([])
   await startCheck()({ verdict: 'unknown' })
@@ -38,7 +38,7 @@ test('[VF13] a mismatch survives restarts, and only a comparison of all states c
   expect(recorded()).toBeUndefined()
 })
 
-test('[VF13] a check does not clear a mismatch that was reported after its start', async () => {
+test('a check does not clear a mismatch that was reported after its start', async () => {
   const { startCheck, recorded } = restartingNode()
   for (let round = 0; round < 2; round++) {
     const finish = startCheck()
@@ -48,7 +48,7 @@ test('[VF13] a check does not clear a mismatch that was reported after its start
   }
 })
 
-test('[VF13] a node without the route is reported', async () => {
+test('a node without the route is reported', async () => {
   expect(await restartingNode().startCheck('/old')({ verdict: 'violated' })).toEqual([
     expect.stringContaining('n1 has not stored the result: HTTP 404'),
   ])

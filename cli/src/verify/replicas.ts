@@ -1,5 +1,5 @@
 /**
- * [VF1] Replicas agree: their logs are equal at every common slot, and their states are equal if they have applied
+ * Replicas agree: their logs are equal at every common slot, and their states are equal if they have applied
  * the same slot. A digest covers all earlier slots, so one common slot checks the whole prefix. Corrupt rows can make
  * states differ despite equal logs.
  */
@@ -32,7 +32,7 @@ function withReadReplicas({ readReplicas, ...view }: GroupView): GroupView {
 
 const maxAttempts = 6
 
-/** [VF11] Compares the states of replicas that keep applying commands. */
+/** Compares the states of replicas that keep applying commands. */
 export async function compareStates(cluster: Cluster, map: ShardMap): Promise<Finding> {
   const views: GroupView[] = []
   for (const group of begun(map)) views.push(await auditAtCommonSlot(cluster, map, group))
@@ -59,13 +59,13 @@ async function auditAtCommonSlot(
   }
 }
 
-/** [VF9] The fallback for a busy cluster whose states cannot be compared. */
+/** The fallback for a busy cluster whose states cannot be compared. */
 export function checkLogs(views: readonly GroupView[]): Finding {
   const finding = compare(views, silence(views), 'equal logs')
   return finding.verdict === 'ok' ? { ...finding, logsOnly: true } : finding
 }
 
-/** [VF14] Names every group, because a node can be wrong in one and hold the only correct copy of another. */
+/** Names every group, because a node can be wrong in one and hold the only correct copy of another. */
 function findDifferences(views: readonly GroupView[]): Finding | undefined {
   const all = views.flatMap(view => findDifference(view) ?? [])
   return all[0] && { ...all[0], detail: all.map(({ detail }) => detail).join('; ') }
@@ -93,7 +93,7 @@ function findDifference(view: GroupView): Finding | undefined {
   return undefined
 }
 
-/** [VF14] Which replicas agree with each other. That does not show which of them are correct. */
+/** Which replicas agree with each other. That does not show which of them are correct. */
 function variantsText({ audits }: GroupView, slot: number): string {
   const hashed = audits.filter(({ applied, stateHash }) => applied === slot && stateHash !== null)
   const variants = [...Map.groupBy(hashed, ({ stateHash }) => stateHash).values()]

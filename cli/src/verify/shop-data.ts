@@ -1,6 +1,6 @@
 /**
- * Judges the shop's rows as clients would read them. Nothing is oversold and orders are valid (VF4). In sum, the rows
- * hold exactly as much as the replicas (VF5). So the conserved goods and money are those of the orders that show as
+ * Judges the shop's rows as clients would read them. Nothing is oversold and orders are valid. In sum, the rows
+ * hold exactly as much as the replicas. So the conserved goods and money are those of the orders that show as
  * paid.
  */
 import { type BigInteger, measures, plus } from '@synod/actors'

@@ -82,7 +82,7 @@ export async function positions(cluster: Cluster): Promise<Positions> {
 export const begun = ({ groups, phases }: ShardMap) =>
   Object.values(groups).filter(({ group }) => phases?.[group] !== 'begins')
 
-/** [VF12] A node returns a cursor after this time, and continues with the next request. */
+/** A node returns a cursor after this time, and continues with the next request. */
 const auditWaitMs = 2_000
 /** A busy node can take much longer than `auditWaitMs` to respond. */
 const auditTimeoutMs = 60_000
@@ -95,7 +95,7 @@ export async function auditGroups(cluster: Cluster, map: ShardMap): Promise<Grou
 }
 
 /**
- * With `slot`, each member hashes its state as of that slot (VF11). `allOrNone`: if one misses the slot, the others are not
+ * With `slot`, each member hashes its state as of that slot. `allOrNone`: if one misses the slot, the others are not
  * waited for.
  */
 export async function auditGroup(

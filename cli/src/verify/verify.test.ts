@@ -13,11 +13,11 @@ import { checkReadings, checkRows, emptyReading, type Row, readRow } from './sho
 import { type Cluster, lookAtLogs, movedBetween } from './snapshot.ts'
 import { type Verification, verifyCluster } from './verify.ts'
 
-test('[VF1] members with equal digests and states agree', () => {
+test('members with equal digests and states agree', () => {
   expect(checkReplicas([view([member('n1'), member('n2'), member('n3')])])).toMatchObject({ verdict: 'ok' })
 })
 
-test('[VF1] a log that differs at any common slot is a violation, even between lagging replicas', () => {
+test('a log that differs at any common slot is a violation, even between lagging replicas', () => {
   const other = member('n2', {
     applied: 6,
     digest: 601,
@@ -31,7 +31,7 @@ test('[VF1] a log that differs at any common slot is a violation, even between l
   expect(found.detail).toContain('n1 and n2: their logs differ at slot 6')
 })
 
-test('[VF9] a member that does not tell the digest of its last slot differs from nobody', () => {
+test('a member that does not tell the digest of its last slot differs from nobody', () => {
   const member = (applied: number, digests: object) => ({
     group: 'kv.0',
     member: { applied, commands: 3, digests, keys: 1 },
@@ -47,7 +47,7 @@ test('[VF9] a member that does not tell the digest of its last slot differs from
   })
 })
 
-test('[VF1] states that differ after the same slot are a violation', () => {
+test('states that differ after the same slot are a violation', () => {
   const found = checkReplicas([view([member('n1'), member('n2'), member('n3', { stateHash: 'bb' })])])
   expect(found).toMatchObject({ verdict: 'violated' })
   expect(found.detail).toContain('n1 and n3: their states differ after the same slot 7')
@@ -56,18 +56,18 @@ test('[VF1] states that differ after the same slot are a violation', () => {
 test.each([
   ['baa', /slot 7 \(one state on n1, another on n2 and n3\)$/],
   ['aabac', /\(one state on n1 and n2 and n4, another on n3, another on n5\)$/],
-])('[VF14] the replicas that agree are named, and none is blamed (%s)', (hashes, detail) => {
+])('the replicas that agree are named, and none is blamed (%s)', (hashes, detail) => {
   const audits = [...hashes].map((stateHash, at) => member(`n${at + 1}`, { stateHash }))
   expect(checkReplicas([view(audits, { members: audits.map(({ node }) => node) })]).detail).toMatch(detail)
 })
 
-test('[VF14] every group with a mismatch is named', () => {
+test('every group with a mismatch is named', () => {
   const audits = [member('n1'), member('n2', { stateHash: 'other' })]
   const views = ['a.0', 'b.0'].map(group => view(audits, { group }))
   expect(checkReplicas(views).detail).toMatch(/^group a.0 .*; group b.0 /)
 })
 
-test('[VF7] a silent or lagging replica makes the answer unknown', () => {
+test('a silent or lagging replica makes the answer unknown', () => {
   const silent = view([member('n1'), member('n2')], { silent: [{ node: 'n3', why: 'refused' }] })
   expect(checkReplicas([silent])).toMatchObject({ verdict: 'unknown', detail: expect.stringContaining('n3') })
   const lagging = view([member('n1'), member('n2', { applied: 6, digest: 666, stateHash: 'old' })])
@@ -77,7 +77,7 @@ test('[VF7] a silent or lagging replica makes the answer unknown', () => {
   })
 })
 
-test('[VF2] sums that moved from one keyspace to another are conserved', () => {
+test('sums that moved from one keyspace to another are conserved', () => {
   const views = [
     holding('stock', { goods: 90 }, { goods: { in: 105, out: 5 } }),
     holding('orders', { goods: 10, money: 20 }, {}),
@@ -89,7 +89,7 @@ test('[VF2] sums that moved from one keyspace to another are conserved', () => {
   })
 })
 
-test('[VF2] a unit that vanished or appeared from nowhere is a violation', () => {
+test('a unit that vanished or appeared from nowhere is a violation', () => {
   const lost = [holding('stock', { goods: 99 }, { goods: { in: 100, out: 0 } })]
   expect(checkConservation(lost, [])).toMatchObject({
     verdict: 'violated',
@@ -102,7 +102,7 @@ test('[VF2] a unit that vanished or appeared from nowhere is a violation', () =>
   })
 })
 
-test('[VF2] sums are exact, however large', () => {
+test('sums are exact, however large', () => {
   const most = Number.MAX_SAFE_INTEGER
   const views = (held: string) => [
     holding('payment', { money: most }, { money: { in: '18014398509481985', out: 1 } }),
@@ -115,7 +115,7 @@ test('[VF2] sums are exact, however large', () => {
   })
 })
 
-test('[VF8] rows that change while they are counted prove nothing, but logs still differ or agree', () => {
+test('rows that change while they are counted prove nothing, but logs still differ or agree', () => {
   const busy = member('n1', { stateHash: null, audit: null })
   const views = [view([busy, member('n2', { stateHash: null, audit: null }), member('n3')])]
   const unknown = { verdict: 'unknown', detail: 'rows changed during the count in stock.0' }
@@ -129,7 +129,7 @@ test('[VF8] rows that change while they are counted prove nothing, but logs stil
   )
 })
 
-test('[VF7] nothing is proved if less than a majority of a group answers', () => {
+test('nothing is proved if less than a majority of a group answers', () => {
   const silent = ['n2', 'n3'].map(node => ({ node, why: 'refused' }))
   const alone = [view([member('n1')], { silent })]
   const unknown = { verdict: 'unknown', detail: 'no majority is reachable for stock.0' }
@@ -141,12 +141,12 @@ test('[VF7] nothing is proved if less than a majority of a group answers', () =>
   expect(checkConservation(enough, [])).toMatchObject({ verdict: 'ok' })
 })
 
-test('[VF6] while commands arrive, sums prove nothing either way', () => {
+test('while commands arrive, sums prove nothing either way', () => {
   const lost = [holding('stock', { goods: 99 }, { goods: { in: 100, out: 0 } })]
   expect(checkConservation(lost, ['stock.0 moved'])).toMatchObject({ verdict: 'unknown' })
 })
 
-test('[VF6] a command between the looks is noticed, whichever member has applied it', () => {
+test('a command between the looks is noticed, whichever member has applied it', () => {
   const at = (commands: number) => new Map([['stock.0', { commands, leading: ['1'] }]])
   const before = at(12)
   expect(movedBetween(before, [view([member('n1'), member('n2')])], before)).toEqual([])
@@ -154,7 +154,7 @@ test('[VF6] a command between the looks is noticed, whichever member has applied
   expect(movedBetween(before, [view([member('n1')])], at(13))).toHaveLength(1)
 })
 
-test('[VF3] a prepared transaction is in progress at first, and orphaned if nothing moves for long', () => {
+test('a prepared transaction is in progress at first, and orphaned if nothing moves for long', () => {
   const left = [view([member('n1', { audit: { ...atRest, prepared: 1, locks: 2 } })])]
   expect(checkLocks(left, 0)).toMatchObject({ verdict: 'unknown' })
   expect(checkLocks(left, orphanedAfterMs)).toMatchObject({
@@ -173,7 +173,7 @@ function reading(keyspace: string, ...rows: readonly Row[]) {
 }
 const order = (total: number, paid = false) => ({ user: 'u', items: [['i', 2, 5]], total, paid })
 
-test('[VF4] negative stock or credit and orders that do not add up are violations', () => {
+test('negative stock or credit and orders that do not add up are violations', () => {
   const sound = [
     reading('stock', { key: '1/count', value: 0 }, { key: '1/price', value: 5 }),
     reading('payment', { key: 'u', value: 0 }),
@@ -189,7 +189,7 @@ test('[VF4] negative stock or credit and orders that do not add up are violation
   }
 })
 
-test('[VF5] in sum, clients must read exactly what the replicas hold', () => {
+test('in sum, clients must read exactly what the replicas hold', () => {
   const views = [holding('orders', { goods: 2, money: 10 }, {}, 2)]
   const rows = [
     { key: 'a', value: order(10, true) },
@@ -201,7 +201,7 @@ test('[VF5] in sum, clients must read exactly what the replicas hold', () => {
   expect(checkReadings([unpaid], views, ['moved'])).toMatchObject({ verdict: 'unknown' })
 })
 
-test('[VF7] an empty history and no findings prove nothing', () => {
+test('an empty history and no findings prove nothing', () => {
   expect(verifyLines(['', ''])).toMatchObject({ verdict: 'unknown' })
   expect(worst([])).toBe('unknown')
 })
@@ -260,7 +260,7 @@ function fake(
   return { nodes: [{ id: 'n1', url: '' }], get: url => Promise.resolve(answer(url)) }
 }
 
-test('[VF6] a cluster that never rests is unknown when the time is up, with the reason', async () => {
+test('a cluster that never rests is unknown when the time is up, with the reason', async () => {
   let count = 0
   const found = await verifyCluster(
     fake(() => ++count, {}),
@@ -289,7 +289,7 @@ test('a cluster at rest is proved or refuted at the second look', async () => {
 
 const verdictsOf = ({ findings }: Verification) => findings.map(({ check, verdict }) => `${check} ${verdict}`)
 
-test('[VF10] without a leader, neither locks nor sums are a violation', async () => {
+test('without a leader, neither locks nor sums are a violation', async () => {
   const options = { patienceMs: 0, rows: false, stillForMs: orphanedAfterMs }
   const judged = async (audit: object, role: string) =>
     verifyCluster(
@@ -311,7 +311,7 @@ test('[VF10] without a leader, neither locks nor sums are a violation', async ()
   })
 })
 
-test('[VF10] the time without a leader does not count against the next one', async () => {
+test('the time without a leader does not count against the next one', async () => {
   let lead = { role: 'follower', ballot: '1' }
   const onLook = () => {
     lead = { role: 'leader', ballot: '2' }
@@ -328,7 +328,7 @@ test('[VF10] the time without a leader does not count against the next one', asy
   expect(verdictsOf(found)).toContain('locks unknown')
 })
 
-test('[VF1] a read replica is compared with the voters', () => {
+test('a read replica is compared with the voters', () => {
   const voters = ['n1', 'n2', 'n3'].map(node => member(node))
   const readReplicas = { audits: [member('n4', { stateHash: 'bb' })], silent: [] }
   expect(checkReplicas([view(voters, { readReplicas })])).toMatchObject({
@@ -337,7 +337,7 @@ test('[VF1] a read replica is compared with the voters', () => {
   })
 })
 
-test('[VF12] an audit continues over many requests, and a command during a long one leads to a cut', async () => {
+test('an audit continues over many requests, and a command during a long one leads to a cut', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => void vi.useRealTimers())
   let commands = 5

@@ -62,7 +62,7 @@ export async function verifyCluster(cluster: Cluster, options: VerifyOptions): P
     // On a busy cluster, a first look would be useless, so it waits for a still one. When the time is up, any look is
     // better than none.
     let findings = isStill || late ? await look(asked, keyspaces, before, rest) : undefined
-    // [VF12] A scan that outlasts the pauses between commands would never succeed.
+    // A scan that outlasts the pauses between commands would never succeed.
     const isOutOfTime = !late && performance.now() - began > options.patienceMs
     if (isOutOfTime && findings && worst(findings) === 'unknown' && options.judgeCut !== undefined) {
       const compared = findings.find(({ check, verdict }) => check === 'replicas' && verdict === 'ok')

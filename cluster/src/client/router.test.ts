@@ -302,7 +302,7 @@ test('[CL16] a client lets go of a node that has left, and goes on with the othe
   await n4.left()
 })
 
-test('[CL16] [LT6] a client with an https URL dials an advertised plaintext address over TLS', async () => {
+test('[CL16] a client with an https URL dials an advertised plaintext address over TLS', async () => {
   const ca = await createCa()
   const certificate = await issueCertificate(ca, ['127.0.0.1'])
   const [n1, n2, n4] = [new FakeNode('n1'), new FakeNode('n2'), new FakeNode('n4')]

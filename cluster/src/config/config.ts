@@ -61,7 +61,7 @@ export interface AppSettings {
   readonly cwd: string
   /** Undefined: the port after those of the initial members. */
   readonly servicePort?: number | undefined
-  /** [LA8] Its members may use their own `backup` and `restore` options. */
+  /** Its members may use their own `backup` and `restore` options. */
   readonly realBackups?: true | undefined
 }
 export interface ClusterConfig extends Settings {

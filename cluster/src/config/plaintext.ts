@@ -1,4 +1,4 @@
-/** [TL14] Members on several hosts connect in plaintext only if the operator has allowed it. */
+/** Members on several hosts connect in plaintext only if the operator has allowed it. */
 import type { NodeConfig } from './config.ts'
 import { isLoopback } from './endpoint.ts'
 

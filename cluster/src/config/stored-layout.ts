@@ -137,7 +137,7 @@ export interface StoredFacts {
   readonly awaitsVersion?: true
   /** The cluster ID that this node proposed during bootstrap (LV8). Only `readLayout` returns it. */
   readonly proposedId?: string
-  /** The unresolved mismatch between replicas (VF13). Only `readLayout` returns it. */
+  /** The unresolved mismatch between replicas. Only `readLayout` returns it. */
   readonly mismatch?: { readonly id: string; readonly detail: string; readonly sinceMs: number }
   /** By group, the last request that a completed purge has covered (PG3). Only `readLayout` returns it. */
   readonly purged?: Readonly<Record<string, number>>

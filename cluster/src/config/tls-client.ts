@@ -61,7 +61,7 @@ export function parseBundle(content: string | Uint8Array): Chain {
 }
 
 /**
- * [LT6] The nodes in a response from `sourceUrl`, without a downgrade to plaintext: a node serves TLS on its one port
+ * The nodes in a response from `sourceUrl`, without a downgrade to plaintext: a node serves TLS on its one port
  * before it advertises it. Only a plaintext cluster behind a TLS proxy keeps its addresses.
  */
 export function advertisedNodes<Node extends { readonly url: string }>(

@@ -27,7 +27,7 @@ test.for<[string, Contents]>([
   ['a SEC 1 key', { key: key.export({ type: 'sec1', format: 'der' }) }],
   ['a combined file', { cert: good.key + good.cert, key: good.cert + good.key }],
   ['a bundle without separators', { ca: otherCa.cert.trim() + expiredCa.cert.trim() + ca.cert }],
-])('[TL4] accepts %s', async ([, changes]) => {
+])('accepts %s', async ([, changes]) => {
   const { options } = (await load(changes)).node
   expect({ ...options, ca: options.ca.at(-1) }).toEqual(good)
 })
@@ -50,11 +50,11 @@ test.for<[RegExp, Contents]>([
   [/its CA certificate .* expired on/, { ca: expiredCa.cert }],
   [/not signed by a trusted CA/, { cert: good.cert + ca.cert, ca: otherCa.cert }],
   [/host name 127.0.0.1.*DNS:n9/, await issueCertificate(ca, ['n9'])],
-])('[TL4] rejects files with %s', async ([message, changes]) => {
+])('rejects files with %s', async ([message, changes]) => {
   await expect(load(changes)).rejects.toThrow(message)
 })
 
-test('[TL4, TL9] a chain needs its intermediate CA, in either file', async () => {
+test('a chain needs its intermediate CA, in either file', async () => {
   const { leaf, issuer, root, files } = threeLevels({ leaf: { curve: 'ed25519' } })
   expect((await load(files)).node.chain).toHaveLength(3)
   expect((await load({ ...leaf, ca: issuer.cert + root.cert })).node.chain).toHaveLength(3)
@@ -63,7 +63,7 @@ test('[TL4, TL9] a chain needs its intermediate CA, in either file', async () =>
   await expect(load({ ...leaf, ca: root.cert })).rejects.toThrow('"CN=issuer" is not in')
 })
 
-test('[TL4] accepts a self-signed certificate, and a host in the common name', async () => {
+test('accepts a self-signed certificate, and a host in the common name', async () => {
   const own = openssl('n1')
   const settings = writeTlsFiles({ ...own, ca: own.cert })
   await loadTls(settings, 'n1')
@@ -80,12 +80,12 @@ test.for<[RegExp, Parameters<typeof threeLevels>[0]]>([
   [/as a client .*INVALID_PURPOSE/, { leaf: { extension: 'nsCertType=server' } }],
   [/the certificate uses the unsupported curve secp256k1/, { leaf: { curve: 'secp256k1' } }],
   [/"CN=root" uses the unsupported curve brainpool/, { root: { curve: 'brainpoolP256r1' } }],
-])('[TL4, TL8] rejects a chain with %s', async ([message, profiles]) => {
+])('rejects a chain with %s', async ([message, profiles]) => {
   await expect(load(threeLevels(profiles).files)).rejects.toThrow(message)
 })
 
 test.for([{ issuer: { extension: 'extendedKeyUsage=serverAuth' } }, { root: { curve: 'brainpoolP256r1' } }])(
-  '[TL4] a node without peers starts and reloads with a warning: %j',
+  'a node without peers starts and reloads with a warning: %j',
   async profiles => {
     const settings = writeTlsFiles(threeLevels(profiles).files)
     const warnings: string[] = []
@@ -99,7 +99,7 @@ test.for([{ issuer: { extension: 'extendedKeyUsage=serverAuth' } }, { root: { cu
   },
 )
 
-test('[TL4, TL10] the certificate for clients needs a handshake, but no known CA', async () => {
+test('the certificate for clients needs a handshake, but no known CA', async () => {
   const withServer = (extension: string) => {
     const { leaf } = threeLevels({ leaf: { extension } })
     return load({ serverCert: leaf.cert, serverKey: leaf.key })

@@ -92,7 +92,7 @@ function parseTls(
   }
 }
 
-/** [TL4] For the start of a node. Without mutual TLS, a chain that only its peers would reject is a warning. */
+/** For the start of a node. Without mutual TLS, a chain that only its peers would reject is a warning. */
 export async function loadNodeTls(
   settings: TlsSettings,
   nodeHost: string | undefined,
@@ -112,7 +112,7 @@ export async function loadNodeTls(
 /** As `loadTls`. The CAs of clients are unknown, but the previous chain shows which intermediate CA they need. */
 export async function reloadTls(previous: TlsMaterial, files: TlsFiles): Promise<TlsMaterial> {
   const { settings, nodeHost, isServerOnly } = previous
-  // [TL4] Once a chain works for peers, all later ones must.
+  // Once a chain works for peers, all later ones must.
   const next = await loadTls(settings, nodeHost, files).catch((error: unknown) => {
     if (!isServerOnly) throw error
     return loadTls(settings, nodeHost, files, true)
@@ -133,7 +133,7 @@ export async function reloadTls(previous: TlsMaterial, files: TlsFiles): Promise
   return next
 }
 
-/** [TL10] The certificate for a client, which sends no server name if it connects to an IP address. */
+/** The certificate for a client, which sends no server name if it connects to an IP address. */
 export function identityFor(
   { node, server }: TlsMaterial,
   serverName: string | undefined,
@@ -223,7 +223,7 @@ function isAnchor(top: X509Certificate, trusted: Chain): boolean {
 /** OpenSSL's names of the curves in FIPS 186-4. */
 const nistCurve = /^(prime256v1|secp(224|384|521)r1|sect(233|283|409|571)[kr]1)$/
 
-/** [TL8] A CA with another curve passes the handshake, but crashes other programs that use Node.js. */
+/** A CA with another curve passes the handshake, but crashes other programs that use Node.js. */
 function curveProblem({ publicKey }: X509Certificate): string | undefined {
   const curve = publicKey.asymmetricKeyDetails?.namedCurve
   if (curve === undefined || nistCurve.test(curve)) return undefined

@@ -32,7 +32,7 @@ export function isIntermediateAnchor(
 }
 
 /**
- * [TL9] The bundle as the `ca` option of `node:tls`. OpenSSL ends a chain at an intermediate CA only if that has trust
+ * The bundle as the `ca` option of `node:tls`. OpenSSL ends a chain at an intermediate CA only if that has trust
  * settings, as `openssl x509 -addtrust` writes them. A `tls.Server` ignores the option `allowPartialTrustChain`.
  */
 export function trustAnchors(bundle: readonly X509Certificate[]): string[] {
@@ -89,7 +89,7 @@ export function covers(certificate: X509Certificate, host: string): boolean {
 }
 
 /**
- * [TL8] To check the host name, a client socket converts the server's whole chain to legacy objects. Node.js 24 ends
+ * To check the host name, a client socket converts the server's whole chain to legacy objects. Node.js 24 ends
  * with a segmentation fault if one of them has a curve without a NIST name, so this replaces the conversion.
  */
 export function avoidLegacyCertificates(socket: TLSSocket): TLSSocket {

@@ -40,18 +40,18 @@ async function expectToServe(started: Launcher, problem: string): Promise<void> 
   await expect.poll(() => started.running().dashboardProblem).toContain(problem)
 }
 
-test('[DB1] a cluster starts without a dashboard, and says so', async () => {
+test('a cluster starts without a dashboard, and says so', async () => {
   const started = await startWith(join(data, 'missing.ts'))
   const problem = 'is not installed (dashboard/server is missing): the cluster runs without it'
   await expectToServe(started, problem)
 })
 
-test('[DB1] a cluster starts beside a dashboard that fails, and says so', async () => {
+test('a cluster starts beside a dashboard that fails, and says so', async () => {
   const started = await startWith(program('process.exit(3)'))
   await expectToServe(started, 'died of exit code 3; restarting in ')
 })
 
-test('[DB1] a dashboard that is still starting after the wait gets no link', async () => {
+test('a dashboard that is still starting after the wait gets no link', async () => {
   const listen = { host: '127.0.0.1', port: await freeBasePort() }
   const settings = { listen } as DashboardSettings
   const nothing = () => undefined

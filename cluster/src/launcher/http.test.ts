@@ -110,7 +110,7 @@ describe("the launcher's API", () => {
   })
 })
 
-test("[RC13] a reader of the launcher's tape gets each note once", async () => {
+test("a reader of the launcher's tape gets each note once", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'launcher-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const feed = new LauncherEvents(

@@ -27,13 +27,13 @@ afterEach(() => {
   rmSync(data, { recursive: true })
 })
 
-test('[LT1] the files are private, and a second start keeps them', async () => {
+test('the files are private, and a second start keeps them', async () => {
   await ensureCertificates(data, hosts)
   expect(changed()).toEqual([])
   for (const name of names) expect(statSync(path(name)).mode & 0o777).toBe(0o600)
 })
 
-test('[LT1] an unusable CA is rejected, and replaced only once it is deleted', async () => {
+test('an unusable CA is rejected, and replaced only once it is deleted', async () => {
   writeFileSync(path('ca.key'), read('node.key'))
   await expect(ensureCertificates(data, hosts)).rejects.toThrow(/ca\.key \(they do not match/)
   expect(changed()).toEqual(['ca.key'])
@@ -42,13 +42,13 @@ test('[LT1] an unusable CA is rejected, and replaced only once it is deleted', a
   expect(changed()).toEqual(['ca.crt', 'ca.key', 'node.crt'])
 })
 
-test('[LT2] a new host name is added to the certificate', async () => {
+test('a new host name is added to the certificate', async () => {
   await ensureCertificates(data, certificateHosts('127.0.0.1', ['db.test']))
   expect(changed()).toEqual(['node.crt'])
   expect(new X509Certificate(read('node.crt')).checkHost('db.test')).toBe('db.test')
 })
 
-test('[LT2] a running launcher renews the certificate before it expires', async () => {
+test('a running launcher renews the certificate before it expires', async () => {
   vi.setSystemTime(Date.now() + 280 * dayMs)
   onTestFinished(scheduleRenewal(data, hosts))
   vi.advanceTimersToNextTimer()
@@ -56,7 +56,7 @@ test('[LT2] a running launcher renews the certificate before it expires', async 
   expect(changed()).toEqual(['node.crt'])
 })
 
-test('[LT2] copies of the CA certificate still work after its renewal', async () => {
+test('copies of the CA certificate still work after its renewal', async () => {
   const copy = new X509Certificate(read('ca.crt'))
   vi.setSystemTime(Date.now() + 3_600 * dayMs)
   await ensureCertificates(data, hosts)

@@ -79,7 +79,7 @@ export function callKeyOf({ subject = {} }: Message): string {
   return keysOf(subject)[0] ?? ''
 }
 
-/** [TR13] Consecutive unsuccessful retries become one call. The first attempt stays separate. */
+/** Consecutive unsuccessful retries become one call. The first attempt stays separate. */
 function foldRetries(calls: readonly RecordedCall[]): readonly RecordedCall[] {
   let run = 0
   const runs = Map.groupBy(calls, ({ repeats, asked, answered }) => {

@@ -57,7 +57,7 @@ export function interruptionOf(
   })
 }
 
-/** [TR12] Node failures during a request, and leader changes in its groups. */
+/** Node failures during a request, and leader changes in its groups. */
 export function eventsDuring(
   recording: Recording,
   story: RequestRecords,
@@ -88,7 +88,7 @@ export function spanEventOf(recording: Recording, note: Noted): SpanEvent {
   }
 }
 
-/** [TR13] Says which members of a group were unreachable, if the request timed out without a quorum. */
+/** Says which members of a group were unreachable, if the request timed out without a quorum. */
 export function quorumLossOf(recording: Recording, story: RequestRecords, group: string): string | undefined {
   const note = recording.notesWithin(story.beganMs, story.endedMs + roundingMs).findLast(one => {
     if (one.name !== 'no quorum' || one.attributes.group !== group) return false

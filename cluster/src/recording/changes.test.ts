@@ -29,7 +29,7 @@ function changesOf(...writes: readonly Write[]): readonly Change[] {
 }
 const group = 'kv.0'
 
-test('[TR8] a trace has each key that the request changed, from the first value to the last', () => {
+test('a trace has each key that the request changed, from the first value to the last', () => {
   const changes = changesOf(
     { key: 'kv/a', before: null, after: 1 },
     { key: 'kv/b', before: 5, after: null },
@@ -44,7 +44,7 @@ test('[TR8] a trace has each key that the request changed, from the first value 
   ])
 })
 
-test('[TR8] of an object, a trace has the fields that differ', () => {
+test('of an object, a trace has the fields that differ', () => {
   const before = { paid: false, items: [['tea', 2]], note: 'x' }
   expect(
     changesOf({ key: 'orders/7', before, after: { paid: true, items: [['tea', 2]], total: 3 } }),
@@ -55,7 +55,7 @@ test('[TR8] of an object, a trace has the fields that differ', () => {
   ])
 })
 
-test('[TR8] nested, new and deleted objects are listed by field', () => {
+test('nested, new and deleted objects are listed by field', () => {
   const changes = changesOf(
     { key: 'kv/a', before: { state: { title: 'x', price: 1 } }, after: { state: { price: 2, title: 'x' } } },
     { key: 'kv/b', before: null, after: { price: 1 } },

@@ -1,5 +1,5 @@
 /**
- * [TR4] Aligns the clocks of all nodes. Recorded offsets are corrected so that no message arrives before it is sent.
+ * Aligns the clocks of all nodes. Recorded offsets are corrected so that no message arrives before it is sent.
  */
 
 /** By node: how far the wall clocks of its peers are ahead of its own. */

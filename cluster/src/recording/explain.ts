@@ -27,7 +27,7 @@ export function explain(tookMs: number, path: readonly Segment[]): string {
   return `${preciseDuration(tookMs)}: ${parts.map(([spent, ms]) => `${unit(ms)} ${spent}`).join(', ')}`
 }
 
-/** [TR17] Without events, it says where the work of a call was done. */
+/** Without events, it says where the work of a call was done. */
 export function explainRequest(
   { root, beganMs, endedMs, events }: RequestRecords,
   path: readonly Segment[],

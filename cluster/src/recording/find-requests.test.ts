@@ -87,7 +87,7 @@ test('a list is bounded, and counts the rest', () => {
   expect(both).toMatchObject({ requests: [{ tookMs: 6_000 }, { tookMs: 4_999 }], found: 5_001 })
 })
 
-test('[TR16] requests are found by their function, and internal ones are listed last', () => {
+test('requests are found by their function, and internal ones are listed last', () => {
   const labels = ['job mails', 'job mails', 'call mails', 'internal mails', 'unknown mails', undefined]
   const requests = labels.map((label, at) => requested(at + 1, { label }))
   const durations = (query: Partial<RequestQuery>) =>

@@ -133,7 +133,7 @@ function isOfFunction({ label }: Requested, name: string): boolean {
   return origin?.name === name && isFunction(origin)
 }
 
-/** [TR17] The ID that opens this request. The trace ID of a client's request would open its call. */
+/** The ID that opens this request. The trace ID of a client's request would open its call. */
 export function idOfRequest(request: FoundRequest): string {
   return isPartOfCall(request) && request.origin?.kind !== 'internal' ? request.spanId : request.traceId
 }

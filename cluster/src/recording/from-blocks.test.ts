@@ -12,7 +12,7 @@ function block(event: number, monotonicMs: number, beganMs: number): Block {
   return { node: 'n1', process: 'life of n1', sequence: event, beganMs, monotonicMs, about, entries }
 }
 
-test('[TR4] a wall clock that is set while a node runs moves no event', () => {
+test('a wall clock that is set while a node runs moves no event', () => {
   const hour = 3_600_000
   const recording = recordingOf([
     block(2, 200, 1_200 + hour),

@@ -1,4 +1,4 @@
-/** [TR16] What caused a request. A record stores it as a label, like `method wallets.withdraw`. */
+/** What caused a request. A record stores it as a label, like `method wallets.withdraw`. */
 import type { Attributes } from './span.ts'
 
 const runKinds = ['job', 'workflow', 'saga', 'feed'] as const

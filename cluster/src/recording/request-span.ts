@@ -22,7 +22,7 @@ export function isServerError({ status, outcome }: Pick<Requested, 'status' | 'o
   return status === 0 ? failures.has(outcome) : status >= 500
 }
 
-/** [TR12] OpenTelemetry has renamed `rpc.system`, and backends know one name or the other. */
+/** OpenTelemetry has renamed `rpc.system`, and backends know one name or the other. */
 export function rpcAttributes(method: string): Attributes {
   return { 'rpc.system.name': 'synod', 'rpc.system': 'synod', 'rpc.method': method }
 }

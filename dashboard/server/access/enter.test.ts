@@ -17,7 +17,7 @@ async function enter(pass: string, headers: Record<string, string> = {}) {
   return { status: answer.status, cookie, headers: answer.headers, text: await answer.text() }
 }
 
-describe('[DB6] a link', () => {
+describe('a link', () => {
   test('becomes a cookie that no script and no other site can use, and leaves the address', async () => {
     const { status, cookie, headers, text } = await enter(linkFor('viewer'))
     expect(status).toBe(200)

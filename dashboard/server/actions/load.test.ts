@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { loadSchema } from './load.ts'
 
-test('[DB10] a load that a page starts ends after five minutes', () => {
+test('a load that a page starts ends after five minutes', () => {
   expect(loadSchema.parse({}).seconds).toBe(300)
 })

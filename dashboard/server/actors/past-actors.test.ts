@@ -9,7 +9,7 @@ const handled = (node: string, event: number, atMs: number, cause = 0): Recordin
   ...{ wrote: false, threw: false, subject: { slot: 94 } },
 })
 
-test('[DB12] an actor has the messages of the second, and an event that was kept on purpose counts once', () => {
+test('an actor has the messages of the second, and an event that was kept on purpose counts once', () => {
   const life = { node: 'n3', process: 'life of n3' }
   const received = { ...life, kind: 'received', peer: 'n1', first: -7, count: 1, atMs: 100 } as const
   const late = handled('n3', 2, 138, -7)

@@ -37,7 +37,7 @@ test('a journal in the old format shows its steps and its last error', () => {
   })
 })
 
-test('[DB15] a parked compensation can be retried or skipped', () => {
+test('a parked compensation can be retried or skipped', () => {
   const steps = [
     { name: 'card', kind: 'call', undo: 'call', state: 'done', parked: 'error', error: 'frozen' },
   ]

@@ -14,29 +14,26 @@ const failover = [
   leads('n2', 23),
 ]
 
-test.each([23_500, 100_000])(
-  '[AV1] [AV2] a dead member is down from when its peers noticed, at %i ms',
-  nowMs => {
-    // The last three seconds of its log were never read.
-    const found = derive([...failover, runs('n1', 1, 20)], { ...withoutN1, nowMs })
-    expect(found.history.downs).toEqual([{ node: 'n1', kind: 'unreachable', fromMs: 22_900 }])
-    expect(found.history.leads[0]).toMatchObject({ node: 'n1', toMs: 22_900, end: 'died' })
-    expect(outageMs(found)).toBe(100)
-  },
-)
+test.each([23_500, 100_000])('a dead member is down from when its peers noticed, at %i ms', nowMs => {
+  // The last three seconds of its log were never read.
+  const found = derive([...failover, runs('n1', 1, 20)], { ...withoutN1, nowMs })
+  expect(found.history.downs).toEqual([{ node: 'n1', kind: 'unreachable', fromMs: 22_900 }])
+  expect(found.history.leads[0]).toMatchObject({ node: 'n1', toMs: 22_900, end: 'died' })
+  expect(outageMs(found)).toBe(100)
+})
 
-test('[EV5] the outage stays as short when the member returns, with or without a restart', () => {
+test('the outage stays as short when the member returns, with or without a restart', () => {
   expect(outageMs(derive([...failover, runs('n1', 1, 22), restarts('n1', 50)]))).toBe(100)
   const election = note('n2', 23.4, 'leads', { group: 'kv.0', why: 'silence', from: 'n1', silentMs: 500 })
   const resumed = [note('n1', 50, 'second', { node: { ms: 28_000 } }), ...runs('n1', 51, 100)]
   expect(outageMs(derive([healthy('n2', 'n3'), runs('n1', 1, 22), election, resumed]))).toBe(500)
 })
 
-test('[AV1] a member that died before the dashboard started is down', () => {
+test('a member that died before the dashboard started is down', () => {
   expect(derive(failover, withoutN1).nodes.get('n1')?.down).toEqual([{ fromMs: 22_900, toMs: forever }])
 })
 
-test('[AV3] partitions isolate a node only together, and a dead peer counts too', () => {
+test('partitions isolate a node only together, and a dead peer counts too', () => {
   const partition = (at: number, ...sides: string[]) =>
     launcher('fault', at, 'fault', { id: `p${at}`, kind: 'partition', sides: sides.map(id => [id]) })
   const notes = [healthy(...ids), partition(10, 'n1', 'n3'), partition(20, 'n2', 'n3')]
@@ -48,7 +45,7 @@ test('[AV3] partitions isolate a node only together, and a dead peer counts too'
   )
 })
 
-test('[AV3] real disconnections isolate a node, and so does the loss of every message', () => {
+test('real disconnections isolate a node, and so does the loss of every message', () => {
   const lost = ['n1', 'n2'].flatMap(peer => [
     note('n3', 20, 'link down', { peer }),
     note('n3', 50, 'link up', { peer }),
@@ -59,7 +56,7 @@ test('[AV3] real disconnections isolate a node, and so does the loss of every me
   expect(derive([healthy(...ids), drop(0.5)]).isolations).toEqual([])
 })
 
-test('[AV5] a fault ends without a later record, and a rule ends with its node', () => {
+test('a fault ends without a later record, and a rule ends with its node', () => {
   const timed = launcher('fault', 20, 'fault', { id: 'drop-1', kind: 'drop', durationMs: 5_000 })
   expect(derive([timed]).history.faults).toMatchObject([{ toMs: 25_000 }])
   const removed = derive([timed, launcher('fault', 60, 'fault over', { id: 'drop-1' })]).history
@@ -71,7 +68,7 @@ test('[AV5] a fault ends without a later record, and a rule ends with its node',
   ])
 })
 
-test('[AV6] silence is no outage, but it does not end one that a peer has reported', () => {
+test('silence is no outage, but it does not end one that a peer has reported', () => {
   const silence = { nodes: { n1: false, n2: false, n3: false }, unconfirmed: ids }
   expect(
     outageMs(

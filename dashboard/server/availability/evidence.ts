@@ -46,7 +46,7 @@ export async function gatherEvidence(
   }
 }
 
-/** [AV6] If no node responds, the dashboard may be the one that is cut off. A refused connection is evidence, and a timeout is not. */
+/** If no node responds, the dashboard may be the one that is cut off. A refused connection is evidence, and a timeout is not. */
 function unconfirmedIn({ nodes }: Overview): string[] {
   if (Object.values(nodes).some(({ state }) => state === 'ready')) return []
   return Object.keys(nodes).filter(id => nodes[id]?.state === 'silent' && nodes[id].rejects !== 'connection')

@@ -5,7 +5,7 @@ import { dashboardClient } from '@synod/cluster/recording'
 /** The page is rebuilt every two seconds, so a slow node is asked again then. */
 const answerWithinMs = 1_000
 
-/** Polls get no traces (CT6), and are not listed as requests. */
+/** Polls get no traces, and are not listed as requests. */
 export const pollHeaders = { 'user-agent': dashboardClient }
 
 export type AnswerOrProblem<Answer> = { readonly answer: Answer } | { readonly problem: string }

@@ -88,9 +88,9 @@ export class Cluster {
     return this.#observer.look()
   }
 
-  /** [OV30] The failed consistency check, if any. Reading it keeps the checks running, so that a repair clears it. */
+  /** The failed consistency check, if any. Reading it keeps the checks running, so that a repair clears it. */
   async failedCheck(): Promise<ChecksView | undefined> {
-    // [VF13] The nodes may have recorded a mismatch before this process started.
+    // The nodes may have recorded a mismatch before this process started.
     if (this.#proof === undefined || (this.#hasReachedNode && !this.#proof.hasFailed)) return undefined
     const { cluster, nodes, proof } = await this.overview()
     this.#hasReachedNode ||= Object.values(nodes).some(({ state }) => state === 'ready')
@@ -98,7 +98,7 @@ export class Cluster {
     return proof
   }
 
-  /** [OV32] Runs until the process exits. */
+  /** Runs until the process exits. */
   startUnattendedChecks(onError: (error: Error) => void): void {
     this.#onCheckError = onError
     void this.#proof?.runUnattended(() => this.overview(), onError)

@@ -71,7 +71,7 @@ function observe(incoming: IncomingMessage): ObservedResponse {
   const chunks: Buffer[] = []
   incoming.on('data', chunk => chunks.push(chunk))
   const headers = { ...incoming.headers }
-  // The queue schedules retries (CT14). The exporter has no option to disable its own, but it gives up on a delay that
+  // The queue schedules retries. The exporter has no option to disable its own, but it gives up on a delay that
   // exceeds its timeout. Otherwise it would answer `Retry-After: 0` with five immediate requests.
   incoming.headers['retry-after'] = String(2 ** 31)
   return { status: incoming.statusCode ?? 0, headers, chunks }

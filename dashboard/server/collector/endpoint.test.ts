@@ -16,17 +16,17 @@ test.each<[string | undefined, Environment, string | undefined]>([
   ['HTTP://jaeger/?tenant=a', {}, 'http://jaeger/v1/traces?tenant=a'],
   [undefined, { OTEL_EXPORTER_OTLP_ENDPOINT: ' http://jaeger:4318 ' }, 'http://jaeger:4318/v1/traces'],
   [undefined, { ...general, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: ' ' }, 'http://general:4318/v1/traces'],
-])('[CT12] otlp %j and the variables %j send to %j', (otlp, environment, url) => {
+])('otlp %j and the variables %j send to %j', (otlp, environment, url) => {
   expect(endpointOf(otlp, environment)).toBe(url)
 })
 
-test.each(['jaeger:4318', 'ftp://jaeger', 'http://'])('[CT12] %s is refused with an example', url => {
+test.each(['jaeger:4318', 'ftp://jaeger', 'http://'])('%s is refused with an example', url => {
   expect(() => endpointOf(undefined, { OTEL_EXPORTER_OTLP_ENDPOINT: url })).toThrow(
     'expected a URL such as http://127.0.0.1:4318',
   )
 })
 
-test('[CT12] an error shows no password', () => {
+test('an error shows no password', () => {
   const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: 'htp://ann:secret@jaeger' }
   expect(() => endpointOf(undefined, environment)).toThrow('cannot export traces to "htp://jaeger"')
 })
@@ -39,6 +39,6 @@ test.each([
   ['http://127.0.0.1:4318/v1/traces', true],
   ['http://127.0.0.1:4317/v1/traces', false],
   ['http://jaeger:8000/v1/traces', false],
-])('[CT12] %s is the dashboard at the ports 8000 and 4318: %s', (url, own) => {
+])('%s is the dashboard at the ports 8000 and 4318: %s', (url, own) => {
   expect(isOwn(url, [8000, 4318])).toBe(own)
 })

@@ -102,7 +102,7 @@ const says =
 test.each([
   ['http/protobuf', 'application/x-protobuf', protobufFormat],
   ['http/json', 'application/json', jsonFormat],
-])('[CT10] a store gets the spans of our own store as %s', async (protocol, type, format) => {
+])('a store gets the spans of our own store as %s', async (protocol, type, format) => {
   const { url, got } = await storeWith()
   const { exported, reported } = exportTo(url, { OTEL_EXPORTER_OTLP_PROTOCOL: protocol })
   exported.add([trace(1), trace(2)])
@@ -115,7 +115,7 @@ test.each([
   expect(got[0]?.headers['user-agent']).toContain('OTel-OTLP-Exporter-JavaScript')
 })
 
-test('[CT10] headers, packing and secrets in the URL are as the variables say', async () => {
+test('headers, packing and secrets in the URL are as the variables say', async () => {
   const { url, got } = await storeWith(says(500))
   const { exported, reported, log } = exportTo(url.replace('//', '//ann:secret@'), {
     OTEL_EXPORTER_OTLP_HEADERS: 'X-Tenant=a%2Cb, x-both=all,, not valid=1',
@@ -137,7 +137,7 @@ const partial = { rejectedSpans: '2', errorMessage: 'the tenant\nis unknown' }
 test.each([
   ['protobuf', says(200, proto, encodeResponse({ partialSuccess: partial }))],
   ['JSON', says(200, { 'content-type': 'application/json' }, JSON.stringify({ partialSuccess: partial }))],
-])('[CT13] rejected spans are counted, explained and not sent again (%s)', async (_, answer) => {
+])('rejected spans are counted, explained and not sent again (%s)', async (_, answer) => {
   const { url, got } = await storeWith(answer)
   const { exported, reported } = exportTo(url)
   exported.add([trace(1), trace(2), trace(3)])
@@ -151,7 +151,7 @@ test.each([
   expect(reported).toEqual([expect.any(String), undefined])
 })
 
-test('[CT13] a warning of a store that takes everything is told, too', async () => {
+test('a warning of a store that takes everything is told, too', async () => {
   const { url } = await storeWith(
     says(200, proto, encodeResponse({ partialSuccess: { errorMessage: 'old' } })),
   )
@@ -171,7 +171,7 @@ test.each<[string, RequestListener, string]>([
   ['answers with 503', says(503, proto, encodeRefusal('disk full')), 'HTTP 503: disk full'],
   ['answers with 504', says(504), 'HTTP 504'],
   ['hangs', hangs, 'no response within 60000 ms'],
-])('[CT14] a store that %s gets the spans later, and one line says why', async (_, answer, why) => {
+])('a store that %s gets the spans later, and one line says why', async (_, answer, why) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const { url, got } = await storeWith(answer, answer, answer, answer)
   const { exported, reported, pauses } = exportTo(url)
@@ -199,7 +199,7 @@ function skipExporterBackoff() {
   onTestFinished(() => spy.mockRestore())
 }
 
-test('[CT14] spans stay queued after the exporter gives up on closed connections', async () => {
+test('spans stay queued after the exporter gives up on closed connections', async () => {
   skipExporterBackoff()
   const closes: RequestListener = request => request.socket.destroy()
   const { url } = await storeWith(...Array.from({ length: 20 }, () => closes))
@@ -210,7 +210,7 @@ test('[CT14] spans stay queued after the exporter gives up on closed connections
 })
 
 test.each(['null', '{"partialSuccess":null}', '<html>'])(
-  '[CT13] a 200 with the body %s is a success',
+  'a 200 with the body %s is a success',
   async body => {
     const { url } = await storeWith(says(200, { 'content-type': 'application/json' }, body))
     const { exported } = exportTo(url)
@@ -227,7 +227,7 @@ test.each([
   [{ 'retry-after': '0' }, 500, 1_000],
   [{ 'retry-after': 'soon' }, 500, 1_000],
   [{ 'retry-after': date(0), date: date(9_000) }, 500, 1_000],
-])('[CT14] a busy store that answers %j is left alone for %i to %i ms', async (headers, minMs, maxMs) => {
+])('a busy store that answers %j is left alone for %i to %i ms', async (headers, minMs, maxMs) => {
   const { url } = await storeWith(says(503, headers))
   const { exported, pauses } = exportTo(url)
   exported.add([trace(1)])
@@ -238,7 +238,7 @@ test.each([
 })
 
 test.each([301, 400, 401, 404, 413, 500, 501])(
-  '[CT14] spans that a store refuses with %i are not sent again, but counted',
+  'spans that a store refuses with %i are not sent again, but counted',
   async status => {
     const { url, got } = await storeWith(says(status, proto, encodeRefusal('no')))
     const { exported, reported, pauses } = exportTo(url)
@@ -253,7 +253,7 @@ test.each([301, 400, 401, 404, 413, 500, 501])(
   },
 )
 
-test('[CT11] a store that is gone is named with the reason', async () => {
+test('a store that is gone is named with the reason', async () => {
   skipExporterBackoff()
   const url = await listening(() => undefined)
   servers[0]?.close()
@@ -265,7 +265,7 @@ test('[CT11] a store that is gone is named with the reason', async () => {
     .toEqual([expect.stringMatching(/^cannot export traces to .*ECONNREFUSED/)])
 })
 
-test('[CT11] only so much waits, the oldest traces give way, and all are counted', async () => {
+test('only so much waits, the oldest traces give way, and all are counted', async () => {
   let answer: () => void = () => undefined
   const { url, got } = await storeWith((_, response) => {
     answer = () => void response.writeHead(503).end()

@@ -30,7 +30,7 @@ export interface Collecting {
   readonly exported: SpanExport | undefined
   /** The sampler. Undefined without an exporter. */
   readonly isExported: ExportFilter | undefined
-  /** [CT5] Collects and exports the requests that have ended by now. The caller limits the wait. */
+  /** Collects and exports the requests that have ended by now. The caller limits the wait. */
   stop(): Promise<void>
 }
 

@@ -1,4 +1,4 @@
-/** [CT7] What tracing has omitted since the dashboard started, for the Traces page. */
+/** What tracing has omitted since the dashboard started, for the Traces page. */
 import { z } from 'zod'
 import { view } from '../views/view.ts'
 import type { CollectorFigures } from './collector.ts'

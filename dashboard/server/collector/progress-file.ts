@@ -1,4 +1,4 @@
-/** [CT3] Remembers how far the nodes have been read, for the dashboard's next process. */
+/** Remembers how far the nodes have been read, for the dashboard's next process. */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'

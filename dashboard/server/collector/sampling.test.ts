@@ -15,7 +15,7 @@ test.each([
   ['parentbased_always_off', false, true],
   ['always_on', true, true],
   ['always_off', false, false],
-])('[CT16] the sampler "%s" alone decides about requests with a parent', (name, ifUnsampled, ifSampled) => {
+])('the sampler "%s" alone decides about requests with a parent', (name, ifUnsampled, ifSampled) => {
   const isExported = exportFilter({ OTEL_TRACES_SAMPLER: name }, expect.unreachable)
   expect(isExported(unsampled)).toBe(ifUnsampled)
   const failed = { ...unsampled, tookMs: 5_000, status: 503 }
@@ -32,7 +32,7 @@ test.each([
   ['traceidratio', '10%', true, 1],
   ['xray', '', true, 1],
 ])(
-  '[CT16] the sampler "%s" with "%s" decides about requests without a parent',
+  'the sampler "%s" with "%s" decides about requests without a parent',
   (name, ratio, expected, warnings) => {
     const log = vi.fn()
     const isExported = exportFilter({ OTEL_TRACES_SAMPLER: name, OTEL_TRACES_SAMPLER_ARG: ratio }, log)

@@ -1,4 +1,4 @@
-/** [CT16] The standard sampler, as `OTEL_TRACES_SAMPLER` configures it. */
+/** The standard sampler, as `OTEL_TRACES_SAMPLER` configures it. */
 import { ROOT_CONTEXT, SpanKind, TraceFlags, trace } from '@opentelemetry/api'
 import {
   AlwaysOffSampler,

@@ -43,7 +43,7 @@ afterEach(() => vi.unstubAllEnvs())
 
 const stored = (...spans: Span[]) => new Map(clean(new SdkSpans('1').toOtlp(spans)).traces).get(traceId) ?? []
 
-test('[CT10] ids, times, events, links and errors reach the query API', () => {
+test('ids, times, events, links and errors reach the query API', () => {
   const [first, second] = traceV1(traceId, stored(root, failed)).spans
   expect(first).toMatchObject({
     spanID: root.spanId,
@@ -63,7 +63,7 @@ test('[CT10] ids, times, events, links and errors reach the query API', () => {
   expect(second?.tags).toContainEqual({ key: 'otel.status_description', type: 'string', value: 'no answer' })
 })
 
-test('[CT10] exported spans have the limits of the local store, and no negative duration', () => {
+test('exported spans have the limits of the local store, and no negative duration', () => {
   expect(new SdkSpans('1').convert(others)).toMatchObject([
     {
       name: long.slice(0, 256),
@@ -74,7 +74,7 @@ test('[CT10] exported spans have the limits of the local store, and no negative 
   ])
 })
 
-test('[CT15] a resource names the service, the node and its host', () => {
+test('a resource names the service, the node and its host', () => {
   const sdk = new SdkSpans('1')
   sdk.setNodes([
     { id: 'n1', url: 'http://127.0.0.1:8001' },
@@ -101,7 +101,7 @@ test('[CT15] a resource names the service, the node and its host', () => {
   expect(sdk.convert([root])[0]?.resource.attributes['host.name']).toBe('2001:db8::1')
 })
 
-test('[CT15] variables add resource attributes, but change neither service names nor sampling', () => {
+test('variables add resource attributes, but change neither service names nor sampling', () => {
   vi.stubEnv('OTEL_RESOURCE_ATTRIBUTES', 'service.namespace=shop,team=a%20b,service.name=other')
   vi.stubEnv('OTEL_SERVICE_NAME', 'other')
   vi.stubEnv('OTEL_TRACES_SAMPLER', 'always_off')
@@ -112,7 +112,7 @@ test('[CT15] variables add resource attributes, but change neither service names
   })
 })
 
-test('[TS31] the request names a trace whose caller is in another backend', () => {
+test('the request names a trace whose caller is in another backend', () => {
   const background = { ...root, spanId: failed.spanId, name: 'background work', startMs: root.endMs }
   const resourceSpans = stored(background, { ...root, parentId: 'f'.repeat(16) })
   expect(summaryOf({ traceId, resourceSpans, bytes: 0 }).rootOperationName).toBe(root.name)

@@ -1,4 +1,4 @@
-/** [CT4] Decides which requests get a complete trace. It depends only on the requests, and not on when they are read. */
+/** Decides which requests get a complete trace. It depends only on the requests, and not on when they are read. */
 import type { Requested } from '@synod/cli/edge'
 import { isServerError } from '@synod/cluster/recording'
 

@@ -44,7 +44,7 @@ test.each<[Environment, object]>([
   [{ OTEL_EXPORTER_OTLP_HEADERS: ' a = b%20c ,, Authorization=Basic x==,' }, {}],
   [{ OTEL_EXPORTER_OTLP_CERTIFICATE: 'ca.pem', OTEL_EXPORTER_OTLP_CLIENT_KEY: join(folder, 'ca.pem') }, {}],
   [{ OTEL_EXPORTER_OTLP_INSECURE: 'true', OTEL_SERVICE_NAME: 'other' }, {}],
-])('[CT12] %j is followed without a word', (environment, expected) => {
+])('%j is followed without a word', (environment, expected) => {
   expect(by(environment)).toEqual({ destination: { ...usual, ...expected }, lines: [] })
 })
 
@@ -68,7 +68,7 @@ test.each<[Environment, string]>([
     { OTEL_EXPORTER_OTLP_HEADERS: text },
     'OTEL_EXPORTER_OTLP_HEADERS: entry 1 is ignored: use name=value,name=value',
   ]),
-])('[CT12] %j is ignored, with one line in the log', (environment, line) => {
+])('%j is ignored, with one line in the log', (environment, line) => {
   expect(by(environment)).toEqual({ destination: usual, lines: [line] })
 })
 
@@ -76,19 +76,19 @@ test.each<[Environment, string]>([
   [{ OTEL_SDK_DISABLED: 'TRUE' }, 'OTEL_SDK_DISABLED is true'],
   [{ OTEL_TRACES_EXPORTER: 'None' }, 'OTEL_TRACES_EXPORTER is none'],
   [{ OTEL_TRACES_EXPORTER: 'zipkin' }, 'OTEL_TRACES_EXPORTER is zipkin'],
-])('[CT12] with %j no traces are sent', (environment, reason) => {
+])('with %j no traces are sent', (environment, reason) => {
   expect(by(environment)).toEqual({
     destination: undefined,
     lines: [`trace export to ${url} is disabled: ${reason}`],
   })
 })
 
-test('[CT12] otlp is a choice of its own, but everything can be switched off', () => {
+test('otlp is a choice of its own, but everything can be switched off', () => {
   expect(by({ OTEL_TRACES_EXPORTER: 'none' }, 'http://jaeger:4318').destination).toEqual(usual)
   expect(by({ OTEL_SDK_DISABLED: 'true' }, 'http://jaeger:4318').destination).toBeUndefined()
 })
 
-test('[CT12] without an endpoint, no variable is judged', () => {
+test('without an endpoint, no variable is judged', () => {
   const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: '', OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }
   expect(by(environment)).toEqual({ destination: undefined, lines: [] })
 })

@@ -1,4 +1,4 @@
-/** [DB19, DB20] The Data page: actor types and keyspaces, their keys, and one actor or value. */
+/** The Data page: actor types and keyspaces, their keys, and one actor or value. */
 import {
   ActorNotFound,
   type ActorSummary,

@@ -5,7 +5,7 @@ const tableOf = (...values: unknown[]) =>
   fieldTable(values.map((value, at) => ({ key: `k${at}`, value, hasTags: true })))
 const date = { $date: '2027-01-31T12:00:00.000Z' }
 
-test('[DB28] the columns are the union of the fields, and a missing field differs from an empty one', () => {
+test('the columns are the union of the fields, and a missing field differs from an empty one', () => {
   const { columns, keys } = tableOf({ a: 1, b: '' }, { b: null, constructor: false })
   expect(columns).toEqual(['b', 'a', 'constructor'])
   expect(keys.map(({ cells }) => cells)).toEqual([
@@ -23,11 +23,11 @@ test.each([
   [{ $bigint: '7' }, '7'],
   [[{ at: date }], `[{"at":"${date.$date}"}]`],
   [{ ...date, other: 1 }, `{"$date":"${date.$date}","other":1}`],
-])('[DB28] the cell of %j is %s', (field, text) => {
+])('the cell of %j is %s', (field, text) => {
   expect(tableOf({ field }).keys[0]?.cells).toEqual([text])
 })
 
-test('[DB28] values without fields have only a preview', () => {
+test('values without fields have only a preview', () => {
   const { columns, keys } = tableOf(7, 'text', null, [1], {}, date, undefined)
   expect(columns).toEqual([])
   expect(keys.map(({ cells, preview }) => cells ?? preview)).toEqual([
@@ -41,7 +41,7 @@ test('[DB28] values without fields have only a preview', () => {
   ])
 })
 
-test('[DB28] a collection shows its length, a run its summary, and a raw value its own tags', () => {
+test('a collection shows its length, a run its summary, and a raw value its own tags', () => {
   const { columns, keys } = fieldTable([
     { key: 'a', value: { raw: date }, collections: [{ name: 'ledger', length: 45 }] },
     { key: 'b', value: { steps: [] }, summary: 'completed' },
@@ -51,7 +51,7 @@ test('[DB28] a collection shows its length, a run its summary, and a raw value i
   expect(keys[1]).toEqual({ key: 'b', preview: 'completed' })
 })
 
-test('[DB28] a huge state is bounded, and does not displace the common fields', () => {
+test('a huge state is bounded, and does not displace the common fields', () => {
   const huge = Object.fromEntries(
     Array.from({ length: 5_000 }, (_, at) => [`${at}${'n'.repeat(200)}`, 'x'.repeat(200)]),
   )

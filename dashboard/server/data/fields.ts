@@ -1,4 +1,4 @@
-/** [DB28] Lays out one page of states or values as a table, with a column for each top-level field. */
+/** Lays out one page of states or values as a table, with a column for each top-level field. */
 
 export interface StoredRow {
   readonly key: string

@@ -6,7 +6,7 @@ import { Cluster } from '../cluster/cluster.ts'
 import { sourcesOf } from '../sources.ts'
 import { feedLimits, ViewFeed } from './feed.ts'
 
-test('[FD2] a page that watches as many views as it may can ask again for one of them', async () => {
+test('a page that watches as many views as it may can ask again for one of them', async () => {
   const server = createServer()
   new ViewFeed(sourcesOf(new Cluster({ launcher: undefined, nodes: [] }, () => 'token'))).serve(server)
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))

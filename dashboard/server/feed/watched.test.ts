@@ -43,7 +43,7 @@ class Page {
   }
 }
 
-test('[FD1] [FD2] a value, then numbered changes that lead to the last value', async () => {
+test('a value, then numbered changes that lead to the last value', async () => {
   answers = [{ a: 1, b: { c: 2 } }, { a: 1, b: { c: 3 } }, { a: 1, b: { c: 3 } }, { a: 4 }]
   const page = new Page()
   new Watched(counted, {}, sources, new Turns(1)).add(page)
@@ -56,7 +56,7 @@ test('[FD1] [FD2] a value, then numbered changes that lead to the last value', a
   expect(page.value).toEqual({ a: 4 })
 })
 
-test('[FD3] pages share the reads, which end with the last page', async () => {
+test('pages share the reads, which end with the last page', async () => {
   answers = [{ a: 1 }]
   const watched = new Watched(counted, {}, sources, new Turns(1))
   const [one, other] = [new Page(), new Page()]
@@ -72,7 +72,7 @@ test('[FD3] pages share the reads, which end with the last page', async () => {
   expect(reads).toBe(4)
 })
 
-test('[FD4] a view that cannot be read says why, and comes back with a whole value', async () => {
+test('a view that cannot be read says why, and comes back with a whole value', async () => {
   answers = [{ a: 1 }, new Unreadable(503, 'no node answers'), { a: 1 }]
   const page = new Page()
   new Watched(counted, {}, sources, new Turns(1)).add(page)
@@ -84,7 +84,7 @@ test('[FD4] a view that cannot be read says why, and comes back with a whole val
   ])
 })
 
-test('[FD5] a slow page misses changes, and gets the whole value later', async () => {
+test('a slow page misses changes, and gets the whole value later', async () => {
   answers = [{ a: 1 }, { a: 2 }, { a: 3 }, { a: 4 }]
   const page = new Page()
   new Watched(counted, {}, sources, new Turns(1)).add(page)
@@ -99,7 +99,7 @@ test('[FD5] a slow page misses changes, and gets the whole value later', async (
   ])
 })
 
-test('[FD6] of many queries one after the other, only the first and the last are read', async () => {
+test('of many queries one after the other, only the first and the last are read', async () => {
   const ends: (() => void)[] = []
   const read: number[] = []
   const slow = view({
@@ -125,7 +125,7 @@ test('[FD6] of many queries one after the other, only the first and the last are
   expect(page.value).toEqual({ at: 4 })
 })
 
-test('[FD7] an old moment is read again only now and then', async () => {
+test('an old moment is read again only now and then', async () => {
   answers = [new Unreadable(503, 'no node answers'), { a: 1 }, { a: 2 }]
   const page = new Page()
   new Watched(counted, { at: Date.now() - 60_000 }, sources, new Turns(1)).add(page)

@@ -10,7 +10,7 @@ const handled = (node: string, type: string, slot: number, from = 'n1'): Recordi
   subject: { slot, ...(type === 'accept' && { term: '4.n1.1' }) },
 })
 
-test('[DB12] a member has applied what it knew to be chosen, up to the first slot that it asked for', () => {
+test('a member has applied what it knew to be chosen, up to the first slot that it asked for', () => {
   const entries = [
     ...['n1', 'n2', 'n3'].flatMap(node => [handled(node, 'heartbeat', 7), handled(node, 'accept', 8)]),
     handled('n1', 'chosen', 8),

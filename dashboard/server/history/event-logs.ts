@@ -122,7 +122,7 @@ export class EventLogs {
   }
 }
 
-/** [AV5] No process logs the expiry of a fault, so the history changes without a new note. */
+/** No process logs the expiry of a fault, so the history changes without a new note. */
 function hasExpired({ fromMs, toMs, order: { durationMs } }: Fault, nowMs: number): boolean {
   return toMs === undefined && typeof durationMs === 'number' && fromMs + durationMs <= nowMs
 }

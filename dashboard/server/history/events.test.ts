@@ -37,7 +37,7 @@ test('groups that came from different leaders stay apart, each with its reason',
   expect(Object.values(events).map(({ why }) => why)).toEqual(['n3 handed over', 'n2 handed over'])
 })
 
-test('[DB9] what repeats itself is one line, with its cause, and hides nothing else', () => {
+test('what repeats itself is one line, with its cause, and hides nothing else', () => {
   const at = (event: ClusterEvent, atMs: number, id = `${event.id} ${atMs}`) => ({ ...event, id, atMs })
   const dies: ClusterEvent = { ...leads('', 'killed by a fault', ''), name: 'ended', text: 'n2 ended' }
   const moves = Array.from({ length: 20 }, (_, count) =>
@@ -57,7 +57,7 @@ test('[DB9] what repeats itself is one line, with its cause, and hides nothing e
   expect(Object.keys(eventsOf([...flaps.slice(0, 2), at(dies, 90_000)]))).toHaveLength(3)
 })
 
-test('[IC9] a loss of quorum is not folded into the leader changes around it', () => {
+test('a loss of quorum is not folded into the leader changes around it', () => {
   const moves = Array.from({ length: 30 }, (_, index) => ({
     ...leads('kv.0', 'silence', 'n3'),
     id: `move ${index}`,

@@ -32,7 +32,7 @@ test.for([
   ['across two commits', 6_000, 7_000, [1_000, 6_400]],
   ['after all commits', 20_000, 21_000, []],
   ['around all commits, which the caller reads', 0, 15_000, []],
-] as const)('[DB16] the long commits of a range %s', async ([, fromMs, toMs, starts]) => {
+] as const)('the long commits of a range %s', async ([, fromMs, toMs, starts]) => {
   const found = await longCommits(notes, { fromMs, toMs }, 500, read)
   expect(found.map(({ atMs }) => atMs)).toEqual(starts)
 })

@@ -36,7 +36,7 @@ const quorumLoss = [
   ]),
 ]
 
-test('[IC1] [IC4] a loss of quorum is one incident, with its causes and a lower bound of failures', () => {
+test('a loss of quorum is one incident, with its causes and a lower bound of failures', () => {
   expect(derive(quorumLoss)).toMatchObject([
     {
       fromMs: 20_000,
@@ -50,7 +50,7 @@ test('[IC1] [IC4] a loss of quorum is one incident, with its causes and a lower 
   ])
 })
 
-test('[IC1] a planned restart of one node is not an incident', () => {
+test('a planned restart of one node is not an incident', () => {
   expect(
     derive([
       healthy('n2', 'n3'),
@@ -78,7 +78,7 @@ test.each([
     'Total outage',
   ],
   ['the outage came first', [ends('n1', 20), ends('n2', 20), ends('n3', 45)], 'Total outage'],
-])('[IC11] a shutdown is labelled: %s', (_, notes, title) => {
+])('a shutdown is labelled: %s', (_, notes, title) => {
   expect(derive([...notes, leads('n1b', 51)]).map(summaryOf)).toMatchObject([
     { title: expect.stringContaining(`${title} for 31`), isOutage: title === 'Total outage' },
   ])
@@ -104,7 +104,7 @@ test.each([
     [ends('n3', 20), note('n3b', 49, 'second', { node: { ms: 4_000 } })],
     [planned],
   ],
-])('[IC11] a shutdown is still planned if %s', (_, third, titles) => {
+])('a shutdown is still planned if %s', (_, third, titles) => {
   const notes = [ends('n1', 20.0005), ends('n2', 20.0005), ...third, leads('n1b', 51.0005)]
   let stored: Incident[] = []
   for (const nowMs of [18_000, 52_000, 100_000]) stored = update(stored, evidenceOf(notes, { nowMs }))
@@ -113,7 +113,7 @@ test.each([
   )
 })
 
-test('[IC11] a planned shutdown becomes an outage if the cluster does not recover', () => {
+test('a planned shutdown becomes an outage if the cluster does not recover', () => {
   const notes = ids.flatMap(id => [ends(id, 20), runs(`${id}b`, 101, 130)])
   const planned = update([], evidenceOf(notes, { nowMs: 55_000 }))
   expect(planned).toMatchObject([{ isPlanned: true }])
@@ -122,7 +122,7 @@ test('[IC11] a planned shutdown becomes an outage if the cluster does not recove
   ])
 })
 
-test('[IC1] the incident of a dead node ends when it is decommissioned', () => {
+test('the incident of a dead node ends when it is decommissioned', () => {
   const notes = [
     healthy('n1', 'n2'),
     runs('n3', 1, 20),
@@ -132,7 +132,7 @@ test('[IC1] the incident of a dead node ends when it is decommissioned', () => {
   expect(derive(notes, { nodes: { n1: true, n2: true } })).toMatchObject([{ toMs: 60_000, outageMs: 0 }])
 })
 
-test('[IC2] a power failure and a stall of all nodes are outages, although no node recorded their start', () => {
+test('a power failure and a stall of all nodes are outages, although no node recorded their start', () => {
   const before = ids.flatMap(id => runs(id, 1, 20))
   expect(derive([before, ...ids.map(id => restarts(id, 50)), leads('n2b', 51)])).toMatchObject([
     { fromMs: 21_000, totalOutageMs: 30_000, causes: causes(...ids.map(id => `${id} exited unexpectedly`)) },
@@ -143,13 +143,13 @@ test('[IC2] a power failure and a stall of all nodes are outages, although no no
   ])
 })
 
-test('[IC2] a missing log is not an outage', () => {
+test('a missing log is not an outage', () => {
   expect(
     derive([healthy('n1', 'n3'), note('n1', 20, 'lost the lead', { group: 'kv.0', why: 'preempted' })]),
   ).toEqual([])
 })
 
-test('[IC3] a lost connection is called one only if both nodes are known to have run', () => {
+test('a lost connection is called one only if both nodes are known to have run', () => {
   const lost = [
     healthy('n1', 'n2'),
     note('n1', 20, 'link down', { peer: 'n3' }),
@@ -161,7 +161,7 @@ test('[IC3] a lost connection is called one only if both nodes are known to have
   expect(derive(lost)).toMatchObject([{ causes: causes('n3 was unreachable: reason unknown') }])
 })
 
-test('[IC3] [IC4] failures on running nodes have an exact count and no cause', () => {
+test('failures on running nodes have an exact count and no cause', () => {
   expect(
     derive([healthy(...ids), note('n2', 30, 'more', { requests: { PUT: { unknown: 4 } } })]),
   ).toMatchObject([{ causes: [], failed: { unknown: 4 }, unrecorded: [] }])
@@ -175,7 +175,7 @@ const partitioned = [
   leads('n2', 23.9),
 ]
 
-test('[IC2] [IC4] the outage of a partitioned leader starts before it steps down, also in an idle cluster', () => {
+test('the outage of a partitioned leader starts before it steps down, also in an idle cluster', () => {
   const outage = { fromMs: 20_000, title: 'Total outage for 3.90 s', failures: 'No requests failed' }
   const summaries = (...notes: Parameters<typeof derive>[0]) => derive(notes).map(summaryOf)
   expect(summaries(...partitioned)).toMatchObject([outage])
@@ -185,7 +185,7 @@ test('[IC2] [IC4] the outage of a partitioned leader starts before it steps down
   ).toMatchObject([{ ...outage, title: 'Total outage: requests waited up to 3.95 s', longestWait: '3.95 s' }])
 })
 
-test('[IC4] background work is no request, and waiting for a run is no delay', () => {
+test('background work is no request, and waiting for a run is no delay', () => {
   const [background, openEnded] = ['background', 'openEnded'].map((role, index) =>
     slow(22 + index, { role, longestMs: 20_000, unavailable: 1 + index }),
   )
@@ -194,7 +194,7 @@ test('[IC4] background work is no request, and waiting for a run is no delay', (
   ])
 })
 
-test('[IC1] slow requests are an incident during a fault, and it ends with the recovery', () => {
+test('slow requests are an incident during a fault, and it ends with the recovery', () => {
   const delay = { id: 'delay-1', kind: 'delay', delayMs: 900 }
   const waits = [healthy(...ids), ...[22, 24, 26].map(at => slow(at, { longestMs: 1_800 }))]
   expect(derive(waits)).toEqual([])
@@ -208,7 +208,7 @@ test('[IC1] slow requests are an incident during a fault, and it ends with the r
   expect(found.map(summaryOf)).toMatchObject([{ title: 'Requests waited up to 1.80 s' }])
 })
 
-test('[IC4] the requests in flight on a crashed node count as failed', () => {
+test('the requests in flight on a crashed node count as failed', () => {
   const notes = [
     healthy('n2', 'n3'),
     ends('n1', 20, 'fails'),
@@ -221,7 +221,7 @@ test('[IC4] the requests in flight on a crashed node count as failed', () => {
   ])
 })
 
-test('[IC6] polling during an incident gives the same history as reading it afterwards', () => {
+test('polling during an incident gives the same history as reading it afterwards', () => {
   let history: Incident[] = []
   for (let nowMs = 22_000; nowMs <= 100_000; nowMs += 3_000) {
     history = update(history, evidenceOf(quorumLoss, { nowMs }))
@@ -231,7 +231,7 @@ test('[IC6] polling during an incident gives the same history as reading it afte
   expect(history).toEqual(derive(quorumLoss))
 })
 
-test('[IC6] an incident outlives its records, and an end that was not observed is unknown', () => {
+test('an incident outlives its records, and an end that was not observed is unknown', () => {
   const since = (fromMs: number) => evidenceOf(quorumLoss.flat().filter(({ atMs }) => atMs > fromMs))
   const ended = derive(quorumLoss)
   for (const fromMs of [25_000, 70_000]) expect(update(ended, since(fromMs))).toEqual(ended)
@@ -242,14 +242,14 @@ test('[IC6] an incident outlives its records, and an end that was not observed i
   expect(update(ongoing, since(70_000))).toMatchObject([{ toMs: 30_000, isEndUnknown: true }])
 })
 
-test('[IC6] an outage is not lost when the dashboard restarts and cannot reach the nodes that recorded it', () => {
+test('an outage is not lost when the dashboard restarts and cannot reach the nodes that recorded it', () => {
   const ongoing = derive(quorumLoss, { nowMs: 30_000 })
   const blind = update(ongoing, evidenceOf([], { nowMs: 35_000 }))
   expect(blind).toMatchObject([{ causes: ongoing[0]?.causes }])
   expect(update(blind, evidenceOf(quorumLoss))).toEqual(derive(quorumLoss))
 })
 
-test('[IC7] minor incidents do not displace an outage, and all expire', () => {
+test('minor incidents do not displace an outage, and all expire', () => {
   const outage = { ...(derive(quorumLoss)[0] as Incident), isFinal: true }
   const minor = Array.from({ length: 300 }, (_, index) => ({
     ...outage,
@@ -262,7 +262,7 @@ test('[IC7] minor incidents do not displace an outage, and all expire', () => {
   expect(update(history, evidenceOf([], { nowMs: 31 * 86_400_000 }))).toEqual([])
 })
 
-test('[IC5] [IC8] the history is persisted; a failed write is retried, and a damaged file is kept', () => {
+test('the history is persisted; a failed write is retried, and a damaged file is kept', () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-incidents-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'data', 'incidents.json')
@@ -288,7 +288,7 @@ test('[IC5] [IC8] the history is persisted; a failed write is retried, and a dam
   expect(new IncidentStore(file).incidents).toEqual(incidents)
 })
 
-test('[IC2] [IC6] a dashboard that is cut off reports an unconfirmed incident, and withdraws it', () => {
+test('a dashboard that is cut off reports an unconfirmed incident, and withdraws it', () => {
   const nodes = { n1: false, n2: false, n3: false }
   const history = derive(
     ids.map(id => runs(id, 1, 20)),
@@ -298,7 +298,7 @@ test('[IC2] [IC6] a dashboard that is cut off reports an unconfirmed incident, a
   expect(update(history, evidenceOf([healthy(...ids)]))).toEqual([])
 })
 
-test('[IC3] a brief partition is explained by the timeout that the leader recorded', () => {
+test('a brief partition is explained by the timeout that the leader recorded', () => {
   const stepsDown = note('n1', 20, 'lost the lead', { group: 'kv.0', why: 'no majority', silentMs: 900 })
   expect(derive([healthy(...ids), stepsDown, leads('n2', 22)])).toMatchObject([
     { longestOutage: { fromMs: 19_100, toMs: 22_000 }, causes: causes('no majority responded') },

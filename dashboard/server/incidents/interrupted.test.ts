@@ -9,7 +9,7 @@ const block = (process: string, beganMs: number, entries: readonly RecordingEntr
   entries: () => entries,
 })
 
-test('[IC4] a request was interrupted if an actor worked on it, and its end is not recorded', async () => {
+test('a request was interrupted if an actor worked on it, and its end is not recorded', async () => {
   const tape = new Tape()
   const ask = (cause: number, atMs = 19_000) => tape.handled(atMs, 'n1/session/main', 'transact', { cause })
   // Two requests are in flight, and one of them has made a second attempt.

@@ -22,7 +22,7 @@ export class NodeMonitor {
     this.#cluster = cluster
   }
 
-  /** [NP4] Polls until the process exits. With a launcher, a dead node's files are readable, so it returns at once. */
+  /** Polls until the process exits. With a launcher, a dead node's files are readable, so it returns at once. */
   async follow(eventLogs: EventLogs): Promise<void> {
     while (this.#cluster.launcher === undefined) {
       try {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Pages } from './pages.ts'
 
-test('[DB11] a page finds its assets below any path that a proxy puts before it', async () => {
+test('a page finds its assets below any path that a proxy puts before it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-pages-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   mkdirSync(join(folder, 'assets'))

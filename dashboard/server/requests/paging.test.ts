@@ -3,7 +3,7 @@ import type { RequestQuery } from '@synod/cluster/recording'
 import { expect, test } from 'vitest'
 import { pageBefore } from './paging.ts'
 
-test('[IC10] the pages contain each request once', async () => {
+test('the pages contain each request once', async () => {
   // Seven requests share each timestamp.
   const all = Array.from({ length: 3_000 }, (_, index) => ({
     atMs: 9_000 - Math.floor(index / 7) / 2,
@@ -23,7 +23,7 @@ test('[IC10] the pages contain each request once', async () => {
   expect(seen.sort()).toEqual(all.map(({ spanId }) => spanId))
 })
 
-test('[IC10] the last request of a page is not repeated if its timestamp shifts', async () => {
+test('the last request of a page is not repeated if its timestamp shifts', async () => {
   const requests = [
     { atMs: 8_999.999, spanId: 'b', route: 'PUT /kv' },
     { atMs: 8_990, spanId: 'a', route: 'PUT /kv' },

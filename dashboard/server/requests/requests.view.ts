@@ -49,7 +49,7 @@ export const requests = view({
     /** The name of an application's function, like `wallets.withdraw`. */
     function: z.string().min(1).max(200).optional(),
     order: z.enum(['longest', 'newest']).default('longest'),
-    /** [IC10] Continues a list of the newest after this cursor. `found` then counts only the page. */
+    /** Continues a list of the newest after this cursor. `found` then counts only the page. */
     before: z.string().regex(cursorPattern).optional(),
   }),
   everyMs: 2_000,

@@ -8,7 +8,7 @@ const request = (route: string, atMs: number) =>
 const span = (name: string, startMs: number, attributes = {}) =>
   ({ spanId: name, name, node: 'n1', startMs, endMs: startMs + 5, attributes }) as Span
 
-test('[DB22] recorded and stored steps appear once each, in order, without replication', () => {
+test('recorded and stored steps appear once each, in order, without replication', () => {
   const { lines, startMs, endMs } = waterfallOf(
     [request('ship', 3_600_000), request('charge', 20)],
     [span('hold', 10), span('charge', 20), span('commit', 21, { 'synod.group': 'app.0' })],

@@ -1,4 +1,4 @@
-/** [DB22] The trace of a run. Each of its steps is a separate request, and the view `trace` shows only one request. */
+/** The trace of a run. Each of its steps is a separate request, and the view `trace` shows only one request. */
 import { type FoundRequest, linesOf, outcomeOf } from '@synod/cli'
 import type { Span } from '@synod/cluster/recording'
 import { z } from 'zod'

@@ -19,7 +19,7 @@ function newGrafana() {
   }
 }
 
-it('[TS30] its menus', async () => {
+it('its menus', async () => {
   const get = newGrafana()
   expect(await get('/api/services')).toMatchObject({ data: ['gateway', 'shop/orders'] })
   // It does not encode the slash.
@@ -27,7 +27,7 @@ it('[TS30] its menus', async () => {
   expect(await get('/api/services/shop%2Forders/operations')).toMatchObject({ data: ['work'] })
 })
 
-it('[TS30] its search, with and without a time', async () => {
+it('its search, with and without a time', async () => {
   const get = newGrafana()
   const tags = 'tags=%7B%22order+id%22%3A%22a+%5C%22b%5C%22%22%7D'
   const query = `limit=20&maxDuration=5s&minDuration=1.2s&operation=work&service=shop%2Forders&${tags}`
@@ -37,13 +37,13 @@ it('[TS30] its search, with and without a time', async () => {
   expect(await get(`/api/traces?end=${begin_us - 1}&start=1&${query}`)).toMatchObject({ data: [] })
 })
 
-it('[TS30] a trace, with its time in milliseconds', async () => {
+it('a trace, with its time in milliseconds', async () => {
   const get = newGrafana()
   const path = `/api/traces/${traceId(1)}?end=${begin_ms + 9_000}&start=${begin_ms - 9_000}`
   expect(await get(path)).toMatchObject({ data: [{ traceID: traceId(1) }] })
 })
 
-it('[TS33] its node graph', async () => {
+it('its node graph', async () => {
   const get = newGrafana()
   expect(await get(`/api/dependencies?endTs=${begin_ms + 9_000}&lookback=18000`)).toMatchObject({
     data: [{ parent: 'gateway', child: 'shop/orders', callCount: 1 }],
@@ -51,7 +51,7 @@ it('[TS33] its node graph', async () => {
   })
 })
 
-it('[TS31] the newer API, with times that are not encoded', async () => {
+it('the newer API, with times that are not encoded', async () => {
   const get = newGrafana()
   const at = (offset_ms: number) =>
     new Date(begin_ms + offset_ms + 3_600_000).toISOString().replace('Z', '123+01:00')

@@ -53,7 +53,7 @@ const failure = (code: number, msg: unknown) => ({
 })
 
 describe('the first API', () => {
-  it('[TS30] lists services and operations', async () => {
+  it('lists services and operations', async () => {
     const { get } = newApp()
     expect(await get('/api/services')).toEqual(answer('gateway', 'orders', 'stock'))
     expect(await get('/api/services/stock/operations')).toEqual(answer('prepare stock.0', 'prepare stock.1'))
@@ -63,7 +63,7 @@ describe('the first API', () => {
     expect(await get('/api/operations?service=orders&spanKind=client')).toEqual(answer())
   })
 
-  it('[TS30] draws a trace', async () => {
+  it('draws a trace', async () => {
     const { get } = newApp()
     const text = (key: string, value: string) => ({ key, type: 'string', value })
     const drawn = {
@@ -117,7 +117,7 @@ describe('the first API', () => {
     )
   })
 
-  it('[TS30] says what it leaves out of an upload', async () => {
+  it('says what it leaves out of an upload', async () => {
     const { get } = newApp()
     const nameless = { ...span(6, 1), spanId: '' }
     const resourceSpans = [from('orders', span(6, 2, { droppedAttributesCount: 3 }), nameless)]
@@ -129,7 +129,7 @@ describe('the first API', () => {
     })
   })
 
-  it('[TS30] says what it does not have', async () => {
+  it('says what it does not have', async () => {
     const { get } = newApp()
     expect(await get('/api/traces/5')).toEqual(failure(404, 'trace not found'))
     expect(await get('/api/archive/1', 'POST')).toEqual(answer())
@@ -138,7 +138,7 @@ describe('the first API', () => {
     expect(await get('/api/transform', 'POST', '{')).toEqual(failure(400, expect.any(String)))
   })
 
-  it('[TS32] knows no other path', async () => {
+  it('knows no other path', async () => {
     const { get } = newApp()
     const paths = [
       '/api',
@@ -153,7 +153,7 @@ describe('the first API', () => {
     expect(await get('/api/traces/1', 'DELETE')).toMatchObject({ status: 404 })
   })
 
-  it('[TS33] draws the dependency graph, also of traces that came in parts', async () => {
+  it('draws the dependency graph, also of traces that came in parts', async () => {
     const { get, store } = newApp()
     store.add([from('gateway', span(2, 1))])
     store.add([from('orders', span(2, 2, { parent: 1 }), span(2, 3, { parent: 2 }))])
@@ -165,7 +165,7 @@ describe('the first API', () => {
     expect(await get(`/api/dependencies?endTs=${end - 60_000}&lookback=1000`)).toEqual(answer())
   })
 
-  it('[TS35] leaves out references that close a circle', async () => {
+  it('leaves out references that close a circle', async () => {
     const { get, store } = newApp()
     const linked = { links: [{ traceId: traceId(2), spanId: spanId(3) }] }
     store.add([
@@ -191,7 +191,7 @@ describe('the first API', () => {
     expect(await spans(4)).toMatchObject({ data: [{ spans: [top(3), child(4, 1), child(4, 2)] }] })
   })
 
-  it('[TS34] says which parameter is wrong', async () => {
+  it('says which parameter is wrong', async () => {
     const { get } = newApp()
     for (const wrong of [
       'start=yesterday',
@@ -211,7 +211,7 @@ describe('the first API', () => {
 describe('API v3', () => {
   const time = 'query.startTimeMin=2026-01-01T00:00:00Z&query.startTimeMax=2027-01-01T00:00:00.000Z'
 
-  it('[TS31] lists services and operations', async () => {
+  it('lists services and operations', async () => {
     const { get, store } = newApp()
     store.add([from('worker', span(2, 1, { name: 'sweep', kind: 0 }))])
     expect((await get('/api/v3/services')).body).toEqual({
@@ -223,7 +223,7 @@ describe('API v3', () => {
     expect((await get('/api/v3/operations?service=orders&span_kind=client')).body).toEqual({ operations: [] })
   })
 
-  it('[TS31] sums up what it finds', async () => {
+  it('sums up what it finds', async () => {
     const { get, store } = newApp()
     store.add([from('worker', span(2, 1, { parent: 7 }))])
     const { body } = await get(`/api/v3/trace-summaries?query.serviceName=stock&${time}`)
@@ -252,7 +252,7 @@ describe('API v3', () => {
     })
   })
 
-  it('[TS31] returns traces as OTLP', async () => {
+  it('returns traces as OTLP', async () => {
     const { get } = newApp()
     const found = { status: 200, body: { result: { resourceSpans: checkout } } }
     expect(await get('/api/v3/traces/1')).toEqual(found)
@@ -262,7 +262,7 @@ describe('API v3', () => {
     expect(await get(`/api/v3/traces?${time}&query.service_name=nobody`)).toEqual(none)
   })
 
-  it('[TS34] says which parameter is wrong', async () => {
+  it('says which parameter is wrong', async () => {
     const { get } = newApp()
     const wrong = [
       '',

@@ -94,7 +94,7 @@ function build(trace: number, resources: Value<typeof message>): ResourceSpans[]
   }))
 }
 
-it('[TS1] comes back equal', async () => {
+it('comes back equal', async () => {
   const app = traceRoutes(newStore())
   let trace = 0
   await fc.assert(

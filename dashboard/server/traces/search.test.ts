@@ -17,7 +17,7 @@ async function found(store: TraceStore, query: Partial<TraceQuery>): Promise<num
   return ids
 }
 
-it('[TS20] one span must meet all conditions', async () => {
+it('one span must meet all conditions', async () => {
   const store = newStore()
   const slow = { name: 'prepare', took: 50_000, at: 1_000_000 }
   store.add([from('orders', span(1, 1, slow)), from('stock', span(1, 2, { name: 'vote' }))])
@@ -37,7 +37,7 @@ it('[TS20] one span must meet all conditions', async () => {
   for (const [query, expected] of cases) expect([query, await found(store, query)]).toEqual([query, expected])
 })
 
-it('[TS21] finds every tag that the Jaeger UI shows', async () => {
+it('finds every tag that the Jaeger UI shows', async () => {
   const store = newStore()
   const event = {
     timeUnixNano: `${begin_us}000`,
@@ -80,7 +80,7 @@ it('[TS21] finds every tag that the Jaeger UI shows', async () => {
   expect(await found(store, { tags: { error: 'false' } })).toEqual([2])
 })
 
-it('[TS22] lets others work during a search', async () => {
+it('lets others work during a search', async () => {
   const store = newStore()
   for (let trace = 1; trace <= 20; trace++) store.add([from('orders', span(trace, 1))])
   let nowMs = 0
@@ -92,7 +92,7 @@ it('[TS22] lets others work during a search', async () => {
   expect(otherWork).toHaveBeenCalled()
 })
 
-it('[TS22] ends when it takes too long: with the traces that it has found, or with an error', async () => {
+it('ends when it takes too long: with the traces that it has found, or with an error', async () => {
   const store = newStore()
   for (let trace = 1; trace <= 200; trace++) store.add([from('orders', span(trace, 1, { took: trace }))])
   const short = { patience_ms: 0 }

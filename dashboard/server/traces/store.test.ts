@@ -13,7 +13,7 @@ const spansOf = (store: ReturnType<typeof newStore>, trace: number) =>
     ?.resourceSpans.flatMap(({ scopeSpans }) => scopeSpans.flatMap(({ spans }) => spans))
 
 describe('a trace', () => {
-  it('[TS1] comes back as it was sent, with the parts of several requests', () => {
+  it('comes back as it was sent, with the parts of several requests', () => {
     const file = newFile()
     const store = newStore({ file })
     const orders = from('orders', span(1, 1), span(2, 2))
@@ -26,20 +26,20 @@ describe('a trace', () => {
     expect(newStore({ file }).trace(traceId(1))?.resourceSpans).toEqual(expected)
   })
 
-  it('[TS1] does not hold fields that OTLP does not have', () => {
+  it('does not hold fields that OTLP does not have', () => {
     const store = newStore()
     store.add([{ ...from('orders', { ...span(1, 1), secret: 'x' } as never), secret: 'x' }])
     expect(store.trace(traceId(1))?.resourceSpans).toEqual([from('orders', span(1, 1))])
   })
 
-  it('[TS2] holds a span that was sent again once, as it was sent last', () => {
+  it('holds a span that was sent again once, as it was sent last', () => {
     const store = newStore()
     store.add([from('orders', span(1, 1, { name: 'first' }), span(1, 2))])
     store.add([from('orders', span(1, 1, { name: 'last' }))])
     expect(spansOf(store, 1)?.map(({ name }) => name)).toEqual(['work', 'last'])
   })
 
-  it('[TS2] holds the spans of a client and a server that share an id', () => {
+  it('holds the spans of a client and a server that share an id', () => {
     const store = newStore()
     store.add([from('gateway', span(1, 1, { kind: 3 })), from('orders', span(1, 1, { kind: 2 }))])
     expect(spansOf(store, 1)).toHaveLength(2)
@@ -47,7 +47,7 @@ describe('a trace', () => {
 })
 
 describe('bounds', () => {
-  it('[TS3] the oldest traces give way when the file is full', () => {
+  it('the oldest traces give way when the file is full', () => {
     const maxBytes = 2 << 20
     const file = newFile()
     const store = newStore({ file, maxBytes })
@@ -65,7 +65,7 @@ describe('bounds', () => {
     expect(store.trace(traceId(1_500))).toBeDefined()
   })
 
-  it('[TS3] traces that are too old are removed, with the names that only they had', () => {
+  it('traces that are too old are removed, with the names that only they had', () => {
     let now = 1_000_000_000
     const store = newStore({ maxAgeMs: 600_000, now: () => now })
     store.add([from('old', span(1, 1))])
@@ -75,7 +75,7 @@ describe('bounds', () => {
     expect(store.services()).toEqual(['new'])
   })
 
-  it('[TS4] what a span has too much of is cut, and counted', () => {
+  it('what a span has too much of is cut, and counted', () => {
     const store = newStore()
     const many = Object.fromEntries(Array.from({ length: 200 }, (_, index) => [`key${index}`, 'value']))
     const event = { timeUnixNano: '1', name: 'event' }
@@ -93,7 +93,7 @@ describe('bounds', () => {
     expect(kept?.attributes?.[0]?.value).toEqual({ stringValue: 'v'.repeat(limits.text) })
   })
 
-  it('[TS5] spans that cannot be stored are left out alone, and counted by reason', () => {
+  it('spans that cannot be stored are left out alone, and counted by reason', () => {
     const store = newStore()
     const { spans, drops } = store.add([
       from('orders', span(1, 1), span(0, 2), span(1, 0), { ...span(1, 3), startTimeUnixNano: 'yesterday' }),
@@ -105,7 +105,7 @@ describe('bounds', () => {
     expect(spansOf(store, 1)).toHaveLength(1)
   })
 
-  it('[TS5] a trace does not grow without end', () => {
+  it('a trace does not grow without end', () => {
     const store = newStore()
     const many = Array.from({ length: 15_000 }, (_, index) => span(1, index + 1))
     expect(store.add([from('orders', ...many)]).spans).toBe(15_000)
@@ -116,7 +116,7 @@ describe('bounds', () => {
 })
 
 describe('the file', () => {
-  it('[TS6] a foreign file is put aside, with a line in the log', () => {
+  it('a foreign file is put aside, with a line in the log', () => {
     const file = newFile()
     const log: string[] = []
     writeFileSync(
@@ -130,7 +130,7 @@ describe('the file', () => {
     expect(existsSync(`${file}.aside-1`)).toBe(true)
   })
 
-  it('[TS6] a database of someone else is put aside, and so is a store of another version', () => {
+  it('a database of someone else is put aside, and so is a store of another version', () => {
     const file = newFile()
     const log: string[] = []
     for (const sql of ['CREATE TABLE mine (x)', 'PRAGMA user_version = 99']) {
@@ -145,7 +145,7 @@ describe('the file', () => {
     ])
   })
 
-  it('[TS6] damage that shows while the store is open puts the file aside', () => {
+  it('damage that shows while the store is open puts the file aside', () => {
     const file = newFile()
     const log: string[] = []
     const first = newStore({ file })
@@ -164,7 +164,7 @@ describe('the file', () => {
     expect(readdirSync(dirname(file)).filter(name => name.includes('aside'))).toHaveLength(1)
   })
 
-  it('[TS6] a damaged trace is removed, the others stay', () => {
+  it('a damaged trace is removed, the others stay', () => {
     const file = newFile()
     const log: string[] = []
     const store = newStore({ file, log: line => log.push(line) })
@@ -177,7 +177,7 @@ describe('the file', () => {
     expect(log).toEqual([expect.stringContaining(traceId(1))])
   })
 
-  it('[TS6] without a usable folder, traces are kept in memory', () => {
+  it('without a usable folder, traces are kept in memory', () => {
     const file = newFile()
     const log: string[] = []
     mkdirSync(file)
@@ -186,7 +186,7 @@ describe('the file', () => {
     expect(log).toEqual([expect.stringContaining('in memory')])
   })
 
-  it('[TS7] while the file cannot be written, spans are counted as dropped, and traces are read', () => {
+  it('while the file cannot be written, spans are counted as dropped, and traces are read', () => {
     const file = newFile()
     const log: string[] = []
     const store = newStore({ file, log: line => log.push(line) })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ThroughputMeter } from './throughput.ts'
 
-test('[DB18] throughput covers at most a minute, and is unknown after a gap or a restore', () => {
+test('throughput covers at most a minute, and is unknown after a gap or a restore', () => {
   const meter = new ThroughputMeter()
   const rate = (seconds: number, admitted: number): number | undefined =>
     meter.sample([{ name: 'mail', admitted }], seconds * 1_000).perSecond.get('mail')

@@ -1,4 +1,4 @@
-/** [DB18] Derives the throughput of queues from their `admitted` counters. */
+/** Derives the throughput of queues from their `admitted` counters. */
 import type { QueueStatus } from '@synod/cli'
 
 interface Sample {

@@ -1,4 +1,4 @@
-/** [DB17] The queues of an application, its runs, and one run with a page of its history. */
+/** The queues of an application, its runs, and one run with a page of its history. */
 import {
   countRuns,
   historyLimits,

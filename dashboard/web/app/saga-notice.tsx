@@ -1,4 +1,4 @@
-/** [DB15] A line on every live page while runs are parked or stuck, because they wait indefinitely. */
+/** A line on every live page while runs are parked or stuck, because they wait indefinitely. */
 import { displayedState, isApplication } from '@synod/cli/overview'
 import { printable } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'

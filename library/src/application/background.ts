@@ -304,7 +304,7 @@ export class BackgroundWork {
       )
   }
 
-  /** [BW2, BW5] A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */
+  /** A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */
   #skips(group: Group, row: string, due: readonly string[], overdueMs: number): boolean {
     const { engine, budget, registry, runPause } = this.#ports
     const type = codeTypeOf(row)

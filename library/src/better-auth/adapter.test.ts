@@ -83,7 +83,7 @@ describe.each<[string, number | undefined, boolean]>([
       program(isClient ? connect({ actors }) : members[0], members[1]),
     )
 
-  test('[BA2] sign-up, sign-in, validation, a password reset and sign-out scan nothing', () =>
+  test('sign-up, sign-in, validation, a password reset and sign-out scan nothing', () =>
     run(async app => {
       const [list, find] = [vi.spyOn(app, 'list'), vi.spyOn(app, 'find')]
       let token = ''
@@ -122,7 +122,7 @@ describe.each<[string, number | undefined, boolean]>([
       )
     }))
 
-  test('[BA4] one of two processes consumes a row, and a guarded increment stops at its limit', () =>
+  test('one of two processes consumes a row, and a guarded increment stops at its limit', () =>
     run(async (app, other) => {
       const dbs = [adapterOf(app), adapterOf(other)] as const
       for (const id of ['a', 'b']) await add(dbs[0], 'note', { id, views: 0 })
@@ -139,7 +139,7 @@ describe.each<[string, number | undefined, boolean]>([
       expect(counted.map(row => row?.views).sort()).toEqual([1, 2, 3, undefined])
     }))
 
-  test('[BA6] a transaction commits although the rows that it has read have changed, and loses no increment', () =>
+  test('a transaction commits although the rows that it has read have changed, and loses no increment', () =>
     run(async (app, other) => {
       const db = adapterOf(app)
       await add(db, 'note', { id: 'a', owner: 'ann', views: 0 })
@@ -153,7 +153,7 @@ describe.each<[string, number | undefined, boolean]>([
       expect(await get(db, 'note', 'a')).toMatchObject({ views: 2 })
     }))
 
-  test('[BA5, BA6] a guard that another process has made false fails the commit, and the callback does not run again', () =>
+  test('a guard that another process has made false fails the commit, and the callback does not run again', () =>
     run(async (app, other) => {
       const db = adapterOf(app)
       await add(db, 'note', { id: 'a', views: 0 })
@@ -167,7 +167,7 @@ describe.each<[string, number | undefined, boolean]>([
       expect(await db.findMany({ model: 'note' })).toMatchObject([{ id: 'a', views: 1 }])
     }))
 
-  test('[BA12] a reference to a row that another process deletes meanwhile does not survive', () =>
+  test('a reference to a row that another process deletes meanwhile does not survive', () =>
     run(async (app, other) => {
       const [db, theirs] = [adapterOf(app), adapterOf(other)]
       for (const id of ['ann', 'bob']) await add(db, 'user', { id })
@@ -187,7 +187,7 @@ describe.each<[string, number | undefined, boolean]>([
     }))
 })
 
-test('[BA12] a deleted row can be created again with references, and its tombstone expires', () =>
+test('a deleted row can be created again with references, and its tombstone expires', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'ann' })
@@ -202,7 +202,7 @@ test('[BA12] a deleted row can be created again with references, and its tombsto
     expect(await app.count(Tombstone)).toBe(0)
   }))
 
-test('[BA14] the transactions of one process see the guards and unique values of each other', () =>
+test('the transactions of one process see the guards and unique values of each other', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'note', { id: 'a', views: 0 })
@@ -213,7 +213,7 @@ test('[BA14] the transactions of one process see the guards and unique values of
     expect(added.filter(result => result instanceof UniqueViolation)).toHaveLength(2)
   }))
 
-test('[BA14] deadlocks delay a transaction by one wait for each lock, however long the queue', () =>
+test('deadlocks delay a transaction by one wait for each lock, however long the queue', () =>
   alone(async app => {
     const db = adapterOf(app)
     for (const id of ['a', 'b']) await add(db, 'note', { id, views: 0 })
@@ -228,7 +228,7 @@ test('[BA14] deadlocks delay a transaction by one wait for each lock, however lo
     expect(await db.findMany({ model: 'note' })).toMatchObject([{ views: 20 }, { views: 20 }])
   }))
 
-test('[BA1] unique fields and table indexes hold, except for null, and for values of any length', () =>
+test('unique fields and table indexes hold, except for null, and for values of any length', () =>
   alone(async app => {
     const db = adapterOf(app)
     const long = 'x'.repeat(2_000)
@@ -250,7 +250,7 @@ test('[BA1] unique fields and table indexes hold, except for null, and for value
     await db.transaction(rejectDuplicates)
   }))
 
-test('[BA3] a scan reads several pages, up to its bound', () =>
+test('a scan reads several pages, up to its bound', () =>
   alone(async app => {
     const db = adapterOf(app)
     await Promise.all(Array.from({ length: 450 }, (_, views) => add(db, 'note', { views })))
@@ -270,7 +270,7 @@ test('[BA3] a scan reads several pages, up to its bound', () =>
     expect(() => synodAdapter(app, { maxScannedRows: 0 })).toThrow('positive integer')
   }))
 
-test('[BA3] a value that no row can have matches nothing', () =>
+test('a value that no row can have matches nothing', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'a', email: 'a' })
@@ -279,7 +279,7 @@ test('[BA3] a value that no row can have matches nothing', () =>
         expect(await db.findOne({ model: 'user', where: by(field, value) })).toBeNull()
   }))
 
-test('[BA5] a transaction sees its own writes, which others see only after its commit', () =>
+test('a transaction sees its own writes, which others see only after its commit', () =>
   alone(async app => {
     const db = adapterOf(app)
     for (const id of ['kept', 'moved', 'deleted']) await add(db, 'note', { id, owner: 'ann' })
@@ -299,7 +299,7 @@ test('[BA5] a transaction sees its own writes, which others see only after its c
     await expect(add(ended, 'note', {})).rejects.toThrow('has ended')
   }))
 
-test('[BA5, BA6, BA19] a sign-up that loses a race runs its hook once, sends no mail, and sets no cookie', () =>
+test('a sign-up that loses a race runs its hook once, sends no mail, and sets no cookie', () =>
   alone(async app => {
     const db = adapterOf(app)
     const sendVerificationEmail = vi.fn(async () => undefined)
@@ -327,7 +327,7 @@ test('[BA5, BA6, BA19] a sign-up that loses a race runs its hook once, sends no 
     expect(await db.count({ model: 'account' })).toBe(0)
   }))
 
-test('[BA7] bulk operations exceed the limits of one transaction, and still roll back with their callback', () =>
+test('bulk operations exceed the limits of one transaction, and still roll back with their callback', () =>
   alone(async app => {
     const db = adapterOf(app)
     const count = 1_050
@@ -345,7 +345,7 @@ test('[BA7] bulk operations exceed the limits of one transaction, and still roll
     expect(await db.findMany(all)).toMatchObject([{ id: 'new' }])
   }))
 
-test('[BA4, BA7] a large transaction fails if it loses a consumed row, and reports the batches that it has applied', () =>
+test('a large transaction fails if it loses a consumed row, and reports the batches that it has applied', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'note', { id: 'code' })
@@ -360,7 +360,7 @@ test('[BA4, BA7] a large transaction fails if it loses a consumed row, and repor
     expect(await db.count({ model: 'note' })).toBe(1)
   }))
 
-test('[BA6] a row that changes cannot prevent the deletion of all matches', () =>
+test('a row that changes cannot prevent the deletion of all matches', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'note', { id: 'busy', owner: 'ann' })
@@ -373,11 +373,11 @@ test('[BA6] a row that changes cannot prevent the deletion of all matches', () =
     expect(await db.count({ model: 'note' })).toBe(0)
   }))
 
-test('[BA7] a large transaction that fails has not consumed its token', () =>
+test('a large transaction that fails has not consumed its token', () =>
   alone(async app => {
     const db = adapterOf(app)
     await Promise.all(Array.from({ length: maxWrites + 1 }, () => add(db, 'note', { owner: 'ann' })))
-    // Like a verification, a comment has no dependents, which would fix the order of the writes (BA9).
+    // Like a verification, a comment has no dependents, which would fix the order of the writes.
     await add(db, 'comment', { id: 'token' })
     const reset = db.transaction(async tx => {
       await tx.consumeOne({ model: 'comment', where: by('id', 'token') })
@@ -389,7 +389,7 @@ test('[BA7] a large transaction that fails has not consumed its token', () =>
     expect(await db.findOne({ model: 'comment', where: by('id', 'token') })).not.toBeNull()
   }))
 
-test('[BA1] a duplicate has a cause that Better Auth recognizes', () =>
+test('a duplicate has a cause that Better Auth recognizes', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'a', email: 'a' })
@@ -400,7 +400,7 @@ test('[BA1] a duplicate has a cause that Better Auth recognizes', () =>
       await expect(add(db, 'user', duplicate)).rejects.toMatchObject({ cause: { code: '23505' } })
   }))
 
-test('[BA8] sessions and verifications are deleted an hour after their current expiry', () =>
+test('sessions and verifications are deleted an hour after their current expiry', () =>
   alone(async app => {
     const db = adapterOf(app)
     const inHours = (hours: number) => ({ expiresAt: new Date(Date.now() + hours * hourMs) })
@@ -422,7 +422,7 @@ test('[BA8] sessions and verifications are deleted an hour after their current e
     expect(await left()).toEqual(['never', 'never'])
   }))
 
-test('[BA8] rows that Better Auth is configured to keep do not expire', () => {
+test('rows that Better Auth is configured to keep do not expire', () => {
   const keeping = { session: { preserveSessionInDatabase: true }, verification: { disableCleanup: true } }
   return simulate({ actors: authActors(keeping), faults: false }, async app => {
     const db = synodAdapter(app)(keeping)
@@ -434,7 +434,7 @@ test('[BA8] rows that Better Auth is configured to keep do not expire', () => {
   })
 })
 
-test('[BA9] deleting a user deletes or clears the references of a plugin', () =>
+test('deleting a user deletes or clears the references of a plugin', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'ann' })
@@ -444,7 +444,7 @@ test('[BA9] deleting a user deletes or clears the references of a plugin', () =>
     expect(await db.findMany({ model: 'note' })).toMatchObject([{ id: 'shared', editor: null }])
   }))
 
-test('[BA9] a deletion commits with its cascades, and only one of several callers counts it', () =>
+test('a deletion commits with its cascades, and only one of several callers counts it', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'ann' })
@@ -456,7 +456,7 @@ test('[BA9] a deletion commits with its cascades, and only one of several caller
     expect(await db.count({ model: 'note' })).toBe(0)
   }))
 
-describe.each([1, maxWrites + 50])('[BA9] a user with %i dependents who stops matching a deletion', count => {
+describe.each([1, maxWrites + 50])('a user with %i dependents who stops matching a deletion', count => {
   test.each([false, true])('keeps them (in a transaction: %s)', isInTransaction =>
     alone(async app => {
       const db = adapterOf(app)
@@ -479,7 +479,7 @@ describe.each([1, maxWrites + 50])('[BA9] a user with %i dependents who stops ma
 test.each<[string, (db: ReturnType<typeof adapterOf>) => Promise<void>]>([
   ['directly', db => db.delete({ model: 'user', where: by('id', 'ann') })],
   ['in a transaction', db => db.transaction(tx => tx.delete({ model: 'user', where: by('id', 'ann') }))],
-])('[BA9] repeating a deletion by ID %s removes the dependents that a failed batch has left', (_, remove) =>
+])('repeating a deletion by ID %s removes the dependents that a failed batch has left', (_, remove) =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'ann' })
@@ -494,7 +494,7 @@ test.each<[string, (db: ReturnType<typeof adapterOf>) => Promise<void>]>([
   }),
 )
 
-test('[BA9] a dependent that moves to another owner during a deletion in batches keeps its own dependents', () =>
+test('a dependent that moves to another owner during a deletion in batches keeps its own dependents', () =>
   alone(async app => {
     const db = adapterOf(app)
     const comments = maxWrites + 50

@@ -49,7 +49,7 @@ export function authActors(options: BetterAuthOptions = {}): Actor[] {
   const isSerial = hasSerialIds(options)
   for (const table of tables.values()) {
     if (table.referencedBy.length === 0) continue
-    // [BA15] `erase` deletes the row whose key is the tenant. Those that refer to it have other keys.
+    // `erase` deletes the row whose key is the tenant. Those that refer to it have other keys.
     const eraseDependents = async (app: App, tenant: string): Promise<void> => {
       const id = isSerial ? Number(tenant) : tenant
       if (keyOf(id) !== tenant || (await app.exists(table.actor, tenant))) return
@@ -119,7 +119,7 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
   }
 }
 
-/** [BA16] Better Auth discards some errors. Its list of users, for example, is then empty. */
+/** Better Auth discards some errors. Its list of users, for example, is then empty. */
 function report(app: App, operation: string, error: unknown): void {
   const [code, message] = ['SYNOD_AUTH_FAILED', `Better Auth: ${operation} failed: ${messageOf(error)}`]
   // The application of a simulation stands for several processes, and has no log.
@@ -143,7 +143,7 @@ function reporting(app: App, adapter: CustomAdapter): CustomAdapter {
   ) as never
 }
 
-/** [BA13] A sorted list drops its surplus rows whenever it has collected this many. */
+/** A sorted list drops its surplus rows whenever it has collected this many. */
 const maxSurplusRows = 1_000
 
 function operations(
@@ -207,7 +207,7 @@ function operations(
   }
 }
 
-/** [BA13] At least the first `wanted` matches, if there are as many. */
+/** At least the first `wanted` matches, if there are as many. */
 async function firstRows(
   { storage }: Session,
   table: Table,

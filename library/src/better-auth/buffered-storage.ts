@@ -42,7 +42,7 @@ export class BufferedStorage implements Storage {
   readonly #bulkDeletions = new Set<Write>()
   /** By actor type and ID. A deleted row is undefined. */
   readonly #changed = new Map<string, Map<unknown, Row | undefined>>()
-  /** [BA9] A referenced row is deleted among the other writes, so its cascades must not commit ahead of those. */
+  /** A referenced row is deleted among the other writes, so its cascades must not commit ahead of those. */
   #keepsOrder = false
   #isOpen = true
 
@@ -76,7 +76,7 @@ export class BufferedStorage implements Storage {
     return this.#changedIn(table).size === 0 ? this.#stored.count(table, where) : undefined
   }
 
-  /** [BA14] The equalities select the rows, and the other conditions are guards. */
+  /** The equalities select the rows, and the other conditions are guards. */
   async lock({ actor }: Table, where: Conditions): Promise<void> {
     this.#requireOpen()
     const equalities = where.filter(({ operator = 'eq' }) => operator === 'eq')
@@ -166,7 +166,7 @@ function isLost(write: Write, applied: Applied | undefined): boolean {
   return applied === undefined || (applied.after === undefined && !valuesEqual(applied.before, write.row))
 }
 
-/** [BA9] Whether a referenced row has stopped matching its deletion. The cascades would then remove the data of a row that stays. */
+/** Whether a referenced row has stopped matching its deletion. The cascades would then remove the data of a row that stays. */
 async function survives(tx: Transaction, write: Write, applied: Applied | undefined): Promise<boolean> {
   const { table, row } = write
   if (applied !== undefined || write.kind !== 'change' || table.referencedBy.length === 0) return false

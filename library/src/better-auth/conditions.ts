@@ -58,7 +58,7 @@ function setOf(values: readonly unknown[]): ReadonlySet<unknown> {
 
 const textTests = { contains: 'includes', starts_with: 'startsWith', ends_with: 'endsWith' } as const
 
-/** [BA3] Values of different types have no order. The result is then NaN, which fails every test. */
+/** Values of different types have no order. The result is then NaN, which fails every test. */
 function compare(a: unknown, b: unknown): number {
   if (isDate(a) && isDate(b)) return a.getTime() - b.getTime()
   if (typeof a !== typeof b || typeof a === 'object') return Number.NaN

@@ -13,29 +13,26 @@ const options = {
   plugins: [organization(), apiKey({ schema }), deviceAuthorization()],
 } satisfies BetterAuthOptions
 
-test.each(['erased', 'deleted'])(
-  '[BA20] the credentials of a user who is %s end, and no others',
-  async how => {
-    const app = await member(authActors(options))
-    const { api, $context } = betterAuth({ ...options, database: synodAdapter(app) })
-    const { adapter, internalAdapter } = await $context
-    const keys: string[] = []
-    for (const id of ['ann', 'bob']) {
-      await adapter.create({ model: 'user', data: { id }, forceAllowId: true })
-      await adapter.create({ model: 'deviceCode', data: { userId: id } })
-      keys.push((await api.createApiKey({ body: { userId: id } })).key)
-    }
-    if (how === 'erased') await app.erase('ann/')
-    else await internalAdapter.deleteUser('ann')
-    const results = await Promise.all(keys.map(key => api.verifyApiKey({ body: { key } })))
-    expect(results).toMatchObject([{ valid: false }, { valid: true }])
-    expect(await adapter.findMany({ model: 'deviceCode' })).toMatchObject([{ userId: 'bob' }])
-    if (how === 'deleted')
-      await expect(api.createApiKey({ body: { userId: 'ann' } })).rejects.toThrow(TransactionConflict)
-  },
-)
+test.each(['erased', 'deleted'])('the credentials of a user who is %s end, and no others', async how => {
+  const app = await member(authActors(options))
+  const { api, $context } = betterAuth({ ...options, database: synodAdapter(app) })
+  const { adapter, internalAdapter } = await $context
+  const keys: string[] = []
+  for (const id of ['ann', 'bob']) {
+    await adapter.create({ model: 'user', data: { id }, forceAllowId: true })
+    await adapter.create({ model: 'deviceCode', data: { userId: id } })
+    keys.push((await api.createApiKey({ body: { userId: id } })).key)
+  }
+  if (how === 'erased') await app.erase('ann/')
+  else await internalAdapter.deleteUser('ann')
+  const results = await Promise.all(keys.map(key => api.verifyApiKey({ body: { key } })))
+  expect(results).toMatchObject([{ valid: false }, { valid: true }])
+  expect(await adapter.findMany({ model: 'deviceCode' })).toMatchObject([{ userId: 'bob' }])
+  if (how === 'deleted')
+    await expect(api.createApiKey({ body: { userId: 'ann' } })).rejects.toThrow(TransactionConflict)
+})
 
-test('[BA20] with serial IDs, a key stays while a user or an organization has its ID', () => {
+test('with serial IDs, a key stays while a user or an organization has its ID', () => {
   const serial = { ...options, advanced: { database: { generateId: 'serial' } } } satisfies BetterAuthOptions
   return simulate({ actors: authActors(serial), faults: false }, async app => {
     const db = synodAdapter(app)(serial)

@@ -31,7 +31,7 @@ const maxDeletionAttempts = 5
 /** With their usual dependents, this many rows fit into one transaction. */
 const rowsPerDeletion = 10
 
-/** [BA5] A nested transaction is part of the enclosing one. */
+/** A nested transaction is part of the enclosing one. */
 export async function inTransaction<Result>(
   session: Session,
   callback: (inner: Session & { readonly storage: BufferedStorage }) => Promise<Result>,
@@ -41,7 +41,7 @@ export async function inTransaction<Result>(
   if (storage instanceof BufferedStorage) return callback({ ...session, storage })
   const buffer = new BufferedStorage(app, storage, locks)
   const result = await buffer.run(() => callback({ ...session, storage: buffer }))
-  // [BA12] Other requests may have added references between the searches of the cascade and the commit.
+  // Other requests may have added references between the searches of the cascade and the commit.
   for (const [table, deleted] of Map.groupBy(buffer.deletedParents(), ({ table }) => table)) {
     const rows = deleted.map(({ row }) => row)
     await cascade(session, table, rows).catch((cause: unknown) => {
@@ -75,7 +75,7 @@ export async function changeRows(
     const applied = await session.storage
       .write(rows.map(row => ({ kind: 'change', table, row, where, change, isSingle })))
       .catch(rethrowForBetterAuth)
-    // [BA4] If a concurrent call has changed the row that was found, another one may still match.
+    // If a concurrent call has changed the row that was found, another one may still match.
     if (!isSingle || rows.length === applied.length) return applied
   }
 }
@@ -86,7 +86,7 @@ export async function deleteRows(
   where: Conditions,
   isSingle: boolean,
 ): Promise<Row[]> {
-  // [BA9] Without a transaction, a crash would leave rows that refer to a deleted one.
+  // Without a transaction, a crash would leave rows that refer to a deleted one.
   const hasOwnCommit = !(session.storage instanceof BufferedStorage) && table.referencedBy.length > 0
   const applied = await (hasOwnCommit
     ? deleteInBatches(session, table, where, isSingle)
@@ -155,7 +155,7 @@ export async function cascade(session: Session, table: Table, deleted: readonly 
   }
 }
 
-/** [BA20] With serial IDs, a user and an organization can have the same ID, and an API key does not say whose it is. */
+/** With serial IDs, a user and an organization can have the same ID, and an API key does not say whose it is. */
 async function vacantIds(session: Session, models: readonly string[], ids: string[]): Promise<string[]> {
   const where: Where[] = [{ field: 'id', operator: 'in', value: ids }]
   const rows = await Promise.all(

@@ -1,4 +1,4 @@
-/** [BA17] Reads a membership of the organization plugin in a query or a transaction, where Better Auth cannot be called. */
+/** Reads a membership of the organization plugin in a query or a transaction, where Better Auth cannot be called. */
 import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import type { BetterAuthOptions } from 'better-auth'
 import type { QueryDatabase } from '../data/model/reads.ts'

@@ -17,7 +17,7 @@ function databaseOf(app: Application, options: BetterAuthOptions) {
 }
 
 test.each(['member', 'organization', 'user', 'erase'] as const)(
-  '[BA17] a live query follows a membership, and loses access by: %s',
+  'a live query follows a membership, and loses access by: %s',
   end =>
     simulate({ actors: [Project, ...authActors(authOptions)], faults: false }, async app => {
       const { db, add } = databaseOf(app, authOptions)
@@ -49,7 +49,7 @@ test.each(['member', 'organization', 'user', 'erase'] as const)(
     }),
 )
 
-test('[BA17] findMember works in a transaction, with renamed fields and serial IDs, and needs the organization', () => {
+test('findMember works in a transaction, with renamed fields and serial IDs, and needs the organization', () => {
   const schema = { member: { modelName: 'seats', fields: { userId: 'person', role: 'rank' } } }
   const options = {
     plugins: [organization({ schema })],
@@ -71,7 +71,7 @@ test('[BA17] findMember works in a transaction, with renamed fields and serial I
 })
 
 test.each([false, true])(
-  '[BA15] erasing an organization deletes the rows that refer to it (interrupted: %s)',
+  'erasing an organization deletes the rows that refer to it (interrupted: %s)',
   isInterrupted => {
     const options = { plugins: [organization({ teams: { enabled: true } })] }
     return deploy({ actors: authActors(options) }, async ({ members: [app], environment }) => {
@@ -103,7 +103,7 @@ test('the guide shows the query of these tests', () => {
   expect(read('../../../docs/how-to/sign-in.md')).toContain(read('organizations.fixture.ts'))
 })
 
-test('[BA15] erasing a tenant named after a serial ID leaves the rows of all models that have this ID', () => {
+test('erasing a tenant named after a serial ID leaves the rows of all models that have this ID', () => {
   const options = {
     plugins: [organization()],
     advanced: { database: { generateId: 'serial' } },

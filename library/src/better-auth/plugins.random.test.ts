@@ -59,45 +59,41 @@ function call({ endpoints }: Product, { endpoint, ...names }: Call): Promise<Out
 
 const isDeletion = ({ endpoint }: Call): boolean => endpoint === 'deleteOrg' || endpoint === 'removeUser'
 
-test.each([1, 2, 3])(
-  '[BA4, BA6, BA12, BA14] seed %i has the results and the rows of SQLite',
-  { timeout: 300_000 },
-  async seed => {
-    const database = new Sqlite(':memory:')
-    onTestFinished(() => void database.close())
-    await (await getMigrations({ ...pluginOptions(), database })).runMigrations()
-    // [BA20] The schema lacks this foreign key.
-    database.exec(`
+test.each([1, 2, 3])('seed %i has the results and the rows of SQLite', { timeout: 300_000 }, async seed => {
+  const database = new Sqlite(':memory:')
+  onTestFinished(() => void database.close())
+  await (await getMigrations({ ...pluginOptions(), database })).runMigrations()
+  // The schema lacks this foreign key.
+  database.exec(`
       CREATE TRIGGER deletion AFTER DELETE ON user BEGIN DELETE FROM apikey WHERE referenceId = old.id; END;
       CREATE TRIGGER creation BEFORE INSERT ON apikey WHEN new.referenceId NOT IN (SELECT id FROM user)
         BEGIN SELECT RAISE(ABORT, 'the user does not exist'); END`)
-    const app = await member(authActors(pluginOptions()))
-    const [actual, expected] = [await product(synodAdapter(app)), await product(database)]
-    const random = seededRandom(seed)
-    const endpoints = Object.keys(actual.endpoints) as Endpoint[]
-    const signUps = users.map(user => ({ endpoint: 'signUp', by: user, user, org: '', team: '' }) as const)
-    const rounds = [signUps, ...Array.from({ length: steps }, () => nextRounds(random, endpoints)).flat()]
-    let contested = 0
+  const app = await member(authActors(pluginOptions()))
+  const [actual, expected] = [await product(synodAdapter(app)), await product(database)]
+  const random = seededRandom(seed)
+  const endpoints = Object.keys(actual.endpoints) as Endpoint[]
+  const signUps = users.map(user => ({ endpoint: 'signUp', by: user, user, org: '', team: '' }) as const)
+  const rounds = [signUps, ...Array.from({ length: steps }, () => nextRounds(random, endpoints)).flat()]
+  let contested = 0
 
-    for (const [at, calls] of rounds.entries()) {
-      const round = `round ${at}: ${JSON.stringify(calls)}`
-      const ran = await Promise.all(calls.map(async one => ({ one, outcome: await call(actual, one) })))
-      // SQLite runs them in an order that explains the outcomes: the winners, a deletion, and then the losers.
-      const rank = ({ one, outcome }: (typeof ran)[number]) =>
-        isDeletion(one) ? 1 : outcome.status === 200 ? 0 : 2
-      for (const { one, outcome } of ran.toSorted((a, b) => rank(a) - rank(b))) {
-        const serial = await call(expected, one)
-        if (calls.length === 1 || outcome.status === 200) expect(outcome, round).toEqual(serial)
-        // A loser may fail at another check than in a serial order. As in SQL, only a lost reference is a server error.
-        else
-          expect(
-            [serial.status === 200, outcome.status < 500 || serial.status >= 500 || calls.some(isDeletion)],
-            round,
-          ).toEqual([false, true])
-      }
-      if (new Set(ran.map(({ outcome }) => outcome.status === 200)).size === 2) contested++
-      expect(await actual.contents(), round).toEqual(await expected.contents())
+  for (const [at, calls] of rounds.entries()) {
+    const round = `round ${at}: ${JSON.stringify(calls)}`
+    const ran = await Promise.all(calls.map(async one => ({ one, outcome: await call(actual, one) })))
+    // SQLite runs them in an order that explains the outcomes: the winners, a deletion, and then the losers.
+    const rank = ({ one, outcome }: (typeof ran)[number]) =>
+      isDeletion(one) ? 1 : outcome.status === 200 ? 0 : 2
+    for (const { one, outcome } of ran.toSorted((a, b) => rank(a) - rank(b))) {
+      const serial = await call(expected, one)
+      if (calls.length === 1 || outcome.status === 200) expect(outcome, round).toEqual(serial)
+      // A loser may fail at another check than in a serial order. As in SQL, only a lost reference is a server error.
+      else
+        expect(
+          [serial.status === 200, outcome.status < 500 || serial.status >= 500 || calls.some(isDeletion)],
+          round,
+        ).toEqual([false, true])
     }
-    expect(contested).toBeGreaterThan(5)
-  },
-)
+    if (new Set(ran.map(({ outcome }) => outcome.status === 200)).size === 2) contested++
+    expect(await actual.contents(), round).toEqual(await expected.contents())
+  }
+  expect(contested).toBeGreaterThan(5)
+})

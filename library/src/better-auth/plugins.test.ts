@@ -6,7 +6,7 @@ import { type Endpoint, member, pluginOptions, product } from './plugins.fixture
 const actors = authActors(pluginOptions())
 const others = 120
 
-test('[BA2] the endpoints of the plugins read few rows of a large organization', {
+test('the endpoints of the plugins read few rows of a large organization', {
   timeout: 120_000,
 }, async () => {
   const warnings: string[] = []
@@ -121,7 +121,7 @@ test('[BA2] the endpoints of the plugins read few rows of a large organization',
   `)
 })
 
-test('[BA13, BA16] a list of users is sorted beyond maxScannedRows, and a search that fails is logged', {
+test('a list of users is sorted beyond maxScannedRows, and a search that fails is logged', {
   timeout: 120_000,
 }, async () => {
   const warnings: string[] = []

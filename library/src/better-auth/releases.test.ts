@@ -53,7 +53,7 @@ describe('data with constraints that were recorded for functions', () => {
     ['removes unique', { handle: { ...handle, unique: false } }],
     ['renames a unique field', { nick: handle }],
     ['renames its column', { handle: { ...handle, fieldName: 'nick' } }],
-  ])('[BA1, BA10] sign-ups continue after an upgrade and a release that %s', (_, fields) => {
+  ])('sign-ups continue after an upgrade and a release that %s', (_, fields) => {
     const next = withUserFields(fields)
     return deploy({ actors: authActors(next) }, async ({ members: [member], connect }) => {
       await connect({ actors: [StoredUser] })
@@ -73,7 +73,7 @@ describe('data with constraints that were recorded for functions', () => {
   })
 })
 
-test('[BA11] existing users have the defaults of fields that are added later', () => {
+test('existing users have the defaults of fields that are added later', () => {
   const next = withUserFields({
     handle,
     plan: { type: 'string', defaultValue: 'free', index: true, fieldName: 'tier' },
@@ -105,7 +105,7 @@ test('[BA11] existing users have the defaults of fields that are added later', (
   })
 })
 
-test('[BA1] a column may have a name that a list of fields cannot', () => {
+test('a column may have a name that a list of fields cannot', () => {
   const options = withUserFields({ handle: { ...handle, fieldName: 'profile.handle' } })
   return deploy({ actors: authActors(options) }, async ({ members: [app] }) => {
     await addUser(app, options, { email: 'a', handle: long })
@@ -113,7 +113,7 @@ test('[BA1] a column may have a name that a list of fields cannot', () => {
   })
 })
 
-test('[BA11] a date as a default may differ between two evaluations of the options', () => {
+test('a date as a default may differ between two evaluations of the options', () => {
   const evaluatedAt = (ms: number) => withUserFields({ since: { type: 'date', defaultValue: new Date(ms) } })
   return deploy({ actors: authActors(evaluatedAt(1)) }, async ({ members: [app], connect }) => {
     await addUser(connect({ actors: authActors(first) }), first, { id: 'a', email: 'a' })
@@ -123,7 +123,7 @@ test('[BA11] a date as a default may differ between two evaluations of the optio
   })
 })
 
-test('[BA11] if a constant default differs between evaluations of the options, the registered one applies', () => {
+test('if a constant default differs between evaluations of the options, the registered one applies', () => {
   const evaluatedAt = (ms: number) => withUserFields({ since: { type: 'number', defaultValue: ms } })
   return deploy({ actors: authActors(evaluatedAt(1)) }, async ({ members: [app], connect }) => {
     await addUser(connect({ actors: authActors(first) }), first, { id: 'a', email: 'a' })
@@ -137,7 +137,7 @@ test('[BA11] if a constant default differs between evaluations of the options, t
   })
 })
 
-describe('[BA15] the options of authActors decide the cascades of an erasure', () => {
+describe('the options of authActors decide the cascades of an erasure', () => {
   const withRole = (defaultValue: unknown, plugins: BetterAuthOptions['plugins'] = []) => ({
     ...withUserFields({ role: { type: 'string', defaultValue } }),
     plugins,
@@ -188,7 +188,7 @@ describe('[BA15] the options of authActors decide the cascades of an erasure', (
   })
 })
 
-test('[BA11] a default may be a bigint', () => {
+test('a default may be a bigint', () => {
   const next = withUserFields({ bytes: { type: 'number', bigint: true, defaultValue: 5n } })
   return deploy({ actors: authActors(next) }, async ({ members: [app], connect }) => {
     await addUser(connect({ actors: authActors(first) }), first, { id: 'a', email: 'a' })
@@ -196,7 +196,7 @@ test('[BA11] a default may be a bigint', () => {
   })
 })
 
-test('[BA18] an adapter with other options changes neither the definitions nor the defaults', () => {
+test('an adapter with other options changes neither the definitions nor the defaults', () => {
   const withPlan = (defaultValue: unknown) => withUserFields({ plan: { type: 'string', defaultValue } })
   return deploy({ actors: authActors(withPlan('free')) }, async ({ members: [app], connect }) => {
     await addUser(connect({ actors: authActors(withUserFields({})) }), withUserFields({}), {
@@ -217,7 +217,7 @@ test('[BA18] an adapter with other options changes neither the definitions nor t
 test.each([
   ['that is not registered', { handle, nick: handle }],
   ['of another column', { handle: { ...handle, fieldName: 'nick' } }],
-])('[BA18] an adapter with a unique index %s is rejected', (_, fields) =>
+])('an adapter with a unique index %s is rejected', (_, fields) =>
   deploy({ actors: authActors(first) }, async ({ members: [app] }) => {
     await expect(addUser(app, withUserFields(fields), { email: 'a' })).rejects.toThrow(
       'pass the same options',

@@ -20,7 +20,7 @@ export interface RowLayout {
   readonly indexes: readonly Index[]
   /** The column with the date at which a row expires. */
   readonly expiryColumn: string | undefined
-  /** [BA11] The values of the columns that a stored row lacks. */
+  /** The values of the columns that a stored row lacks. */
   readonly defaults: Row
   /** The columns that hold no credentials. */
   readonly publicFields: readonly string[]
@@ -34,7 +34,7 @@ type RowMethods = {
 
 export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => readonly IndexElement[]>>
 
-/** [BA8] Better Auth reads expired rows, to report that a code has expired. */
+/** Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
 
 export function rowActor({ type, indexes, expiryColumn, defaults, publicFields }: RowLayout): RowActor {
@@ -96,7 +96,7 @@ function deletionTime(expiresAt: Date): number {
   return Math.min(Math.max(expiresAt.getTime() + keepExpiredMs, 0), 8.64e15)
 }
 
-/** [BA1] The value under which an index has these values of its columns. Undefined if one is null. */
+/** The value under which an index has these values of its columns. Undefined if one is null. */
 export function indexValue(values: readonly unknown[]): IndexElement[] | undefined {
   if (values.some(value => value === undefined || value === null)) return undefined
   return (values as readonly IndexElement[]).map(hashIfLong)
@@ -107,12 +107,12 @@ export function keyOf(id: unknown): string {
   return typeof id === 'number' ? String(id).padStart(16, '0') : String(id)
 }
 
-/** [BA12] This is far longer than a request that has read a row can take to write a reference to it. */
+/** This is far longer than a request that has read a row can take to write a reference to it. */
 const keepTombstoneMs = 3_600_000
 
 type TombstoneMethods = { mark(state: object): void; isMarked(state: object): boolean }
 
-/** [BA12] Its key is that of the deleted row, a slash, and the row's actor type. */
+/** Its key is that of the deleted row, a slash, and the row's actor type. */
 export const Tombstone: Actor<TombstoneMethods> = external(
   actor({
     type: 'auth-tombstones',

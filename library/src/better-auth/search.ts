@@ -1,4 +1,4 @@
-/** [BA2, BA3] Chooses keys, an index or a scan for a `where` clause, and reads the candidates in pages. */
+/** Chooses keys, an index or a scan for a `where` clause, and reads the candidates in pages. */
 import { rangeError } from '@synod/runtime/protocol'
 import type { IndexElement } from '../data/model/actors/definition.ts'
 import { isKey } from '../data/model/actors/keys.ts'
@@ -86,7 +86,7 @@ function indexable(where: Conditions): Conditions {
 }
 
 function valuesOf(where: Conditions, column: string): readonly unknown[] | undefined {
-  // An index that is a function has no entries for null (BA1), so only a scan finds it.
+  // An index that is a function has no entries for null, so only a scan finds it.
   const found = indexable(where).find(
     ({ field, operator = 'eq', value }) => field === column && value !== null && /^(eq|in)$/.test(operator),
   )
@@ -120,7 +120,7 @@ function boundOf(where: Conditions, column: string | undefined): { lt?: IndexEle
 }
 
 /**
- * [BA13] An index that has the matches in the order of `column`, unless another index selects fewer rows. Only `createdAt`
+ * An index that has the matches in the order of `column`, unless another index selects fewer rows. Only `createdAt`
  * qualifies: an index has another order than `sortBy` for strings and for null.
  */
 export function orderingIndex(table: Table, where: Conditions, column: string): Index | undefined {
@@ -144,7 +144,7 @@ function ordered(
   return findIn(table, index, range(bounds), reverse)
 }
 
-/** [BA13] Counts without reading a row. Undefined unless the conditions select all rows, or exactly one value of an index. */
+/** Counts without reading a row. Undefined unless the conditions select all rows, or exactly one value of an index. */
 export function countEntries(db: Database, table: Table, where: Conditions): Promise<number> | undefined {
   if (where.length === 0) return db.count(table.actor)
   const index = equalityIndex(table, where)
@@ -165,7 +165,7 @@ function scanOf({ actor }: Table): Source {
   return async (db, page) => pageOf(await db.list(actor, '', page))
 }
 
-/** [BA3] Undefined if no row can have these values, which may come from a request. */
+/** Undefined if no row can have these values, which may come from a request. */
 function tryIndexValue(values: readonly unknown[]): IndexElement[] | undefined {
   return invalidValue(values) === undefined ? indexValue(values) : undefined
 }

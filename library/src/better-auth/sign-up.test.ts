@@ -51,7 +51,7 @@ async function race(apps: readonly Application[], bodies: readonly (typeof ann)[
   return responses.sort()
 }
 
-test.each([1, 2])('[BA19] the loser of a race in %i processes learns that the user exists', count =>
+test.each([1, 2])('the loser of a race in %i processes learns that the user exists', count =>
   deploy({ actors }, async ({ members }) => {
     expect(await race(members.slice(0, count), [ann, ann])).toEqual([
       [200, undefined, 1],
@@ -60,12 +60,12 @@ test.each([1, 2])('[BA19] the loser of a race in %i processes learns that the us
   }),
 )
 
-test('[BA19] a race reveals no address that Better Auth is configured to hide', () =>
+test('a race reveals no address that Better Auth is configured to hide', () =>
   deploy({ actors }, async ({ members }) => {
     expect(await race(members, [ann, ann], false)).toEqual(Array(2).fill([200, undefined, 0]))
   }))
 
-test('[BA19] the loser of a race for another unique field gets the response that SQL would cause', () =>
+test('the loser of a race for another unique field gets the response that SQL would cause', () =>
   deploy({ actors }, async ({ members }) => {
     const bodies = ['a', 'b'].map(name => ({ ...ann, email: `${name}@example.com`, handle: 'ann' }))
     expect(await race(members, bodies)).toEqual([
@@ -74,7 +74,7 @@ test('[BA19] the loser of a race for another unique field gets the response that
     ])
   }))
 
-test('[BA5, BA19] the transaction of a hook of a sign-up does not run again', () =>
+test('the transaction of a hook of a sign-up does not run again', () =>
   deploy({ actors }, async ({ members: [app] }) => {
     const db = synodAdapter(app)(options)
     const callback = vi.fn(() => Promise.reject(new TransactionConflict('planned')))

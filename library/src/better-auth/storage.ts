@@ -48,7 +48,7 @@ export interface Storage {
   write(writes: readonly Write[]): Promise<Applied[]>
 }
 
-/** [BA7] This leaves room in a transaction for tombstones, and for the checks of unique indexes. */
+/** This leaves room in a transaction for tombstones, and for the checks of unique indexes. */
 export const maxWrites = 200
 
 export function directStorage(app: App, maxScannedRows: number): Storage {
@@ -59,7 +59,7 @@ export function directStorage(app: App, maxScannedRows: number): Storage {
   }
 }
 
-/** [BA7] A bulk operation can exceed the limits of one transaction, and must still succeed. */
+/** A bulk operation can exceed the limits of one transaction, and must still succeed. */
 export async function inBatches<Item>(
   writes: readonly Item[],
   commit: (batch: readonly Item[]) => Promise<(Applied | undefined)[]>,
@@ -100,7 +100,7 @@ export async function commitBatch(
       return applied
     })
   return commit(true).catch((error: unknown) => {
-    // [BA12] A full cluster rejects a tombstone like any new row, and must still let users free space.
+    // A full cluster rejects a tombstone like any new row, and must still let users free space.
     const mayDeleteParent = writes.some(
       ({ kind, table }) => kind === 'change' && table.referencedBy.length > 0,
     )
@@ -156,7 +156,7 @@ async function requireParents(tx: Transaction, { table }: Write, before?: Row, a
   }
 }
 
-/** [BA4] Undefined if the row no longer matches. */
+/** Undefined if the row no longer matches. */
 export function outcomeOf(write: Write, before: Row | undefined): Applied | undefined {
   if (write.kind === 'change')
     return before && matches(before, write.where) ? { before, after: write.change(before) } : undefined

@@ -1,4 +1,4 @@
-/** [BA1] Derives actor types and their indexes from the schema of Better Auth. */
+/** Derives actor types and their indexes from the schema of Better Auth. */
 import type { BetterAuthOptions } from 'better-auth'
 import { getAuthTables } from 'better-auth/db'
 import { isDate } from '../data/model/values/value.ts'
@@ -14,7 +14,7 @@ interface Reference {
   readonly targetModel: string
   readonly target: string
   readonly onDelete: string
-  /** [BA20] Set if the schema lacks the reference. The column then holds the ID of a row of any of these models, as a string. */
+  /** Set if the schema lacks the reference. The column then holds the ID of a row of any of these models, as a string. */
   readonly owners?: readonly string[]
 }
 
@@ -30,11 +30,11 @@ export interface Table {
   /** The columns that hold the ID of another row, with the actor of that row. */
   readonly parents: readonly { readonly column: string; readonly actor: RowActor }[]
   columnOf(field: string): string
-  /** [BA11] Adds the defaults that are functions or dates. The actor's state supplies the others. */
+  /** Adds the defaults that are functions or dates. The actor's state supplies the others. */
   withComputedDefaults(row: Row): Row
 }
 
-/** [BA2] Better Auth and its plugins search by these fields, but their schemas declare no index for them. */
+/** Better Auth and its plugins search by these fields, but their schemas declare no index for them. */
 const undeclaredIndexes: Readonly<Record<string, readonly (readonly string[])[]>> = {
   user: [['createdAt'], ['role']],
   account: [['providerId', 'accountId']],
@@ -55,7 +55,7 @@ const undeclaredIndexes: Readonly<Record<string, readonly (readonly string[])[]>
   deviceCode: [['userId']],
 }
 
-/** [BA20] These credentials would outlive their owners, because their schemas declare no reference. */
+/** These credentials would outlive their owners, because their schemas declare no reference. */
 const undeclaredReferences = [
   { name: 'apikey', field: 'referenceId', ownerNames: ['user', 'organization'] },
   { name: 'deviceCode', field: 'userId', ownerNames: ['user'] },
@@ -125,7 +125,7 @@ function publicColumns(model: Model, secrets: readonly string[] = []): string[] 
   return ['id', ...fields.map(field => columnOf(model, field))]
 }
 
-/** [BA11] A unique column has no default for existing rows, because all of them would get the same value. */
+/** A unique column has no default for existing rows, because all of them would get the same value. */
 function constantDefaults(model: Model): Row {
   return Object.fromEntries(
     Object.entries(model.fields).flatMap(([field, { defaultValue = null, unique }]) =>
@@ -163,7 +163,7 @@ function columnOf(model: Model, field: string): string {
   return model.fields[field]?.fieldName || field
 }
 
-/** [BA8] Better Auth can be configured to keep expired rows, and a timer must not delete those. */
+/** Better Auth can be configured to keep expired rows, and a timer must not delete those. */
 function expires(model: string, { session, verification }: BetterAuthOptions): boolean {
   if (model === 'session') return session?.preserveSessionInDatabase !== true
   return model === 'verification' && verification?.disableCleanup !== true

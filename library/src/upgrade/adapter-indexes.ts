@@ -1,4 +1,4 @@
-/** [BA10] The Better Auth adapter of 0.6.0 has index functions where later ones have lists of hashed fields. Both store these IDs. */
+/** The Better Auth adapter of 0.6.0 has index functions where later ones have lists of hashed fields. Both store these IDs. */
 import { createHash } from 'node:crypto'
 import { type FieldPath, hashSuffix } from '../data/model/indexes/field-values.ts'
 

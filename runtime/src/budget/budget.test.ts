@@ -12,7 +12,7 @@ function setUp() {
   return { host, budget, work: budget.of('a') }
 }
 
-test('[BG1] an activity pauses without a reservation while the disk is short', () => {
+test('an activity pauses without a reservation while the disk is short', () => {
   const { host, budget, work } = setUp()
   expect(work.reserve('first', { diskBytes: 60 })).toBe(true)
   expect(work.reserve('second', { diskBytes: 60, heapBytes: 500 })).toBe(false)
@@ -29,7 +29,7 @@ test('[BG1] an activity pauses without a reservation while the disk is short', (
   expect(work.reserve('first', { diskBytes: 50 })).toBe(false)
 })
 
-test('[BG2] an item that exceeds the heap budget runs, and nothing starts after it', () => {
+test('an item that exceeds the heap budget runs, and nothing starts after it', () => {
   const { work } = setUp()
   expect(work.reserve('small', { heapBytes: 10 })).toBe(true)
   expect(work.reserve('huge', { heapBytes: 1_000 })).toBe(true)
@@ -39,7 +39,7 @@ test('[BG2] an item that exceeds the heap budget runs, and nothing starts after 
   expect(work.reserve('next', { heapBytes: 1 })).toBe(true)
 })
 
-test('[BG3] work that frees space displaces other work', () => {
+test('work that frees space displaces other work', () => {
   const { work } = setUp()
   const build = { diskBytes: 90, heapBytes: 200 }
   work.reserve('build', build)
@@ -51,7 +51,7 @@ test('[BG3] work that frees space displaces other work', () => {
 })
 
 test.each(['diskBytes', 'heapBytes'])(
-  '[BG4] a paused activity keeps its place for %s while it retries',
+  'a paused activity keeps its place for %s while it retries',
   resource => {
     const { host, work } = setUp()
     const all = { [resource]: 100 }
@@ -66,13 +66,13 @@ test.each(['diskBytes', 'heapBytes'])(
   },
 )
 
-test('[BG4] an activity that exceeds the disk blocks no other', () => {
+test('an activity that exceeds the disk blocks no other', () => {
   const { work } = setUp()
   expect(work.reserve('huge', { diskBytes: 101 })).toBe(false)
   expect(work.reserve('small', { diskBytes: 100 })).toBe(true)
 })
 
-test('[BG5] reservations end with their owner', () => {
+test('reservations end with their owner', () => {
   const { host, budget, work } = setUp()
   work.reserve('first', { diskBytes: 30 })
   work.reserve('second', { diskBytes: 30 })

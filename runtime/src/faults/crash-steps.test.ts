@@ -41,20 +41,20 @@ describe('a crash at a step', () => {
     ['before', { handled: 1, saved: 1, sent: ['heard 1', 'saved 1'] }],
     ['handled', { handled: 2, saved: 1, sent: ['heard 1', 'saved 1'] }],
     ['committed', { handled: 2, saved: 2, sent: ['heard 1', 'saved 1'] }],
-  ] as const)('[FT4, KN41] %s: what is on disk, and what has left', (when, left) => {
+  ] as const)('[KN41] %s: what is on disk, and what has left', (when, left) => {
     const { handle, state } = crashing(rule({ when, count: 2 }))
     handle('vote')
     expect(() => handle('vote')).toThrow('died of f')
     expect(state()).toEqual(left)
   })
 
-  test('[FT3] counts only messages of its type and group', () => {
+  test('counts only messages of its type and group', () => {
     const { handle } = crashing(rule({ id: 'other group', group: 'stock.0' }), rule({ group: 'orders.0' }))
     handle('prepare')
     expect(() => handle('vote')).toThrow('died of f')
   })
 
-  test('[FT3] counts from the moment when the rule is added, and not after it is removed', () => {
+  test('counts from the moment when the rule is added, and not after it is removed', () => {
     const { handle, steps } = crashing()
     handle('vote')
     steps.add(rule({ count: 2 }))
@@ -63,7 +63,7 @@ describe('a crash at a step', () => {
     handle('vote')
   })
 
-  test.each([0, 1.5, Number.NaN])('[FT3] a count of %d is refused', count => {
+  test.each([0, 1.5, Number.NaN])('a count of %d is refused', count => {
     expect(() => new CrashSteps(() => undefined).add(rule({ count }))).toThrow('must be a whole number')
   })
 })

@@ -12,7 +12,7 @@ function rule(changes: Partial<SlowDiskRule> = {}): SlowDiskRule {
 test.each([
   ['blocks', () => new MemoryStorage()],
   ['commits in the background', () => new BackgroundCommits()],
-])('[FT1, FT2] in a store that %s, a commit ends after the extra time, or with the fault', (_, open) => {
+])('in a store that %s, a commit ends after the extra time, or with the fault', (_, open) => {
   vi.useFakeTimers({ now: 0 })
   onTestFinished(() => void vi.useRealTimers())
   const disk = new SlowDisk()
@@ -39,7 +39,7 @@ test.each([
   expect(results).toEqual([{ tookMs: 5_000 }, { tookMs: 1_050 }])
 })
 
-test('[FT2] the slowest rule counts until it ends or is removed', () => {
+test('the slowest rule counts until it ends or is removed', () => {
   const disk = new SlowDisk()
   expect(disk.extraMs(0)).toBe(0)
   disk.add(rule({ id: 'a', delayMs: 10 }))
@@ -48,7 +48,7 @@ test('[FT2] the slowest rule counts until it ends or is removed', () => {
   expect([disk.remove('a'), disk.remove('a'), disk.extraMs(100)]).toEqual([true, false, 0])
 })
 
-test('[FT2] jitter is added at random, from the seed', () => {
+test('jitter is added at random, from the seed', () => {
   const draws = () => {
     const disk = new SlowDisk()
     disk.add(rule({ delayMs: 10, jitterMs: 5 }))
@@ -62,7 +62,7 @@ test('[FT2] jitter is added at random, from the seed', () => {
 })
 
 test.each([{ delayMs: 60_001 }, { jitterMs: 60_001 }, { delayMs: Number.NaN }, { delayMs: -1 }])(
-  '[FT2] %j is refused',
+  '%j is refused',
   changes => {
     expect(() => new SlowDisk().add(rule(changes))).toThrow('must be from 0 to 60000 ms')
   },

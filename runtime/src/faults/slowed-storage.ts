@@ -1,4 +1,4 @@
-/** [FT1] A store whose commits end later while its disk is slow. */
+/** A store whose commits end later while its disk is slow. */
 import type { Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { newestClusterVersion } from '../cluster-version.ts'

@@ -68,7 +68,7 @@ const edit =
   }
 
 describe('the handshake', () => {
-  test("[MS3] [RC6] tells each side the other's name, claim and sightings, and where to count from", () => {
+  test("[MS3] tells each side the other's name, claim and sightings, and where to count from", () => {
     const saw: Testimony = {
       settled: true,
       sightings: new Map([

@@ -56,7 +56,7 @@ export interface Met {
   readonly process?: string | undefined
   readonly claim: Claim
   readonly testimony: Testimony
-  /** The positions, in recordings, of the first message in either direction. Both ends derive the same two (RC6). */
+  /** The positions, in recordings, of the first message in either direction. Both ends derive the same two. */
   readonly first: { readonly sent: number; readonly received: number }
 }
 

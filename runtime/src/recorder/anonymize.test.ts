@@ -6,7 +6,7 @@ import { recorded } from './recorder.fixture.ts'
 
 const replica = 'n1/learner/kv.0' as Address
 
-test('[RC14] a renamed block has the same records, with other sessions, paths and notes', () => {
+test('a renamed block has the same records, with other sessions, paths and notes', () => {
   const { recorder, sink, time } = recorded({ learner: { submit: { transaction: 'tx', slot: 'slot' } } })
   for (const sequence of [1, 2]) {
     time.ms += 1

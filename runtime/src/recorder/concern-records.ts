@@ -11,7 +11,7 @@ export class ConcernRecords {
   readonly #subject: SubjectWriter
   readonly #actor: StringCache
   readonly #step: StringCache
-  /** The last run (RC8), and its block. */
+  /** The last run, and its block. */
   #run = 0
   #sequence = -1
 

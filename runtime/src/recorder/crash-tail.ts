@@ -1,4 +1,4 @@
-/** [RC11] At startup, archives the last records of the previous process, which could not do so when it crashed. */
+/** At startup, archives the last records of the previous process, which could not do so when it crashed. */
 import { BlockWriter } from './format/block-writer.ts'
 import { header } from './format/layout.ts'
 import { RawBlock } from './format/raw-block.ts'

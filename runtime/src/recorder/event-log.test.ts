@@ -12,7 +12,7 @@ function names(blocks: Iterable<Uint8Array>): string[] {
   )
 }
 
-test('[RC20] a note after hours of silence has its own time', () => {
+test('a note after hours of silence has its own time', () => {
   const folder = mkdtempSync(join(tmpdir(), 'tape-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   vi.useFakeTimers()
@@ -32,7 +32,7 @@ test('[RC20] a note after hours of silence has its own time', () => {
   tape.close()
 })
 
-test('[RC20] notes of several lives follow each other, also for a reader of the file', () => {
+test('notes of several lives follow each other, also for a reader of the file', () => {
   const folder = mkdtempSync(join(tmpdir(), 'tape-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'tape.rec')

@@ -1,4 +1,4 @@
-/** [RC20] The event log: infrequent notes, written at once, and retained for hours and across restarts. */
+/** The event log: infrequent notes, written at once, and retained for hours and across restarts. */
 import type { Json } from '../actor.ts'
 import { monotonicMs, wallMs } from '../node/clock.ts'
 import { excerpt, type Position } from './excerpt.ts'

@@ -1,6 +1,6 @@
 /**
  * The records of events. On a busy node, most events continue the one before: the next request of a session, or the
- * next proposal. Together they are one record, a run (RC8). It costs a fraction of the bytes, and reads the clock once.
+ * next proposal. Together they are one record, a run. It costs a fraction of the bytes, and reads the clock once.
  */
 import type { Address } from '../address.ts'
 import type { Recordable } from '../kernel/ports.ts'

@@ -39,7 +39,7 @@ function isPositionIn(spans: readonly BlockSpan[], { sequence, beganAt }: Positi
   return span.sequence > sequence || beganAt === undefined || beganAt === Math.floor(span.beganAt)
 }
 
-/** [RC17] Removes the records outside this time from whole blocks. Notes stay, because they explain later events. */
+/** Removes the records outside this time from whole blocks. Notes stay, because they explain later events. */
 export function* trimBlocks(
   blocks: Iterable<Uint8Array>,
   fromMs: number,

@@ -33,7 +33,7 @@ function written({ blocks }: MemorySink, kind: number): number {
 }
 
 describe('a recorder', () => {
-  test('[RC7] links each event with the event that sent its message', () => {
+  test('links each event with the event that sent its message', () => {
     const { recorder, sink } = recorded()
     const node = testNode({ recorder })
     node.spawn(
@@ -53,7 +53,7 @@ describe('a recorder', () => {
     expect(node.sent()).toMatchObject([{ to: far, cause: next?.event }])
   })
 
-  test('[RC7] names the position of a message from another node as its cause', () => {
+  test('names the position of a message from another node as its cause', () => {
     const { recorder, sink } = recorded()
     const node = testNode({ recorder })
     node.spawn(probe('type'), 'a')
@@ -101,7 +101,7 @@ describe('a recorder', () => {
     ])
   })
 
-  test('[RC8] events that continue each other are one record, and are read as they were', () => {
+  test('events that continue each other are one record, and are read as they were', () => {
     const { recorder, sink, time } = recorded(subjects)
     // The first one defines the texts.
     const numbers = [1, 7, 8, 9]
@@ -137,7 +137,7 @@ describe('a recorder', () => {
     ['another sender', { from: far }],
     ['a number is left out', { message: { type: 'vote', tx: 's:9' } }],
     ['another cause', { cause: 40 }],
-  ])('[RC8] a run ends: %s', (_, other) => {
+  ])('a run ends: %s', (_, other) => {
     const { recorder, sink, time } = recorded(subjects)
     const event = { kind: 'message', from: b, cause: 20 } as const
     const events = [
@@ -157,7 +157,7 @@ describe('a recorder', () => {
     ])
   })
 
-  test('[RC8] events of one cause are one record', () => {
+  test('events of one cause are one record', () => {
     const { recorder, sink } = recorded()
     const node = testNode({ recorder })
     node.spawn(
@@ -177,7 +177,7 @@ describe('a recorder', () => {
     )
   })
 
-  test('[RC8] the transactions of a slot are one record', () => {
+  test('the transactions of a slot are one record', () => {
     const { recorder, sink } = recorded()
     // The first one defines the texts.
     const numbers = [1, 7, 8, 9, 11]
@@ -203,7 +203,7 @@ describe('a recorder', () => {
     expect(handled(sink.entries())).toMatchObject([{ event: 1, type: 'tick' }])
   })
 
-  test('[RC2] messages of one frame left at the same time, although a block ended between them', () => {
+  test('messages of one frame left at the same time, although a block ended between them', () => {
     const { recorder, sink, time } = recorded()
     time.ms += 250
     const envelopes = Array.from({ length: 500 }, () => ({ to: far, from: a, message: { type: 'away' } }))
@@ -235,7 +235,7 @@ describe('a recorder', () => {
     ['answers', (event, out) => event.kind === 'request' && out.reply(event.request, 1)],
     ['makes a note', (_, out) => out.note('seen')],
     ['loses a message', (_, out) => out.send('n1/type/nobody' as Address, { type: 'lost' })],
-  ])('[RC3] a turn that nobody notices is written with the next one that %s', (_what, act) => {
+  ])('a turn that nobody notices is written with the next one that %s', (_what, act) => {
     const { recorder, sink } = recorded()
     const node = testNode({ recorder })
     node.spawn(probe('type'), 'a')
@@ -248,7 +248,7 @@ describe('a recorder', () => {
     expect(handled(sink.entries())).toMatchObject([{ type: 'quiet' }, { type: 'loud' }])
   })
 
-  test('[RC3] a turn is written after its answers', () => {
+  test('a turn is written after its answers', () => {
     const { recorder, sink } = recorded()
     const node = testNode({ recorder })
     node.spawn(
@@ -261,7 +261,7 @@ describe('a recorder', () => {
     expect([...writes, sink.writes]).toEqual([0, 1])
   })
 
-  test('[RC3] writes once a turn, and the commit names the actors that wrote', () => {
+  test('writes once a turn, and the commit names the actors that wrote', () => {
     const { recorder, sink } = recorded()
     const node = testNode({ recorder })
     node.spawn(

@@ -35,7 +35,7 @@ export const recordingNames: readonly RecordingName[] = ['detail', 'requests', '
 export interface RecordingOptions {
   readonly node: NodeId
   readonly folder: string
-  /** [RC16] Default: true. */
+  /** Default: true. */
   readonly recordValues?: boolean | undefined
   readonly subjects: MessageSubjects
   readonly links: () => readonly LinkStatus[]
@@ -137,7 +137,7 @@ export class Recordings {
   }
 
   /**
-   * [RC18] Writes the records of the ended requests in a microtask. A response that is sent from a later microtask can
+   * Writes the records of the ended requests in a microtask. A response that is sent from a later microtask can
    * therefore be traced even if the process dies right after it.
    */
   flushSoon(): void {

@@ -11,7 +11,7 @@ function busy(): Retention {
   return retention
 }
 
-describe('[RC9] a request is kept', () => {
+describe('a request is kept', () => {
   test.each([
     ['if it failed', 'failed', { ...lasting(2), status: 503 }],
     ['if it was slow', 'failed', lasting(500)],

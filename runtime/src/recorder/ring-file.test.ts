@@ -44,7 +44,7 @@ function types(file: RingFile): string[] {
   })
 }
 
-test('[RC1] [RC2] a file keeps its size and its newest blocks, across lives of the process', () => {
+test('a file keeps its size and its newest blocks, across lives of the process', () => {
   const path = temporary()
   const numbers = Array.from({ length: 3_000 }, (_, number) => `message ${number}`)
   const first = open(path)
@@ -59,7 +59,7 @@ test('[RC1] [RC2] a file keeps its size and its newest blocks, across lives of t
   second.file.close()
 })
 
-test('[RC13] a reader that tells how far it is gets only the rest, and reads it all', () => {
+test('a reader that tells how far it is gets only the rest, and reads it all', () => {
   const { file, record } = open(temporary())
   const seen: string[] = []
   let sent = 0
@@ -83,7 +83,7 @@ test('[RC13] a reader that tells how far it is gets only the rest, and reads it 
   file.close()
 })
 
-test('[RC13] a position of another file leaves out nothing', () => {
+test('a position of another file leaves out nothing', () => {
   const { file, record } = open(temporary())
   record('first')
   expect([...excerpt(file, 0, Date.now(), { sequence: 9, words: 50 })]).toHaveLength(1)
@@ -91,7 +91,7 @@ test('[RC13] a position of another file leaves out nothing', () => {
   file.close()
 })
 
-test('[RC4] a file that cannot be written only counts what is lost', () => {
+test('a file that cannot be written only counts what is lost', () => {
   const { file, record } = open(temporary())
   file.close()
   record('lost')
@@ -107,7 +107,7 @@ test('a cut file is read up to its end', () => {
   file.close()
 })
 
-test('[RC5] long texts are cut, and the record stays readable', () => {
+test('long texts are cut, and the record stays readable', () => {
   const { recorder, sink } = recorded()
   const long = '€'.repeat(5_000)
   recorder.began(a, 'type', { kind: 'message', from: long as Address, message: { type: long } }, undefined)
@@ -139,7 +139,7 @@ test('whatever the bytes hold, the reader ends', () => {
   )
 })
 
-test.each(['tape', 'detail'] as const)('[RC1] reading a missing %s recording creates nothing', name => {
+test.each(['tape', 'detail'] as const)('reading a missing %s recording creates nothing', name => {
   const folder = dirname(temporary())
   for (const path of [folder, join(folder, 'deleted')]) {
     expect([...readRecording(path, name, 0, Date.now())]).toEqual([])

@@ -1,5 +1,5 @@
 /**
- * A recording on disk: one file of a fixed size, whose blocks are written round and round (RC1). Nothing is synced: the
+ * A recording on disk: one file of a fixed size, whose blocks are written round and round. Nothing is synced: the
  * page cache survives the end of the process, and a loss of power may cost the last half minute. Reading creates no
  * file or folder, because an operator may be deleting or replacing the folder of a stopped node.
  */

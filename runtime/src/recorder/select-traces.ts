@@ -1,5 +1,5 @@
 /**
- * Selects the records of some requests from the recordings of all nodes, by the rules of the archiver (RC10). A reader
+ * Selects the records of some requests from the recordings of all nodes, by the rules of the archiver. A reader
  * then decodes only these records, which may be a small share of a busy node's.
  */
 import { Copier } from './copier.ts'

@@ -11,7 +11,7 @@ type Indexed = readonly (NumberSet | undefined)[]
 /** Owner → numbers: session → transactions, asker → calls, group → slots. */
 export type Numbers = Map<string, NumberSet>
 
-/** [RC10] Notes that may explain any request that was in progress. */
+/** Notes that may explain any request that was in progress. */
 const causes: ReadonlySet<string> = new Set([
   'leads',
   'lost the lead',

@@ -87,7 +87,7 @@ function story({ recorder, handle, time }: ReturnType<typeof node>, tx: string, 
   return { request, beganMs, endedMs: time.ms }
 }
 
-test('[RC10] the story of one request is copied, with its slot and commit, and nothing of the others', async () => {
+test('the story of one request is copied, with its slot and commit, and nothing of the others', async () => {
   const test = node()
   story(test, 's:1', 6)
   const wanted = story(test, 's:2', 7)
@@ -103,7 +103,7 @@ test('[RC10] the story of one request is copied, with its slot and commit, and n
   ])
 })
 
-test('[RC15] what a kept transaction changed is written to a file of its own, and nothing of others', async () => {
+test('what a kept transaction changed is written to a file of its own, and nothing of others', async () => {
   const test = node()
   const change = (tx: string, key: string, after: string | undefined) =>
     test.recorder.changed(leader, tx, key, null, after)
@@ -125,7 +125,7 @@ test('[RC15] what a kept transaction changed is written to a file of its own, an
   ])
 })
 
-test('[RC15] a transaction with many writes takes no more than its share', async () => {
+test('a transaction with many writes takes no more than its share', async () => {
   const test = node()
   const wanted = story(test, 's:2', 7)
   for (let key = 0; key < 60; key++) test.recorder.changed(leader, 's:2', `kv/${key}`, key, key + 1)
@@ -134,7 +134,7 @@ test('[RC15] a transaction with many writes takes no more than its share', async
   expect(entriesOf(test.values)).toHaveLength(50)
 })
 
-test('[RC10] a request in a run is copied without the others', async () => {
+test('a request in a run is copied without the others', async () => {
   const test = node()
   const { recorder, time } = test
   const began = Array.from({ length: 4 }, () => ({ event: recorder.number(), atMs: time.ms }))
@@ -152,7 +152,7 @@ test('[RC10] a request in a run is copied without the others', async () => {
   ])
 })
 
-test('[RC10] another node copies its part when it is told', async () => {
+test('another node copies its part when it is told', async () => {
   const test = node()
   test.handle(acceptor, { type: 'accept', slot: 7 })
   test.handle(acceptor, { type: 'accept', slot: 8 })
@@ -167,7 +167,7 @@ test('[RC10] another node copies its part when it is told', async () => {
   expect(entries).toMatchObject([{ kind: 'handled', subject: { slot: 8 } }])
 })
 
-test('[RC10] a node that is told late copies the same part', async () => {
+test('a node that is told late copies the same part', async () => {
   const test = node()
   test.handle(acceptor, { type: 'accept', slot: 8 })
   test.time.ms += 700
@@ -177,7 +177,7 @@ test('[RC10] a node that is told late copies the same part', async () => {
   expect(await test.settle()).toMatchObject([{ kind: 'handled', subject: { slot: 8 } }])
 })
 
-test('[RC11] everything around a fault is copied, once', async () => {
+test('everything around a fault is copied, once', async () => {
   const test = node()
   test.handle(leader, { type: 'long before' })
   test.time.ms += 5_000
@@ -188,7 +188,7 @@ test('[RC11] everything around a fault is copied, once', async () => {
   expect(typesOf(await test.settle())).toEqual(['before', 'after'])
 })
 
-test('[RC11] the last second of a life of the process is copied at the next start', () => {
+test('the last second of a life of the process is copied at the next start', () => {
   const test = node()
   test.handle(leader, { type: 'long before' })
   test.time.ms += 5_000
@@ -200,14 +200,14 @@ test('[RC11] the last second of a life of the process is copied at the next star
   expect(typesOf(entriesOf(kept))).toEqual(['last'])
 })
 
-test('[RC12] the queue is bounded, and what is dropped is counted', () => {
+test('the queue is bounded, and what is dropped is counted', () => {
   const { keeper } = node()
   const empty = { type: 'keep', spans: [], transactions: [], calls: [], slots: [] } as const
   for (let message = 0; message < 2_010; message++) keeper.asked(empty)
   expect(keeper.dropped).toBe(10)
 })
 
-test('[RC12] a keeper that falls behind drops the stories for comparison first', async () => {
+test('a keeper that falls behind drops the stories for comparison first', async () => {
   const { keeper, time } = node()
   for (let second = 0; second < 10; second++) {
     keeper.keep('asked', 1, time.ms, time.ms)
@@ -221,7 +221,7 @@ test('[RC12] a keeper that falls behind drops the stories for comparison first',
   expect(keeper.dropped).toBe(1)
 })
 
-test('[RC10] the record of a kept request still names its transaction', async () => {
+test('the record of a kept request still names its transaction', async () => {
   const one = node()
   one.recorder.note('x', 'a text that is not kept', {})
   story(one, 'other:1', 6)
@@ -250,7 +250,7 @@ test('[RC10] the record of a kept request still names its transaction', async ()
   })
 })
 
-test('[RC12] a detail that cannot be read costs the story, and not the node', async () => {
+test('a detail that cannot be read costs the story, and not the node', async () => {
   const test = node()
   const { request, beganMs, endedMs } = story(test, 's:1', 6)
   test.keeper.keep('asked', request, beganMs, endedMs)
@@ -261,7 +261,7 @@ test('[RC12] a detail that cannot be read costs the story, and not the node', as
   expect(archiveCrashTail(test.detail, test.kept)).toBe(false)
 })
 
-test('[RC12] under steady requests, two nodes do not pass old time spans back and forth', async () => {
+test('under steady requests, two nodes do not pass old time spans back and forth', async () => {
   const nodes = [node(), node()] as const
   for (let round = 1; round <= 10; round++) {
     for (const [at, one] of nodes.entries()) {
@@ -274,7 +274,7 @@ test('[RC12] under steady requests, two nodes do not pass old time spans back an
   expect(nodes[1].told.flatMap(({ spans }) => spans).length).toBeLessThanOrEqual(2)
 })
 
-test('[RC15] the values of old changes are released', async () => {
+test('the values of old changes are released', async () => {
   const test = node()
   const wanted = story(test, 's:2', 7)
   test.recorder.changed(leader, 's:2', 'kv/old', 0, 1)
@@ -289,7 +289,7 @@ test('[RC15] the values of old changes are released', async () => {
 const blocksOf = (file: RingFile) => [...excerpt(file, 0, Number.POSITIVE_INFINITY)]
 const entriesIn = (blocks: Iterable<BlockReader>) => [...blocks].flatMap(block => [...block.entries()])
 
-test('[RC10] a reader selects the same records of a request as the archiver', async () => {
+test('a reader selects the same records of a request as the archiver', async () => {
   const test = node()
   story(test, 's:1', 6)
   const wanted = story(test, 's:2', 7)
@@ -303,7 +303,7 @@ test('[RC10] a reader selects the same records of a request as the archiver', as
   expect(typesOf(selected)).toEqual(['transact', 'submit', 'propose', 'accept'])
 })
 
-test('[RC17] a trimmed block has the records of the time, and all notes', () => {
+test('a trimmed block has the records of the time, and all notes', () => {
   const test = node()
   test.recorder.note(leader, 'leads', {})
   story(test, 's:1', 6)
@@ -319,7 +319,7 @@ test('[RC17] a trimmed block has the records of the time, and all notes', () => 
   expect(entries.filter(({ kind }) => kind === 'note')).toMatchObject([{ name: 'leads' }])
 })
 
-test('[RC19] records follow a wall clock that was set', () => {
+test('records follow a wall clock that was set', () => {
   const { detail } = node()
   const clock = { offsetMs: 5_000_000, monotonicMs: () => 1, wallMs: () => clock.offsetMs }
   const block = new BlockWriter({ words: blockBytes / 4, first: 1, clock, sink: detail, about: () => ({}) })

@@ -19,7 +19,7 @@ const isAsked = (entry: RecordingEntry): entry is Sent => entry.kind === 'sent' 
 const losses = (entries: readonly RecordingEntry[]) =>
   entries.filter((entry): entry is Lost => entry.kind === 'lost' && entry.type === 'echo')
 
-test('[RC30] a commit takes its virtual time, and the messages that waited for it leave at its end', () => {
+test('a commit takes its virtual time, and the messages that waited for it leave at its end', () => {
   const { sim, ask, entries } = recordedEchoes()
   ask('n1', 'n2', 'hello')
   sim.run(sim.now + 100)
@@ -32,7 +32,7 @@ test('[RC30] a commit takes its virtual time, and the messages that waited for i
   expect(commit.isBackground).toBe(true)
 })
 
-test('[RC30] a request from outside is the cause of its work', () => {
+test('a request from outside is the cause of its work', () => {
   const { sim, ask, entries } = recordedEchoes()
   ask('n1', 'n2', 'hello')
   sim.run(sim.now + 100)
@@ -47,7 +47,7 @@ test('[RC30] a request from outside is the cause of its work', () => {
   })
 })
 
-test('[RC30] the times are true, whatever the clock of the node shows', () => {
+test('the times are true, whatever the clock of the node shows', () => {
   const { sim, ask, entries } = recordedEchoes()
   sim.setClock('n2', 3_600_000)
   sim.crash('n2')
@@ -60,7 +60,7 @@ test('[RC30] the times are true, whatever the clock of the node shows', () => {
   expect((request?.atMs ?? 0) - startMs).toBeCloseTo(beganMs, 2)
 })
 
-test('[RC31] recording changes nothing, and a seed always gives the same file', () => {
+test('recording changes nothing, and a seed always gives the same file', () => {
   const run = (recording?: Recording) => {
     const { sim, done } = ledgerSimulation({ seed: 3, ...(recording === undefined ? {} : { recording }) })
     sim.nemesis()
@@ -74,7 +74,7 @@ test('[RC31] recording changes nothing, and a seed always gives the same file', 
   expect(once.hash).toBe(run().hash)
 })
 
-test('[RC30] the simulation notes lives and faults, as the launcher of a cluster does', () => {
+test('the simulation notes lives and faults, as the launcher of a cluster does', () => {
   const { sim, entries } = recordedEchoes()
   sim.cut('n1', 'n2')
   sim.pause('n3', 10)
@@ -97,7 +97,7 @@ test('[RC30] the simulation notes lives and faults, as the launcher of a cluster
   ])
 })
 
-test('[RC32] copies of a message arrive with its position', () => {
+test('copies of a message arrive with its position', () => {
   const { sim, ask, entries } = recordedEchoes()
   sim.network.weather = { ...sim.network.weather, duplicate: 1 }
   ask('n1', 'n2', 'hello')
@@ -127,7 +127,7 @@ test.each([
       }),
   ],
 ] satisfies [string, (sim: ReturnType<typeof recordedEchoes>['sim']) => unknown][])(
-  '[RC32] the receiver records why a message was lost: %s',
+  'the receiver records why a message was lost: %s',
   (reason, harm) => {
     const { sim, ask, entries } = recordedEchoes()
     harm(sim)
@@ -138,7 +138,7 @@ test.each([
   },
 )
 
-test('[RC32] messages that wait for a paused node are lost when it dies', () => {
+test('messages that wait for a paused node are lost when it dies', () => {
   const { sim, ask, entries } = recordedEchoes()
   sim.pause('n2', 1_000)
   ask('n1', 'n2', 'hello')
@@ -148,7 +148,7 @@ test('[RC32] messages that wait for a paused node are lost when it dies', () => 
   expect(losses(entries())).toMatchObject([{ node: 'n2', reason: 'the node is down' }])
 })
 
-test('[RC33] beyond its size, a recording drops its oldest blocks', () => {
+test('beyond its size, a recording drops its oldest blocks', () => {
   const recording = new Recording({}, { maxBytes: 0 })
   const { sim, ask } = echoes(1, { recording })
   while (recording.dropped === 0) {

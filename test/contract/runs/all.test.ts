@@ -1,4 +1,4 @@
 import { allVariants } from '../matrix.ts'
 import { describeContract } from '../suite.ts'
 
-await describeContract('[DC1]', allVariants, { withSlowCases: true })
+await describeContract('', allVariants, { withSlowCases: true })

@@ -4,4 +4,4 @@ import { describeContract } from '../suite.ts'
 // `web.test.ts` runs the remaining variant.
 const variants = pairwiseVariants().filter(variant => variant !== webVariant)
 
-await describeContract('[DC1]', variants, { withSlowCases: false })
+await describeContract('', variants, { withSlowCases: false })

@@ -15,7 +15,7 @@ test.concurrent.for([
   { token: 'scoped', outcome: 'the case hangs' },
   { token: 'operator', outcome: 'the case passes' },
 ] as const)(
-  '[DC3] with unscoped claims and the $token token, $outcome',
+  'with unscoped claims and the $token token, $outcome',
   async ({ token, outcome }, { expect, onTestFinished }) => {
     const program = await buildProgram([...raisedTimeouts, unscopedClaims])
     const deployment = new Deployment(program, { ...webVariant, token })

@@ -42,7 +42,7 @@ function untilPodsAdmitted(namespace: string, count: number): Promise<void> {
   })
 }
 
-test.for(['cluster', 'application'])('[DP3] Helm installs and upgrades restricted pods: %s', async mode => {
+test.for(['cluster', 'application'])('Helm installs and upgrades restricted pods: %s', async mode => {
   await createRestrictedNamespace(mode)
   // This API server lacks the Prometheus Operator's resource types.
   const release = [
@@ -78,7 +78,7 @@ test.for(['cluster', 'application'])('[DP3] Helm installs and upgrades restricte
   await untilPodsAdmitted(mode, 7)
 })
 
-test('[DP2, DP3] the manifest applies over an old one, whose pods were not restricted', async () => {
+test('the manifest applies over an old one, whose pods were not restricted', async () => {
   await createRestrictedNamespace('upgrade')
   const apply = ['apply', '-n', 'upgrade', '-f']
   const stored = async (): Promise<Resource> =>
@@ -93,7 +93,7 @@ test('[DP2, DP3] the manifest applies over an old one, whose pods were not restr
   run('kubectl', [...apply, '-'], released)
 })
 
-test('[DP2] Helm adopts the resources of the manifest', async () => {
+test('Helm adopts the resources of the manifest', async () => {
   await createRestrictedNamespace('adopt')
   run('kubectl', ['apply', '-n', 'adopt', '-f', manifestFile])
   const values = join(manifestFile, '../values.yaml')

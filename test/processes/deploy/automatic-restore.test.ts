@@ -12,36 +12,33 @@ async function increment(release: LocalRelease, mode: string): Promise<number> {
   return count
 }
 
-test.for(['cluster', 'application'])(
-  '[DP13, DP14] production restores itself after a drill: %s',
-  async mode => {
-    const project = mode === 'application' ? templateProject() : undefined
-    const release = await LocalRelease.create(project)
-    const { restore, ...bucket } = await addBucket(release)
-    const values = { ...bucket, mode, heapMiB: 256 }
-    const manifest = await render(values, productionValues)
-    await release.apply(manifest)
-    await release.synod('token create prometheus --role metrics --from-file /secrets/metrics')
-    if (mode === 'cluster') await release.synod('kv put visits 0')
-    expect(await increment(release, mode)).toBe(1)
-    await untilBackedUp(release)
+test.for(['cluster', 'application'])('production restores itself after a drill: %s', async mode => {
+  const project = mode === 'application' ? templateProject() : undefined
+  const release = await LocalRelease.create(project)
+  const { restore, ...bucket } = await addBucket(release)
+  const values = { ...bucket, mode, heapMiB: 256 }
+  const manifest = await render(values, productionValues)
+  await release.apply(manifest)
+  await release.synod('token create prometheus --role metrics --from-file /secrets/metrics')
+  if (mode === 'cluster') await release.synod('kv put visits 0')
+  expect(await increment(release, mode)).toBe(1)
+  await untilBackedUp(release)
 
-    const drill = await LocalRelease.create(project)
-    for (const name of ['synod-bucket', restore.identitySecret])
-      drill.secrets.set(name, release.secrets.get(name) ?? {})
-    await drill.apply(await render({ ...values, restore: { drill: true } }, productionValues))
-    for (const count of [2, 3, 4]) expect(await increment(drill, mode)).toBe(count)
-    expect(await increment(release, mode)).toBe(2)
-    await untilBackedUp(release)
-    await drill.loseAllMachines()
+  const drill = await LocalRelease.create(project)
+  for (const name of ['synod-bucket', restore.identitySecret])
+    drill.secrets.set(name, release.secrets.get(name) ?? {})
+  await drill.apply(await render({ ...values, restore: { drill: true } }, productionValues))
+  for (const count of [2, 3, 4]) expect(await increment(drill, mode)).toBe(count)
+  expect(await increment(release, mode)).toBe(2)
+  await untilBackedUp(release)
+  await drill.loseAllMachines()
 
-    await release.loseAllMachines()
-    await release.apply(manifest)
-    expect(await increment(release, mode)).toBe(3)
-  },
-)
+  await release.loseAllMachines()
+  await release.apply(manifest)
+  expect(await increment(release, mode)).toBe(3)
+})
 
-test('[DP13] the first start needs no private key', async () => {
+test('the first start needs no private key', async () => {
   const release = await LocalRelease.create()
   const { restore, ...bucket } = await addBucket(release)
   release.secrets.set(restore.identitySecret, {})

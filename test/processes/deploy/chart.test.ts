@@ -29,7 +29,7 @@ function settingsOf(resources: readonly Resource[]): { readonly members: Record<
   return parse(options?.value ?? findResource(resources, 'ConfigMap').data?.['node.yaml'])
 }
 
-test('[DP1] the generated files are current', async () => {
+test('the generated files are current', async () => {
   const header = '# Generated from ../helm/synod with values.yaml. See README.md.\n'
   // Helm versions differ in their blank lines.
   const manifest = (await render({}, join(root, 'deploy/kubernetes/values.yaml'))).replace(/\n+/g, '\n')
@@ -40,7 +40,7 @@ test('[DP1] the generated files are current', async () => {
   expect(parse(readFileSync(join(chart, 'Chart.yaml'), 'utf8')).appVersion).toBe(release)
 })
 
-test.for(modes)('[DP4] the production values meet the checklist: %s', async mode => {
+test.for(modes)('the production values meet the checklist: %s', async mode => {
   const manifest = await render({ mode }, productionValues)
   const resources = resourcesOf(manifest)
   const { spec } = findResource(resources, 'StatefulSet')
@@ -72,7 +72,7 @@ test.for(modes)('[DP4] the production values meet the checklist: %s', async mode
   expect(findResource(resources, 'PrometheusRule').spec).toEqual(parse(alerts))
 })
 
-test('[DP4] the requested certificate covers the members, the Service and a port forward', async () => {
+test('the requested certificate covers the members, the Service and a port forward', async () => {
   const resources = resourcesOf(await render({ tls: { issuerRef: { name: 'ca' } } }))
   const { dnsNames, ipAddresses } = findResource(resources, 'Certificate').spec
   const certificate = new X509Certificate(
@@ -83,7 +83,7 @@ test('[DP4] the requested certificate covers the members, the Service and a port
     expect(checkServerIdentity(host, certificate.toLegacyObject())).toBeUndefined()
 })
 
-test.for(modes)('[DP4] scaling keeps the founders, and lists the other pods: %s', async mode => {
+test.for(modes)('scaling keeps the founders, and lists the other pods: %s', async mode => {
   const resources = resourcesOf(await render({ mode, replicas: 5 }, productionValues))
   expect(Object.keys(settingsOf(resources).members)).toEqual(['synod-0', 'synod-1', 'synod-2'])
   expect(JSON.stringify(findResource(resources, 'StatefulSet'))).toMatch(/later.*synod-3.*synod-4/)
@@ -93,18 +93,15 @@ test.for<[object, readonly string[], object]>([
   [{}, ['--restore=s3://own/prefix'], { restore: 's3://own/prefix' }],
   [{ url: 's3://other' }, ['--restore=s3://other'], { restore: 's3://other' }],
   [{ drill: true }, ['--restore=s3://own/prefix', '--drill'], { restore: 's3://own/prefix', drill: true }],
-])(
-  '[DP13, DP14] the production values pass their source with restore: %j',
-  async ([restore, flags, options]) => {
-    const values = { backup: { url: 's3://own/prefix' }, restore }
-    const { spec } = findResource(resourcesOf(await render(values, productionValues)), 'StatefulSet')
-    expect(spec.template.spec.containers[0].args).toEqual(['--identity=/restore/identity', ...flags])
-    const application = resourcesOf(await render({ ...values, mode: 'application' }, productionValues))
-    expect(settingsOf(application)).toMatchObject({ ...options, identity: '/restore/identity' })
-  },
-)
+])('the production values pass their source with restore: %j', async ([restore, flags, options]) => {
+  const values = { backup: { url: 's3://own/prefix' }, restore }
+  const { spec } = findResource(resourcesOf(await render(values, productionValues)), 'StatefulSet')
+  expect(spec.template.spec.containers[0].args).toEqual(['--identity=/restore/identity', ...flags])
+  const application = resourcesOf(await render({ ...values, mode: 'application' }, productionValues))
+  expect(settingsOf(application)).toMatchObject({ ...options, identity: '/restore/identity' })
+})
 
-test.for(['', '/backups'])('[DP13] without a bucket, nothing is restored automatically: %j', async url => {
+test.for(['', '/backups'])('without a bucket, nothing is restored automatically: %j', async url => {
   const extraVolumeMounts = [{ name: 'backups', mountPath: '/backups' }]
   const manifest = await render({ backup: { url }, extraVolumeMounts }, productionValues)
   expect(manifest).not.toMatch(/--restore|\/restore\/identity/)
@@ -124,11 +121,11 @@ test.for<[object, string]>([
   [{ mode: 'application' }, 'its own image'],
   [{ config: { access: { requireToken: false } } }, 'remove config.access'],
   [{ config: { begin: true } }, 'split brain'],
-])('[DP5] %j is rejected', async ([values, message]) => {
+])('%j is rejected', async ([values, message]) => {
   await expect(render(values)).rejects.toThrow(message)
 })
 
-test.for(modes)('[TL14] only a release without TLS allows plaintext: %s', async mode => {
+test.for(modes)('only a release without TLS allows plaintext: %s', async mode => {
   const allowsPlaintext = async (enabled: boolean) =>
     (await render({ mode, tls: { enabled } }, productionValues)).includes('SYNOD_ALLOW_PLAINTEXT')
   expect([await allowsPlaintext(true), await allowsPlaintext(false)]).toEqual([false, true])

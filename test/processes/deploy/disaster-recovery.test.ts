@@ -85,7 +85,7 @@ function walletProject(): string {
   return project
 }
 
-test('[DP8] an application is deployed, loaded, corrected, lost and restored', async () => {
+test('an application is deployed, loaded, corrected, lost and restored', async () => {
   const { release, url, token, synod, loseAllAndRestore } = await deploy('app', walletProject())
   await synod('import', 'rows.csv', '--type', 'wallets', '--module', walletModule)
   expect(await synod('app', 'list')).toMatch(/wallets\s+300\b/)
@@ -129,7 +129,7 @@ test('[DP8] an application is deployed, loaded, corrected, lost and restored', a
   await untilBackedUp(release)
 })
 
-test('[DP8] a standalone cluster is deployed, loaded, corrected, lost and restored', async () => {
+test('a standalone cluster is deployed, loaded, corrected, lost and restored', async () => {
   const { release, synod, admin, loseAllAndRestore } = await deploy('kv')
   await synod('import', 'rows.csv', '--keyspace', 'kv')
   expect(await synod('kv', 'get', 't7/main')).toContain('Zoë; no. 7')

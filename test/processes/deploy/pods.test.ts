@@ -5,7 +5,7 @@ import { addBucket, untilBackedUp } from '../../kubernetes/bucket.fixture.ts'
 import { manifestFile, releasedManifest, render } from '../../kubernetes/chart.ts'
 import { applicationValues, LocalRelease, templateProject } from '../../kubernetes/local-release.fixture.ts'
 
-test('[DP2] the pods of the manifest replace those of an old one, and a pod from kubectl scale joins', async () => {
+test('the pods of the manifest replace those of an old one, and a pod from kubectl scale joins', async () => {
   const release = await LocalRelease.create()
   await release.apply(await releasedManifest())
   await release.synod('kv put answer 42')
@@ -14,7 +14,7 @@ test('[DP2] the pods of the manifest replace those of an old one, and a pod from
   expect(await release.exec('synod-3', 'synod kv get answer --url 8001')).toContain('42')
 })
 
-test('[DP6] Prometheus and operators reach the dashboard over TLS', async () => {
+test('Prometheus and operators reach the dashboard over TLS', async () => {
   const release = await LocalRelease.create()
   await release.apply(await render({ founders: 1, dashboard: { enabled: true } }))
   await release.synod('token create prometheus --role metrics --from-file /secrets/metrics')
@@ -29,7 +29,7 @@ test('[DP6] Prometheus and operators reach the dashboard over TLS', async () => 
   expect((await release.get('synod-dashboard', link.pathname + link.search)).status).toBeLessThan(400)
 })
 
-test.for(['cluster', 'application'])('[DP6] a release with TLS returns from its bucket: %s', async mode => {
+test.for(['cluster', 'application'])('a release with TLS returns from its bucket: %s', async mode => {
   const isApplication = mode === 'application'
   const release = await LocalRelease.create(isApplication ? templateProject() : undefined)
   const { restore, ...bucket } = await addBucket(release)
@@ -52,7 +52,7 @@ test.for(['cluster', 'application'])('[DP6] a release with TLS returns from its 
   await untilBackedUp(release)
 })
 
-test.for(['agent', 'billing', 'delivery'])('[DP6] the %s template runs in the chart', async example => {
+test.for(['agent', 'billing', 'delivery'])('the %s template runs in the chart', async example => {
   const release = await LocalRelease.create(templateProject(example))
   await release.apply(await render({ ...applicationValues, founders: 1 }))
   expect((await release.get('synod-0', '/_synod/readyz')).body).toContain('"synod-0"')

@@ -35,7 +35,7 @@ async function failFirstPod(pods: ScriptedPods): Promise<void> {
 }
 
 // This test is first, because the policies of another release would keep the API server's cache alive.
-test('[DP9] a release that is installed again is protected, until the policies are disabled', async () => {
+test('a release that is installed again is protected, until the policies are disabled', async () => {
   const pods = await install('helm install synod', ...production)
   await failFirstPod(pods)
   await pods.run('helm uninstall synod')
@@ -51,26 +51,23 @@ test('[DP9] a release that is installed again is protected, until the policies a
   await pods.replace(2, 1, 0)
 })
 
-test.for(['cluster', 'application'])(
-  '[DP9] an upgrade and a rollback wait for a failed pod: %s',
-  async mode => {
-    const release = [...production, `--set=mode=${mode}`]
-    const pods = await install('helm install synod', ...release)
-    for (const args of [
-      ['upgrade', 'synod', ...release, '--set=image.tag=next'],
-      ['rollback', 'synod'],
-    ]) {
-      await failFirstPod(pods)
-      await pods.run('helm', ...args)
-      expect(await pods.terminating()).toEqual([])
-      await pods.report(0, true)
-      await pods.replace(2, 1, 0)
-      await pods.run(rolloutStatus)
-    }
-  },
-)
+test.for(['cluster', 'application'])('an upgrade and a rollback wait for a failed pod: %s', async mode => {
+  const release = [...production, `--set=mode=${mode}`]
+  const pods = await install('helm install synod', ...release)
+  for (const args of [
+    ['upgrade', 'synod', ...release, '--set=image.tag=next'],
+    ['rollback', 'synod'],
+  ]) {
+    await failFirstPod(pods)
+    await pods.run('helm', ...args)
+    expect(await pods.terminating()).toEqual([])
+    await pods.report(0, true)
+    await pods.replace(2, 1, 0)
+    await pods.run(rolloutStatus)
+  }
+})
 
-test('[DP9] a restart of the manifest waits for a pod that fails before or during it', async () => {
+test('a restart of the manifest waits for a pod that fails before or during it', async () => {
   const pods = await install('kubectl apply -f', manifestFile, '-f', policyFile)
   await failFirstPod(pods)
   await pods.run(restart)
@@ -86,7 +83,7 @@ test('[DP9] a restart of the manifest waits for a pod that fails before or durin
   await pods.run(rolloutStatus)
 })
 
-test('[DP9] a second rollout waits for the pod that the first is stopping', async () => {
+test('a second rollout waits for the pod that the first is stopping', async () => {
   const pods = await install('kubectl apply -f', manifestFile, '-f', policyFile)
   await pods.run(restart)
   await pods.replace(2)
@@ -102,7 +99,7 @@ test('[DP9] a second rollout waits for the pod that the first is stopping', asyn
   await pods.run(rolloutStatus)
 })
 
-test('[DP10] with a failed pod, a release scales, restarts all pods, and stops', async () => {
+test('with a failed pod, a release scales, restarts all pods, and stops', async () => {
   const pods = await install('helm install synod', ...production)
   await failFirstPod(pods)
   await pods.run('helm upgrade synod --set=replicas=5', ...production)
@@ -124,7 +121,7 @@ test('[DP10] with a failed pod, a release scales, restarts all pods, and stops',
   }
 })
 
-test.for([true, false])('[DP10] an upgrade corrects a wrong value: rolloutPolicy=%s', async isEnabled => {
+test.for([true, false])('an upgrade corrects a wrong value: rolloutPolicy=%s', async isEnabled => {
   const release = [chart, `--set=rolloutPolicy=${isEnabled}`]
   const pods = await install('helm install synod', ...release)
   await pods.run('helm upgrade synod --set=image.tag=wrong', ...release)
@@ -137,7 +134,7 @@ test.for([true, false])('[DP10] an upgrade corrects a wrong value: rolloutPolicy
 })
 
 test.for([true, false])(
-  '[DP11] Helm rejects an unsafe upgrade, and its remedy works: server-side=%s',
+  'Helm rejects an unsafe upgrade, and its remedy works: server-side=%s',
   async isServerSide => {
     const pods = await install(`helm install synod --server-side=${isServerSide}`, chart)
     const setStrategy = (updateStrategy: object | null): Promise<string> =>
@@ -161,7 +158,7 @@ test.for([true, false])(
   },
 )
 
-test('[DP11, DP12] the first upgrade from a chart without policies is protected', async () => {
+test('the first upgrade from a chart without policies is protected', async () => {
   const pods = await install('helm install synod', await releasedChart(folder))
   await pods.report(0, false)
   await expect(pods.run('helm upgrade synod', ...production)).rejects.toThrow(rejection)
@@ -176,7 +173,7 @@ test('[DP11, DP12] the first upgrade from a chart without policies is protected'
   await pods.replace(2, 1, 0)
 })
 
-test('[DP12] an administrator of the namespace upgrades a release of an old chart with its values', async () => {
+test('an administrator of the namespace upgrades a release of an old chart with its values', async () => {
   const pods = await install('helm install synod', await releasedChart(folder))
   await pods.run('kubectl create rolebinding deployer --clusterrole=cluster-admin --user=deployer')
   await pods.run('helm upgrade synod --reuse-values --kube-as-user=deployer', chart)

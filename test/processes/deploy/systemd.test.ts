@@ -15,14 +15,14 @@ function setting(name: string): string | undefined {
   return new RegExp(`^${name}=(.*)$`, 'm').exec(readFileSync(unitFile, 'utf8'))?.[1]
 }
 
-test('[DP7] systemd-analyze verifies the unit without a warning', () => {
+test('systemd-analyze verifies the unit without a warning', () => {
   const args = ['verify', '--recursive-errors=no', unitFile]
   const { error, status, stderr } = spawnSync('systemd-analyze', args, { encoding: 'utf8' })
   expect(error, 'this test needs systemd-analyze (Debian: apt-get install systemd)').toBeUndefined()
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
 })
 
-test('[DP7] the restart policy covers the exit after SIGHUP, and the node returns with its data', async () => {
+test('the restart policy covers the exit after SIGHUP, and the node returns with its data', async () => {
   expect(['Restart', 'StartLimitIntervalSec', 'RestartPreventExitStatus'].map(setting)).toEqual([
     'always',
     '0',

@@ -1,6 +1,6 @@
 /**
  * The record of the seeds that catch each planted bug. Every test run replays them, and searches for another seed if a
- * change has made them harmless (CI8). `--search-planted` updates the record.
+ * change has made them harmless. `--search-planted` updates the record.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

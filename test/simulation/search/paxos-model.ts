@@ -86,7 +86,7 @@ export function paxosModel(planted?: string): SearchModel<Votes> {
   }
 }
 
-/** [SE12] One commit ends in a step of its own, so other events may overtake it. */
+/** One commit ends in a step of its own, so other events may overtake it. */
 export function slowCommitModel(planted?: string): SearchModel<Votes> {
   const model = paxosModel(planted)
   return {

@@ -273,7 +273,7 @@ function isKept(sim: Simulation, config: GroupConfig): boolean {
   return members.some(node => sim.status(node) !== 'running' || keys(node).some(key => key !== 'ended'))
 }
 
-/** [RP14, RP15] */
+/** [RP14, RP15] A node that has left the group must delete its data. */
 function onlyMembersAreLeft(sim: Simulation, { members, succession = 0 }: GroupConfig): void {
   const left = () =>
     sim.nodes.flatMap(node => {

@@ -68,7 +68,7 @@ function runMoves(run: Run): void {
   endedGroupsAreGone(sim, changer)
 }
 
-/** [RP18] */
+/** [RP18] A group that the shard map no longer has must leave no data. */
 function endedGroupsAreGone(sim: Simulation, { map, everGroups }: MapChanger): void {
   const ended = everGroups.filter(({ group }) => !(group in map.groups))
   const left = () =>

@@ -119,7 +119,7 @@ function wipe(run: Run, node: NodeId): void {
   run.reached('wipe')
 }
 
-/** [RR1, RR2] */
+/** [RR1, RR2] A read replica must not count towards a quorum. */
 function checkQuorum(sim: Simulation, { groups, epoch }: ShardMap, learner: NodeId): void {
   const members = groups.directory?.members ?? []
   const commits = (node: NodeId): boolean => {

@@ -1,4 +1,4 @@
-/** [XP8, XP11] Converts the rows of one actor type. They may arrive in any order. */
+/** Converts the rows of one actor type. They may arrive in any order. */
 
 import { counted } from '@synod/cluster/text/format.ts'
 import { collectionsOf, inlineEntries } from '@synod/library/data/collections/model/fields.ts'

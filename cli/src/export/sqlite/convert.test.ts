@@ -27,7 +27,7 @@ const recordOf = (version: number, fields: object, counters: object = {}) =>
   encodeRecord({ version, latest: { fields, counters } })
 const ledgerOf = (length: number) => ({ collections: { ledger: { generation: 'new', length } } })
 
-test('[XP8] a keyspace has a column per field, and `value` for anything but an object', async () => {
+test('a keyspace has a column per field, and `value` for anything but an object', async () => {
   const { all } = await converted(
     backupOf({ kv: { a: { n: 1 }, b: [1], c: { late: true }, d: {} }, none: {} }),
   )
@@ -40,7 +40,7 @@ test('[XP8] a keyspace has a column per field, and `value` for anything but an o
   expect(all('select * from none')).toEqual([])
 })
 
-test('[XP8, XP11] counters join their actor in either order, and the record supplies initial values', async () => {
+test('counters join their actor in either order, and the record supplies initial values', async () => {
   const { all, warnings } = await ofApplication({
     '/~initial-state/shows': recordOf(1, { buyer: 'nobody', open: true }, { left: 10 }),
     '/~initial-state/unused': recordOf(1, { name: '' }),
@@ -64,7 +64,7 @@ test('[XP8, XP11] counters join their actor in either order, and the record supp
   expect(warnings).toEqual([])
 })
 
-test('[XP8] a collection has its current entries, and its length in the table of the actor', async () => {
+test('a collection has its current entries, and its length in the table of the actor', async () => {
   const { all } = await ofApplication({
     'a/wallets': row({}, ledgerOf(3)),
     'a/wallets#ledger[]/new.0000000000': { entries: [{ sum: 1 }, 'note'] },
@@ -84,7 +84,7 @@ test('[XP8] a collection has its current entries, and its length in the table of
   ])
 })
 
-test('[XP9] dates, bigints and numbers keep their meaning, also when nested', async () => {
+test('dates, bigints and numbers keep their meaning, also when nested', async () => {
   const at = new Date('2027-01-31T09:30:00.250Z')
   const big = 2n ** 63n - 1n
   const { all, database, warnings } = await ofApplication({
@@ -131,7 +131,7 @@ test('[XP9] dates, bigints and numbers keep their meaning, also when nested', as
   expect(warnings).toEqual([expect.stringContaining('t.huge has bigints that exceed 64 bits')])
 })
 
-test('[XP10] colliding and hostile names become distinct identifiers, in any order of the rows', async () => {
+test('colliding and hostile names become distinct identifiers, in any order of the rows', async () => {
   const states = [
     { Email: 1, key: 2, 'x"); drop table t; --': 3, '': 4 },
     { email: 5, key_2: 6, 'a\0': 7, É: 8, é: 9 },
@@ -164,7 +164,7 @@ function withoutNulls(fields: unknown): object {
   return Object.fromEntries(Object.entries(fields as object).filter(([, value]) => value !== null))
 }
 
-test('[XP10] a type keeps its table name before a collection does, and avoids those of SQLite', async () => {
+test('a type keeps its table name before a collection does, and avoids those of SQLite', async () => {
   const { all } = await ofApplication({
     'a/Wallets': row({ n: 1 }),
     'a/sqlite_schema': row({ n: 2 }),
@@ -176,7 +176,7 @@ test('[XP10] a type keeps its table name before a collection does, and avoids th
   expect(tables.flatMap(table => all(`select n from ${table}`))).toEqual([1, 2, 3, 4, 5].map(n => ({ n })))
 })
 
-test('[XP10] fields beyond the column limit are kept as JSON, and a late counter still gets a column', async () => {
+test('fields beyond the column limit are kept as JSON, and a late counter still gets a column', async () => {
   const state = Object.fromEntries(Array.from({ length: 2_500 }, (_, at) => [`f${at}`, at]))
   const { all, warnings } = await ofApplication({ 'a/t': row(state), 'a/t#n': 7 })
   expect(all("select f1899, _extra ->> 'f1900' as first, _extra ->> 'f2499' as last, n from t")).toEqual([
@@ -208,7 +208,7 @@ const versions = {
   'c/wallets#visits': 4,
 }
 
-test('[XP11] a definition migrates states, and converts arrays to collections', async () => {
+test('a definition migrates states, and converts arrays to collections', async () => {
   const { all, warnings } = await ofApplication({ ...versions, 'a/others': row({}) }, { actors: [Wallet] })
   expect(all('select * from wallets order by key')).toEqual([
     { key: 'a', _version: 2, cents: 200, currency: 'EUR', ledger: 2, visits: 1 },
@@ -221,7 +221,7 @@ test('[XP11] a definition migrates states, and converts arrays to collections', 
   expect(warnings).toEqual([expect.stringContaining('the module does not export others')])
 })
 
-test('[XP11] without a definition, states stay as stored, and outdated versions are reported', async () => {
+test('without a definition, states stay as stored, and outdated versions are reported', async () => {
   const record = { '/~initial-state/wallets': recordOf(2, { cents: 0 }) }
   const { all, warnings } = await ofApplication({ ...versions, ...record })
   expect(all("select _version, euros, cents from wallets where key = 'a'")).toEqual([
@@ -246,7 +246,7 @@ test.each([
     { 'x/wallets': row({ euros: 1 }, ledgerOf(1)), 'x/wallets#ledger[]/new.0000000000': { entries: [] } },
     ['x'],
   ],
-])('[XP12] an unreadable row fails the export, or is listed: %s', async (problem, rows, kept) => {
+])('an unreadable row fails the export, or is listed: %s', async (problem, rows, kept) => {
   const data = { ...versions, ...rows }
   await expect(ofApplication(data, { actors: [Wallet] })).rejects.toThrow(problem)
   const { all, warnings } = await ofApplication(data, { actors: [Wallet], skipsUnreadable: true })

@@ -1,4 +1,4 @@
-/** [XP8] Fills a SQLite database with the rows of an export, in one pass. */
+/** Fills a SQLite database with the rows of an export, in one pass. */
 
 import { salvageWarnings } from '@synod/cluster/backup/format.ts'
 import type { GroupStates } from '@synod/cluster/backup/group-states.ts'

@@ -1,4 +1,4 @@
-/** [XP13, XP14] A SQLite copy of the data: a new one in a temporary file, or one that was kept. */
+/** A SQLite copy of the data: a new one in a temporary file, or one that was kept. */
 
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -66,7 +66,7 @@ test.each([
   'with c as (select ANY as x from t where ANY) select * from c',
   "select TEST from t, (select datetime('2027-01-31 12:00') as since)",
   "with p as (select datetime('2027-01-31 12:00') as since) select count(*) filter (where TEST) from t, p",
-])('[XP17] random statements have the results of a comparison by time: %s', form => {
+])('random statements have the results of a comparison by time: %s', form => {
   const choices = fc.infiniteStream(fc.noBias(fc.nat(1 << 20)))
   const property = fc.property(fc.integer({ min: 1, max: 3 }), choices, (depth, stream) => {
     const marked = expand(form, depth, () => stream.next().value)

@@ -45,7 +45,7 @@ test.each([
   ["'2027-01-31 12:00:00.000'", noon],
   ["'2027-01-31 12:00:00.000Z'", noon],
   ['p.since', noon],
-])('[XP17] a date compares by its time with %s', (time, ms) => {
+])('a date compares by its time with %s', (time, ms) => {
   const forms = ['=', '==', '<>', '!=', '<', '<=', '>', '>=', 'is', 'is  not'].flatMap(sign => [
     `A ${sign} B`,
     `B ${sign} A`,
@@ -66,7 +66,7 @@ test.each([
     expect(run(select(date, time)), date).toMatchObject({ rows, warnings: [] })
 })
 
-test('[XP17] dates are ordered, grouped and aggregated by their time', () => {
+test('dates are ordered, grouped and aggregated by their time', () => {
   expect(run('select ms from t order by at').rows.flat().map(Number)).toEqual(times)
   const groups = `select min(at), count(*) filter (where at <= datetime(at)) from t group by datetime(at)
     having min(at) = datetime('2027-01-31 12:00')`
@@ -81,11 +81,11 @@ test.each([
   "select 1 = 2 < date(at), 3 > 2 > date(at), 0 between 0 and date(at) = 1, x'00' < date(at), 1.5e-3 < date(at) from t;",
   "select day in (select date(at) from t), date(at) in (), 'A' collate nocase in ('a', date(at)), null = date(at) from t",
   'select case when date(at) > day then end else end end, 1 is not distinct from date(at) from t where(ms)>1234567890',
-])('[XP17] a statement that SQLite answers correctly keeps its result: %s', statement => {
+])('a statement that SQLite answers correctly keeps its result: %s', statement => {
   expect(run(statement)).toEqual(plain(statement))
 })
 
-test('[XP17] a join on keys still uses the index', () => {
+test('a join on keys still uses the index', () => {
   const plan = "explain query plan select * from t a join t b on a.key = b.day where b.at > date('now')"
   expect(run(plan).rows.join()).toContain('USING INDEX')
 })
@@ -96,7 +96,7 @@ test.each([
   'with d as (select date(at) as x from t group by 1) select * from t left join d on d.x = date(at)',
   'with d as (select date(at) x from t group by 1) select * from d a left join d b on a.x = b.x',
   "select * from t where key in ('2027-01-31', 1234567890)",
-])('[XP17] a comparison without a stored date keeps its index: %s', statement => {
+])('a comparison without a stored date keeps its index: %s', statement => {
   expect(run(`explain query plan ${statement}`)).toEqual(plain(`explain query plan ${statement}`))
 })
 
@@ -107,11 +107,11 @@ test.each([
   "with c(x) as (select at from t) select count(*) from c where x = date('2027-01-31')",
   "with c(ms, day) as (select ms, at from t) select count(*) from c where day = date('2027-01-31')",
   "select count(*) from t, json_each(deep) where value = date('2027-01-31')",
-])('[XP17] a stored date is recognized under another name: %s', statement => {
+])('a stored date is recognized under another name: %s', statement => {
   expect(run(statement).rows).toEqual([[1n]])
 })
 
-test('[XP17] an operand that changes with each evaluation is compared once', () => {
+test('an operand that changes with each evaluation is compared once', () => {
   let calls = 0
   database.function('alternate', () => (calls++ % 2 === 0 ? 0 : 3))
   const statement = 'select count(*) from t where date(at) notnull and alternate() between 1 and 2'
@@ -119,7 +119,7 @@ test('[XP17] an operand that changes with each evaluation is compared once', () 
   expect(run(statement.replace('alternate()', '3 - alternate()')).rows).toEqual([[0n]])
 })
 
-test('[XP17] a long list is compared by time, and deep nesting is bounded', () => {
+test('a long list is compared by time, and deep nesting is bounded', () => {
   const list = Array.from({ length: 2_000 }, () => "'2027-01-31 12:00'")
   expect(run(`select count(*) from t where at in (${list})`)).toMatchObject({ rows: [[1n]], warnings: [] })
   const nested = `select ${'('.repeat(40)}date('now')${' between 0 and 1)'.repeat(40)}`
@@ -134,7 +134,7 @@ test.each([
   ["at like '2027-01-31T12%'", 0, 'like compares text'],
   ['at in (select datetime(at) from t)', 0, 'in compares text'],
   ["(at, 1) = (datetime('2027-01-31 12:00'), 1)", 0, 'compares dates as text'],
-])('[XP17] %s causes one warning', (condition, count, warning) => {
+])('%s causes one warning', (condition, count, warning) => {
   expect(run(`select count(*) from t where ${condition}`)).toMatchObject({
     rows: [[BigInt(count)]],
     warnings: [expect.stringContaining(warning)],

@@ -1,5 +1,5 @@
 /**
- * [XP17] Makes a statement compare stored dates by their time. SQLite compares them as text, and no stored text can equal both
+ * Makes a statement compare stored dates by their time. SQLite compares them as text, and no stored text can equal both
  * `12:00:00` and `12:00:00.000`. The driver has no collations, so `a > b` becomes `coalesce(_compare_dates(a, b) > 0, a > b)`.
  * Another stored form would change the results of existing queries, and still differ from some forms of the same time.
  */

@@ -1,4 +1,4 @@
-/** [XP10] Turns the names of types and fields into identifiers. */
+/** Turns the names of types and fields into identifiers. */
 import { printable } from '@synod/cluster/text/printable.ts'
 
 export interface Named {

@@ -6,7 +6,7 @@ import type { SqlValue } from './values.ts'
 const format = (name: ResultFormat, columns: string[], ...rows: SqlValue[][]) =>
   [...resultChunks({ columns, rows }, name)].join('')
 
-test('[XP15] a table aligns its columns, and escapes control characters', () => {
+test('a table aligns its columns, and escapes control characters', () => {
   expect(
     format('table', ['name', 'n\x07'], ['\x1b[2J\n', 5n], ['日本', null], ['', 1234.5]).split('\n'),
   ).toEqual([
@@ -20,7 +20,7 @@ test('[XP15] a table aligns its columns, and escapes control characters', () => 
   ])
 })
 
-test('[XP15] CSV disarms formulas in cells and titles, but not negative numbers', () => {
+test('CSV disarms formulas in cells and titles, but not negative numbers', () => {
   const formulas = ['=1+1', '+1', '-1', '@a', '\ta', '\r=a', ' =a', '＝a']
   const plain = ['a=b', 'a,"b"\nc']
   const rows = [...formulas, ...plain, -1n, -0.5].map(value => [value])
@@ -34,7 +34,7 @@ test('[XP15] CSV disarms formulas in cells and titles, but not negative numbers'
   expect(format('csv', ['a', 'b', 'c'], [null, '', Uint8Array.of(1, 255)])).toBe('a,b,c\n,"",01ff\n')
 })
 
-test('[XP15] JSON keeps all digits, and all columns of one name', () => {
+test('JSON keeps all digits, and all columns of one name', () => {
   const text = format(
     'json',
     ['key', 'key', 'Key'],
@@ -46,7 +46,7 @@ test('[XP15] JSON keeps all digits, and all columns of one name', () => {
   expect(JSON.parse(format('json', ['a']))).toEqual([])
 })
 
-test.each(['table', 'csv', 'json'] as const)('[XP15] %s takes only the rows of the next chunk', name => {
+test.each(['table', 'csv', 'json'] as const)('%s takes only the rows of the next chunk', name => {
   let taken = 0
   function* rows(): Generator<SqlValue[]> {
     while (taken < 20_000) yield [`row ${++taken}`]

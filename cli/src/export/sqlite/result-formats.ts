@@ -1,4 +1,4 @@
-/** [XP15] Formats the result of a statement, line by line. */
+/** Formats the result of a statement, line by line. */
 import { counted } from '@synod/cluster/text/format.ts'
 import { printable } from '@synod/cluster/text/printable.ts'
 import type { Result } from './copy.ts'

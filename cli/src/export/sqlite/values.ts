@@ -1,4 +1,4 @@
-/** [XP9] Converts the values of an application to those of SQLite, and derives the types of columns. */
+/** Converts the values of an application to those of SQLite, and derives the types of columns. */
 import { isFields } from '@synod/library/data/model/actors/row.ts'
 import { needsTags } from '@synod/library/data/model/values/tags.ts'
 import { isDate } from '@synod/library/data/model/values/value.ts'

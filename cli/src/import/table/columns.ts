@@ -1,4 +1,4 @@
-/** [IM8, IM12, IM13] Gives each column a type, and decides what its empty and quoted cells mean. */
+/** Gives each column a type, and decides what its empty and quoted cells mean. */
 import { findKeyField } from '../input.ts'
 import { type ColumnProfile, isDelimitedNumber, type TableProfile } from './profile.ts'
 import { type Dialect, isFromDatabase, type TableOptions } from './types.ts'

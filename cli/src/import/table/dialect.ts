@@ -1,4 +1,4 @@
-/** [IM14] Decides from all lines of a table whether its quotes, backslashes and null markers are syntax or text. */
+/** Decides from all lines of a table whether its quotes, backslashes and null markers are syntax or text. */
 import { invalidInput, readLines } from '../input.ts'
 import type { Reporter } from '../record.ts'
 import { endsWithEscape, horizontalRule, rowCountFooter } from './text-rows.ts'

@@ -1,4 +1,4 @@
-/** [IM12] Summarizes every row of a table in bounded memory, so that its columns can be typed before a row is converted. */
+/** Summarizes every row of a table in bounded memory, so that its columns can be typed before a row is converted. */
 import type { TableRow } from './types.ts'
 import { isBooleanWord, isExactNumber, isNumeric } from './values.ts'
 

@@ -25,9 +25,9 @@ test.for<Case>([
   ['id,n\n1,"1,234.50"', { n: 1234.5 }],
   ['"id","n"\n1,"1,234.50"\n2,3.00', { n: 1234.5 }],
   ['"id","n"\n1,"1.10"', { n: 1.1 }, undefined, { columns: new Map([['n', 'number']]) }],
-])('[IM12] quotes in %j', check)
+])('quotes in %j', check)
 
-test('[IM12] the last row decides the quoting, and the types of columns that were empty', async () => {
+test('the last row decides the quoting, and the types of columns that were empty', async () => {
   const filler = Array.from({ length: 10_000 }, (_, id) => `"x/${id}","2.0",,\n`)
   const chunks = [
     `"id","v","refund","code"\n"1","1.10",,\n${filler.join('')}`,
@@ -53,7 +53,7 @@ test.for<Case>([
   ['id\tclosedAt\n1\t\n2\t\\N', { closedAt: '' }],
   ['id,closedAt\n1,\n2,n/a', {}, undefined, { nullText: 'n/a' }],
   ['id,optional\n1,\n2,x', {}, /additional field/],
-])("[IM13] an actor's fields from %j", async ([input, state, warning, options]) => {
+])("an actor's fields from %j", async ([input, state, warning, options]) => {
   const settings = { ...options, type: 'accounts', actor: Account as unknown as Actor }
   const { values, messages } = await staged(input, settings, clusterWith('app'))
   expect(messages).toEqual(warning ? [expect.stringMatching(warning)] : [])
@@ -66,7 +66,7 @@ test.for<Case>([
   ['id,a,b\n1,,""', { a: null, b: '' }, undefined, { nullText: '' }],
   ['"id","a","b","n"\n"1",NULL,"NULL","5"', { a: null, b: 'NULL', n: 5 }],
   ['id,country\n1,NA\n2,"United States"', { country: 'NA' }],
-])('[IM13] nulls in %j', check)
+])('nulls in %j', check)
 
 const header = ['id', 'a', 'n']
 
@@ -86,7 +86,7 @@ test.for<Case>([
   ['id|a|ok\n1|"C:\\new |f\n2|5"|t\n(2 rows)\n', { a: '"C:\\new ', ok: false }],
   [' id |  a  \n----+-----\n  1 | "x\n(1 row)\n\n', { a: '"x' }, /aligned/],
   ['+----+------+\n| id | a    |\n+----+------+\n|  1 | NULL |\n+----+------+\n', { a: null }, /aligned/],
-])('[IM14] the format of %j', check)
+])('the format of %j', check)
 
 test.for<[RegExp, string, StageOptions?]>([
   [/^line 4: psql reports 1 row, but the file has 2/, 'id|a\n1|x\ny|z\n(1 row)\n'],
@@ -100,7 +100,7 @@ test.for<[RegExp, string, StageOptions?]>([
   [/joins lines/, 'id,a\n1,"x\n2,y"\n'],
   [/lose the quotation marks/, 'id\ta\n1\t"Heroes"\n2\tLow\n'],
   [/mysql --batch/, 'id\ta\tn\n1\tx\\ny\tNULL\n'],
-])('[IM14, IM15] a table is rejected with %s', async ([message, input, options]) => {
+])('a table is rejected with %s', async ([message, input, options]) => {
   const { result, messages } = await staged(input, options)
   expect([result, messages[0]]).toEqual([undefined, expect.stringMatching(message)])
 })
@@ -115,9 +115,9 @@ test.for<Case>([
   ['id,a\n1,46000\n2,52500', { a: 46000 }],
   ['id,a\n1,46023\n2,80331', { a: 46023 }],
   ['id,a\n1,46023', { a: 46023 }, undefined, { columns: new Map([['a', 'number']]) }],
-])('[IM15] doubts about %j', check)
+])('doubts about %j', check)
 
-test('[IM4] another reading of the same text is another import', async () => {
+test('another reading of the same text is another import', async () => {
   const readings: StageOptions[] = [{}, { format: 'csv' }, { format: 'tsv' }, { nullText: 'x' }]
   const results = await Promise.all(readings.map(options => staged('id\ta\n1\tx', options)))
   const ids = results.map(({ result }) => result?.id)

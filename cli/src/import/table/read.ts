@@ -13,7 +13,7 @@ import type { Dialect, TableFormat, TableOptions, TableRow } from './types.ts'
 import { isPlaceholder } from './values.ts'
 import { lossesFor, nullOption, quotesRemedy, typeOption, warningsFor } from './warnings.ts'
 
-/** [IM15] How a table is read. */
+/** How a table is read. */
 export interface TableSummary {
   readonly format: TableFormat
   readonly columns: readonly Pick<Column, 'name' | 'type' | 'source'>[]
@@ -50,7 +50,7 @@ export async function readTable(
   )
   let table = await profile(dialect)
   const [marker] = table.columns.flatMap(({ examples }) => examples.get('nullMarker') ?? [])
-  // [IM13] If the marker were text, this file would have quoted it.
+  // If the marker were text, this file would have quoted it.
   if (table.quotesAllText && marker !== undefined && dialect.nullText === undefined) {
     dialect = { ...dialect, nullText: marker }
     table = await profile(dialect)

@@ -1,4 +1,4 @@
-/** [IM14] Splits the formats without CSV quoting into rows: plain TSV, and the text output of PostgreSQL and MySQL. */
+/** Splits the formats without CSV quoting into rows: plain TSV, and the text output of PostgreSQL and MySQL. */
 import { counted } from '@synod/cluster/text/format.ts'
 import { invalidInput, maxRowLength, readLines } from '../input.ts'
 import { InvalidRow } from '../record.ts'

@@ -1,4 +1,4 @@
-/** [IM8] Infers the types of CSV columns, and converts their cells. */
+/** Infers the types of CSV columns, and converts their cells. */
 import { isIPv4 } from 'node:net'
 import { parseJson } from '../input.ts'
 import { excerpt, InvalidRow } from '../record.ts'

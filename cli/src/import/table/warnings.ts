@@ -1,4 +1,4 @@
-/** [IM15] Finds the columns whose cells could mean something else than what is imported. */
+/** Finds the columns whose cells could mean something else than what is imported. */
 import { quoted } from '@synod/cluster/config/command.ts'
 import { excerpt } from '../record.ts'
 import type { Column } from './columns.ts'

@@ -107,7 +107,7 @@ const expressions: Record<AlertName, string> = {
   ),
 }
 
-test('[OV28] alerts and health rules have the same names, expressions, thresholds and durations', () => {
+test('alerts and health rules have the same names, expressions, thresholds and durations', () => {
   const inSeconds = (text: string) => text.replace(/\b(\d+)m\b/g, (_, minutes) => `${minutes * 60}s`)
   const alerts = shipped.map(one => [
     one.alert,
@@ -122,7 +122,7 @@ test('[OV28] alerts and health rules have the same names, expressions, threshold
   expect(alerts.sort()).toEqual(rules.sort())
 })
 
-test('[OV35] every alert has a severity and a cluster label', () => {
+test('every alert has a severity and a cluster label', () => {
   for (const { alert, labels } of shipped)
     expect(labels, alert).toEqual({
       severity: expect.stringMatching(/^(critical|warning)$/),
@@ -219,7 +219,7 @@ function monitoring(name: MonitoredAlert) {
   }
 }
 
-test.for(Object.keys(monitored) as MonitoredAlert[])('[OV29] the status follows %s', name => {
+test.for(Object.keys(monitored) as MonitoredAlert[])('the status follows %s', name => {
   const { threshold, forSeconds, windowSeconds = 0 }: HealthRule = healthRules[name]
   const settleSeconds = windowSeconds + 2 * stepSeconds
   expect(monitoring(name)(threshold, forSeconds + settleSeconds).level).toBe('fine')
@@ -245,14 +245,14 @@ const measured = {
 } satisfies Partial<Record<AlertName, (value: number) => Changes>>
 const measuredNames = Object.keys(measured) as (keyof typeof measured)[]
 
-test.for(measuredNames)('[OV28] the status changes at the threshold of %s', name => {
+test.for(measuredNames)('the status changes at the threshold of %s', name => {
   const { threshold } = healthRules[name]
   expect(withN1(measured[name](threshold)).verdict.level).toBe('fine')
   expect(withN1(measured[name](threshold + 0.001)).verdict.level).not.toBe('fine')
 })
 
 test.for(['NodeSlow', 'ReplicaLagging', 'RequestsFailing', 'NodeNotReady'] as const)(
-  '[OV28] the metric of %s has the value that the status uses',
+  'the metric of %s has the value that the status uses',
   name => {
     for (const value of [0, 1]) {
       const metrics = new HealthMonitor(() => []).metrics(nodeNow('n1', measured[name](value)))
@@ -263,7 +263,7 @@ test.for(['NodeSlow', 'ReplicaLagging', 'RequestsFailing', 'NodeNotReady'] as co
   },
 )
 
-test('[OV28] the metric of the delays has the values that the status uses', () => {
+test('the metric of the delays has the values that the status uses', () => {
   const now = nodeNow('n1', { now: { second: { node: { diskMs: 200, loopMs: 900 } } } })
   const metrics = new HealthMonitor(() => []).metrics(now)
   expect(metrics.find(({ name }) => name === 'synod_delay_seconds')?.samples).toEqual([
@@ -302,7 +302,7 @@ test('[ND73] the status names the reason of a fence', () => {
   })
 })
 
-test('[OV28] every alert leads to a problem in the status, and every kind of problem has an alert', () => {
+test('every alert leads to a problem in the status, and every kind of problem has an alert', () => {
   expect(Object.keys({ ...monitored, ...measured, ...observed }).sort()).toEqual(
     shipped.map(({ alert }) => alert).sort(),
   )
@@ -318,11 +318,11 @@ test('[OV28] every alert leads to a problem in the status, and every kind of pro
   )
 })
 
-test('[OV6] a queueing delay of 13 ms is healthy', () => {
+test('a queueing delay of 13 ms is healthy', () => {
   expect(withN1(measured.NodeSlow(0.013)).verdict.headline).toBe('Healthy.')
 })
 
-test('[OV29] backups are not stale while another node writes them, and unknown alerts are ignored', () => {
+test('backups are not stale while another node writes them, and unknown alerts are ignored', () => {
   const backup = { everyMs: 10_000 }
   const alerts = ['BackupStale', 'RestorePointStale', 'OfALaterRelease'].map(name => ({
     name,
@@ -333,7 +333,7 @@ test('[OV29] backups are not stale while another node writes them, and unknown a
   expect(overviewOf(pollOf(nodes)).verdict.level).toBe('fine')
 })
 
-test('[OV29] a leader change counts once, with or without a gap', () => {
+test('a leader change counts once, with or without a gap', () => {
   const monitor = new HealthMonitor(() => [])
   for (const id of ['', 'n1', 'n1', '', 'n2', 'n3'])
     monitor.tick(nodeNow('n1', { member: { leader: id === '' ? null : nodeId(id) } }))

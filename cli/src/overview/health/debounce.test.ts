@@ -18,7 +18,7 @@ function seen(...moments: readonly (readonly [atMs: number, newest: HealthStatus
   })
 }
 
-test('[OV9] a headline gets worse at once, but changes at most once a second', () => {
+test('a headline gets worse at once, but changes at most once a second', () => {
   expect(seen([0, fine], [1_000, oneDown], [1_500, noLeader], [2_000, noLeader])).toEqual([
     fine.headline,
     oneDown.headline,
@@ -32,7 +32,7 @@ test('[OV9] a headline gets worse at once, but changes at most once a second', (
   ])
 })
 
-test('[OV9] a headline gets milder only after two seconds without the worse trouble', () => {
+test('a headline gets milder only after two seconds without the worse trouble', () => {
   expect(
     seen(
       [0, noLeader],
@@ -46,7 +46,7 @@ test('[OV9] a headline gets milder only after two seconds without the worse trou
   ).toEqual([...Array(6).fill(noLeader.headline), oneDown.headline])
 })
 
-test('[OV9] the text below the headline is the newest that belongs to it', () => {
+test('the text below the headline is the newest that belongs to it', () => {
   const first = debounceStatus(undefined, oneDown, 0)
   expect(debounceStatus(first, { ...oneDown, reason: 'n1 is paused.' }, 10).shown.reason).toBe(
     'n1 is paused.',

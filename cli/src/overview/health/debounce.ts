@@ -1,4 +1,4 @@
-/** [OV9] Debounces the headline of the health status. A pure state machine. */
+/** Debounces the headline of the health status. A pure state machine. */
 import { type HealthStatus, troubles } from '../overview.ts'
 
 /** The headline changes at most this often. */

@@ -1,4 +1,4 @@
-/** [OV37, OV38] The health status while messages or commits are lost or delayed, although every node is connected. */
+/** The health status while messages or commits are lost or delayed, although every node is connected. */
 import { slowAboveMs } from '@synod/cluster/node/status/health-rules.ts'
 import { faultText } from '@synod/cluster/recording/event-log/fault-text.ts'
 import { inMilliseconds, listed } from '@synod/cluster/text/format.ts'

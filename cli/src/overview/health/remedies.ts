@@ -1,4 +1,4 @@
-/** [OV7] Remedies for injected faults, each as a label, a command line and a fault request. */
+/** Remedies for injected faults, each as a label, a command line and a fault request. */
 import type { FaultOrderInput } from '@synod/cluster/launcher/faults/fault-requests.ts'
 import { faultLine } from '../fault-line.ts'
 import type { HealthInput, LinkView, NodeView, Remedy } from '../overview.ts'

@@ -26,7 +26,7 @@ test.for([
   [{ diskMs: 203 }, 'disk', 'Its commits take 203 ms, compared with 2 ms on the fastest node.'],
   [{ loopMs: 1_840 }, 'event loop', 'Its event loop was recently blocked for 1.8 s.'],
   [{ waitMs: 74.2 }, 'event loop', 'Its queueing delay is 74 ms, compared with 0.1 ms on the fastest node.'],
-] as const)('[OV33] the verdict names the node and the cause of %o', ([delays, cause, reason]) => {
+] as const)('the verdict names the node and the cause of %o', ([delays, cause, reason]) => {
   const slow = { ...normal, ...delays }
   expect(verdictWith(slow, normal, normal)).toMatchObject({ headline: `n1 has a slow ${cause}.`, reason })
   expect(verdictWith(normal, slow, normal)).toMatchObject({
@@ -36,20 +36,20 @@ test.for([
   expect(verdictWith(slow, slow, slow).headline).toBe('Healthy.')
 })
 
-test('[OV33] a node is slow from the delay at which it would hand over', () => {
+test('a node is slow from the delay at which it would hand over', () => {
   for (const delay of ['diskMs', 'loopMs'] as const) {
     expect(slowerBy({ ...normal, [delay]: slowAboveMs[delay] })).toBeUndefined()
     expect(slowerBy({ ...normal, [delay]: slowAboveMs[delay] + 1 })).toBeDefined()
   }
 })
 
-test('[OV33] a node without a disk delay is compared by its commits', () => {
+test('a node without a disk delay is compared by its commits', () => {
   const slow = { ...normal, diskMs: 200 }
   const equallySlow = { ...normal, commits: { medianMs: 200 } }
   expect(verdictWith(slow, equallySlow, equallySlow).headline).toBe('Healthy.')
 })
 
-test('[OV33] a slow node is also named below a worse headline', () => {
+test('a slow node is also named below a worse headline', () => {
   const slow = node('n2', { slowSinceMs: 0, slowCause: 'disk' })
   expect(healthStatusOf(overviewWith(3, slow, down('n1')))).toMatchObject({
     trouble: 'down',
@@ -57,7 +57,7 @@ test('[OV33] a slow node is also named below a worse headline', () => {
   })
 })
 
-test('[OV34] a commit that does not end is reported on a single node, and on all nodes at once', () => {
+test('a commit that does not end is reported on a single node, and on all nodes at once', () => {
   const verdict = {
     headline: 'n1 has a slow disk.',
     reason: 'Its current commit has been running for 7.3 s.',

@@ -23,7 +23,7 @@ const failed = (check: string): ChecksView => ({
   detail: 'money: 100 in − 0 out = 100, but 90 held (10 missing)',
 })
 
-test('[OV8] a cluster without trouble is fine, whatever its size', () => {
+test('a cluster without trouble is fine, whatever its size', () => {
   expect(healthStatusOf(overviewWith(3))).toEqual({
     trouble: 'none',
     level: 'fine',
@@ -35,7 +35,7 @@ test('[OV8] a cluster without trouble is fine, whatever its size', () => {
   expect(healthStatusOf(overviewWith(5)).reason).toMatch(/^5 of 5 nodes are ready/)
 })
 
-test('[OV1] a violation names the check, the counterexample and the moment, before all else', () => {
+test('a violation names the check, the counterexample and the moment, before all else', () => {
   const verdict = healthStatusOf(overviewWith(3, down('n1'), down('n2'), proved(failed('money'))))
   expect(verdict).toMatchObject({ trouble: 'violated', level: 'bad', headline: 'Money is not conserved.' })
   expect(verdict.reason).toBe('Money: 100 in − 0 out = 100, but 90 held (10 missing).')
@@ -44,7 +44,7 @@ test('[OV1] a violation names the check, the counterexample and the moment, befo
   expect(healthStatusOf(overviewWith(3, proved(failed('locks')))).headline).toBe('Orphaned locks were found.')
 })
 
-test('[OV2, OV7] without any majority nothing is served, and either remedy is enough', () => {
+test('without any majority nothing is served, and either remedy is enough', () => {
   const overview = overviewWith(3, partition(['n1', 'n2'], ['n3']), down('n1'))
   const verdict = healthStatusOf(overview)
   expect(verdict).toMatchObject({
@@ -61,7 +61,7 @@ test('[OV2, OV7] without any majority nothing is served, and either remedy is en
   ])
 })
 
-test('[OV2] the reason counts the nodes that are left', () => {
+test('the reason counts the nodes that are left', () => {
   const reason = (overview: HealthInput) => healthStatusOf(overview).reason
   expect(reason(overviewWith(3, down('n1'), down('n3')))).toBe(
     'n1 and n3 were killed, so one of three nodes is available, but a quorum requires two.',
@@ -75,7 +75,7 @@ test('[OV2] the reason counts the nodes that are left', () => {
   )
 })
 
-test('[OV20] nodes that lost their data are missing, and their folders are the remedy', () => {
+test('nodes that lost their data are missing, and their folders are the remedy', () => {
   const lost = (id: string) => node(id, { state: 'starting', hasLostData: true })
   expect(healthStatusOf(overviewWith(3, lost('n1'))).reason).toBe(
     'n1 has lost its data. All 4 groups have a leader; one more node failure could cause an outage.',
@@ -89,13 +89,13 @@ test('[OV20] nodes that lost their data are missing, and their folders are the r
   })
 })
 
-test('[OV7] if no single remedy is enough, everything is reset', () => {
+test('if no single remedy is enough, everything is reset', () => {
   const overview = overviewWith(5, down('n1'), down('n2'), down('n3'), down('n4'))
   expect(commands(overview)).toEqual(['cluster fault reset'])
   expect(commands(overviewWith(3, down('n1', 'stopped'), down('n2', 'stopped')))).toEqual([])
 })
 
-test('[OV7] a partition can be healed alone, and a remedy that heals several says so', () => {
+test('a partition can be healed alone, and a remedy that heals several says so', () => {
   expect(undoOf('partition-2', { kind: 'partition', sides: [['n1'], ['n2']] })).toMatchObject({
     words: 'Heal the partition',
     order: { kind: 'end', fault: 'partition-2' },
@@ -105,7 +105,7 @@ test('[OV7] a partition can be healed alone, and a remedy that heals several say
   ).toEqual([{ words: 'Heal all partitions', command: 'cluster fault heal', order: { kind: 'heal' } }])
 })
 
-test('[OV7] a fault of messages can be ended alone', () => {
+test('a fault of messages can be ended alone', () => {
   expect(undoOf('delay-3', { kind: 'delay', delayMs: 5 })).toEqual({
     words: 'Clear message delay',
     command: 'cluster fault end delay-3',
@@ -113,7 +113,7 @@ test('[OV7] a fault of messages can be ended alone', () => {
   })
 })
 
-test('[OV3] a group without a leader is never healthy, and is an outage after a second', () => {
+test('a group without a leader is never healthy, and is an outage after a second', () => {
   const young = healthStatusOf(overviewWith(3, leaderless('orders.0', nowMs - 900)))
   expect(young).toMatchObject({
     trouble: 'electing',
@@ -134,7 +134,7 @@ test('[OV3] a group without a leader is never healthy, and is an outage after a 
   expect(headline('kv.0', 'orders.0', 'stock.0', 'directory')).toBe('The cluster is unavailable.')
 })
 
-test('[OV3] the status says who votes in a group that lacks members', () => {
+test('the status says who votes in a group that lacks members', () => {
   const overview = overviewWith(
     5,
     group('orders.0', { members: ['n1', 'n2', 'n3'] }),
@@ -148,7 +148,7 @@ test('[OV3] the status says who votes in a group that lacks members', () => {
   expect(commands(overview)).toEqual(['cluster fault restart n1', 'cluster fault restart n2'])
 })
 
-test('[OV21] a cluster that refuses to store more is not fine', () => {
+test('a cluster that refuses to store more is not fine', () => {
   const full =
     'the disk of n2 has 12 MB left, and 384 MB are kept free. Free some space on the disks of the data folders'
   expect(healthStatusOf({ ...overviewWith(3), full })).toEqual({
@@ -162,7 +162,7 @@ test('[OV21] a cluster that refuses to store more is not fine', () => {
   })
 })
 
-test('[OV4] transactions in doubt count once the oldest has waited for a second', () => {
+test('transactions in doubt count once the oldest has waited for a second', () => {
   const doubt = (inDoubt: number, oldestDoubtMs: number) =>
     healthStatusOf(overviewWith(3, group('stock.0', { inDoubt, oldestDoubtMs })))
   expect(doubt(200, 900).trouble).toBe('none')
@@ -174,7 +174,7 @@ test('[OV4] transactions in doubt count once the oldest has waited for a second'
   })
 })
 
-test('[OV5] while all groups are led, the status says how many more nodes may fail', () => {
+test('while all groups are led, the status says how many more nodes may fail', () => {
   expect(healthStatusOf(overviewWith(3, down('n1')))).toMatchObject({
     trouble: 'down',
     headline: 'One node is down.',
@@ -190,7 +190,7 @@ test('[OV5] while all groups are led, the status says how many more nodes may fa
   })
 })
 
-test('[OV5] links that are cut or silent are named', () => {
+test('links that are cut or silent are named', () => {
   const cut = healthStatusOf(overviewWith(3, partition(['n1', 'n2'], ['n3'])))
   expect(cut).toMatchObject({ headline: 'n3 is isolated.', wayOut: [{ command: 'cluster fault heal' }] })
   const pair = healthStatusOf(overviewWith(3, silent('n1', 'n2')))
@@ -206,14 +206,14 @@ test('[OV5] links that are cut or silent are named', () => {
   )
 })
 
-test('[OV5] a node that answers its peers is not down, even if it does not answer us', () => {
+test('a node that answers its peers is not down, even if it does not answer us', () => {
   const unheard = healthStatusOf(overviewWith(3, node('n2', { state: 'silent' })))
   expect(unheard.trouble).toBe('none')
   expect(unheard.reason).toMatch(/n2 is reachable from the other nodes, but not from here\.$/)
   expect(healthStatusOf(overviewWith(3, down('n2', 'silent'))).reason).toMatch(/^n2 does not respond\./)
 })
 
-test('[OV22] the status says what the clients of each node get', () => {
+test('the status says what the clients of each node get', () => {
   const textOf = (
     ...changes: Parameters<typeof overviewWith> extends [number, ...infer Rest] ? Rest : never
   ) => {
@@ -242,7 +242,7 @@ test('[OV22] the status says what the clients of each node get', () => {
   ).toContain('n2 and n3 serve all groups except orders.0.')
 })
 
-test('[OV23] clients that were refused or wait are counted before anything is fine', () => {
+test('clients that were refused or wait are counted before anything is fine', () => {
   const busy = node('n1', { clients: { served: 800, overloaded: 120, late: 3 } })
   expect(healthStatusOf(overviewWith(3, busy))).toMatchObject({
     trouble: 'refusing',
@@ -259,7 +259,7 @@ test('[OV23] clients that were refused or wait are counted before anything is fi
   expect(healthStatusOf(overviewWith(3, node('n2', { clients: { served: 5 } }))).trouble).toBe('none')
 })
 
-test('[OV24] the silence of all nodes is no outage, unless too many are known to be down', () => {
+test('the silence of all nodes is no outage, unless too many are known to be down', () => {
   const silence = ['n1', 'n2', 'n3'].map(id => down(id, 'silent'))
   expect(healthStatusOf(overviewWith(3, ...silence))).toMatchObject({
     trouble: 'unheard',
@@ -275,13 +275,13 @@ test('[OV24] the silence of all nodes is no outage, unless too many are known to
 test.each([
   ['token', '--secret-file'],
   ['connection', 'Connections are refused'],
-] as const)('[OV24] a rejected %s is not blamed on the network', (rejects, text) => {
+] as const)('a rejected %s is not blamed on the network', (rejects, text) => {
   const { reason } = healthStatusOf(overviewWith(1, down('n1', 'silent'), node('n1', { rejects })))
   expect(reason).toContain(text)
   expect(reason).not.toContain('network')
 })
 
-test('[OV6] a node is slow or behind after two seconds', () => {
+test('a node is slow or behind after two seconds', () => {
   const slow = (forMs: number) => node('n3', { slowSinceMs: nowMs - forMs })
   expect(healthStatusOf(overviewWith(3, slow(1_900))).trouble).toBe('none')
   expect(healthStatusOf(overviewWith(3, slow(2_100)))).toMatchObject({
@@ -295,7 +295,7 @@ test('[OV6] a node is slow or behind after two seconds', () => {
   })
 })
 
-test('[OV8] of several troubles, the worst gives the headline', () => {
+test('of several troubles, the worst gives the headline', () => {
   const troubles = [
     node('n5', { slowSinceMs: 0 }),
     partition(['n4'], ['n1', 'n2', 'n3', 'n5']),
@@ -320,7 +320,7 @@ test.for([
   ['cutOff', [partition(['n1', 'n2'], ['n3'])]],
   ['fenced', [node('n1', { isFenced: true })]],
   ['refusing', [node('n1', { clients: { late: 1 } })]],
-] as const)('[OV36] %s warns that the outcome of a failed request can be unknown', ([trouble, changes]) => {
+] as const)('%s warns that the outcome of a failed request can be unknown', ([trouble, changes]) => {
   const status = healthStatusOf(overviewWith(3, ...changes))
   expect(status).toMatchObject({ trouble, requests: expect.stringContaining('the outcome is unknown') })
   expect(status.requests).not.toContain('no effect')

@@ -1,4 +1,4 @@
-/** [OV1–OV8] The health status: a cluster's most severe problem, with its cause, effect and remedies. Pure. */
+/** The health status: a cluster's most severe problem, with its cause, effect and remedies. Pure. */
 
 import { healthRules } from '@synod/cluster/node/status/health-rules.ts'
 import type { ReplicaSetView } from '@synod/cluster/node/status/node-status.ts'
@@ -58,7 +58,7 @@ export function healthStatusOf(all: HealthInput): HealthStatus {
   return healthy(overview)
 }
 
-/** [OV25] Ignores nodes that are joining or have left, unless a quorum keyspace needs their votes. */
+/** Ignores nodes that are joining or have left, unless a quorum keyspace needs their votes. */
 function withoutUnusedNodes(overview: HealthInput): HealthInput {
   const lacking = Object.values(overview.replicaSets ?? {}).filter(set => !canWrite(overview, set))
   const isLeftOut = (id: string) => {
@@ -113,7 +113,7 @@ function dataLossText({ nodes }: HealthInput): string {
   return `${capitalized(putBack(lost))}. A majority of intact nodes is enough. If the data is permanently lost, ${restore}. `
 }
 
-/** [OV24] If no node responds, the observer may be at fault, unless too many nodes are known to be down. */
+/** If no node responds, the observer may be at fault, unless too many nodes are known to be down. */
 const unheard: Rule = overview => {
   const silent = inPlace(overview.nodes).filter(([, { state }]) => state === 'silent')
   if (silent.length === 0 || Object.values(overview.nodes).some(({ state }) => state === 'ready'))
@@ -294,7 +294,7 @@ function recoveryAdvice(nodes: readonly [string, NodeView][]): string {
   return advice.map(sentence => ` ${sentence}`).join('')
 }
 
-/** [OV27] Only the operator knows whether a node comes back. */
+/** Only the operator knows whether a node comes back. */
 function replacementAdvice({ nodes, groups }: HealthInput, down: readonly [string, NodeView][]): string {
   const staying = Object.keys(nodes).filter(id => nodes[id]?.change === undefined)
   const others = staying.filter(id => !nodes[id]?.readReplica && !down.some(([one]) => one === id))
@@ -357,7 +357,7 @@ function leadersText({ groups }: HealthInput): string {
     : `${count} of ${all.length} groups have a leader`
 }
 
-/** [OV23] Rejected or delayed requests are a problem, whatever the cause. */
+/** Rejected or delayed requests are a problem, whatever the cause. */
 const refusing: Rule = overview => {
   const missed = whatClientsMiss(overview)
   if (missed === '') return undefined

@@ -15,7 +15,7 @@ const failures: Readonly<Record<Check, string>> = {
 
 const unchecked = { money: 'unknown', goods: 'unknown', locks: 'unknown', reads: 'unknown' } as const
 
-/** [VF13] Adds a mismatch that the nodes have recorded to the observer's own results. */
+/** Adds a mismatch that the nodes have recorded to the observer's own results. */
 export function proofOf(
   answers: readonly NodeStatusReport[],
   own: ChecksView | undefined,

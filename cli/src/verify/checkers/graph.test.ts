@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { Graph, Reason } from './graph.ts'
 
-it('[SR7] helper nodes do not make a path longer', () => {
+it('helper nodes do not make a path longer', () => {
   const graph = new Graph(3)
   const helpers = [graph.addHelper(), graph.addHelper(), graph.addHelper()]
   const chain = [0, ...helpers, 1]
@@ -17,7 +17,7 @@ it('[SR7] helper nodes do not make a path longer', () => {
   expect(graph.shortestPath(0, 0, Reason.ww, all, 2)).toBeUndefined()
 })
 
-it('[SR5] cyclic parts are those of the asked edges, and no node is a part alone', () => {
+it('cyclic parts are those of the asked edges, and no node is a part alone', () => {
   const graph = new Graph(5)
   for (const [from, to] of [
     [0, 1],
@@ -41,7 +41,7 @@ it('[SR5] cyclic parts are those of the asked edges, and no node is a part alone
   expect(parts(Reason.wr)).toEqual([])
 })
 
-it("[SR5] a chain may be longer than the machine's stack is deep", () => {
+it("a chain may be longer than the machine's stack is deep", () => {
   const graph = new Graph(200_000)
   for (let i = 0; i < 200_000; i++) graph.add({ from: i, to: (i + 1) % 200_000, reason: Reason.ww })
   expect(graph.cyclicParts(Reason.ww)).toHaveLength(1)

@@ -15,7 +15,7 @@ function problem(parse: (lines: string[]) => unknown, text: string[]): string {
 }
 
 describe('registers', () => {
-  it('[HF1] reads the lines of the workload; a missing return and a null one mean the same', () => {
+  it('reads the lines of the workload; a missing return and a null one mean the same', () => {
     const unknown = { ...put, return: null, outcome: 'unknown' }
     const cas = { ...put, op: 'cas', from: 1, value: 2, swapped: false }
     const get = { ...put, op: 'get', value: undefined, output: null }
@@ -25,7 +25,7 @@ describe('registers', () => {
     expect(parsed[1]?.return).toBeUndefined()
   })
 
-  it('[HF2] names the invalid line and the reason', () => {
+  it('names the invalid line and the reason', () => {
     const wrong: [object | string, RegExp][] = [
       ['{"client":', /not JSON/],
       [{ ...put, op: 'swap' }, /op/],
@@ -59,11 +59,11 @@ describe('lists', () => {
     outcome: 'ok',
   }
 
-  it('[HF1] reads transactions', () => {
+  it('reads transactions', () => {
     expect(parseListHistory(lines(txn))).toEqual([{ ...txn, client: '1' }])
   })
 
-  it('[HF2] names the invalid line', () => {
+  it('names the invalid line', () => {
     for (const step of [
       ['append', 'x'],
       ['r', 'x', 5],

@@ -23,7 +23,7 @@ const operation: fc.Arbitrary<RegisterOperation> = fc
     return { ...common, op: 'cas', from: a, value: b, swapped: ok ? swapped : undefined }
   })
 
-it('[LC5] agrees with the definition on every tiny history', () => {
+it('agrees with the definition on every tiny history', () => {
   let both = { ok: 0, violated: 0 }
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 7 }), history => {

@@ -47,7 +47,7 @@ function play(all: readonly (typeof drawn extends fc.Arbitrary<infer T> ? T : ne
     })
 }
 
-it('[LC3] never convicts a linearizable history, wherever it is asked to look', () => {
+it('never convicts a linearizable history, wherever it is asked to look', () => {
   fc.assert(
     fc.property(many, fc.boolean(), fc.nat(100), (all, distinct, part) => {
       const operations = play(all, distinct)
@@ -60,7 +60,7 @@ it('[LC3] never convicts a linearizable history, wherever it is asked to look', 
   )
 })
 
-it('[LC7] finds no plain contradiction in a linearizable history', () => {
+it('finds no plain contradiction in a linearizable history', () => {
   fc.assert(
     fc.property(many, fc.boolean(), (all, distinct) => {
       const history = new RegisterHistory(play(all, distinct), null)
@@ -72,7 +72,7 @@ it('[LC7] finds no plain contradiction in a linearizable history', () => {
   )
 })
 
-it('[LC3] convicts a false read from a stretch around it, at the cost of that stretch', () => {
+it('convicts a false read from a stretch around it, at the cost of that stretch', () => {
   // Few values, so that there is no plain contradiction. The lie is far from both ends.
   const honest = Array.from({ length: 4_000 }, (_, i): RegisterOperation => {
     const common = { client: 'c', key: 'k', call: 10 * i, return: 10 * i + 5, outcome: 'ok' } as const

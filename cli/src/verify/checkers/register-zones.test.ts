@@ -22,7 +22,7 @@ function step(
 const read = (value: number, call: number, end: number) => step('read', value, value, call, end)
 const write = (value: number, call: number, end: number) => step('write', value, value, call, end)
 
-it('[LC7] finds a stale read, a write between two reads, and a refusal of the held value', () => {
+it('finds a stale read, a write between two reads, and a refusal of the held value', () => {
   const held = [write(1, 0, 1), read(1, 10, 11)]
   expect(contradictedAt(held, 0, values)).toBe(Infinity)
   expect(contradictedAt([...held, write(2, 3, 4)], 0, values)).toBe(11)
@@ -33,19 +33,19 @@ it('[LC7] finds a stale read, a write between two reads, and a refusal of the he
   expect(contradictedAt([...held, step('swap', 1, 2, 3, 4)], 0, values)).toBe(11)
 })
 
-it('[LC7] finds a value that nobody wrote, and a value that was read before it was written', () => {
+it('finds a value that nobody wrote, and a value that was read before it was written', () => {
   expect(contradictedAt([read(5, 0, 1)], 0, values)).toBe(1)
   expect(contradictedAt([read(5, 0, 1), write(5, 2, 3), read(5, 4, 5)], 0, values)).toBe(Infinity)
   expect(contradictedAt([read(5, 0, 1), write(5, 2, 9), write(6, 1.2, 1.5)], 0, values)).toBe(1.5)
 })
 
-it('[LC7] concludes nothing from a value that two operations may have written', () => {
+it('concludes nothing from a value that two operations may have written', () => {
   const twice = [write(1, 0, 1), read(1, 10, 11), write(2, 3, 4), write(1, 5, Infinity)]
   expect(contradictedAt(twice, 0, values)).toBe(Infinity)
   expect(contradictedAt(twice.slice(0, 3), 1, values)).toBe(Infinity)
 })
 
-it('[LC7] stretches that touch at one instant are no contradiction', () => {
+it('stretches that touch at one instant are no contradiction', () => {
   // 1 is read from the instant at which the write of 2 has returned. Both happen then, the read first.
   const touching = [write(1, 0, 1), read(1, 5, 6), write(2, 4, 5), read(2, 8, 9)]
   expect(contradictedAt(touching, 0, values)).toBe(Infinity)

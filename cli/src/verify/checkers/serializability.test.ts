@@ -18,12 +18,12 @@ function anomalies(history: ListTransaction[]): readonly Anomaly[] {
 const types = (history: ListTransaction[]) => anomalies(history).map(anomaly => anomaly.type)
 
 describe('anomalies that a single read shows', () => {
-  it('[SR1] G1a: an append of a transaction that failed is read', () => {
+  it('G1a: an append of a transaction that failed is read', () => {
     const history = [txn([append('x', 1)], { outcome: 'fail' }), txn([read('x', 1)])]
     expect(types(history)).toEqual(['G1a'])
   })
 
-  it('[SR1] an append of unknown outcome may be read or not', () => {
+  it('an append of unknown outcome may be read or not', () => {
     const unknown = txn([append('x', 1), append('y', 1)], { outcome: 'unknown', return: undefined })
     expect(types([unknown, txn([read('x', 1)])])).toEqual([])
     expect(types([unknown, txn([read('x')])])).toEqual([])
@@ -31,12 +31,12 @@ describe('anomalies that a single read shows', () => {
     expect(types([unknown, txn([read('x', 1), read('y')])])).toEqual(['G-single'])
   })
 
-  it('[SR2] G1b: a version between two appends of one transaction is read', () => {
+  it('G1b: a version between two appends of one transaction is read', () => {
     const history = [txn([append('x', 1), append('x', 2)]), txn([read('x', 1)])]
     expect(types(history)).toContain('G1b')
   })
 
-  it('[SR3] internal: a transaction does not see its own append, or sees a list change under it', () => {
+  it('internal: a transaction does not see its own append, or sees a list change under it', () => {
     expect(types([txn([append('x', 1), read('x')])])).toEqual(['internal'])
     expect(types([txn([read('x', 1), append('x', 1)])])).toEqual(['internal'])
     const changes = txn([read('x'), read('x', 1)])
@@ -44,7 +44,7 @@ describe('anomalies that a single read shows', () => {
     expect(types([txn([append('x', 1), read('x', 1), append('x', 2), read('x', 1, 2)])])).toEqual([])
   })
 
-  it('[SR4] incompatible orders, duplicate and unwritten elements', () => {
+  it('incompatible orders, duplicate and unwritten elements', () => {
     const writes = [txn([append('x', 1)]), txn([append('x', 2)])]
     expect(types([...writes, txn([read('x', 1, 2)]), txn([read('x', 2)])])).toContain('incompatible order')
     expect(types([...writes, txn([read('x', 1, 2, 1)])])).toContain('duplicate element')
@@ -54,7 +54,7 @@ describe('anomalies that a single read shows', () => {
 })
 
 describe('cycles', () => {
-  it('[SR5] G0: two transactions append to two lists in opposite orders', () => {
+  it('G0: two transactions append to two lists in opposite orders', () => {
     const history = [
       txn([append('x', 1), append('y', 1)]),
       txn([append('x', 2), append('y', 2)]),
@@ -64,37 +64,37 @@ describe('cycles', () => {
     expect(anomalies(history)).toMatchObject([{ type: 'G0', realTime: false }])
   })
 
-  it('[SR5] G1c: two transactions read each other', () => {
+  it('G1c: two transactions read each other', () => {
     const history = [txn([append('x', 1), read('y', 1)]), txn([append('y', 1), read('x', 1)])]
     expect(anomalies(history)).toMatchObject([{ type: 'G1c', realTime: false }])
   })
 
-  it('[SR5] G-single: a lost update, and a read skew', () => {
+  it('G-single: a lost update, and a read skew', () => {
     const lost = [txn([read('x'), append('x', 1)]), txn([read('x'), append('x', 2)]), txn([read('x', 1, 2)])]
     expect(anomalies(lost)).toMatchObject([{ type: 'G-single', realTime: false }])
     const skewed = [txn([append('x', 1), append('y', 1)]), txn([read('x', 1), read('y')])]
     expect(anomalies(skewed)).toMatchObject([{ type: 'G-single', realTime: false }])
   })
 
-  it('[SR5] G2: write skew', () => {
+  it('G2: write skew', () => {
     const history = [txn([read('x'), append('y', 1)]), txn([read('y'), append('x', 1)])]
     expect(anomalies(history)).toMatchObject([{ type: 'G2', realTime: false }])
   })
 
-  it('[SR5] a lost update is found even if nobody read it afterwards', () => {
+  it('a lost update is found even if nobody read it afterwards', () => {
     const history = [txn([read('x'), append('x', 1)]), txn([read('x'), append('x', 2)])]
     expect(types(history)).toEqual(['G2'])
     expect(types(history.slice(0, 1))).toEqual([])
   })
 
-  it('[SR6] real time: a transaction must see everything that ended before it began', () => {
+  it('real time: a transaction must see everything that ended before it began', () => {
     const write = txn([append('x', 1)], { call: 0, return: 10 })
     const stale = txn([read('x')], { call: 11, return: 20 })
     expect(anomalies([write, stale])).toMatchObject([{ type: 'G-single', realTime: true }])
     expect(types([write, { ...stale, call: 10 }])).toEqual([])
   })
 
-  it('[SR6] real time orders transactions even with others in between', () => {
+  it('real time orders transactions even with others in between', () => {
     const history = [
       txn([append('x', 1)], { call: 0, return: 10 }),
       txn([append('z', 1)], { call: 11, return: 12 }),
@@ -106,7 +106,7 @@ describe('cycles', () => {
     expect(found && 'cycle' in found ? found.cycle : []).toHaveLength(2)
   })
 
-  it('[SR7] the shortest cycle of the worst kind is shown, with the reasons', () => {
+  it('the shortest cycle of the worst kind is shown, with the reasons', () => {
     const ring = Array.from({ length: 5 }, (_, i) => txn([append(`k${i}`, 1), read(`k${(i + 1) % 5}`, 1)]))
     const pair = [txn([append('k0', 2), append('a', 1), read('b', 1)]), txn([append('b', 1), read('a', 1)])]
     const [found] = anomalies([...ring, ...pair, txn([read('k0', 1, 2)])])
@@ -153,7 +153,7 @@ describe('against the definition', () => {
     })
   }
 
-  it('[SR8] agrees with the definition on every tiny history', () => {
+  it('agrees with the definition on every tiny history', () => {
     const seen = { ok: 0, violated: 0 }
     const lies = fc.array(fc.constantFrom(0, 0, 0, 1, 2), { maxLength: 6 })
     fc.assert(

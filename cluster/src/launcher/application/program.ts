@@ -28,7 +28,7 @@ export interface MemberSettings {
   readonly listen: Greeting['listen']
   readonly service: string
   readonly hasFaults: boolean
-  /** [LA8] Undefined if the program may use its own backup options. */
+  /** Undefined if the program may use its own backup options. */
   readonly backups: string | undefined
   readonly logFile: string
 }
@@ -130,7 +130,7 @@ function environmentOf(settings: MemberSettings): NodeJS.ProcessEnv {
 }
 
 /**
- * [LA6] Kills the program's process group when the program or the launcher has exited: either one closes the shell's
+ * Kills the program's process group when the program or the launcher has exited: either one closes the shell's
  * input. The program could not do this itself while it is paused, or in an endless loop.
  */
 function startWatchdog(child: ChildProcess, notify: (line: string) => void): void {

@@ -39,16 +39,16 @@ test.each<[ObservedNode, string | undefined]>([
   [node('n3', { problem: 'recovering', hasLostData: true }), 'n3 is not ready: recovering'],
   [node('n3', { silent: 'n2' }), 'n3 does not hear n2'],
   [node('n3', { leader: null }), 'n3 does not follow n1, the leader of app.0'],
-])('[FE2] recovery waits for every node: case %#', (n3, reason) => {
+])('recovery waits for every node: case %#', (n3, reason) => {
   expect(pendingRecovery(seen([node('n1'), node('n2'), n3]))).toBe(reason)
   expect(pendingRecovery(seen([node('n1'), node('n2'), n3], delay(50)))).toBe(reason)
 })
 
-test('[FE2] recovery waits for an election', () => {
+test('recovery waits for an election', () => {
   expect(pendingRecovery(seen([node('n2'), node('n3')]))).toBe('app.0 has no leader')
 })
 
-test('[FE3] recovery leaves out what the remaining faults prevent', () => {
+test('recovery leaves out what the remaining faults prevent', () => {
   const stuck = { problem: 'no majority', leader: null, silent: 'n1' }
   const cases = {
     alone: seen([node('n3', stuck)]),
@@ -61,7 +61,7 @@ test('[FE3] recovery leaves out what the remaining faults prevent', () => {
   for (const [name, one] of Object.entries(cases)) expect(pendingRecovery(one), name).toBeUndefined()
 })
 
-test('[FE5] a leader that was killed or isolated does not count, although all nodes still name it', () => {
+test('a leader that was killed or isolated does not count, although all nodes still name it', () => {
   const all = ids.map(id => node(id))
   expect(leaderOf(seen(all), group)).toBe('n1')
   expect(leaderOf(seen(all.slice(1)), group)).toBeUndefined()
@@ -70,7 +70,7 @@ test('[FE5] a leader that was killed or isolated does not count, although all no
   expect(leaderOf(seen(elected), group)).toBe('n3')
 })
 
-test('[FE5] an election needs a connected majority', () => {
+test('an election needs a connected majority', () => {
   const two = [node('n2'), node('n3')]
   expect([canElect(seen(two), group), canElect(seen(two, cutFrom('n2')), group)]).toEqual([true, false])
 })

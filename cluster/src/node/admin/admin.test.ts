@@ -354,7 +354,7 @@ describe('faults', () => {
       'propose',
       '"propose" stays within a node, where faults do not apply; message types between nodes: accept, ',
     ],
-  ])('[GW10] for messages of type %s are refused, with a list of the valid types', async (type, why) => {
+  ])('for messages of type %s are refused, with a list of the valid types', async (type, why) => {
     const { get, plane } = appWith()
     const { status, body } = await get('/faults', post({ id: 'a', action: 'drop', messageType: type }))
     expect({ status, detail: (body as { detail: string }).detail }).toEqual({

@@ -147,7 +147,7 @@ export function adminApp(options: AdminOptions): Hono {
   app.get('/functions', c => c.json(options.functions.report(parse(functionsQuery, c.req.query()).windowMs)))
   app.get('/recording', c => {
     const dashboard = c.req.query('dashboard')
-    // [TK14] Other callers see this address in their error messages.
+    // Other callers see this address in their error messages.
     if (dashboard !== undefined && principalIn(c)?.role !== 'viewer') options.dashboard.report(dashboard)
     return sendRecording(c, options.recordings)
   })

@@ -30,7 +30,7 @@ test('[ND42] a forwarded action names its caller, also if it fails', async () =>
 test.each([
   ['app', 2],
   ['other', 0],
-])('[TK12] a call with write permission on %s has %i entries', async (keyspace, count) => {
+])('a call with write permission on %s has %i entries', async (keyspace, count) => {
   const log = vi.fn()
   const incoming = { headers: {} }
   setPrincipal(incoming.headers, { role: 'client', token: { read: ['app'], write: [keyspace] } } as never)

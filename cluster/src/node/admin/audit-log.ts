@@ -36,7 +36,7 @@ export function auditActions(log: Log): MiddlewareHandler {
   }
 }
 
-/** [TK12] For routes that require write permission on a keyspace. Rejections have their own, bounded entries. */
+/** For routes that require write permission on a keyspace. Rejections have their own, bounded entries. */
 export function auditWrites(log: Log, keyspace: string): MiddlewareHandler {
   const audit = auditActions(log)
   return (c, next) => {

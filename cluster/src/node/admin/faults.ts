@@ -27,10 +27,10 @@ const messageRule = z.strictObject({
 })
 
 const diskMs = z.number().min(0).max(slowestDiskMs)
-/** The commits of a node take longer (FT1). */
+/** The commits of a node take longer. */
 export const slowDisk = { delayMs: diskMs, jitterMs: diskMs.default(0), seed: z.int().default(1), durationMs }
 
-/** A node dies when it handles a message (FT3). */
+/** A node dies when it handles a message. */
 export const crashStep = {
   messageType: handledTypeSchema,
   group: z.string().min(1).max(128).optional(),

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { QueueDrains } from './queue-drains.ts'
 
-test('[RT12] a drain outlasts its request, and a queue has one drain at a time', async () => {
+test('a drain outlasts its request, and a queue has one drain at a time', async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const drains = new QueueDrains(vi.fn())
@@ -16,7 +16,7 @@ test('[RT12] a drain outlasts its request, and a queue has one drain at a time',
   expect(await late).toEqual({ id, cancelled: 7 })
 })
 
-test('[RT12] a failure is logged and reported, and only recent outcomes are kept', async () => {
+test('a failure is logged and reported, and only recent outcomes are kept', async () => {
   const log = vi.fn()
   const drains = new QueueDrains(log)
   const id = drains.start('mail', () => Promise.reject(new Error('no leader')))

@@ -1,4 +1,4 @@
-/** [RT12] The drains or the purges of queues on this member. They can take longer than a proxy keeps a request open. */
+/** The drains or the purges of queues on this member. They can take longer than a proxy keeps a request open. */
 import { nanoid } from 'nanoid'
 import { HttpProblem } from '../gateway/problem.ts'
 import type { Log } from '../logging/log.ts'

@@ -52,7 +52,7 @@ async function ask(recordings: RecordingSource, query: string) {
   return { status: response.status, body: (await response.json()) as never }
 }
 
-test('[GW30] requests are found by key and by duration, and all are counted', async () => {
+test('requests are found by key and by duration, and all are counted', async () => {
   const recordings = recorded(2_000)
   expect((await ask(recordings, 'about=k7')).body).toMatchObject({
     requests: [{ node: 'n1', path: '/kv/kv/k7', transaction: 'n1.s:7', outcome: 'ok' }],
@@ -66,13 +66,13 @@ test('[GW30] requests are found by key and by duration, and all are counted', as
   expect((await ask(recordings, 'failed=true')).body).toMatchObject({ found: 20 })
 })
 
-test('[GW30] a wrong query is refused in a sentence', async () => {
+test('a wrong query is refused in a sentence', async () => {
   const recordings = recorded(0)
   expect(await ask(recordings, 'limit=5000')).toMatchObject({ status: 400 })
   expect((await ask(recordings, 'slow=1')).body).toMatchObject({ detail: /unknown key "slow"/ })
 })
 
-test('[GW30] the node works on after each block', async () => {
+test('the node works on after each block', async () => {
   const recordings = recorded(10)
   const [block] = [...recordings.read('requests', 0, Number.MAX_SAFE_INTEGER)]
   if (block === undefined) throw new Error('nothing is recorded')

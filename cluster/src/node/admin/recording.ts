@@ -36,7 +36,7 @@ export function sendRecording(c: Context, recordings: RecordingSource): Response
 
 /**
  * Query: `from` and `to` in Unix milliseconds (default: everything). `after` and `began` omit the records that the caller has
- * (RC13). Without them, `trim=true` omits those outside the time (RC17).
+ *. Without them, `trim=true` omits those outside the time.
  */
 export function sendExcerpt(
   c: Context,

@@ -2,7 +2,7 @@ import type { GroupAudit, Walk } from '@synod/actors'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ReplicaAudits } from './replica-audit.ts'
 
-test('[VF12] a paused audit continues with its cursor, and ends when it is abandoned', async () => {
+test('a paused audit continues with its cursor, and ends when it is abandoned', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   let open = 0

@@ -13,7 +13,7 @@ const pollMs = 10
 const maxPaused = 32
 const maxPauseMs = 15_000
 
-/** [VF11] Hashes the state as of `slot`. The hash is null if the replica is past the slot, or does not reach it in time. */
+/** Hashes the state as of `slot`. The hash is null if the replica is past the slot, or does not reach it in time. */
 export async function auditAtSlot(
   slot: number,
   state: () => unknown,

@@ -1,4 +1,4 @@
-/** Queues large HTTP bodies until they fit their budget (GW23). A queued body is unread, so TCP slows its client. */
+/** Queues large HTTP bodies until they fit their budget. A queued body is unread, so TCP slows its client. */
 import type { ByteBudget, ByteThrottle } from './byte-budget.ts'
 
 interface Waiting {

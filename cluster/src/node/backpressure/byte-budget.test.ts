@@ -3,7 +3,7 @@ import { ByteBudget, ByteThrottle, smallBytes } from './byte-budget.ts'
 
 const mebibyte = 1024 * 1024
 
-test('[GW24] only a few large values continue in one round of the event loop', async () => {
+test('only a few large values continue in one round of the event loop', async () => {
   const pace = new ByteThrottle()
   let written = 0
   const write = () => {
@@ -16,7 +16,7 @@ test('[GW24] only a few large values continue in one round of the event loop', a
   await vi.waitFor(() => expect(written).toBe(10))
 })
 
-test('[GW22] small values, and a value that is alone, always find room', () => {
+test('small values, and a value that is alone, always find room', () => {
   const room = new ByteBudget(mebibyte)
   expect(room.take(2 * mebibyte)).toBe(true)
   expect(room.take(smallBytes + 1)).toBe(false)

@@ -45,7 +45,7 @@ export class ByteBudget {
   }
 }
 
-/** [GW24] Handling this much takes about 10 ms, so that votes and small requests can run in between. */
+/** Handling this much takes about 10 ms, so that votes and small requests can run in between. */
 const roundBytes = 4 * 1024 * 1024
 
 export class ByteThrottle {

@@ -1,4 +1,4 @@
-/** Finds clients with unread responses or incomplete frames (GW21). Periodic checks cost active clients nothing. */
+/** Finds clients with unread responses or incomplete frames. Periodic checks cost active clients nothing. */
 import type { ByteBudget } from './byte-budget.ts'
 
 export const stallCheckMs = 1_000

@@ -26,7 +26,7 @@ function setUp() {
   return { budget, work: budget.of('app.0'), lines, pass }
 }
 
-test('[FU20] the status and the metrics show running and paused activities', () => {
+test('the status and the metrics show running and paused activities', () => {
   const { budget, work, pass } = setUp()
   work.reserve('backup', { heapBytes: 7 })
   work.progress('backup', { done: mb, total: 4 * mb, unit: 'bytes' })
@@ -46,7 +46,7 @@ test('[FU20] the status and the metrics show running and paused activities', () 
   ])
 })
 
-test('[FU21] a long activity is logged from start to end, and a short one is not', () => {
+test('a long activity is logged from start to end, and a short one is not', () => {
   const { work, lines, pass } = setUp()
   work.reserve('checkpoint', {})
   work.reserve('index build', {})

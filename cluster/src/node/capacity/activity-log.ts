@@ -1,4 +1,4 @@
-/** [FU21] Logs the start, progress, pauses and end of long background activities. */
+/** Logs the start, progress, pauses and end of long background activities. */
 import type { ActivityStatus } from '@synod/runtime/protocol'
 import { secondsText } from '../../text/format.ts'
 import type { Level, Log } from '../logging/log.ts'

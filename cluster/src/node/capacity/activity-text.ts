@@ -10,7 +10,7 @@ export interface DescribedActivity extends ActivityStatus {
 /** Shorter activities, such as most checkpoints, are not listed. */
 const listedAfterMs = 1_000
 
-/** [FU20] Paused ones first. */
+/** Paused ones first. */
 export function listedActivities(all: readonly ActivityStatus[]): DescribedActivity[] {
   return all
     .filter(({ elapsedMs, paused }) => elapsedMs >= listedAfterMs || paused?.lacks === 'disk')

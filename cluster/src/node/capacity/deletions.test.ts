@@ -15,11 +15,11 @@ test.each<[string, boolean, Operation[]]>([
   ['a deletion with a new row', false, [deletion, row]],
   ['a tombstone alone', false, [tombstone]],
   ['a deletion with an append', false, [deletion, { op: 'append', ...at, value: 1 }]],
-])('[FU2] %s is accepted on a full disk: %s', (_name, expected, operations) => {
+])('%s is accepted on a full disk: %s', (_name, expected, operations) => {
   expect(isDeletion({ type: 'transact', operations, deadlineMs: 1 })).toBe(expected)
 })
 
-test('[FU33] a limited number of deletions with an idempotency key is accepted during each disk shortage', () => {
+test('a limited number of deletions with an idempotency key is accepted during each disk shortage', () => {
   const allowance = new DeletionAllowance(2)
   const admits = (operation: Operation): boolean =>
     allowance.admits({ type: 'transact', operations: [operation], deadlineMs: 1, retainMs: 1 })

@@ -31,7 +31,7 @@ test('a folder that disappears changes nothing', () => {
   expect(gauge.use(noData).freeBytes).toBeGreaterThan(0)
 })
 
-test('[FU30] each priority leaves its own reserve', () => {
+test('each priority leaves its own reserve', () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-gauge-'))
   const gauge = new DiskGauge(folder, 1)
   // Without the folder, the measurement stays constant.

@@ -45,7 +45,7 @@ export class DiskGauge {
     if (this.#free.length > windowSamples) this.#free.shift()
   }
 
-  /** [FU30] The space that work of this priority may use now. It can be negative. */
+  /** The space that work of this priority may use now. It can be negative. */
   availableBytes(priority: WorkPriority): number {
     this.#ifFolderExists(() => {
       this.#freeBytes = freeBytesAt(this.#folder)

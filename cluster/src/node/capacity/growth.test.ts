@@ -28,11 +28,11 @@ test.each<[ClientRequest, keyof typeof storageGrowth]>([
   [{ ...asked, type: 'pay' }, 'change'],
   [{ type: 'find', order: 'o', deadlineMs: 1 }, 'nothing'],
   [{ type: 'batchInit', users: 9, money: 1, deadlineMs: 1 }, 'rows'],
-])('[FU2] %j leaves %s', (request, most) => {
+])('%j leaves %s', (request, most) => {
   expect(growthOf(request)).toBe(storageGrowth[most])
 })
 
-test('[FU5] the rows of a batch are counted', () => {
+test('the rows of a batch are counted', () => {
   const batch = { type: 'batchInit', deadlineMs: 1, price: 1 } as const
   expect(rowsOfBatch({ ...batch, orders: 7, items: 8, users: 9 })).toBe(7)
   expect(rowsOfBatch({ ...batch, items: 8, stock: 1 })).toBe(8)

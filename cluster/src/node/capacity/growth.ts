@@ -85,7 +85,7 @@ interface Bookkeeping {
 
 const maxBookkeepingLength = 4_096
 
-/** [FU2] Whether the request only deletes data, apart from the rows that the library writes when it deletes. */
+/** Whether the request only deletes data, apart from the rows that the library writes when it deletes. */
 export function isDeletion(request: ClientRequest): boolean {
   if (request.type !== 'transact' || 'retainMs' in request) return false
   const { operations } = request
@@ -104,7 +104,7 @@ export function isDeletion(request: ClientRequest): boolean {
   return puts.length <= 2 * markers + Math.min(tombstones + Number(hasNotice), deletions)
 }
 
-/** [FU33] Admits deletions with an idempotency key below the disk reserve. Each stores a result, so their number is limited. */
+/** Admits deletions with an idempotency key below the disk reserve. Each stores a result, so their number is limited. */
 export class DeletionAllowance {
   readonly #maxOperations: number
   /** Undefined above the reserve. */

@@ -17,11 +17,11 @@ test.for([
   [3000, 1500, 1548, 1692],
   [8192, 2048, 2096, 2240],
   [65_536, 4096, 4144, 4288],
-] as const)('[FU7] with %i MB of memory, the heap limit is %i MB', ([memory, old, node22, node24]) => {
+] as const)('with %i MB of memory, the heap limit is %i MB', ([memory, old, node22, node24]) => {
   expect([oldMb(node22, { memory, v8Major: 12 }), oldMb(node24, { memory })]).toEqual([old, old])
 })
 
-test('[FU7] flags and resource limits count if they took effect', () => {
+test('flags and resource limits count if they took effect', () => {
   expect(oldMb(312, { flags: '--max-old-space-size=80 --max_old_space_size=120' })).toBe(120)
   expect(oldMb(4120, { flags: '--max-semi-space-size=5' })).toBe(4096)
   expect(oldMb(2602, { flags: '--max-old-space-size-percentage=10' })).toBe(2410)

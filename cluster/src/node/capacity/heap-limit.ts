@@ -1,5 +1,5 @@
 /**
- * [FU7] The limit of V8's old generation, which holds the data. V8 reports only the sum of it and three semi-spaces,
+ * The limit of V8's old generation, which holds the data. V8 reports only the sum of it and three semi-spaces,
  * whose size is a power of two that depends on the memory, the version and the flags.
  */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'

@@ -102,7 +102,7 @@ test('[FU1, FU6] a refusal names the full node, what it lacks, and the remedy', 
   )
 })
 
-test('[FU5] a batch must fit the disk; other requests are let through', () => {
+test('a batch must fit the disk; other requests are let through', () => {
   expect(batchCapacityError(100_000, { disk: disk(900) })).toBeUndefined()
   expect(batchCapacityError(100_000, { disk: disk(410) })).toMatch(
     /^not enough capacity for 100000 rows, which need up to 38 MB: the disk has 410 MB left/,
@@ -110,7 +110,7 @@ test('[FU5] a batch must fit the disk; other requests are let through', () => {
   expect(batchCapacityError(0, { disk: disk(300) })).toBeUndefined()
 })
 
-test('[FU8] full buffers reject nothing, but resident data cannot take their space', () => {
+test('full buffers reject nothing, but resident data cannot take their space', () => {
   const steps = [70, 75, 77, 86].map(percent => ({
     heap: { ...heap(percent), bufferBytes: 40 * mb },
     disk: disk(10_400),

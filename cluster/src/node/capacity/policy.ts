@@ -16,7 +16,7 @@ const maxShareWithResults = 0.75
 /** How far a node must recover before it accepts requests again, so that it does not flap. */
 const hysteresis = { heap: 0.05, disk: 1.25 } as const
 
-/** [FU8] The heap without the buffers, which have their own limits. */
+/** The heap without the buffers, which have their own limits. */
 function residentHeap({ usedBytes, limitBytes, bufferBytes }: HeapUse): Omit<HeapUse, 'bufferBytes'> {
   // The size of the buffers is an estimate.
   const excluded = Math.min(bufferBytes, usedBytes, limitBytes / 2)

@@ -101,7 +101,7 @@ function failWhenDown(upstream: ClientRequest, isDown: () => Promise<boolean>): 
   upstream.once('close', () => clearTimeout(timer))
 }
 
-/** [FW1] `Host`, `Origin` and credentials are unchanged, and a remote caller does not become a local one. */
+/** `Host`, `Origin` and credentials are unchanged, and a remote caller does not become a local one. */
 function headersFor(request: IncomingMessage): OutgoingHttpHeaders {
   const { host: _sent, ...headers } = without(request.headersDistinct, droppedFromRequest)
   // The server has replaced `Host` if the target was a full URL.

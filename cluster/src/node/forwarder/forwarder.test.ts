@@ -71,7 +71,7 @@ async function forwarding(
   return { send, port, received, ids: () => received.map(({ id }) => id) }
 }
 
-test('[FW1] the headers of a local caller and of the response pass unchanged', async () => {
+test('the headers of a local caller and of the response pass unchanged', async () => {
   const { send, received } = await forwarding([
     (_request, response) =>
       response.writeHead(400, { traceparent: 'back', 'idempotency-key': 'a' }).end('no'),
@@ -91,7 +91,7 @@ test('[FW1] the headers of a local caller and of the response pass unchanged', a
 test.each([
   ['192.0.2.1', {}, '192.0.2.1'],
   [undefined, { 'x-forwarded-for': '192.0.2.1', connection: 'x-forwarded-for' }, '192.0.2.1, 127.0.0.1'],
-])('[FW1] a remote caller stays remote: from %s with %o', async (address, headers, expected) => {
+])('a remote caller stays remote: from %s with %o', async (address, headers, expected) => {
   const { send, received } = await forwarding([ok], {}, address)
   await send('POST', headers)
   expect(received[0]?.request.headers['x-forwarded-for']).toBe(expected)
@@ -101,7 +101,7 @@ test.each([
   ['POST', 'crashes', crash],
   ['DELETE', 'crashes', crash],
   ['POST', 'hangs', hang],
-])('[FW2, FW4] a %s is not repeated if its backend %s', async (method, _how, behaviour) => {
+])('a %s is not repeated if its backend %s', async (method, _how, behaviour) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const { send, ids } = await forwarding([behaviour, ok])
   const { status, body } = await send(method, { 'idempotency-key': 'a' })
@@ -109,13 +109,13 @@ test.each([
   expect(ids()).toEqual(['n1'])
 })
 
-test('[FW2] a read goes to another backend', async () => {
+test('a read goes to another backend', async () => {
   const { send, ids } = await forwarding([crash, ok])
   expect(await send('GET')).toMatchObject({ status: 200 })
   expect(ids()).toEqual(['n1', 'n2'])
 })
 
-test('[FW2] a response that breaks off is not passed on as complete', async () => {
+test('a response that breaks off is not passed on as complete', async () => {
   const { send, ids } = await forwarding([
     ({ socket }, response) => response.write('half', () => socket.destroy()),
     ok,
@@ -124,13 +124,13 @@ test('[FW2] a response that breaks off is not passed on as complete', async () =
   expect(ids()).toEqual(['n1'])
 })
 
-test('[FW3] a request that was not sent goes to another backend, with its body', async () => {
+test('a request that was not sent goes to another backend, with its body', async () => {
   const { send } = await forwarding(['closed', (request, response) => request.pipe(response)])
   const body = 'x'.repeat(300_000)
   expect(await send('POST', {}, body)).toMatchObject({ status: 200, body })
 })
 
-test('[FW3] an unavailable backend is skipped, and each is tried once', async () => {
+test('an unavailable backend is skipped, and each is tried once', async () => {
   expect(await (await forwarding([rejecting('unavailable'), ok])).send()).toMatchObject({ status: 200 })
   const { send, ids } = await forwarding([rejecting('unavailable'), rejecting('unavailable')])
   expect(await send()).toMatchObject({ status: 503, body: expect.stringContaining('from the node') })
@@ -147,14 +147,14 @@ test.each<[string, RequestListener, (string | undefined)?, Partial<ForwarderOpti
     undefined,
     { deadlineMs: () => 0, graceMs: 600_000 },
   ],
-])('[FW3] this response is final: %s', async (_what, behaviour, body, options) => {
+])('this response is final: %s', async (_what, behaviour, body, options) => {
   const { send, ids } = await forwarding([behaviour, ok], options)
   expect(await send('POST', {}, body)).toMatchObject({ status: 503 })
   expect(ids()).toEqual(['n1'])
 })
 
 test.each([[[]], [['closed', 'closed'] as const]])(
-  '[FW3] with the backends %j, the rejection is definite',
+  'with the backends %j, the rejection is definite',
   async list => {
     const { status, headers, body } = await (await forwarding(list)).send()
     expect([status, headers['retry-after'], JSON.parse(body).type]).toEqual([
@@ -168,7 +168,7 @@ test.each([[[]], [['closed', 'closed'] as const]])(
 const rawRequest = 'GET /a HTTP/1.1\r\nHost: a\r\n\r\n'
 
 test.each(['destroy', 'resetAndDestroy'] as const)(
-  '[FW4] a caller that leaves (%s) ends the request, and frees its place',
+  'a caller that leaves (%s) ends the request, and frees its place',
   async leave => {
     const { port, send, received, ids } = await forwarding(
       [(request, response) => request.url === '/a' || ok(request, response), ok],
@@ -185,7 +185,7 @@ test.each(['destroy', 'resetAndDestroy'] as const)(
   },
 )
 
-test('[FW4] a caller that half-closes its connection gets the response', async () => {
+test('a caller that half-closes its connection gets the response', async () => {
   const { port } = await forwarding([ok])
   expect(await text(connect(port, '127.0.0.1').end(rawRequest))).toMatch(/^HTTP\/1.1 200 .*ok$/s)
 })
@@ -207,7 +207,7 @@ function probed(health: Record<string, Health | Promise<Health>>) {
   return { backends, list, errors, after, choose: (...tried: string[]) => backends.choose(new Set(tried)) }
 }
 
-test('[FW5] the healthiest and least busy backend is chosen, and one that is down only if all are', async () => {
+test('the healthiest and least busy backend is chosen, and one that is down only if all are', async () => {
   const health: Record<string, Health> = { a: 'down', b: 'degraded', c: 'healthy', d: 'healthy' }
   const { after, choose } = probed(health)
   await after(0)
@@ -224,7 +224,7 @@ test('[FW5] the healthiest and least busy backend is chosen, and one that is dow
   expect(choose('b', 'c', 'd')?.id).toBe('a')
 })
 
-test('[FW5] after a pause, old results are not used, and a probe that hangs delays nothing', async () => {
+test('after a pause, old results are not used, and a probe that hangs delays nothing', async () => {
   const health: Record<string, Health | Promise<Health>> = { a: 'healthy', b: 'healthy' }
   const { after, choose } = probed(health)
   await after(0)
@@ -233,7 +233,7 @@ test('[FW5] after a pause, old results are not used, and a probe that hangs dela
   expect([choose()?.id, choose()?.id]).toEqual(['b', 'b'])
 })
 
-test('[FW5] backends come and go, and the last list outlives its source', async () => {
+test('backends come and go, and the last list outlives its source', async () => {
   const health: Record<string, Health> = { a: 'healthy' }
   const { after, choose, list, errors } = probed(health)
   await after(0)

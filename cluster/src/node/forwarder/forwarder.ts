@@ -12,7 +12,7 @@ export interface ForwarderOptions {
   readonly backends: Backends
   /** The time after which a backend gives up on this request, and responds with an error. May be infinite. */
   deadlineMs(request: IncomingMessage): number
-  /** [FW6] The backends run unknown code, so neither a method nor a response shows that a request had no effect. */
+  /** The backends run unknown code, so neither a method nor a response shows that a request had no effect. */
   readonly isOpaque?: boolean
   /** How much longer than its deadline a backend may take. */
   readonly graceMs?: number
@@ -36,7 +36,7 @@ export class Forwarder {
     return this.#admit(request, response, false)
   }
 
-  /** [FW7] Takes the arguments of a server's `upgrade` event for a WebSocket handshake. Never rejects. */
+  /** Takes the arguments of a server's `upgrade` event for a WebSocket handshake. Never rejects. */
   upgrade(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
     socket.unshift(head)
     return this.#admit(request, responseOn(request, socket), true)
@@ -123,7 +123,7 @@ function isSmallRejection({ statusCode, headers }: IncomingMessage): boolean {
   )
 }
 
-/** [FW3] `overloaded` had no effect either, but sending it on would multiply the load. */
+/** `overloaded` had no effect either, but sending it on would multiply the load. */
 function isUnavailable(body: Buffer): boolean {
   try {
     return JSON.parse(body.toString()).type === 'urn:synod:problem:unavailable'

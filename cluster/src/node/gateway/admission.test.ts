@@ -106,7 +106,7 @@ class Slots {
 }
 
 describe('requests that a node can answer in time are admitted', () => {
-  test("[GW1] below the node's capacity, nobody is refused, at any rate", () => {
+  test("below the node's capacity, nobody is refused, at any rate", () => {
     for (const rate of [0.01, 0.5, 3, 20]) {
       const server = new Server()
       server.run(20_000, rate * 0.95, rate)
@@ -114,14 +114,14 @@ describe('requests that a node can answer in time are admitted', () => {
     }
   })
 
-  test('[GW1] a crowd after calm is admitted, because its speed is not known yet', () => {
+  test('a crowd after calm is admitted, because its speed is not known yet', () => {
     const server = new Server()
     server.run(10_000, 0.05, 10)
     server.tick(5_000, 10)
     expect(server.refused).toBe(0)
   })
 
-  test('[GW1] so is a larger one soon after a crowd that was answered in time', () => {
+  test('so is a larger one soon after a crowd that was answered in time', () => {
     const server = new Server()
     for (const size of [200, 1_000, 5_000]) {
       server.tick(size, 10)
@@ -130,7 +130,7 @@ describe('requests that a node can answer in time are admitted', () => {
     expect(server.refused).toBe(0)
   })
 
-  test('[GW1] but not after one that had to wait for longer', () => {
+  test('but not after one that had to wait for longer', () => {
     const server = new Server()
     server.tick(1_500, 1)
     server.run(2_000, 0, 1)
@@ -138,7 +138,7 @@ describe('requests that a node can answer in time are admitted', () => {
     expect(server.queue.length).toBeLessThanOrEqual(1_000)
   })
 
-  test('[GW1] clients that send again only after an answer are never refused', () => {
+  test('clients that send again only after an answer are never refused', () => {
     const server = new Server()
     server.tick(2_000, 5)
     for (let at = 0; at < 30_000; at++) {
@@ -150,7 +150,7 @@ describe('requests that a node can answer in time are admitted', () => {
   })
 
   test.each([0, 250, 500, 750])(
-    '[GW1] a burst that starts %i ms into a second is limited by its actual rate',
+    'a burst that starts %i ms into a second is limited by its actual rate',
     offsetMs => {
       const rejectedAt = (answersPerMs: number) => {
         const server = new Server()
@@ -164,7 +164,7 @@ describe('requests that a node can answer in time are admitted', () => {
     },
   )
 
-  test('[GW1] a hundred simultaneous requests are no crowd, unless they would wait four times as long', () => {
+  test('a hundred simultaneous requests are no crowd, unless they would wait four times as long', () => {
     for (const answersPerMs of [0.04, 0.1, 1]) {
       const server = new Server()
       server.run(10_000, 0.9 * answersPerMs, answersPerMs)
@@ -179,7 +179,7 @@ describe('requests that a node can answer in time are admitted', () => {
   })
 
   test.each([0, 0.005, 0.02])(
-    '[GW1] nor if the node begins slowly, with %d answers a millisecond: it is cold, or its disk stalls',
+    'nor if the node begins slowly, with %d answers a millisecond: it is cold, or its disk stalls',
     atFirst => {
       const server = new Server()
       const keepOpen = (open: number, ms: number, answersPerMs: number) => {
@@ -192,7 +192,7 @@ describe('requests that a node can answer in time are admitted', () => {
     },
   )
 
-  test('[GW1] a node that stays slow refuses them after four times the wait', () => {
+  test('a node that stays slow refuses them after four times the wait', () => {
     const server = new Server()
     server.tick(few / 2, 0)
     server.run(4 * waitMs, 0, 0)
@@ -200,7 +200,7 @@ describe('requests that a node can answer in time are admitted', () => {
     expect(server.refused).toBe(10)
   })
 
-  test('[GW1] while nothing is answered, a few may wait; once something is, more may', () => {
+  test('while nothing is answered, a few may wait; once something is, more may', () => {
     const server = new Server()
     server.run(60_000, 1, 0)
     const waiting = server.queue.length
@@ -218,7 +218,7 @@ describe("beyond the node's capacity", () => {
     [5, waitMs / 4],
     [20, waitMs / 4],
   ])(
-    '[GW1] at %d times its capacity, it answers as many as ever, and admitted requests wait at most %i ms',
+    'at %d times its capacity, it answers as many as ever, and admitted requests wait at most %i ms',
     (times, atMost) => {
       const server = new Server()
       server.run(10_000, 1.5, 2)
@@ -232,7 +232,7 @@ describe("beyond the node's capacity", () => {
   )
 
   test.each([200, 300, 400, 700])(
-    '[GW1] requests that take %i ms by themselves, 2,000 a second, soon reach the full rate',
+    'requests that take %i ms by themselves, 2,000 a second, soon reach the full rate',
     tookMs => {
       const server = new Slots(tookMs, 2 * tookMs)
       server.run(20_000, 1.5)
@@ -244,7 +244,7 @@ describe("beyond the node's capacity", () => {
     },
   )
 
-  test('[GW1] soon after a flood, everybody is answered at once again', () => {
+  test('soon after a flood, everybody is answered at once again', () => {
     const server = new Server()
     server.run(60_000, 10, 2)
     server.run(5_000, 1.5, 2)
@@ -253,14 +253,14 @@ describe("beyond the node's capacity", () => {
     expect(server.refused).toBe(before)
   })
 
-  test('[GW1] it adapts when the node becomes slower', () => {
+  test('it adapts when the node becomes slower', () => {
     const server = new Server()
     server.run(10_000, 10, 5)
     server.run(20_000, 10, 0.5)
     expect(server.run(20_000, 10, 0.5).longest).toBeLessThan(1.2 * waitMs)
   })
 
-  test("[GW1] a leader's absence of three seconds costs only the requests that would have waited", () => {
+  test("a leader's absence of three seconds costs only the requests that would have waited", () => {
     const server = new Server()
     server.run(10_000, 1.9, 2)
     server.run(3_000, 1.9, 0)
@@ -273,7 +273,7 @@ describe("beyond the node's capacity", () => {
 })
 
 describe('during a failover', () => {
-  test('[GW42] an outage of any length leaves the limit as it was', () => {
+  test('an outage of any length leaves the limit as it was', () => {
     const server = new Server()
     server.run(10_000, 0.5, 2)
     const limit = server.admission.limit()
@@ -281,7 +281,7 @@ describe('during a failover', () => {
     expect(server.admission.limit()).toBe(limit)
   })
 
-  test('[GW42] so does a pause of the process, but not an idle period', () => {
+  test('so does a pause of the process, but not an idle period', () => {
     const limitAfterGap = (open: number) => {
       const server = new Server()
       server.run(10_000, 0.5, 2)
@@ -297,7 +297,7 @@ describe('during a failover', () => {
     ['routes', { type: 'routes' }],
     ['transact', { type: 'transacted', outcome: { status: 'unknown' } }],
     ['read', { type: 'read', status: 'unavailable' }],
-  ])('[GW42] a response to %s with %j does not end an outage', async (type, result) => {
+  ])('a response to %s with %j does not end an outage', async (type, result) => {
     const server = new Server()
     server.run(10_000, 0.5, 2)
     server.arrive(1)
@@ -310,7 +310,7 @@ describe('during a failover', () => {
     expect(server.admission.limit()).toBe(500)
   })
 
-  test('[GW43] a node admits the open requests of clients after each of several elections', () => {
+  test('a node admits the open requests of clients after each of several elections', () => {
     const server = new Server()
     for (let election = 0; election < 3; election++) {
       server.admission.onLeaderChange()
@@ -321,7 +321,7 @@ describe('during a failover', () => {
     expect(server.refused).toBe(0)
   })
 
-  test('[GW43] an election does not admit a flood', () => {
+  test('an election does not admit a flood', () => {
     const server = new Server()
     server.run(20_000, 10, 1)
     server.admission.onLeaderChange()
@@ -329,7 +329,7 @@ describe('during a failover', () => {
   })
 })
 
-test('[GW2] a request that is blocked by something else keeps nobody out', () => {
+test('a request that is blocked by something else keeps nobody out', () => {
   const server = new Server()
   const stuck = Array.from({ length: 150 }, () => server.admission.enter())
   server.run(3_000, 1, 2)
@@ -341,7 +341,7 @@ test('[GW2] a request that is blocked by something else keeps nobody out', () =>
   expect(server.admission.waiting).toBe(server.queue.length)
 })
 
-test('[GW3] a request refused at the door reaches no actor, and is reported as overloaded', async () => {
+test('a request refused at the door reaches no actor, and is reported as overloaded', async () => {
   let now = 0
   let asked = 0
   const answers: ((answer: Answer) => void)[] = []
@@ -364,7 +364,7 @@ test('[GW3] a request refused at the door reaches no actor, and is reported as o
   expect(admission.waiting).toBe(0)
 })
 
-test('[GW36] it knows which requests have waited for more than a second, also those that are stuck', () => {
+test('it knows which requests have waited for more than a second, also those that are stuck', () => {
   const server = new Server()
   server.run(2_000, 1, 1)
   const waiting = server.admission.enter()

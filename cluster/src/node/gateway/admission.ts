@@ -320,7 +320,7 @@ export function admitting(
       } else {
         node.request(to, message, timeoutMs, answer => {
           const outcome = outcomeOfAnswer(answer)
-          // [GW42] The session knows the routes without a leader.
+          // The session knows the routes without a leader.
           const hasSucceeded = type !== 'routes' && outcome !== 'unavailable' && outcome !== 'unknown'
           const tookMs = admission.leave(ticket, answer.outcome === 'answered', hasSucceeded)
           latencies?.record(type, outcome, tookMs)

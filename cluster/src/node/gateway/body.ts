@@ -126,7 +126,7 @@ export async function jsonBody(c: Context): Promise<unknown> {
 const notUtf8 = 'the body is not UTF-8: send JSON in that encoding'
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
-/** [GW7] Without `fatal`, each invalid byte would become U+FFFD, and different keys the same one. */
+/** Without `fatal`, each invalid byte would become U+FFFD, and different keys the same one. */
 function decoded(body: ArrayBuffer): string {
   try {
     return utf8.decode(body)

@@ -25,7 +25,7 @@ export async function withBufferSpace(
   if (outgoing.destroyed) queue.leave(bytes)
   else outgoing.once('close', () => queue.leave(bytes))
   const response = await respond()
-  // Shorter than for other responses (GW17), because other requests may wait for the space.
+  // Shorter than for other responses, because other requests may wait for the space.
   outgoing.socket?.setTimeout(unreadMs)
   return response
 }

@@ -8,7 +8,7 @@ const traceparent = `00-${traceId}-b7ad6b7169203331-01`
 const read: Reply = { type: 'read', status: 'ok', values: [{ value: 1, version: 1 }] }
 const absent: Reply = { type: 'read', status: 'ok', values: [{ value: null, version: 0 }] }
 
-test('[GW27] a request continues the trace of its caller', async () => {
+test('a request continues the trace of its caller', async () => {
   const { app, ended } = gateway(() => read)
   await app.request('/kv/kv/a', { headers: { traceparent, 'user-agent': 'curl/8.5.0 (x)' } })
   expect(ended).toMatchObject([
@@ -17,7 +17,7 @@ test('[GW27] a request continues the trace of its caller', async () => {
   expect(ended.map(({ trace, isSampled }) => [hexOf(trace), isSampled])).toEqual([[traceId, true]])
 })
 
-test('[GW27] a request without a valid traceparent begins a trace', async () => {
+test('a request without a valid traceparent begins a trace', async () => {
   const { app, ended } = gateway(() => read)
   await app.request('/kv/kv/a', { headers: { traceparent: traceparent.slice(1) } })
   await app.request('/kv/kv/a')
@@ -26,7 +26,7 @@ test('[GW27] a request without a valid traceparent begins a trace', async () => 
   expect(ended.map(({ parent }) => parent)).toEqual([undefined, undefined])
 })
 
-test('[GW27] a request is recorded with its real method, and the tracestate of a valid traceparent', async () => {
+test('a request is recorded with its real method, and the tracestate of a valid traceparent', async () => {
   const { app, ended } = gateway(() => read)
   await app.request('/kv/kv/a', { method: 'HEAD', headers: { traceparent, tracestate: 'shop=7' } })
   await app.request('/kv/kv/a', { headers: { tracestate: 'shop=7' } })
@@ -36,7 +36,7 @@ test('[GW27] a request is recorded with its real method, and the tracestate of a
   ])
 })
 
-test('[GW28] a problem document names the trace', async () => {
+test('a problem document names the trace', async () => {
   const { app, ended } = gateway(() => absent)
   const problem = await problemOf(await app.request('/kv/kv/a', { headers: { traceparent } }))
   expect(problem.trace).toBe(traceId)
@@ -45,7 +45,7 @@ test('[GW28] a problem document names the trace', async () => {
   expect(malformed.trace).toBe(hexOf((ended[1] as EdgeRequest).trace))
 })
 
-test('[GW27] probes, and requests that are refused without work, are not recorded', async () => {
+test('probes, and requests that are refused without work, are not recorded', async () => {
   const { app, ended } = gateway(undefined, { outcome: 'refused', reason: 'overloaded' })
   for (const path of ['/healthz', '/readyz', '/metrics', '/', '/openapi.json']) await app.request(path)
   const refused = await problemOf(await app.request('/kv/kv/a'))
@@ -53,7 +53,7 @@ test('[GW27] probes, and requests that are refused without work, are not recorde
   expect(ended).toEqual([])
 })
 
-test('[GW27] a client that left before its answer is no success', async () => {
+test('a client that left before its answer is no success', async () => {
   const { app, ended } = gateway(() => read)
   await app.request(
     '/kv/kv/a',
@@ -63,21 +63,21 @@ test('[GW27] a client that left before its answer is no success', async () => {
   expect(ended).toMatchObject([{ status: 499, outcome: 'gone' }])
 })
 
-test('[GW27] a request in doubt names its transaction', async () => {
+test('a request in doubt names its transaction', async () => {
   const transaction = { id: { session: 's', sequence: 1 }, keyspace: 'orders', key: '7' }
   const { app, ended } = gateway(() => ({ status: 'unknown', detail: 'no answer', transaction }))
   await app.request('/orders/checkout/7', { method: 'POST' })
   expect(ended).toMatchObject([{ outcome: 'outcome-unknown', transaction: transaction.id }])
 })
 
-test('[GW27] a request to the shop names the transaction that made its change', async () => {
+test('a request to the shop names the transaction that made its change', async () => {
   const transaction = { id: { session: 's', sequence: 1 } }
   const { app, ended } = gateway(() => ({ status: 'ok', body: 'paid', transaction }))
   await app.request('/orders/checkout/7', { method: 'POST' })
   expect(ended).toMatchObject([{ outcome: 'ok', transaction: transaction.id }])
 })
 
-test('[GW29] a query is not recorded', async () => {
+test('a query is not recorded', async () => {
   const { app, ended } = gateway(() => ({ type: 'scanned', status: 'ok', entries: [], more: false }))
   await app.request('/kv/kv?prefix=secret')
   expect(ended.map(({ path }) => path)).toEqual(['/kv/kv'])

@@ -54,7 +54,7 @@ export interface TransactingNode extends GatewayNode {
   readonly rawWriteGuard?: () => RawWriteGuard | undefined
 }
 
-/** [DA6] An application's knowledge of its row format. */
+/** An application's knowledge of its row format. */
 export interface RawWriteGuard {
   readonly keyspace: string
   /** Whether a write to this key can cause a loss. */
@@ -85,7 +85,7 @@ const sessionType = session.type
 const graceMs = 1_000
 
 /**
- * [TK3] Every data request passes here. Throws `HttpProblem` if its token lacks a permission. `open`: the client's
+ * Every data request passes here. Throws `HttpProblem` if its token lacks a permission. `open`: the client's
  * request, if it is recorded. `done` is called once, perhaps synchronously, and must not throw.
  */
 export function requestOfActor<Result>(

@@ -10,7 +10,7 @@ import {
 
 type Permission = readonly [access: 'read' | 'write', keyspace: string]
 
-/** [TK3] Describes the first permission that the token lacks for a request to an actor of this type. */
+/** Describes the first permission that the token lacks for a request to an actor of this type. */
 export function missingPermission(
   token: TokenRecord,
   actorType: string,

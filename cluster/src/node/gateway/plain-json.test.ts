@@ -11,13 +11,13 @@ function nested(levels: number): unknown {
   return value
 }
 
-test('[GW5] a value may be as deep as the limit, but no deeper', () => {
+test('a value may be as deep as the limit, but no deeper', () => {
   const why = 'body is nested deeper than 64 levels: make it flatter, or store it as text'
   expect(unfitText('body', '', nested(deepest))).toBeUndefined()
   for (const levels of [deepest + 1, 100_000]) expect(unfitText('body', '', nested(levels))).toBe(why)
 })
 
-test('[GW5, GW7] an invalid operation is refused with its place', () => {
+test('an invalid operation is refused with its place', () => {
   const on = { keyspace: 'kv', key: 'a' }
   const refused = (...operations: object[]) => expect(() => parseTransaction({ operations }))
   refused({ op: 'put', ...on, value: nested(100_000) }).toThrow(
@@ -34,11 +34,11 @@ test.each([
   ['{"a":[1,1e999]}', 'body.a[1] holds a number that is too large: send it as a string'],
   ['[{"__proto__":1}]', 'body[0] holds the name __proto__'],
   ['{"constructor":["\u{1f375}",-0,1e308,null,true]}', undefined],
-])('[GW7] %j', (text, why) => {
+])('%j', (text, why) => {
   expect(unfitText('body', text, JSON.parse(text))).toEqual(why && expect.stringContaining(why))
 })
 
-test('[GW7, GW10] values from other clients that JSON cannot express are refused with their place', () => {
+test('values from other clients that JSON cannot express are refused with their place', () => {
   const put = (value: unknown) =>
     parseTransaction({ operations: [{ op: 'put', keyspace: 'kv', key: 'a', value }] })
   expect(() => put({ items: [{ when: new Date(0) }] })).toThrow(
@@ -57,11 +57,11 @@ test.each([
   ['9007199254740992', undefined],
   ['[1180591620717411300000,-100000000000000000000000,"12345678901234567890"]', undefined],
   ['[0.12345678901234567890,12345678901234567890e1]', undefined],
-])('[GW7] the whole numbers of %s', (text, changed) => {
+])('the whole numbers of %s', (text, changed) => {
   expect(changedInteger(text)).toBe(changed)
 })
 
-test('[GW7] all numbers that JavaScript writes are accepted, and whole numbers only if they come back unchanged', () => {
+test('all numbers that JavaScript writes are accepted, and whole numbers only if they come back unchanged', () => {
   fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), value => {
       expect(changedInteger(JSON.stringify(value))).toBeUndefined()
@@ -83,7 +83,7 @@ test.each([
     '/tx',
     '{"operations":[{"op":"put","keyspace":"kv","key":"a","value":{"n":12345678901234567890}}]}',
   ],
-])('[GW7] a body of %s %s with a whole number that would change is refused', async (method, path, body) => {
+])('a body of %s %s with a whole number that would change is refused', async (method, path, body) => {
   const { app, asked } = gateway()
   expect(await problemOf(await app.request(path, { method, body }))).toMatchObject({
     status: 400,
@@ -97,7 +97,7 @@ test.each([
   ['PUT', '/kv/kv/name', '"M\xfcller"'],
   ['POST', '/kv/kv/name/cas', '{"expect":null,"value":"M\xfcller"}'],
   ['POST', '/tx', '{"operations":[{"op":"put","keyspace":"kv","key":"M\xfcller","value":1}]}'],
-])('[GW7] a body of %s %s in Latin-1 is refused', async (method, path, text) => {
+])('a body of %s %s in Latin-1 is refused', async (method, path, text) => {
   const { app, asked } = gateway()
   const body = Buffer.from(text, 'latin1')
   expect(await problemOf(await app.request(path, { method, body }))).toMatchObject({
@@ -107,7 +107,7 @@ test.each([
   expect(asked).toEqual([])
 })
 
-test.each(['"a"', '\ufeff"a"'])('[GW7] a body in UTF-16 is rejected for its encoding: %j', async text => {
+test.each(['"a"', '\ufeff"a"'])('a body in UTF-16 is rejected for its encoding: %j', async text => {
   const response = await gateway().app.request('/kv/kv/a', {
     method: 'PUT',
     body: Buffer.from(text, 'utf16le'),

@@ -2,7 +2,7 @@ import type { TokenRecord } from '@synod/actors'
 import { expect, test } from 'vitest'
 import { missingPermission } from './permissions.ts'
 
-test('[TK3] a read token can check a predicate, but cannot make a group track one', () => {
+test('a read token can check a predicate, but cannot make a group track one', () => {
   const token = { name: 'web', read: ['app'], write: [] } as unknown as TokenRecord
   const target = { keyspace: 'app', key: '~', predicate: { type: 'cars', index: 1, value: 1 } }
   const missing = (op: string): string | undefined =>

@@ -39,7 +39,7 @@ export function scopeOf(principal: Principal | undefined): TokenRecord | undefin
   return principal?.role === 'operator' || principal?.role === 'viewer' ? undefined : principal?.token
 }
 
-/** [TK14] Whether the caller has keyspace permissions, and none of them allows writes. */
+/** Whether the caller has keyspace permissions, and none of them allows writes. */
 export function isReadOnly(principal: Principal | undefined): boolean {
   return scopeOf(principal)?.write.length === 0
 }

@@ -1,4 +1,4 @@
-/** The path of a request as recordings have it: with its keys, but without its query and its values (GW29). */
+/** The path of a request as recordings have it: with its keys, but without its query and its values. */
 
 /** Parameters that name something. All others are values, such as `:amount`. */
 const isName = /^:(\w+_id|keyspace|key|id|prefix)$/

@@ -5,7 +5,7 @@ import { parseTraceparent, TraceIds, traceparentOf } from './trace-context.ts'
 const traceId = '0af7651916cd43dd8448eb211c80319c'
 const spanId = 'b7ad6b7169203331'
 
-test('[GW27] a valid traceparent names the trace, the caller and its wish', () => {
+test('a valid traceparent names the trace, the caller and its wish', () => {
   const written = `00-${traceId}-${spanId}-01`
   const context = parseTraceparent(written)
   expect(context?.isSampled).toBe(true)
@@ -13,7 +13,7 @@ test('[GW27] a valid traceparent names the trace, the caller and its wish', () =
   expect(parseTraceparent(`00-${traceId}-${spanId}-00`)?.isSampled).toBe(false)
 })
 
-test('[GW27] the reserved parent id samples a request without giving it a parent', () => {
+test('the reserved parent id samples a request without giving it a parent', () => {
   expect(parseTraceparent(`00-${traceId}-73796e6f64000000-01`)).toMatchObject({
     parent: undefined,
     isSampled: true,
@@ -24,7 +24,7 @@ test.each([
   ['unknown flags', `00-${traceId}-${spanId}-fe`],
   ['a later version', `01-${traceId}-${spanId}-00`],
   ['a later version with more fields', `cc-${traceId}-${spanId}-00-what-the-future-brings`],
-])('[GW27] %s are accepted', (_, text) => {
+])('%s are accepted', (_, text) => {
   expect(parseTraceparent(text)).toEqual({ ...parseTraceparent(`00-${traceId}-${spanId}-00`) })
 })
 
@@ -41,11 +41,11 @@ test.each([
   ['an end of line after it', `00-${traceId}-${spanId}-01\n`],
   ['flags that are no digits', `00-${traceId}-${spanId}-.1`],
   ['two headers, as Node joins them', `00-${traceId}-${spanId}-01, 00-${traceId}-${spanId}-01`],
-])('[GW27] %s is no traceparent', (_, text) => {
+])('%s is no traceparent', (_, text) => {
   expect(parseTraceparent(text)).toBeUndefined()
 })
 
-test('[GW27] any text is either ignored or a trace with an id', () => {
+test('any text is either ignored or a trace with an id', () => {
   const part = (length: number) => fc.string({ unit: fc.constantFrom(...'0af-F'), maxLength: length })
   fc.assert(
     fc.property(

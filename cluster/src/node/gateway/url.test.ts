@@ -8,7 +8,7 @@ test.each([
   ['GET', '/kv/kv/%E0%A4%A'],
   ['GET', '/kv/kv?prefix=%zz'],
   ['POST', '/orders/create/%zz'],
-])('[GW7] bad percent-encoding is refused: %s %s', async (method, path) => {
+])('bad percent-encoding is refused: %s %s', async (method, path) => {
   const { app, asked } = gateway()
   const init = method === 'PUT' ? { method, body: '1' } : { method }
   expect(await problemOf(await app.request(path, init))).toMatchObject({
@@ -23,7 +23,7 @@ test.each([
   ['a%2Fb%3Fc', 'a/b?c'],
   ['%2541', '%41'],
   ['%F0%9F%8D%B5', '\u{1f375}'],
-])('[GW7] %s is the key %s', async (path, key) => {
+])('%s is the key %s', async (path, key) => {
   const { app, asked } = gateway(() => ({ type: 'read', status: 'ok', values: [{ value: 1, version: 1 }] }))
   expect((await app.request(`/kv/kv/${path}`)).status).toBe(200)
   expect(asked[0]?.request).toMatchObject({ keys: [{ keyspace: 'kv', key }] })
@@ -33,7 +33,7 @@ test.each([
   ['GET', '/kv/kv/a?prefix=b', '"prefix"; known: maxAgeMs'],
   ['PUT', '/kv/kv/a?ttl=5', '"ttl"; this route has none'],
   ['GET', '/kv/kv?__proto__=1', '"__proto__"; known: prefix, after, limit, maxAgeMs'],
-])('[GW10] an unknown query parameter is refused: %s %s', async (method, path, detail) => {
+])('an unknown query parameter is refused: %s %s', async (method, path, detail) => {
   const { app, asked } = gateway()
   const init = method === 'PUT' ? { method, body: '1' } : { method }
   expect(await problemOf(await app.request(path, init))).toMatchObject({
@@ -43,7 +43,7 @@ test.each([
   expect(asked).toEqual([])
 })
 
-test('[GW6] routes of the shop, and routes for operators, accept any query', async () => {
+test('routes of the shop, and routes for operators, accept any query', async () => {
   const { app } = gateway(() => ({ status: 'ok', body: 'paid' }))
   expect((await app.request('/healthz?at=1&%zz')).status).toBe(200)
   expect((await app.request('/orders/checkout/7?run=1&%zz', { method: 'POST' })).status).toBe(200)

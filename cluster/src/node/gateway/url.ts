@@ -1,7 +1,7 @@
 /** Checks a URL before its route reads it. A search for two characters is enough for common URLs. */
 import { HttpProblem } from './problem.ts'
 
-/** [GW7, GW10] Throws `HttpProblem` for parts that would be misread or ignored. Without `query`, any parameter passes. */
+/** Throws `HttpProblem` for parts that would be misread or ignored. Without `query`, any parameter passes. */
 export function validateUrl(url: string, query: readonly string[] | undefined): void {
   const begin = url.indexOf('?')
   const read = query === undefined && begin >= 0 ? url.slice(0, begin) : url

@@ -52,7 +52,7 @@ async function connected(bytes = ''): Promise<Socket> {
 const get = (path: string, more = '') => `GET ${path} HTTP/1.1\r\nHost: n1\r\n${more}\r\n`
 const last = get('/', 'Connection: close\r\n')
 
-test('[GW25] a waiting connection makes room for a new one: first a silent one, then one without a complete request', async () => {
+test('a waiting connection makes room for a new one: first a silent one, then one without a complete request', async () => {
   const busy = await connected(get('/wait'))
   const half = await connected('POST /wait HTTP/1.1\r\nHost: n1\r\nContent-Length: 5\r\n\r\nhal')
   await vi.waitFor(() => expect(waiting).toHaveLength(2), waits)
@@ -67,7 +67,7 @@ test('[GW25] a waiting connection makes room for a new one: first a silent one, 
   expect(busy.destroyed).toBe(false)
 })
 
-test('[GW25] if all connections are busy, a new one is told to try again', async () => {
+test('if all connections are busy, a new one is told to try again', async () => {
   for (let at = 0; at < most - 1; at++) await connected(get('/wait'))
   const upgraded = await connected(get('/', 'Connection: Upgrade\r\nUpgrade: websocket\r\n'))
   await vi.waitFor(() => expect(upgraded.bytesRead).toBeGreaterThan(0), waits)
@@ -78,7 +78,7 @@ test('[GW25] if all connections are busy, a new one is told to try again', async
   await vi.waitFor(async () => expect(await exchange(port, last)).toContain('served'), waits)
 })
 
-test('[GW25] some descriptors are reserved for files and links to other nodes', () => {
+test('some descriptors are reserved for files and links to other nodes', () => {
   expect([256, 1_024, 20_000, Number.POSITIVE_INFINITY].map(limitForFiles)).toEqual([
     128, 768, 16_384, 16_384,
   ])

@@ -62,14 +62,14 @@ const ready: readonly [who: string, bytes: string][] = [
     `GET /readyz HTTP/1.1\r\nConnection: Upgrade, HTTP2-Settings, close\r\nHost: n1\r\nHTTP2-Settings: AAEAAEAA\r\nUpgrade: h2c\r\n\r\n`,
   ],
 ]
-test.each(ready)('[GW14] %s learns that a node is ready', async (_, bytes) => {
+test.each(ready)('%s learns that a node is ready', async (_, bytes) => {
   const [answer, ...others] = await send(bytes)
   expect(answer?.status).toBe(200)
   expect(JSON.parse(answer?.body ?? '')).toMatchObject({ status: 'ready', node: 'n1' })
   expect(others).toEqual([])
 })
 
-test('[GW14] a connection stays open if an HTTP/1.0 client asks for it', async () => {
+test('a connection stays open if an HTTP/1.0 client asks for it', async () => {
   const kept = 'GET /readyz HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n'
   const all = await exchange(port, `${kept}${kept}GET /readyz HTTP/1.0\r\n\r\n`)
   expect(answersIn(all).map(({ status }) => status)).toEqual([200, 200, 200])
@@ -90,14 +90,14 @@ const done: readonly [how: string, bytes: string][] = [
   ['an empty line behind its body', `Content-Length: 2\r\n${close}\r\n{}\r\n`],
   ['more behind its end', `Content-Length: 2\r\n${close}\r\n{}GET /readyz HTTP/1.1\r\nHost: n1\r\n\r\n`],
 ]
-test.each(done)('[GW14] a write with %s is carried out and answered once', async (_, rest) => {
+test.each(done)('a write with %s is carried out and answered once', async (_, rest) => {
   asked.length = 0
   const answers = await send(`POST ${checkout} HTTP/1.1\r\nHost: n1\r\n${rest}`)
   expect(answers.filter(({ status }) => status !== 100)).toEqual([{ status: 200, body: 'done' }])
   expect(asked).toHaveLength(1)
 })
 
-test('[GW14] a client that has closed its sending half still gets its answer', async () => {
+test('a client that has closed its sending half still gets its answer', async () => {
   const request = `POST ${checkout} HTTP/1.1\r\nHost: n1\r\nContent-Length: 0\r\n\r\n`
   const answers = answersIn(await exchange(port, request + request, { half: true }))
   expect(answers.map(({ status }) => status)).toEqual([200, 200])
@@ -111,14 +111,14 @@ const methods: readonly [method: string, path: string, status: number, allow: st
   ['HEAD', '/metrics', 200, undefined],
   ['HEAD', checkout, 405, 'POST, OPTIONS'],
 ]
-test.each(methods)('[GW14] %s %s is %i', async (method, path, status, allow) => {
+test.each(methods)('%s %s is %i', async (method, path, status, allow) => {
   const answer = await exchange(port, `${method} ${path} HTTP/1.1\r\nHost: n1\r\n${close}\r\n`)
   expect(answer).toContain(`HTTP/1.1 ${status} `)
   expect(/^allow: (.*)$/im.exec(answer)?.[1]).toBe(allow)
   if (method === 'HEAD') expect(answer).toMatch(/\r\n\r\n$/)
 })
 
-describe('[GW15] an ambiguous request is refused, and ends the connection', () => {
+describe('an ambiguous request is refused, and ends the connection', () => {
   const post = `POST ${checkout} HTTP/1.1\r\nHost: n1\r\n`
   const smuggled = `GET /readyz HTTP/1.1\r\nHost: n1\r\n\r\n`
   const cases: readonly [what: string, bytes: string, status: number, detail: string][] = [
@@ -163,7 +163,7 @@ describe('[GW15] an ambiguous request is refused, and ends the connection', () =
   })
 })
 
-describe('[GW6] input that is not HTTP is named as such, and never taken for the answer to an earlier request', () => {
+describe('input that is not HTTP is named as such, and never taken for the answer to an earlier request', () => {
   const post = `POST ${checkout} HTTP/1.1\r\nHost: n1\r\n`
   const cases: readonly [
     what: string,
@@ -212,7 +212,7 @@ describe('[GW6] input that is not HTTP is named as such, and never taken for the
   })
 })
 
-test('[GW17] an unread answer is dropped, but an answer in preparation is not', async () => {
+test('an unread answer is dropped, but an answer in preparation is not', async () => {
   const own = createNodeServer('n1', { admin: 'admin' })
   await own.listen('127.0.0.1', 0)
   // The timeout starts after the request has arrived, however long that takes.

@@ -46,7 +46,7 @@ describe('a port that is in use', () => {
 
 // On other systems, a port has one socket.
 describe.runIf(process.platform === 'linux')('several sockets on a port', () => {
-  test('[GW9] accept many clients that connect at once, several in one turn of the event loop', async () => {
+  test('accept many clients that connect at once, several in one turn of the event loop', async () => {
     const server = createServer((_, response) => response.end('here'))
     const close = await listenWide(server, host, 0)
     const { port } = server.address() as AddressInfo

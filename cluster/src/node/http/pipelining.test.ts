@@ -21,7 +21,7 @@ async function serving(serve: (request: IncomingMessage, response: ServerRespons
   return (made.address() as AddressInfo).port
 }
 
-test('[GW13] the requests of one connection are served one at a time, and answered in order', async () => {
+test('the requests of one connection are served one at a time, and answered in order', async () => {
   let open = 0
   const most: number[] = []
   const port = await serving((request, response) => {
@@ -48,7 +48,7 @@ test('[GW13] the requests of one connection are served one at a time, and answer
   expect(Math.max(...most)).toBe(1)
 })
 
-test('[GW13] only a limited number of requests wait for a client that keeps sending', async () => {
+test('only a limited number of requests wait for a client that keeps sending', async () => {
   let served = 0
   let most = 0
   let seen = 0
@@ -69,7 +69,7 @@ test('[GW13] only a limited number of requests wait for a client that keeps send
 
 const countOf = (text: string) => text.split('HTTP/1.1 200 OK').length - 1
 
-test('[GW13] when a client goes away, its waiting requests are dropped', async () => {
+test('when a client goes away, its waiting requests are dropped', async () => {
   const begun: string[] = []
   let left: () => void = () => undefined
   const gone = new Promise<void>(resolve => {

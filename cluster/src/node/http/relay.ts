@@ -147,7 +147,7 @@ export class Relay {
     })
   }
 
-  /** [RT2] Only the caller's own token is sent. `X-Forwarded-For` keeps it from counting as a local caller. */
+  /** Only the caller's own token is sent. `X-Forwarded-For` keeps it from counting as a local caller. */
   #headersFor(request: IncomingMessage): IncomingHttpHeaders {
     const { node } = this.#options
     return {

@@ -57,7 +57,7 @@ describe('the server of a node', () => {
     expect(await upgradeStatus(`${url}/client`, { Origin: 'https://evil.example' })).toBe(403)
   })
 
-  test('[GW3] refuses excess requests at the door, and keeps the connection', async () => {
+  test('refuses excess requests at the door, and keeps the connection', async () => {
     let served = 0
     const serve = () => {
       served++

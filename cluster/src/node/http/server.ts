@@ -158,7 +158,7 @@ export const meshPath = '/mesh'
 
 function audienceOf(caller: Caller, isClosed: boolean): Audience {
   const { path } = caller
-  // [RT2] The relay needs an authenticated caller, so it rejects this path.
+  // The relay needs an authenticated caller, so it rejects this path.
   if (path === meshPath) return 'everybody'
   const open = addressedNode(caller) === undefined ? 'everybody' : 'admins'
   if (path === '/healthz' || path === '/readyz') return open

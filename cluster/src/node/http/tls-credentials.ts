@@ -23,7 +23,7 @@ const maxExpiryWarningMs = 14 * 86_400_000
 /** Of the validity period, so that a short-lived certificate is not always about to expire. */
 const expiryWarningFraction = 0.2
 
-/** [TL10] A node offers this with ALPN to get the other node's `certFile`. It grants nothing, and is never selected. */
+/** A node offers this with ALPN to get the other node's `certFile`. It grants nothing, and is never selected. */
 export const peerProtocol = 'synod-peer'
 
 export class TlsCredentials {
@@ -127,7 +127,7 @@ export class TlsCredentials {
     return undefined
   }
 
-  /** [TL6] The connection is closed when a CA is removed from the bundle, so that the peer is verified again. */
+  /** The connection is closed when a CA is removed from the bundle, so that the peer is verified again. */
   trackPeer(socket: Duplex): Duplex {
     if (socket.destroyed || this.#peerSockets.has(socket)) return socket
     this.#peerSockets.add(socket)

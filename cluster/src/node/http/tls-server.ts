@@ -92,7 +92,7 @@ function handshaker(
   }
 }
 
-/** [TL3] Connections that the HTTP server has not seen yet. */
+/** Connections that the HTTP server has not seen yet. */
 class PendingConnections {
   readonly #server: Server
   readonly #connections = new Map<string, { readonly socket: Socket; release(): void }>()
@@ -140,7 +140,7 @@ function endpointsOf({ localAddress, remoteAddress, remotePort }: Socket): strin
   return `${localAddress} ${remoteAddress} ${remotePort}`
 }
 
-/** [TL1, TL2] Why this connection may not carry a request to the node. */
+/** Why this connection may not carry a request to the node. */
 export function tlsRejection(
   credentials: TlsCredentials,
   socket: Socket,

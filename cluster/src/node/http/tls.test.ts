@@ -69,7 +69,7 @@ async function expectServed(port: number, { cert }: { cert: string }, options: C
   socket.destroy()
 }
 
-test.for(['allow', 'prefer', 'require'] as const)('[TL1] the port in mode %s', async mode => {
+test.for(['allow', 'prefer', 'require'] as const)('the port in mode %s', async mode => {
   const { url, tls } = await start({ ...writeTlsFiles(good), mode })
   const body = Array.from({ length: 50_000 }, (_, index) => index).join()
   expect(await (await requestPeer(new Agent({ ca: ca.cert }), url, put(body))).text()).toBe(body)
@@ -78,7 +78,7 @@ test.for(['allow', 'prefer', 'require'] as const)('[TL1] the port in mode %s', a
   expect(tls.agent === undefined).toBe(mode === 'allow')
 })
 
-test('[TL1] a TLS client may offer an unknown upgrade, pipeline requests and close its half', async () => {
+test('a TLS client may offer an unknown upgrade, pipeline requests and close its half', async () => {
   const { port } = await start()
   const request = (more: string) => `PUT /echo HTTP/1.1\r\nHost: n1\r\n${more}Content-Length: 2\r\n\r\nhi`
   const socket = connect({ host, port, ca: ca.cert })
@@ -88,7 +88,7 @@ test('[TL1] a TLS client may offer an unknown upgrade, pipeline requests and clo
   expect((await text(socket)).match(/200 OK/g)).toHaveLength(3)
 })
 
-test('[TL2] the mesh requires a valid client certificate, also in a resumed session', async () => {
+test('the mesh requires a valid client certificate, also in a resumed session', async () => {
   const { port } = await start()
   // A regenerated CA often has the name of the old one.
   const forged = await issueCertificate(await createCa({}, { ...ca, key: otherCa.key }), [host])
@@ -111,14 +111,14 @@ test.for([
   [/TLS .*trusted CA/, foreign],
   [/TLS .*not valid for this host name/, misnamed],
   [/TLS .*responded in plaintext/, undefined],
-] as const)('[TL2] links and joins reject a server with %s', async ([message, own]) => {
+] as const)('links and joins reject a server with %s', async ([message, own]) => {
   const port = await listen(own ? createServer(own) : createPlainServer())
   const { agent } = await credentialsOf()
   await expect(dial(port, agent)).rejects.toThrow(message)
   await expect(requestPeer(agent, `http://${host}:${port}`, put())).rejects.toThrow(message)
 })
 
-test('[TL3] unfinished handshakes are evicted at the connection limit, and closed with the server', async () => {
+test('unfinished handshakes are evicted at the connection limit, and closed with the server', async () => {
   const server = createHttpServer({
     serve: (_, response) => response.end(),
     refuse: refuseBroken,
@@ -138,7 +138,7 @@ test('[TL3] unfinished handshakes are evicted at the connection limit, and close
   await once(server.close(), 'close')
 })
 
-test('[TL5] the checks of rejected files back off, and a correction applies at once', async () => {
+test('the checks of rejected files back off, and a correction applies at once', async () => {
   const files = writeTlsFiles(good)
   const { tls, port, reload } = await start(files)
   const checks = vi.spyOn(await import('../../config/tls-material.ts'), 'reloadTls')
@@ -151,7 +151,7 @@ test('[TL5] the checks of rejected files back off, and a correction applies at o
   await expectServed(port, renewed)
 })
 
-test('[TL5] missing, half-written and mismatched files are reported once and change nothing', async () => {
+test('missing, half-written and mismatched files are reported once and change nothing', async () => {
   const files = writeTlsFiles(good)
   const { tls, port, errors, reload } = await start(files)
   for (const [change, message] of [
@@ -173,7 +173,7 @@ test('[TL5] missing, half-written and mismatched files are reported once and cha
   await expectServed(port, renewed)
 })
 
-test('[TL5, TL6] a CA is rotated by swapping a symbolic link, as in a Kubernetes volume', async () => {
+test('a CA is rotated by swapping a symbolic link, as in a Kubernetes volume', async () => {
   const folder = temporaryFolder()
   const publish = (contents: typeof good) => {
     const version = temporaryFolder()
@@ -204,12 +204,12 @@ test.for([
   [-300, 13, true],
   [-0.7, 0.3, false],
   [-0.9, 0.1, true],
-] as const)('[TL7] valid from day %d to day %d: expiring is %s', async ([from, to, isExpiring]) => {
+] as const)('valid from day %d to day %d: expiring is %s', async ([from, to, isExpiring]) => {
   const own = await issueCertificate(ca, [host], { notBefore: inDays(from), notAfter: inDays(to) })
   expect((await credentialsOf({ ...good, ...own })).status()).toMatchObject({ isExpiring })
 })
 
-test('[TL5, TL7] a renewal that fails the handshake is not adopted', async () => {
+test('a renewal that fails the handshake is not adopted', async () => {
   const folder = temporaryFolder()
   const { issuer, files } = threeLevels({ issuer: { days: 2 } })
   const { port, tls, reload } = await start(writeTlsFiles(files, folder))
@@ -223,7 +223,7 @@ test('[TL5, TL7] a renewal that fails the handshake is not adopted', async () =>
   await dial(port, tls.agent)
 })
 
-test('[TL8] a node survives a server and a client whose CA has an uncommon curve', async () => {
+test('a node survives a server and a client whose CA has an uncommon curve', async () => {
   const { files } = threeLevels({ issuer: { curve: 'brainpoolP256r1' } })
   const { port, tls } = await start(writeTlsFiles({ ...good, ca: ca.cert + files.ca }))
   const other = await listen(createServer(files, (_, response) => response.end()))
@@ -233,7 +233,7 @@ test('[TL8] a node survives a server and a client whose CA has an uncommon curve
   await expect(dial(port, peerAgent({ ...client, ca: ca.cert }))).rejects.toThrow('TLS client certificate')
 })
 
-test('[TL9] an issuing CA is trusted without its root, its siblings or further usages', async () => {
+test('an issuing CA is trusted without its root, its siblings or further usages', async () => {
   const { root, issuer, files } = threeLevels()
   const sibling = openssl('sibling', { issuer: root })
   const serversOnly = openssl('servers', { issuer: root, extension: 'extendedKeyUsage=serverAuth' })
@@ -249,7 +249,7 @@ test('[TL9] an issuing CA is trusted without its root, its siblings or further u
   }
 })
 
-test('[TL7, TL10] clients get their own certificate, also for the host that peers use', async () => {
+test('clients get their own certificate, also for the host that peers use', async () => {
   const folder = temporaryFolder()
   const node = await issueCertificate(ca, [host, 'n1.internal'])
   const { issuer, leaf, files } = threeLevels({
@@ -273,7 +273,7 @@ test('[TL7, TL10] clients get their own certificate, also for the host that peer
   await expectServed(port, node)
 })
 
-test('[TL10] a ClientHello may be fragmented, incomplete or corrupt', async () => {
+test('a ClientHello may be fragmented, incomplete or corrupt', async () => {
   const [socket, wire] = duplexPair()
   const client = connect({ socket, servername: 'db.test', ALPNProtocols: ['h2', 'http/1.1'] })
   const [whole] = (await once(wire, 'data')) as [Buffer]

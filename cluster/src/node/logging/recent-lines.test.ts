@@ -19,7 +19,7 @@ function outputTo(kind: string, earlier = '') {
   return { output, log: logTo(output, { node: 'n1' }) }
 }
 
-test.each(['file', 'stream'])('[NP3] the tail of a %s is bounded', async kind => {
+test.each(['file', 'stream'])('the tail of a %s is bounded', async kind => {
   const { output, log } = outputTo(kind)
   for (let index = 0; index < 2_000; index++) log('info', 'line', { index })
   log('warn', 'x'.repeat(5_000))
@@ -32,7 +32,7 @@ test.each(['file', 'stream'])('[NP3] the tail of a %s is bounded', async kind =>
   expect(lines.at(-1)?.text).toHaveLength(1_000)
 })
 
-test('[NP3] the crash report of an earlier process is included', async () => {
+test('the crash report of an earlier process is included', async () => {
   const { output } = outputTo('file', 'FATAL ERROR: out of memory\n')
   expect(recentLines(await output.tail(), [])).toEqual([{ text: 'FATAL ERROR: out of memory' }])
 })
@@ -50,7 +50,7 @@ test.each([
   'Cookie: theme=dark; session=hunter2',
   'Server=db;Uid=shop;Pwd=hunter2',
   'private_key=hunter2',
-])('[NP3] credentials are redacted in messages, fields and errors (%#)', async text => {
+])('credentials are redacted in messages, fields and errors (%#)', async text => {
   const { output, log } = outputTo('file')
   log('error', text, { nested: { text }, err: Object.assign(new Error(text), { request: 'hunter2' }) })
   const [line] = recentLines(await output.tail(), ['hunter "of" the cluster', undefined])

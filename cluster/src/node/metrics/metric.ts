@@ -24,7 +24,7 @@ export function gauge(name: string, help: string, values: Values): Metric {
   return { name, help, type: 'gauge', samples: samplesOf(values) }
 }
 
-/** [OV35] The label `cluster` is left to the scrape configuration. There is no sample until the ID is known. */
+/** The label `cluster` is left to the scrape configuration. There is no sample until the ID is known. */
 export function clusterInfo(name: string, id: string | undefined): Metric {
   const samples = id === undefined ? [] : [{ labels: { cluster_id: id, cluster_name: name }, value: 1 }]
   return gauge('synod_cluster_info', 'Always 1; the labels identify the cluster', samples)

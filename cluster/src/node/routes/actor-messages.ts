@@ -3,7 +3,7 @@ import type { Json } from '@synod/runtime/protocol'
 
 export const pageLimits = { default: 100, max: 1_000 } as const
 
-/** A raw write that would drop an actor's timers or collections fails, unless this header is `warn` (DA6). */
+/** A raw write that would drop an actor's timers or collections fails, unless this header is `warn`. */
 export const onLossHeader = 'Synod-On-Loss'
 
 export interface ActorName {
@@ -15,7 +15,7 @@ export interface TypeList {
   readonly types: readonly {
     readonly type: string
     readonly count: number
-    /** [DA8] The type may have further actors that store only counters. */
+    /** The type may have further actors that store only counters. */
     readonly isLowerBound?: true
     /** It is a job, saga or workflow. */
     readonly hasRuns?: true
@@ -38,7 +38,7 @@ export interface ActorSummary extends ActorName {
   readonly version: number
   /** As stored, without migrations, counters and collections. Missing if the actor has its initial state. */
   readonly state?: Json
-  /** [DA11] The state has keys such as `$date`, which are its own and not tags. */
+  /** The state has keys such as `$date`, which are its own and not tags. */
   readonly isLiteral?: true
   /** The `version` of the definition that wrote the state. */
   readonly stateVersion?: number
@@ -96,7 +96,7 @@ export interface IndexList {
 export interface IndexQuery extends Paging {
   readonly type: string
   readonly index: string
-  /** [DA12] As a person types it: JSON with tags, or text that stands for a value of any type. */
+  /** As a person types it: JSON with tags, or text that stands for a value of any type. */
   readonly value: string
   readonly reverse?: boolean | undefined
 }
@@ -113,7 +113,7 @@ export interface IndexMatches {
   /** The index values that the text stands for, with tags. */
   readonly values: readonly Json[]
   readonly actors: readonly IndexMatch[]
-  /** [DA13] Actors that may match. Unless it is empty, the result is incomplete. */
+  /** Actors that may match. Unless it is empty, the result is incomplete. */
   readonly unreadable: readonly { readonly key: string; readonly reason: string }[]
   readonly next?: string | undefined
 }

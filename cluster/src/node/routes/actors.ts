@@ -150,7 +150,7 @@ function readRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[]
 
 function callRoutes(ports: ActorRoutePorts): readonly Route[] {
   const common = { method: 'POST', tag: actorTag, middleware: ports.audit } as const
-  // [DA5] The audit log has the body only after the response, and a long key displaces the method there.
+  // The audit log has the body only after the response, and a long key displaces the method there.
   const logCall = (c: Context, { type, key, method }: MethodCall): void =>
     ports.log('an operator requested a method call', {
       actorType: type,
@@ -199,7 +199,7 @@ function callRoutes(ports: ActorRoutePorts): readonly Route[] {
   ]
 }
 
-/** [DA3] The application reads and commits without a token, so this is the only check of keyspace permissions. */
+/** The application reads and commits without a token, so this is the only check of keyspace permissions. */
 function authorize(c: Context, ports: ActorRoutePorts, access: 'read' | 'write'): ActorService {
   const service = ports.service()
   if (service === undefined) throw new HttpProblem('this member is starting', 503, 'unavailable')

@@ -115,7 +115,7 @@ describe('bad input is refused with an explanation of what to change', () => {
   })
 })
 
-test.each(['PUT', 'DELETE'])('[GW26] a %s with a condition in its headers does nothing', async method => {
+test.each(['PUT', 'DELETE'])('a %s with a condition in its headers does nothing', async method => {
   const { app, asked } = gateway()
   const init = { method, headers: { 'if-none-match': '*' }, ...(method === 'PUT' ? { body: '1' } : {}) }
   expect(await problemOf(await app.request('/kv/kv/a', init))).toMatchObject({
@@ -198,7 +198,7 @@ describe('limits on bodies', () => {
 test.each([
   ['PUT', '/kv/kv/a', 'gzip'],
   ['POST', '/tx', 'br'],
-])('[GW5] an encoded body is not read: %s %s', async (method, path, encoding) => {
+])('an encoded body is not read: %s %s', async (method, path, encoding) => {
   const { app, asked } = gateway()
   const init = { method, body: '1', headers: { 'Content-Encoding': encoding } }
   expect(await problemOf(await app.request(path, init))).toMatchObject({

@@ -66,7 +66,7 @@ export function createGateway(options: GatewayOptions): Hono {
     const path = honoPath(route.path)
     const name = `${route.method} ${path}`
     if (route.middleware !== undefined) app.on(route.method, path, route.middleware)
-    // [GW27] Tools that look after nodes would crowd out the clients. An application records its own calls.
+    // Tools that look after nodes would crowd out the clients. An application records its own calls.
     if (route.tag !== 'operations' && route.tag !== actorTag) {
       app.on(route.method, path, c => recorded(c, node.edge, name, handle, failed))
     } else app.on(route.probe === true ? [route.method, 'OPTIONS'] : [route.method], path, handle)
@@ -76,7 +76,7 @@ export function createGateway(options: GatewayOptions): Hono {
   return app
 }
 
-/** [TK1] The access check sees the path as it was sent, and other spellings reach this route too. */
+/** The access check sees the path as it was sent, and other spellings reach this route too. */
 function rejectClientToken(c: Context): void {
   const token = principalIn(c)?.token
   if (token?.role === 'client')

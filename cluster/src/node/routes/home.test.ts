@@ -25,7 +25,7 @@ test('the page says why a node is not ready', async () => {
   expect(page).toContain('Reason: n2 is away.')
 })
 
-test('[GW16] programs get JSON, and load balancers get the state of the node', async () => {
+test('programs get JSON, and load balancers get the state of the node', async () => {
   const { app } = gateway()
   const answer = await app.request('/', { headers: { Accept: '*/*' } })
   expect(await answer.json()).toEqual({

@@ -12,7 +12,7 @@ export interface Home extends Pick<Health, 'node' | 'notReady'> {
   readonly statusPage: string | undefined
   /** Whether the node has the shop's services. */
   readonly shop: boolean
-  /** [TK10] The node requires a token, so this route, which needs none, tells no more than `/readyz`. */
+  /** The node requires a token, so this route, which needs none, tells no more than `/readyz`. */
   readonly isPrivate?: boolean
 }
 

@@ -58,7 +58,7 @@ export async function recordedIdempotency(
   const result = await idempotency(c, node.idempotencyRetentionMs)
   const text = c.req.header(name)
   if (result === undefined || text === undefined) return { status: 'answered', result }
-  // [TK14] Its requests have no effect, so a retry can run again.
+  // Its requests have no effect, so a retry can run again.
   if (isReadOnly(principalIn(c))) return { status: 'answered', result: undefined }
   const key = keyIn(text)
   const spellings = [key, text]

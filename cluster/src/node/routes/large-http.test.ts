@@ -69,7 +69,7 @@ function ask(method: string, key: string, body?: string, path = `/kv/kv/${key}`)
   })
 }
 
-test('[GW23] large bodies beyond the room are refused as overloaded; small ones continue', async () => {
+test('large bodies beyond the room are refused as overloaded; small ones continue', async () => {
   const puts = Array.from({ length: 25 }, (_, at) => ask('PUT', `k${at}`, large))
   let answered = 0
   for (const put of puts) void put.then(() => answered++)
@@ -87,7 +87,7 @@ test('[GW23] large bodies beyond the room are refused as overloaded; small ones 
   await vi.waitFor(() => expect(memory.requests.taken).toBe(0), waits)
 })
 
-test('[GW23] a body without a length counts as one of the largest size, once it is not small', async () => {
+test('a body without a length counts as one of the largest size, once it is not small', async () => {
   const { port } = server.address() as AddressInfo
   const asking = request({ port, method: 'PUT', path: '/kv/kv/a', agent: false })
   requests.push(asking)
@@ -101,7 +101,7 @@ test('[GW23] a body without a length counts as one of the largest size, once it 
   await vi.waitFor(() => expect(memory.requests.taken).toBe(0), waits)
 })
 
-test('[GW23] unread large answers take bounded memory, and their clients are disconnected', async () => {
+test('unread large answers take bounded memory, and their clients are disconnected', async () => {
   const first = await Promise.all([ask('GET', 'a'), ask('GET', 'a')])
   expect(first.map(({ statusCode }) => statusCode)).toEqual([200, 200])
   const refused = await ask('GET', 'a')
@@ -113,7 +113,7 @@ test('[GW23] unread large answers take bounded memory, and their clients are dis
   expect((await ask('GET', 'a')).statusCode).toBe(200)
 })
 
-test('[GW23] the same holds for an order with thousands of items', async () => {
+test('the same holds for an order with thousands of items', async () => {
   const taken = vi.spyOn(memory.answers, 'take')
   expect((await ask('GET', '', undefined, '/orders/find/1')).statusCode).toBe(200)
   expect(taken).toHaveBeenCalledOnce()

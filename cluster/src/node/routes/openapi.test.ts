@@ -27,7 +27,7 @@ function operations(): [method: string, path: string, operation: Operation][] {
   )
 }
 
-test('[GW6] every write accepts an Idempotency-Key, and lists its refusals', () => {
+test('every write accepts an Idempotency-Key, and lists its refusals', () => {
   for (const [method, path, { parameters, responses }] of operations()) {
     const isWrite = method !== 'get'
     expect([path, parameters.some(({ name }) => name === 'Idempotency-Key')]).toEqual([path, isWrite])
@@ -38,7 +38,7 @@ test('[GW6] every write accepts an Idempotency-Key, and lists its refusals', () 
   }
 })
 
-test('[GW6] numbers in paths are integers with bounds', () => {
+test('numbers in paths are integers with bounds', () => {
   const found = operations().flatMap(([, , { parameters }]) =>
     parameters.filter(parameter => parameter.in === 'path' && !/id$|^key|^prefix$/.test(parameter.name)),
   )
@@ -56,11 +56,11 @@ test.each([
   ['post', '/orders/create/{user_id}', 'application/json'],
   ['get', '/kv/{keyspace}/{key}', 'application/json'],
   ['get', '/metrics', 'text/plain'],
-])('[GW6] %s %s answers %s', (method, path, media) => {
+])('%s %s answers %s', (method, path, media) => {
   expect(Object.keys(document.paths[path]?.[method]?.responses[200]?.content ?? {})).toEqual([media])
 })
 
-test('[GW6] a problem has members beyond the standard ones', () => {
+test('a problem has members beyond the standard ones', () => {
   expect(Object.keys(document.components.schemas.Problem.properties)).toEqual(
     expect.arrayContaining(['reason', 'operation', 'transaction', 'id']),
   )

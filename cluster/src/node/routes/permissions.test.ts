@@ -48,7 +48,7 @@ const requests: [route: string, read: string[], write: string[], body?: unknown]
   ['POST /payment/status/1/1', ['payment', 'orders'], []],
 ]
 
-test.each(requests)('[TK3] %s needs read on %j and write on %j', async (route, read, write, body) => {
+test.each(requests)('%s needs read on %j and write on %j', async (route, read, write, body) => {
   for (const headers of [{}, { 'idempotency-key': 'k' }]) {
     for (const allowed of [client(read, write), client([], ['*'])]) {
       await allowed.send(route, body, headers)
@@ -77,11 +77,11 @@ test('[TK4] a token can look up only the transaction IDs that were issued to it'
   expect(asked).toMatchObject([{ request: handle }])
 })
 
-test('[TK1] no spelling of the path gives metrics to a client token', async () => {
+test('no spelling of the path gives metrics to a client token', async () => {
   expect((await client(['*'], []).send('GET /%6detrics')).status).toBe(403)
 })
 
-test('[TK14] the Idempotency-Key of a read-only token is ignored', async () => {
+test('the Idempotency-Key of a read-only token is ignored', async () => {
   const body = { operations: [{ op: 'get', keyspace: 'a', key: 'k' }] }
   for (const route of ['POST /tx', 'POST /payment/status/1/1']) {
     const { send, asked } = client(['*'], [])

@@ -87,7 +87,7 @@ test.each([
   '/payment/pay/7/8/5',
   '/payment/status/7/8',
   '/payment/batch_init/10/5/mine~',
-])('[GW40] POST %s is answered as by the framework, without it', async path => {
+])('POST %s is answered as by the framework, without it', async path => {
   served.length = 0
   const [direct, framework] = await seen(path, { headers: { traceparent, 'user-agent': 'curl/8.5.0' } })
   expect(served).toEqual([])
@@ -104,14 +104,14 @@ test.each<[what: string, path: string, init: RequestInit]>([
   ['a body', '/orders/checkout/7', { body: '{}' }],
   ['an Idempotency-Key', '/orders/checkout/7', { headers: { 'idempotency-key': 'once', traceparent } }],
   ['another method', '/orders/checkout/7', { method: 'PUT' }],
-])('[GW40] %s is left to the framework', async (_, path, init) => {
+])('%s is left to the framework', async (_, path, init) => {
   served.length = 0
   const [direct, framework] = await seen(path, { ...init, headers: { traceparent, ...init.headers } })
   expect(served).toHaveLength(1)
   expect(direct).toEqual(framework)
 })
 
-test('[GW40] a path with dots to resolve is left to the framework', async () => {
+test('a path with dots to resolve is left to the framework', async () => {
   served.length = 0
   const { port } = own.door.server.address() as AddressInfo
   const request = 'POST /orders/find/../checkout/7 HTTP/1.1\r\nHost: n1\r\nConnection: close\r\n\r\n'
@@ -119,7 +119,7 @@ test('[GW40] a path with dots to resolve is left to the framework', async () => 
   expect(served).toEqual(['/orders/checkout/7'])
 })
 
-test('[GW40] an answer that cannot be written is a defect of its own request, not of the node', async () => {
+test('an answer that cannot be written is a defect of its own request, not of the node', async () => {
   served.length = 0
   const [direct, framework] = await seen('/orders/checkout/broken', { headers: { traceparent } })
   expect(served).toEqual([])

@@ -93,7 +93,7 @@ function serve(
   open.path = recordedPath(name, url)
   const end = (answer: PlainResponse): void => {
     conclude(node.edge, open, answer.status, outgoing)
-    // The request's record is written first (RC18).
+    // The request's record is written first.
     queueMicrotask(() => orDefect(() => send(outgoing, answer, open)))
   }
   const orDefect = (step: () => void) => {

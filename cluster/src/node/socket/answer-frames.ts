@@ -8,7 +8,7 @@ import type { ByteThrottle } from '../backpressure/byte-budget.ts'
 
 /**
  * Each frame costs a call of the system. With more answers, the client could not read some while the others are encoded.
- * With more bytes of values, a slow line would seem to stand still (GW21).
+ * With more bytes of values, a slow line would seem to stand still.
  */
 const inFrame = { answers: 256, bytes: 1024 * 1024 } as const
 /** How much of large answers is handed to the socket at a time, because small answers and pongs wait behind it. */

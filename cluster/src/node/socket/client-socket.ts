@@ -60,7 +60,7 @@ export interface SocketNode extends GatewayNode {
   readonly leaders?: LocalLeaders
   /** [LV19] Returns why a client that supports no higher cluster version is rejected. */
   readonly onClientRequest?: (knows: number) => string | undefined
-  /** [TK11] Reports a request that lacks a permission. */
+  /** Reports a request that lacks a permission. */
   readonly onForbidden?: (upgrade: IncomingMessage, detail: string) => void
 }
 
@@ -137,7 +137,7 @@ export class ClientSocket {
     if (leaders !== undefined && upgrade.headers[leaderReports.header] !== undefined) this.#subscribe(leaders)
   }
 
-  /** [GW41] A client that reads no reports is disconnected like one that reads no responses (GW21). */
+  /** [GW41] A client that reads no reports is disconnected like one that reads no responses. */
   #subscribe(leaders: LocalLeaders): void {
     const send = (report: LeaderReport): void => this.#frames.add(leaderReports.number, report, 0)
     send(leaders.report)
@@ -356,7 +356,7 @@ export class ClientSocket {
   }
 }
 
-/** [DA15] The check of HTTP writes repeats a transaction after a conflict, but here the client chooses its ID. */
+/** The check of HTTP writes repeats a transaction after a conflict, but here the client chooses its ID. */
 function rejectActorWrites(operations: readonly Operation[], guard: RawWriteGuard | undefined): void {
   const write = operations.find(
     ({ op, keyspace, key }) =>
@@ -371,7 +371,7 @@ function rejectActorWrites(operations: readonly Operation[], guard: RawWriteGuar
 /** The result of a transaction that exceeds its deadline is retained. */
 const minReadOnlyDeadlineMs = 1_000
 
-/** [TK14] A result is retained until its session acknowledges it. Unlike a client, the node's session always does. */
+/** A result is retained until its session acknowledges it. Unlike a client, the node's session always does. */
 function withoutClientId(request: SessionRequest): SessionRequest {
   if (request.type !== 'transact') return request
   const { type, operations, deadlineMs } = request

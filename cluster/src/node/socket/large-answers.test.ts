@@ -74,7 +74,7 @@ function requests(count: number, request: unknown, from = 0) {
 
 const waits = { interval: 5 }
 
-test('[GW20] a client that requests hundreds of large values at once and reads them gets all, in frames that it accepts', async () => {
+test('a client that requests hundreds of large values at once and reads them gets all, in frames that it accepts', async () => {
   const reader = await client()
   reader.socket.send(requests(300, large))
   let most = 0
@@ -87,7 +87,7 @@ test('[GW20] a client that requests hundreds of large values at once and reads t
   await vi.waitFor(() => expect(answers.taken).toBe(0), waits)
 })
 
-test('[GW20] requests of a client that does not read wait, and continue when it reads', async () => {
+test('requests of a client that does not read wait, and continue when it reads', async () => {
   const reader = await client()
   reader.socket.pause()
   reader.socket.send(requests(300, large))
@@ -100,7 +100,7 @@ test('[GW20] requests of a client that does not read wait, and continue when it 
   await vi.waitFor(() => expect(reader.heard.size).toBe(300), waits)
 })
 
-test('[GW20] a request that the node refuses waits while others of its client are in flight', async () => {
+test('a request that the node refuses waits while others of its client are in flight', async () => {
   most = 3
   const reader = await client()
   const failed: unknown[] = []
@@ -113,7 +113,7 @@ test('[GW20] a request that the node refuses waits while others of its client ar
   expect(failed).toEqual([])
 })
 
-test('[GW21] clients that never read are disconnected when others need the room', async () => {
+test('clients that never read are disconnected when others need the room', async () => {
   const deaf = await Promise.all(Array.from({ length: 6 }, client))
   for (const { socket } of deaf) {
     socket.pause()
@@ -133,7 +133,7 @@ test('[GW21] clients that never read are disconnected when others need the room'
   for (const { socket } of deaf) socket.terminate()
 })
 
-test('[GW21] the bytes of an incomplete frame are acknowledged, but not kept forever', async () => {
+test('the bytes of an incomplete frame are acknowledged, but not kept forever', async () => {
   const half = await client()
   const frame = Buffer.alloc(100_000)
   // The beginning of a masked binary frame of 4 MiB.
@@ -151,7 +151,7 @@ test('[GW21] the bytes of an incomplete frame are acknowledged, but not kept for
   expect(onPong).toHaveBeenCalled()
 })
 
-test('[GW21] an idle client may stay connected forever', async () => {
+test('an idle client may stay connected forever', async () => {
   const idle = await client()
   let pongs = 0
   idle.socket.on('pong', () => pongs++)
@@ -164,7 +164,7 @@ test('[GW21] an idle client may stay connected forever', async () => {
   await vi.waitFor(() => expect(idle.heard.size).toBe(1), waits)
 })
 
-test('[GW22] large values without room are refused, and small ones beside them are not', async () => {
+test('large values without room are refused, and small ones beside them are not', async () => {
   const put = (given: string, sequence: number) => ({
     type: 'transact',
     operations: [{ op: 'put', keyspace: 'kv', key: 'a', value: given }],

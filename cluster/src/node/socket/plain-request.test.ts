@@ -61,7 +61,7 @@ const request = fc.record(
   { noNullPrototype: true },
 )
 
-test('[GW8] the schema would accept every plain request unchanged', () => {
+test('the schema would accept every plain request unchanged', () => {
   let recognised = 0
   fc.assert(
     fc.property(request, input => {
@@ -83,7 +83,7 @@ const plain = {
   deadlineMs: 9_999.5,
 }
 
-test('[GW8] a common put is recognised', () => {
+test('a common put is recognised', () => {
   expect(isPlainTransact(plain)).toBe(true)
   expect(isPlainTransact({ ...plain, operations: [{ op: 'get', keyspace: 'kv', key: 'k' }] })).toBe(true)
 })
@@ -94,12 +94,12 @@ test.each([
   ['no value', { value: null }],
   ['one member more', { external: true }],
   ['a date', { value: { at: new Date(0) } }],
-])('[GW8] %s is left to the schema', (_what, change) => {
+])('%s is left to the schema', (_what, change) => {
   expect(isPlainTransact({ ...plain, operations: [{ ...put, ...change }] })).toBe(false)
 })
 
 test.each([[[]], [[7, 0]], [[7, -1]], [['7']], [7], [new Array(130).fill(1)]])(
-  '[GW8] labels are recognised as the schemas do (%#)',
+  'labels are recognised as the schemas do (%#)',
   labels => {
     const request = { ...plain, operations: [{ ...put, labels }] }
     expect(isPlainTransact(request)).toBe(false)

@@ -22,7 +22,7 @@ function burst() {
   return { queue, started, first: started[0] as Read }
 }
 
-test('[GW20] a burst advances with each small response, and past reads that are blocked', () => {
+test('a burst advances with each small response, and past reads that are blocked', () => {
   const { queue, started, first } = burst()
   expect(started).toHaveLength(4)
   queue.admits(first, 100)
@@ -34,7 +34,7 @@ test('[GW20] a burst advances with each small response, and past reads that are 
 test.for([
   [3 << 20, 3 << 20],
   [0, 4 << 20],
-] as const)('[GW20] a burst stops after a response of %i bytes that read %i', ([bytes, readBytes]) => {
+] as const)('a burst stops after a response of %i bytes that read %i', ([bytes, readBytes]) => {
   const { queue, started, first } = burst()
   queue.admits(first, bytes, readBytes)
   vi.runAllTimers()

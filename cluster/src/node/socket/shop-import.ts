@@ -1,4 +1,4 @@
-/** [IM11] The only raw writes that the shop's keyspaces accept: an operator's import of valid rows. */
+/** The only raw writes that the shop's keyspaces accept: an operator's import of valid rows. */
 import { type Operation, shopKeyspaces } from '@synod/actors'
 import { z } from 'zod'
 import type { Principal } from '../gateway/principal.ts'

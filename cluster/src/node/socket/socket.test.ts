@@ -57,7 +57,7 @@ async function clientOf({ ask, broken, ended, principal, leaders, headers = {} }
 
 const read = { type: 'read', keys: [{ keyspace: 'kv', key: 'a' }], deadlineMs: 1_000 }
 
-test('[GW4] invalid bytes close the socket, and later requests are not carried out', async () => {
+test('invalid bytes close the socket, and later requests are not carried out', async () => {
   let asked = 0
   const { client, closed } = await clientOf({
     ask: () => {
@@ -133,7 +133,7 @@ test('[GW41] a subscribed client with a scoped token gets the leaders when it co
   expect(listener.mock.calls.map(([, elected]) => elected)).toEqual([[['b', groups.b]]])
 })
 
-test('[GW4] an invalid request is refused without affecting others', async () => {
+test('an invalid request is refused without affecting others', async () => {
   const result = { type: 'read', status: 'ok', values: [] }
   const { client, answers } = await clientOf({
     ask: () => Promise.resolve({ outcome: 'answered', result }),
@@ -170,7 +170,7 @@ test.each([
   },
 )
 
-test('[GW4] a bug behind a request is reported as unknown, and does not end the node', async () => {
+test('a bug behind a request is reported as unknown, and does not end the node', async () => {
   const request = () => {
     throw new Error('broken')
   }
@@ -180,7 +180,7 @@ test('[GW4] a bug behind a request is reported as unknown, and does not end the 
   expect(defects).toEqual(['broken'])
 })
 
-test('[GW25] a client beyond the limit is told to try again', async () => {
+test('a client beyond the limit is told to try again', async () => {
   const server = createServer()
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   const stop = serveClients(
@@ -202,7 +202,7 @@ test('[GW25] a client beyond the limit is told to try again', async () => {
   server.close()
 })
 
-test('[GW27] an invalid traceparent is ignored, but one that is no text is no frame', async () => {
+test('an invalid traceparent is ignored, but one that is no text is no frame', async () => {
   const result = { type: 'read', status: 'ok', values: [] }
   const { client, answers, closed } = await clientOf({
     ask: () => Promise.resolve({ outcome: 'answered', result }),
@@ -215,7 +215,7 @@ test('[GW27] an invalid traceparent is ignored, but one that is no text is no fr
   expect(await closed).toBe(closeCodes.badFrame)
 })
 
-test('[GW27] a read that is refused at once is not recorded, one that waited is', async () => {
+test('a read that is refused at once is not recorded, one that waited is', async () => {
   const refused: Answer = { outcome: 'refused', reason: 'overloaded' }
   const ended: string[] = []
   const first = Promise.withResolvers<Answer>()
@@ -246,7 +246,7 @@ test('[GW27] a read that is refused at once is not recorded, one that waited is'
   expect(ended.toSorted()).toEqual(['kv/first ok', 'kv/waits overloaded'])
 })
 
-test('[TK14] a read-only token cannot choose the session of a transaction', async () => {
+test('a read-only token cannot choose the session of a transaction', async () => {
   const ask = vi.fn().mockResolvedValue({ outcome: 'timeout' })
   const principal = { name: 'a', role: 'client', token: { read: ['kv'], write: [], hash: 'a' } } as never
   const { client, answers } = await clientOf({ ask, principal })

@@ -50,7 +50,7 @@ export interface NodeStatusReport {
   readonly second: Readonly<Record<string, Readonly<Record<string, Json>>>>
 }
 
-/** [VF13] A consistency check has found different replicas, and none has found them equal since. */
+/** A consistency check has found different replicas, and none has found them equal since. */
 export interface Mismatch {
   /** Changes with each report. */
   readonly id: string

@@ -83,7 +83,7 @@ test('[ND7] it tells why it does not take part', () => {
   expect(look()).toMatchObject({ ready: false, waits: told.waits })
 })
 
-test('[OV13] it tells for how long it has heard neither the leader nor the peer', () => {
+test('it tells for how long it has heard neither the leader nor the peer', () => {
   const { look, link } = watched()
   link.reachable = false
   look()
@@ -96,7 +96,7 @@ test('[OV13] it tells for how long it has heard neither the leader nor the peer'
   expect(look().links.n2).not.toHaveProperty('silentForMs')
 })
 
-test('[OV6] a member under load lacks the newest slots, and only one that stands still is behind', () => {
+test('a member under load lacks the newest slots, and only one that stands still is behind', () => {
   const { replica, member } = watched()
   for (let second = 0; second < 5; second++) {
     replica.chosen += 10
@@ -110,15 +110,12 @@ test('[OV6] a member under load lacks the newest slots, and only one that stands
   expect(member()?.behindForMs).toBeGreaterThanOrEqual(3_000)
 })
 
-test.for([{ waitMs: 80 }, { diskMs: 80 }, { loopMs: 900 }])(
-  '[OV6] it is slow for as long as it has %o',
-  node => {
-    const { look, told } = watched()
-    told.second = { node }
-    expect(look().slowForMs).toBe(0)
-    vi.advanceTimersByTime(2_000)
-    expect(look().slowForMs).toBe(2_000)
-    told.second = { node: { waitMs: 2 } }
-    expect(look()).not.toHaveProperty('slowForMs')
-  },
-)
+test.for([{ waitMs: 80 }, { diskMs: 80 }, { loopMs: 900 }])('it is slow for as long as it has %o', node => {
+  const { look, told } = watched()
+  told.second = { node }
+  expect(look().slowForMs).toBe(0)
+  vi.advanceTimersByTime(2_000)
+  expect(look().slowForMs).toBe(2_000)
+  told.second = { node: { waitMs: 2 } }
+  expect(look()).not.toHaveProperty('slowForMs')
+})

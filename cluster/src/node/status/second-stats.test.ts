@@ -72,7 +72,7 @@ test('requests that no route counts are told, too: refused at the door, or still
   expect(seconds.take(false)).toEqual({})
 })
 
-test('[OV23] what operators order and look at is no request of a client, whatever they are answered', () => {
+test('what operators order and look at is no request of a client, whatever they are answered', () => {
   const metrics = new NodeMetrics(new EventEmitter())
   const seconds = new StatsSampler(nodeWith({ handled: 0, figures: {}, sent: 0 }), metrics, clients)
   seconds.take(true)
@@ -85,7 +85,7 @@ test('[OV23] what operators order and look at is no request of a client, whateve
   expect(seconds.take(false).requests).toMatchObject({ 'PUT /kv': { unavailable: 1 } })
 })
 
-test("[OV23] the polls of the dashboard's Data page are no requests of a client", () => {
+test("the polls of the dashboard's Data page are no requests of a client", () => {
   const metrics = new NodeMetrics(new EventEmitter())
   const seconds = new StatsSampler(nodeWith({ handled: 0, figures: {}, sent: 0 }), metrics, clients)
   seconds.take(true)
@@ -99,7 +99,7 @@ test("[OV23] the polls of the dashboard's Data page are no requests of a client"
   expect(Object.keys(seconds.take(false).requests ?? {})).toEqual(['POST /app/call', 'GET /kv'])
 })
 
-test('[OV33] an otherwise idle second reports the current delays while they are above normal', () => {
+test('an otherwise idle second reports the current delays while they are above normal', () => {
   const state: State = { handled: 0, figures: {}, sent: 0, delays: { diskMs: 200, loopMs: 900 } }
   const seconds = new StatsSampler(nodeWith(state), new NodeMetrics(new EventEmitter()), clients)
   expect(seconds.take(false).node).toMatchObject({ diskMs: 200, loopMs: 900 })
@@ -107,7 +107,7 @@ test('[OV33] an otherwise idle second reports the current delays while they are 
   expect(seconds.take(false)).toEqual({})
 })
 
-test('[OV34] a long commit is reported while it runs, and in the second of its end', () => {
+test('a long commit is reported while it runs, and in the second of its end', () => {
   const state: State = { handled: 0, figures: {}, sent: 0, commitAgeMs: 7_000 }
   const [node, metrics] = [nodeWith(state), new NodeMetrics(new EventEmitter())]
   const seconds = new StatsSampler(node, metrics, clients)

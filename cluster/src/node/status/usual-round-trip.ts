@@ -1,4 +1,4 @@
-/** [OV38] Compares the round trip of a link with its own past, because a distant peer is not a problem. */
+/** Compares the round trip of a link with its own past, because a distant peer is not a problem. */
 
 const slowByMs = 100
 /** After one to two such periods, a longer round trip is the usual one. */

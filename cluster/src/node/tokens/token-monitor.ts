@@ -1,4 +1,4 @@
-/** [TK13] Warnings and metrics for tokens that expire or are disabled. It has no clock: times are Unix milliseconds. */
+/** Warnings and metrics for tokens that expire or are disabled. It has no clock: times are Unix milliseconds. */
 import type { DisabledToken, TokenTable } from '@synod/actors'
 import type { Log } from '../logging/log.ts'
 import { gauge, type Metric } from '../metrics/metric.ts'

@@ -186,7 +186,7 @@ test('[TK15] disabled tokens are rejected, and can be enabled, revoked or regist
 test.each([
   [90, 14],
   [3, 1],
-])('[TK13] a token for %i days causes %i daily warnings, and one at its expiry', (days, notice) => {
+])('a token for %i days causes %i daily warnings, and one at its expiry', (days, notice) => {
   const dayMs = 86_400_000
   const tokens = [{ ...stored('web'), expiresMs: days * dayMs }, stored('unlimited')]
   const table = { version: 1, tokens: tokens.map(token => ({ ...token, signingKey: '' })) }

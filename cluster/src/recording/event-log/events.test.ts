@@ -14,13 +14,13 @@ function reported(...lines: Line[]): string[] {
 
 const silence = { group: 'orders.0', ballot: '3.n3.1-a', why: 'silence', from: 'n1', silentMs: 2_600 }
 
-test('[EV1] an election names its cause', () => {
+test('an election names its cause', () => {
   expect(reported([0, 'n3', 'leads', silence])).toEqual([
     'n3 leads orders.0, ballot 3.n3: n1 did not respond for 2.6 s',
   ])
 })
 
-test('[EV2] a killed node explains its links and the election', () => {
+test('a killed node explains its links and the election', () => {
   expect(
     reported(
       [0, '', 'ended', { why: 'killed by a fault' }, 'n1'],
@@ -38,13 +38,13 @@ test('[EV2] a killed node explains its links and the election', () => {
   ])
 })
 
-test('[EV1] an election after a silence says so if the node was paused, and names its end if it had ended', () => {
+test('an election after a silence says so if the node was paused, and names its end if it had ended', () => {
   const lead: Line = [900, 'n3', 'leads', silence]
   expect(reported([0, '', 'paused', {}, 'n1'], lead)[1]).toContain(': n1 did not respond for 2.6 s')
   expect(reported([0, '', 'ended', {}, 'n1'], lead)[1]).toContain(': n1 had exited')
 })
 
-test('[EV1] a link that breaks by itself is reported once, with its return', () => {
+test('a link that breaks by itself is reported once, with its return', () => {
   const down = { link: 5, why: 'silent for 5000 ms' }
   expect(
     reported(
@@ -56,7 +56,7 @@ test('[EV1] a link that breaks by itself is reported once, with its return', () 
   ).toEqual(['n2 and n1 disconnected: silent for 5000 ms', 'n1 and n2 reconnected'])
 })
 
-test('[EV1, EV2] a partition is one fault, although each node gets its rules', () => {
+test('a partition is one fault, although each node gets its rules', () => {
   const order = { id: 'partition-1', kind: 'partition', sides: [['n1'], ['n2', 'n3']], oneWay: false }
   expect(
     reported(
@@ -116,7 +116,7 @@ test.each([
   )
 })
 
-test('[EV3] a process that vanished is missed when the next one begins, and one that said goodbye is not', () => {
+test('a process that vanished is missed when the next one begins, and one that said goodbye is not', () => {
   const life = (process: string, ...lines: Line[]) => lines.map(line => ({ process, line }))
   const notes = [
     ...life('first', [0, 'n1', 'takes part', { memory: 'first' }], [5_000, 'n1', 'second']),
@@ -151,7 +151,7 @@ test('what a node does in all its groups is one event', () => {
   )
 })
 
-test('[EV2] nodes that end with their launcher explain their links', () => {
+test('nodes that end with their launcher explain their links', () => {
   expect(
     reported(
       [0, 'n1', 'stops', { why: 'the launcher is gone' }],
@@ -161,7 +161,7 @@ test('[EV2] nodes that end with their launcher explain their links', () => {
   ).toEqual(['n1 is shutting down: the launcher is gone', 'n2 is shutting down: the launcher is gone'])
 })
 
-test('[EV2] a partition explains nothing once it is over', () => {
+test('a partition explains nothing once it is over', () => {
   const order = { id: 'partition-1', kind: 'partition', sides: [['n1'], ['n2']] }
   const lines = reported(
     [0, '', 'fault', order, 'fault'],
@@ -171,7 +171,7 @@ test('[EV2] a partition explains nothing once it is over', () => {
   expect(lines.at(-1)).toBe('n1 and n2 disconnected: code 1006')
 })
 
-test('[EV1] a node that stood still says so, unless a fault had paused it', () => {
+test('a node that stood still says so, unless a fault had paused it', () => {
   const line: Line = [20_000, 'n1', 'second', { node: { ms: 12_000 } }]
   const silent: Line = [13_100, 'n2', 'link down', { peer: 'n1', link: 5, why: 'silent for 5000 ms' }]
   expect(reported(silent, line)).toEqual([
@@ -197,7 +197,7 @@ test('a note that nobody knows is shown as it is', () => {
   ])
 })
 
-test('[EV2] nodes that start together and wait for a moment are not reported', () => {
+test('nodes that start together and wait for a moment are not reported', () => {
   const alone = 'a new cluster begins when all its nodes are there'
   const wait: Line = [900, 'n1', 'waits', { why: alone }]
   expect(reported([800, 'n1', 'waits', { why: 'no majority' }], wait)).toEqual([

@@ -1,4 +1,4 @@
-/** [EV1, EV2] The events of a cluster, without duplicates and without the effects of other events. */
+/** The events of a cluster, without duplicates and without the effects of other events. */
 import type { Json } from '@synod/runtime/protocol'
 import { repeatsHandshake } from '../../upgrade/recording/link-notes.ts'
 import { eventText } from './event-text.ts'

@@ -18,7 +18,7 @@ const lead = (ballot: string) => ({ group: 'g', ballot, why: 'silence', from: 'n
 const leading = { groups: { g: { leads: 1 } } }
 const readPast = (tapes: readonly Block[]) => clusterHistoryOf(eventLogNotes(tapes))
 
-test('[EV4] a second without a line of a node is a gap, also if the node slept through it', () => {
+test('a second without a line of a node is a gap, also if the node slept through it', () => {
   const memory = new EventLogCache()
   memory.take(
     eventLogNotes([
@@ -57,7 +57,7 @@ test('leads end when another begins, when they are lost, and with their process,
   ])
 })
 
-test('[TR10] a death is not dated back to the last heartbeat', () => {
+test('a death is not dated back to the last heartbeat', () => {
   const last = (...launcher: readonly Line[]) => {
     const { leads } = readPast([
       tape('n1', 'a', [[1_000, 'leads', lead('2.n1.1-a')]]),

@@ -43,7 +43,7 @@ function noticedMs({ name, atMs, attributes }: EventLogNote, ended: string): rea
 }
 
 /**
- * [EV5] When a node failed, if its last sign of life is from `aliveMs`, and it was back at `backMs`. The time between
+ * When a node failed, if its last sign of life is from `aliveMs`, and it was back at `backMs`. The time between
  * two samples does not count as downtime unless a peer's record shows that it was. Otherwise a failover would look like
  * an outage.
  */

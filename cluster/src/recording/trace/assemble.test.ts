@@ -13,7 +13,7 @@ function tracesOf(entries: ConstructorParameters<typeof Recording>[0]): readonly
   return rootsOf(recording).map(root => assemble(recording, root))
 }
 
-test('[TR2] requests that share a slot have traces of their own', () => {
+test('requests that share a slot have traces of their own', () => {
   const traces = tracesOf(putsInOneSlot(3).entries)
   expect(traces).toHaveLength(3)
   for (const [index, { spans }] of traces.entries()) {
@@ -30,7 +30,7 @@ test('[TR2] requests that share a slot have traces of their own', () => {
   }
 })
 
-test('[TR9] a store gets the same names for each slot', () => {
+test('a store gets the same names for each slot', () => {
   const recording = new Recording(putsInOneSlot(1).entries)
   const steps = rootsOf(recording).flatMap(root => spansOf(recording, root).spans)
   expect(steps.find(({ name }) => name === 'replicate slot')?.attributes).toMatchObject({
@@ -38,7 +38,7 @@ test('[TR9] a store gets the same names for each slot', () => {
   })
 })
 
-test('[TR6] a recording that is read in steps gives the same traces', async () => {
+test('a recording that is read in steps gives the same traces', async () => {
   const { entries } = putsInOneSlot(300)
   let pauses = 0
   const recording = await Recording.inSteps(entries, {}, async () => void pauses++)
@@ -46,7 +46,7 @@ test('[TR6] a recording that is read in steps gives the same traces', async () =
   expect(rootsOf(recording).map(root => assemble(recording, root))).toEqual(tracesOf(entries))
 })
 
-test('[TR2] a caller that asks again with the same id begins another trace', () => {
+test('a caller that asks again with the same id begins another trace', () => {
   const tape = putsInOneSlot(1)
   const subject = { transaction: { session: 'n1.s', sequence: 1 }, call: { asker: 'n1', number: 2 } }
   const asked = tape.handled(2_000, 'n1/session/main', 'transact', { subject })
@@ -108,7 +108,7 @@ test('an answer that may have come after the end of the recording is no error', 
 })
 
 test.each(['wrongEpoch', 'notLeader', 'overloaded'])(
-  '[TR7] a request that was refused with %s waits for its group, and not for a lock',
+  'a request that was refused with %s waits for its group, and not for a lock',
   refusal => {
     const tape = putsInOneSlot(1)
     const [asked, submit] = tape.entries.filter(entry => entry.kind === 'handled')
@@ -129,7 +129,7 @@ test.each(['wrongEpoch', 'notLeader', 'overloaded'])(
   },
 )
 
-test('[TR3] the critical path has the length of the request', () => {
+test('the critical path has the length of the request', () => {
   const [trace] = tracesOf(putsInOneSlot(2).entries)
   const sum = trace?.path.reduce((total, { fromMs, toMs }) => total + toMs - fromMs, 0)
   expect(sum).toBeCloseTo(10, 6)
@@ -162,7 +162,7 @@ function traceOf({ entries }: Tape, request: Requested, ...more: readonly Record
 test.each([
   ['its own', 500],
   ['a shared', 501],
-])('[TR3, TR17] the path of a call leads through its read and %s commit', (_, cause) => {
+])('the path of a call leads through its read and %s commit', (_, cause) => {
   const { tape, request, commit } = mutation()
   Object.assign(commit, { cause })
   const { path, spans } = traceOf(tape, request)
@@ -173,20 +173,20 @@ test.each([
   expect(spans[0]?.name).toBe('mutation bid')
 })
 
-test('[TR7] a call whose commit has no recorded response waits for its group', () => {
+test('a call whose commit has no recorded response waits for its group', () => {
   const { tape, request } = mutation({ outcome: 'outcome-unknown', tookMs: 900 })
   const entries = tape.entries.filter(({ atMs }) => atMs <= 1_001)
   const { path } = assemble(new Recording([...entries, request]), request)
   expect(path.at(-1)?.wait?.why).toBe('a response from kv.0')
 })
 
-test('[TR17] a shared commit is exported only with the call that has caused it', () => {
+test('a shared commit is exported only with the call that has caused it', () => {
   const { tape, request } = mutation()
   const { spans } = spansOf(new Recording([...tape.entries, request]), request)
   expect(spans.map(({ name }) => name)).toEqual(['mutation bid'])
 })
 
-test("[TR17] a client's call has the work of its requests, although its report arrives late", () => {
+test("a client's call has the work of its requests, although its report arrives late", () => {
   const { tape, request } = mutation({ client: 'connect', event: 900, atMs: 750, subject: {} })
   const part = { ...request, client: 'synod-client', route: 'read', event: 500, atMs: 701, tookMs: 1 }
   const commit = { ...part, route: 'transact', event: 501, atMs: 1_000, tookMs: 10 }
@@ -196,14 +196,14 @@ test("[TR17] a client's call has the work of its requests, although its report a
   expect(sumsOf(traceOf(tape, request, part, ofAnotherCall).path).disk).toBe(0)
 })
 
-test('[TR17] a step of a job has the transactions of its own run', () => {
+test('a step of a job has the transactions of its own run', () => {
   const { tape, request } = mutation({ label: 'job mails', event: 900, subject: {} })
   const nested = { ...request, event: 501, atMs: 999, tookMs: 12 }
   expect(sumsOf(traceOf(tape, request, nested).path).disk).toBe(4)
   expect(traceOf(tape, request, { ...nested, path: 'bob' }).choices).toEqual([])
 })
 
-test('[TR3] a long time between two events is not code', () => {
+test('a long time between two events is not code', () => {
   const tape = putsInOneSlot(1)
   Object.assign(tape.entries[0] as Handled, { atMs: 700 })
   expect(tracesOf(tape.entries)[0]?.explanation).toBe(
@@ -211,7 +211,7 @@ test('[TR3] a long time between two events is not code', () => {
   )
 })
 
-test('[TR16] a trace has the error of its own call, and an export does not', () => {
+test('a trace has the error of its own call, and an export does not', () => {
   const { tape, request } = mutation({ outcome: 'refused' })
   const note = {
     kind: 'note',
@@ -232,7 +232,7 @@ test('[TR16] a trace has the error of its own call, and an export does not', () 
   expect(JSON.stringify(exported)).not.toContain('too low')
 })
 
-test('[TR12] exported spans keep the tracestate, and say which parents are remote', () => {
+test('exported spans keep the tracestate, and say which parents are remote', () => {
   const { tape, request } = mutation({
     client: 'curl',
     event: 501,
@@ -245,7 +245,7 @@ test('[TR12] exported spans keep the tracestate, and say which parents are remot
   expect(remote.map(({ name, node }) => `${name} ${node}`)).toEqual(['mutation bid n1', 'fsync n2'])
 })
 
-test('[TR4] clocks that differ move no message before its sending', () => {
+test('clocks that differ move no message before its sending', () => {
   const [, trace] = tracesOf(putsInOneSlot(2, { n2: -250 }).entries)
   expect(trace?.errorMs).toBeCloseTo(0.65, 6)
   for (const { sentMs, arrivedMs = 0 } of trace?.messages ?? [])
@@ -253,12 +253,12 @@ test('[TR4] clocks that differ move no message before its sending', () => {
   expect(trace?.spans.find(({ name }) => name === 'fsync on n2')?.startMs).toBeCloseTo(1_003.2, 0)
 })
 
-test('[TR6] entries may come twice, and in any order', () => {
+test('entries may come twice, and in any order', () => {
   const { entries } = putsInOneSlot(2)
   expect(tracesOf([...entries, ...entries].reverse())).toEqual(tracesOf(entries))
 })
 
-test('[TR6] two requests of one trace share no span ID', () => {
+test('two requests of one trace share no span ID', () => {
   const recording = new Recording(putsInOneSlot(2).entries, {})
   const ids = rootsOf(recording).flatMap(root => {
     const records = requestRecordsOf(recording, root)
@@ -270,7 +270,7 @@ test('[TR6] two requests of one trace share no span ID', () => {
   expect([ids.length, new Set(ids).size]).toEqual([6, 6])
 })
 
-test('[TR5] a trace that is too large says how much it left out', () => {
+test('a trace that is too large says how much it left out', () => {
   const { entries } = putsInOneSlot(1)
   const notes = entries.flatMap(entry => (entry.kind === 'handled' && entry.type === 'submit' ? [entry] : []))
   const [submit] = notes
@@ -281,7 +281,7 @@ test('[TR5] a trace that is too large says how much it left out', () => {
   expect(trace?.left).toBeGreaterThan(10_000)
 })
 
-test('[TR10] a call whose caller left no records covers only the recorded part', () => {
+test('a call whose caller left no records covers only the recorded part', () => {
   const tape = new Tape()
   const subject = { transaction: { session: 'n2.s', sequence: 1 } }
   const call = { asker: 'n2', number: 1 }
@@ -298,7 +298,7 @@ test('[TR10] a call whose caller left no records covers only the recorded part',
   })
 })
 
-test('[TR11] work that outlives the request links to its cause', () => {
+test('work that outlives the request links to its cause', () => {
   const tape = putsInOneSlot(1)
   tape.handled(1_004, 'n3/acceptor/kv.0', 'accept', { subject: { slot: 7, term: '1.n1' }, wrote: true })
   tape.committed('n3', 1_005, 50)
@@ -320,7 +320,7 @@ test('[TR11] work that outlives the request links to its cause', () => {
   })
 })
 
-test('[TR12] a trace has the exit that interrupted a call, and the elections of its own groups', () => {
+test('a trace has the exit that interrupted a call, and the elections of its own groups', () => {
   const tape = new Tape()
   const call = { asker: 'n2', number: 1 }
   const begin = tape.handled(1_000, 'n2/session/main', 'transact', { subject: { call } })

@@ -1,5 +1,5 @@
 /**
- * [TR2] Selects the records of one request. Its calls and transactions are found through its sessions and services,
+ * Selects the records of one request. Its calls and transactions are found through its sessions and services,
  * which serve one caller at a time. All other records name one of these, or a slot that holds one. Following causes
  * alone would lead to other requests in the same batch.
  */
@@ -135,7 +135,7 @@ function inOrder(recording: Recording, events: Iterable<Handled>): Handled[] {
   )
 }
 
-/** [TR17] A call, the requests that its client has sent for it, and in a step of a job, the calls of that run. */
+/** A call, the requests that its client has sent for it, and in a step of a job, the calls of that run. */
 function partsOf(recording: Recording, call: Requested): readonly Requested[] {
   const isJob = originOf(call.label)?.kind === 'job'
   return recording.requests.filter(one => {
@@ -188,7 +188,7 @@ function follow(recording: Recording, root: Root, parts: readonly Requested[]) {
   return { keys, entries: [...entries], left }
 }
 
-/** [TR14] If the event queued its request for calls that serve several: the request's ID there, and those calls. */
+/** If the event queued its request for calls that serve several: the request's ID there, and those calls. */
 function batchedCallsOf(recording: Recording, event: Handled): readonly string[] {
   const queued = recording
     .life(event)

@@ -29,7 +29,7 @@ interface CallEnd {
 type Draft = Pick<Span, 'name' | 'service' | 'node' | 'startMs' | 'endMs' | 'isCritical'> &
   Partial<Pick<Span, 'kind' | 'parentId' | 'attributes' | 'events' | 'error'>>
 
-/** For each message that calls a replica: the names of the client's span and the server's, and the server's role (TR15). */
+/** For each message that calls a replica: the names of the client's span and the server's, and the server's role. */
 const operations: Readonly<Record<string, readonly [client: string, server: string, role: string]>> = {
   readKeys: ['read', 'read', 'shard'],
   scanKeys: ['scan', 'scan', 'shard'],
@@ -155,7 +155,7 @@ export class SpanMaker {
     getOrCreate(this.#working, asked.to, () => []).push(server)
   }
 
-  /** [TR10] When the caller stopped waiting or, if that is not recorded, the last record of the call. */
+  /** When the caller stopped waiting or, if that is not recorded, the last record of the call. */
   #endOf({ asked, answered, overMs, error }: RecordedCall): CallEnd {
     const { endedMs, isAnswered } = this.#story
     const { process, from, lost } = asked
@@ -340,7 +340,7 @@ export class SpanMaker {
     return { parentId: parent?.spanId ?? this.#rootId }
   }
 
-  /** [TR6] Keys are unique only within a request, and a trace can have several requests. */
+  /** Keys are unique only within a request, and a trace can have several requests. */
   #add(key: string, draft: Draft, spanId = idOf(`${this.#traceId}${this.#rootId} ${key}`, 2)): Span {
     const span = {
       traceId: this.#traceId,

@@ -1,4 +1,4 @@
-/** What a request waited for while it made no progress. A cause is named only if the recording supports it (TR7). */
+/** What a request waited for while it made no progress. A cause is named only if the recording supports it. */
 import type { Handled, Noted } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
 import { refusals } from '../calls.ts'

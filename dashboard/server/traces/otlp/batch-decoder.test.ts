@@ -25,7 +25,7 @@ describe.each<[string, Format, typeof protobuf]>([
   ['JSON', jsonFormat, json],
   ['protobuf', protobufFormat, protobuf],
 ])('%s', (_, format, encode) => {
-  it('[TS13] is read some spans at a time, and nothing is lost', () => {
+  it('is read some spans at a time, and nothing is lost', () => {
     const many = (first: number, count: number) =>
       Array.from({ length: count }, (_, at) => span(1, first + at, { name: `a "]},{[" \\ ${at}` }))
     const odd = { ...from('b', span(1, 9_000)), scopeSpans: [] }
@@ -46,7 +46,7 @@ it.each([
   ['{"resourceSpans" : [ ] }', 0],
   ['{"x":"resourceSpans","y":[1,2],"resourceSpans":null}', 0],
   ['{"resourceSpans":[{"resource":{"spans":[{}]},"scopeSpans":[{"spans":[{},{"a":[1,{}]} , {}]}]}]}', 3],
-])('[TS13] JSON may be written in any way: %s', (text, spans) => {
+])('JSON may be written in any way: %s', (text, spans) => {
   const found = (readAll(text) as ResourceSpans[]).flatMap(({ scopeSpans }) =>
     scopeSpans.flatMap(scope => scope.spans),
   )
@@ -60,11 +60,11 @@ it.each([
   '{"resourceSpans":[{"scopeSpans":[{"spans":[{}]}',
   '{"resourceSpans":[{"scopeSpans":[{"spans":[{}}]}]}]}',
   '{"resourceSpans":[7]}',
-])('[TS12] broken JSON is refused: %s', text => {
+])('broken JSON is refused: %s', text => {
   expect(() => readAll(text)).toThrow('the body is not ')
 })
 
-it('[TS12] nothing is stored of a message whose end is broken', async () => {
+it('nothing is stored of a message whose end is broken', async () => {
   const store = newStore()
   const spans = Array.from({ length: 1_500 }, (_, at) => span(1 + at, 1))
   const body = json([from('a', ...spans)])
@@ -76,7 +76,7 @@ it('[TS12] nothing is stored of a message whose end is broken', async () => {
   expect(store.figures().traces).toBe(0)
 })
 
-it('[TS11] a collector may send 60 MiB at once, and somebody else is served meanwhile', async () => {
+it('a collector may send 60 MiB at once, and somebody else is served meanwhile', async () => {
   const store = newStore()
   const app = traceRoutes(store)
   const text = 'x'.repeat(7_000)
@@ -96,7 +96,7 @@ it('[TS11] a collector may send 60 MiB at once, and somebody else is served mean
   expect(store.figures().traces).toBe(8_192)
 })
 
-it('[TS13] a span that is too large is left out alone', async () => {
+it('a span that is too large is left out alone', async () => {
   const store = newStore()
   const large = span(1, 1, { attributes: attributes({ text: 'x'.repeat(limits.decodedBytes) }) })
   const body = json([from('a', large, span(1, 2))])
@@ -108,7 +108,7 @@ it('[TS13] a span that is too large is left out alone', async () => {
   expect(store.trace(traceId(1))?.resourceSpans).toMatchObject([{ scopeSpans: [{ spans: [{}] }] }])
 })
 
-it('[TS11] its user may choose a smaller limit', async () => {
+it('its user may choose a smaller limit', async () => {
   const app = traceRoutes(newStore(), 1 << 20)
   const headers = { 'content-type': 'application/json' }
   const answer = await app.request('/v1/traces', { method: 'POST', body: ' '.repeat(2 << 20), headers })

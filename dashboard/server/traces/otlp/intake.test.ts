@@ -71,7 +71,7 @@ async function spansOfTheSdk(): Promise<ReadableSpan[]> {
 }
 
 describe('the exporters of OpenTelemetry', () => {
-  it('[TS10] store the same trace as JSON and as protobuf, packed and plain', async () => {
+  it('store the same trace as JSON and as protobuf, packed and plain', async () => {
     const spans = await spansOfTheSdk()
     const id = spans[0]?.spanContext().traceId ?? ''
     const traces = []
@@ -124,7 +124,7 @@ describe('the exporters of OpenTelemetry', () => {
     for (const other of traces) expect(other).toEqual(first)
   })
 
-  it('[TS5, TS10] learn how many spans were not stored, and why', async () => {
+  it('learn how many spans were not stored, and why', async () => {
     const { post } = newIntake()
     const message = { resourceSpans: [from('orders', span(1, 1), span(0, 1))] }
     const answer = await post(JSON.stringify(message))
@@ -134,7 +134,7 @@ describe('the exporters of OpenTelemetry', () => {
     })
   })
 
-  it('[TS5, TS10] read the same in protobuf', async () => {
+  it('read the same in protobuf', async () => {
     const { post } = newIntake()
     const [first, second] = await spansOfTheSdk()
     const nobody = { ...first?.spanContext(), spanId: '0000000000000000' }
@@ -149,7 +149,7 @@ describe('the exporters of OpenTelemetry', () => {
 })
 
 describe('hostile bodies', () => {
-  it('[TS11] a body that is too large is refused, unpacked or not', async () => {
+  it('a body that is too large is refused, unpacked or not', async () => {
     const maxBytes = 1 << 20
     const { post, store } = newIntake(maxBytes)
     const large = Buffer.alloc(maxBytes + 1, ' ')
@@ -163,7 +163,7 @@ describe('hostile bodies', () => {
     expect(store.figures().traces).toBe(0)
   })
 
-  it('[TS12] what is not OTLP is refused with a reason', async () => {
+  it('what is not OTLP is refused with a reason', async () => {
     const { post, store } = newIntake()
     const deep = `{"resourceSpans":${'['.repeat(1_000_000)}`
     const bodies = ['', 'null', '7', '{', '"x"', deep, '\0\0\0']
@@ -176,7 +176,7 @@ describe('hostile bodies', () => {
     expect(store.figures().traces).toBe(0)
   })
 
-  it('[TS12] half a protobuf, or a deep one, is refused', async () => {
+  it('half a protobuf, or a deep one, is refused', async () => {
     const { post, store } = newIntake()
     // An attribute that is a list of a list of a list …
     let value = field(1, Buffer.from('x'))
@@ -188,7 +188,7 @@ describe('hostile bodies', () => {
     expect(store.figures().traces).toBe(0)
   })
 
-  it('[TS10] no spans are no error', async () => {
+  it('no spans are no error', async () => {
     const { post } = newIntake()
     expect(await post('{}')).toMatchObject({ status: 200, text: '{}' })
     expect(await post('', protobuf)).toMatchObject({ status: 200, text: '' })
@@ -196,7 +196,7 @@ describe('hostile bodies', () => {
     expect(await post(packed, { ...json, 'content-encoding': 'deflate' })).toMatchObject({ status: 200 })
   })
 
-  it('[TS10] codings have no upper and lower case', async () => {
+  it('codings have no upper and lower case', async () => {
     const { post } = newIntake()
     const packed = await promisify(gzip)('{}')
     for (const coding of ['GZIP', 'gzip ', 'x-gzip', 'Identity']) {

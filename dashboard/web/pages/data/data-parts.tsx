@@ -51,7 +51,7 @@ export function ListItem({
   )
 }
 
-/** [DB20] Isolated, so that right-to-left text cannot reorder its neighbours. */
+/** Isolated, so that right-to-left text cannot reorder its neighbours. */
 export function Literal({
   text,
   className = 'whitespace-pre-wrap',

@@ -77,7 +77,7 @@ function withKey(selection: Selection, key: string): Selection {
   return { ...selection, key, collection: undefined, before: undefined }
 }
 
-/** [DB28] Scrolls within the page. The link of a key covers its row. */
+/** Scrolls within the page. The link of a key covers its row. */
 function KeyTable({ keys, columns, omittedColumns }: KeyPage): ReactNode {
   const selection = useSelection()
   const heads = columns.length === 0 ? ['value'] : columns

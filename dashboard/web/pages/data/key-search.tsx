@@ -1,4 +1,4 @@
-/** [DB23] The form that searches keys by prefix, or actors by an index. */
+/** The form that searches keys by prefix, or actors by an index. */
 import { printable } from '@synod/cluster/printable'
 import { type ReactNode, useEffect, useId, useState } from 'react'
 import type { IndexView } from '../../../server/data/data.view.ts'

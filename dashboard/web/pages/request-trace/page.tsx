@@ -50,7 +50,7 @@ export function RequestTracePage({ id }: { readonly id: string }): ReactNode {
   )
 }
 
-/** [TR17] It selects one of several requests with the same trace ID. */
+/** It selects one of several requests with the same trace ID. */
 function isSpanId(id: string): boolean {
   return /^[\da-f]{16}$/.test(id)
 }

@@ -1,4 +1,4 @@
-/** [DB21] Restarts or cancels the selected runs, or all that match the filters. */
+/** Restarts or cancels the selected runs, or all that match the filters. */
 import { type ReactNode, useEffect, useRef, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { counted, digits } from '../../components/numbers.ts'

@@ -22,11 +22,11 @@ async function outcomeOf(overrides: Partial<Bulk>): Promise<BulkProgress | undef
   return reports.at(-1)
 }
 
-test('[DB21] a bulk restart continues after an empty page, and omits children and cancelled runs', async () => {
+test('a bulk restart continues after an empty page, and omits children and cancelled runs', async () => {
   expect(await outcomeOf({})).toEqual({ accepted: 30, omitted: 2, errors: [], state: 'finished' })
 })
 
-test('[DB21] it stops on request, after 20 errors, and if a page cannot be read', async () => {
+test('it stops on request, after 20 errors, and if a page cannot be read', async () => {
   const stop = new AbortController()
   const fail = () => Promise.reject(new Error('no leader'))
   expect(await outcomeOf({ signal: stop.signal, send: async () => stop.abort() })).toMatchObject({

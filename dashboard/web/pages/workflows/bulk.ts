@@ -1,4 +1,4 @@
-/** [DB21] Sends a command to many runs, with one audited request for each. */
+/** Sends a command to many runs, with one audited request for each. */
 import type { ValueOf } from '../../../server/views/index.ts'
 
 export type Run = ValueOf<'runs'>['runs'][number]

@@ -1,4 +1,4 @@
-/** [RT11] The commands in the row of a queue. */
+/** The commands in the row of a queue. */
 import { type ReactNode, useState } from 'react'
 import type { ValueOf } from '../../../server/views/index.ts'
 import type { QueueRow } from '../../../server/workflows/workflows.view.ts'

@@ -71,7 +71,7 @@ function play(sagas: ProcessOptions['runs'], program: (member: Member) => Promis
   })
 }
 
-test('[BW1] the timers of large actors fire in order, and a small one overtakes them', () =>
+test('the timers of large actors fire in order, and a small one overtakes them', () =>
   play([], async ({ app, environment, budget, ended }) => {
     for (const name of 'abcde') await app.get(File, name).set({ name, text: name === 'e' ? '' : large })
     await app.transaction(tx => Promise.all([...'abcde'].map(name => tx.get(File, name).plan('grow'))))
@@ -81,7 +81,7 @@ test('[BW1] the timers of large actors fire in order, and a small one overtakes 
     expect(budget.activities()).toEqual([])
   }))
 
-test('[BW1] a poll of a client receives few large rows', async () => {
+test('a poll of a client receives few large rows', async () => {
   const row = { state: { text: large.repeat(8) } }
   const environment = { nowMs: () => 0, random: () => 0 } as Environment
   const offers = new WorkOffers({ stored: () => ({ row, version: 1 }) }, environment)
@@ -93,7 +93,7 @@ test('[BW1] a poll of a client receives few large rows', async () => {
   expect(await poll()).toBe(2)
 })
 
-test('[BW2] few large sagas run a step at once, block no others, and keep their payload', () => {
+test('few large sagas run a step at once, block no others, and keep their payload', () => {
   const gate = Promise.withResolvers<void>()
   const seen: number[] = []
   const Slow = saga({
@@ -123,7 +123,7 @@ test('[BW2] few large sagas run a step at once, block no others, and keep their 
   })
 })
 
-test('[BW2] few calls of a step run at once after it has returned a large result', () => {
+test('few calls of a step run at once after it has returned a large result', () => {
   let onCall = async (): Promise<void> => undefined
   const Fetch = saga({ type: 'fetches', steps: { get: { call: () => onCall().then(() => large) } } })
   return play([Fetch], async ({ app, environment }) => {
@@ -139,7 +139,7 @@ test('[BW2] few calls of a step run at once after it has returned a large result
   })
 })
 
-test('[BW3] retained changes are limited by their heap size, over all subscriptions', () =>
+test('retained changes are limited by their heap size, over all subscriptions', () =>
   play([], async ({ app }) => {
     const [a, b] = [app.watch(File, 'a'), app.watch(File, 'b')]
     const [{ value: first }] = await Promise.all([a.next(), b.next()])
@@ -149,7 +149,7 @@ test('[BW3] retained changes are limited by their heap size, over all subscripti
     expect((await Promise.all(updates)).map(({ value }) => value?.isSnapshot)).toEqual([true, false, true])
   }))
 
-test('[BW4] a timer pauses while storage is full, and one that deletes does not', () =>
+test('a timer pauses while storage is full, and one that deletes does not', () =>
   play([], async ({ app, environment, budget, disk, errors }) => {
     await app.get(File, 'a').plan('grow')
     await app.get(File, 'b').set({ text: 'old' })
@@ -164,7 +164,7 @@ test('[BW4] a timer pauses while storage is full, and one that deletes does not'
     expect([errors, budget.activities()]).toEqual([[], []])
   }))
 
-test.each(['charge', 'record'])('[BW5] a saga survives storage that fills during its step %s', step => {
+test.each(['charge', 'record'])('a saga survives storage that fills during its step %s', step => {
   let onStep = (_name: string): void => undefined
   let charges = 0
   const Order = saga({
@@ -205,42 +205,39 @@ test.each([
   { kind: 'job', maxAttempts: 1, calls: 1 },
   { kind: 'workflow', maxAttempts: 2, calls: 2 },
   { kind: 'workflow', maxAttempts: 1, calls: 1 },
-])(
-  '[BW5] a $kind with $maxAttempts attempts that needs space waits for it',
-  ({ kind, maxAttempts, calls }) => {
-    let started = 0
-    let write = (): Promise<unknown> => Promise.reject(new Error('too early'))
-    const run = () => {
-      started += 1
-      return write().catch((cause: unknown) => {
-        throw new Error('the export failed', { cause })
-      })
-    }
-    const Export =
-      kind === 'job'
-        ? job({ type: 'exports', maxAttempts, run })
-        : workflow({ type: 'exports', run: ctx => ctx.step('export', run, { maxAttempts }) })
-    const Cleanup = job({ type: 'cleanups', run: () => 'done' })
-    return play([Export, Cleanup], async ({ app, environment, disk }) => {
-      write = () => app.get(File, 'a').set({ text: 'exported' })
-      const exported = await app.start(Export as typeof Cleanup, {} as never, { delayMs: 100 })
-      const cleanup = await app.start(Cleanup, {} as never, { delayMs: 100 })
-      disk.isFull = true
-      expect(await cleanup.result()).toBe('done')
-      await environment.sleep(10_000)
-      expect([started, (await exported.status())?.waitingFor]).toEqual([
-        calls - 1,
-        expect.stringContaining('waits for space'),
-      ])
-      disk.isFull = false
-      await exported.result()
-      expect(started).toBe(calls)
+])('a $kind with $maxAttempts attempts that needs space waits for it', ({ kind, maxAttempts, calls }) => {
+  let started = 0
+  let write = (): Promise<unknown> => Promise.reject(new Error('too early'))
+  const run = () => {
+    started += 1
+    return write().catch((cause: unknown) => {
+      throw new Error('the export failed', { cause })
     })
-  },
-)
+  }
+  const Export =
+    kind === 'job'
+      ? job({ type: 'exports', maxAttempts, run })
+      : workflow({ type: 'exports', run: ctx => ctx.step('export', run, { maxAttempts }) })
+  const Cleanup = job({ type: 'cleanups', run: () => 'done' })
+  return play([Export, Cleanup], async ({ app, environment, disk }) => {
+    write = () => app.get(File, 'a').set({ text: 'exported' })
+    const exported = await app.start(Export as typeof Cleanup, {} as never, { delayMs: 100 })
+    const cleanup = await app.start(Cleanup, {} as never, { delayMs: 100 })
+    disk.isFull = true
+    expect(await cleanup.result()).toBe('done')
+    await environment.sleep(10_000)
+    expect([started, (await exported.status())?.waitingFor]).toEqual([
+      calls - 1,
+      expect.stringContaining('waits for space'),
+    ])
+    disk.isFull = false
+    await exported.result()
+    expect(started).toBe(calls)
+  })
+})
 
 test.each(['saga', 'workflow'])(
-  '[BW5] a %s that is cancelled while a call waits for space never makes that call',
+  'a %s that is cancelled while a call waits for space never makes that call',
   kind => {
     const calls: string[] = []
     const charge = () => void calls.push('charge')
@@ -262,7 +259,7 @@ test.each(['saga', 'workflow'])(
   },
 )
 
-test('[BW6] an erasure reports the rows that it has deleted', () =>
+test('an erasure reports the rows that it has deleted', () =>
   play([], async ({ app, ended }) => {
     for (const name of 'ab') await app.get(File, `acme/${name}`).set({ name })
     await app.erase('acme/')
@@ -272,7 +269,7 @@ test('[BW6] an erasure reports the rows that it has deleted', () =>
 test.each([
   ['transactions', 4, 16],
   ['sagas', 2, 8],
-])('[BW7] more large %s start while the heap has space, up to a limit', (kind, share, limit) => {
+])('more large %s start while the heap has space, up to a limit', (kind, share, limit) => {
   const gate = Promise.withResolvers<void>()
   let running = 0
   const block = (): Promise<void> => {
@@ -298,7 +295,7 @@ test.each([
   })
 })
 
-test('[BW8] large results that wait for their commit are serialized, and arrive intact', () => {
+test('large results that wait for their commit are serialized, and arrive intact', () => {
   const gate = Promise.withResolvers<void>()
   let calls = 0
   const Fetch = saga({
@@ -326,7 +323,7 @@ test('[BW8] large results that wait for their commit are serialized, and arrive 
   })
 })
 
-test('[BW1] the large timers of a group without a quorum do not block those of another group', () =>
+test('the large timers of a group without a quorum do not block those of another group', () =>
   playGroups(
     () => [File],
     async ({ sim, environment, apps: [, , app] }) => {
@@ -347,7 +344,7 @@ test('[BW1] the large timers of a group without a quorum do not block those of a
   ))
 
 test.each(['at the start', 'after a step', 'after a transaction', 'beside a step'])(
-  '[BW9] workflows that fan out %s take turns, and call each step once',
+  'workflows that fan out %s take turns, and call each step once',
   async when => {
     let sleep: Environment['sleep']
     const calls = { running: 0, most: 0, keys: [] as string[] }

@@ -1,9 +1,9 @@
-/** [BW1] One activity's part of the heap budget, which its concurrent items share. */
+/** One activity's part of the heap budget, which its concurrent items share. */
 import type { Activities } from '@synod/runtime/protocol'
 
 /** Rows up to this heap size are limited only by their number. */
 export const smallRowBytes = 8 << 10
-/** [BW7] The hard limit, as a multiple of the allowance. It is low, because each lease renewal rewrites a journal. */
+/** The hard limit, as a multiple of the allowance. It is low, because each lease renewal rewrites a journal. */
 const maxOvercommit = 2
 
 export class HeapAllowance {

@@ -11,7 +11,7 @@ const steps = fc.array(
   { maxLength: 60, size: 'max' },
 )
 
-test('[BW10] a semaphore admits like a sorted list', () => {
+test('a semaphore admits like a sorted list', () => {
   fc.assert(
     fc.property(steps, list => {
       const [held, expected]: [typeof list, typeof list] = [[], []]

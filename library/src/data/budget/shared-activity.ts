@@ -1,4 +1,4 @@
-/** [BW6] Reports concurrent jobs of one kind as one activity. */
+/** Reports concurrent jobs of one kind as one activity. */
 import type { Activities } from '@synod/runtime/protocol'
 
 export class SharedActivity {

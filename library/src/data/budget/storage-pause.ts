@@ -14,7 +14,7 @@ export function isStorageFull(error: unknown): boolean {
   return error instanceof Refused && error.isStorageFull === true
 }
 
-/** [BW5] Whether a call has failed because full storage rejected one of its writes. Its code may have wrapped the error. */
+/** Whether a call has failed because full storage rejected one of its writes. Its code may have wrapped the error. */
 export function isCausedByFullStorage(error: unknown, depth = maxCauses): boolean {
   if (isStorageFull(error)) return true
   return depth > 0 && error instanceof Error && isCausedByFullStorage(error.cause, depth - 1)

@@ -8,7 +8,7 @@ import { CallQueue } from '../store/call-queue.ts'
 
 /** Divided among the size classes in use. A call holds several copies of a state, and a transaction may wait for other services. */
 const heapShares = { calls: 1 / 64, transactions: 1 / 16 } as const
-/** [BW7] The hard limit of one size class, as a multiple of that share. */
+/** The hard limit of one size class, as a multiple of that share. */
 const maxOvercommit = 4
 
 export class LargeStateQueues {

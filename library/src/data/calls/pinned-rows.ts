@@ -25,7 +25,7 @@ export class PinnedRows {
     return this.#pins.get(row)?.stored
   }
 
-  /** Ignores a row that is not pinned. [BW2] A large row is forgotten. */
+  /** Ignores a row that is not pinned. A large row is forgotten. */
   update(row: string, read: () => StoredActor): void {
     const pin = this.#pins.get(row)
     if (pin === undefined) return

@@ -33,7 +33,7 @@ export interface ErasurePorts extends MarkerPorts {
   readonly settings: RecordSettings
   readonly activity: SharedActivity
   readonly journals: JournalStore
-  /** [BA15] Deletes the actors that belong to the tenant, but have other keys. */
+  /** Deletes the actors that belong to the tenant, but have other keys. */
   eraseDependents(tenant: string): Promise<void>
   readonly feeds: TenantFeeds
   /** Runs one step as a call with its own timeout. */

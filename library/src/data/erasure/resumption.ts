@@ -50,7 +50,7 @@ export class ErasureResumer {
       return marker.delete()
     }
     await call(caller => marker.read(caller))
-    // [BA15] An erasure that has emptied the tenant is not resumed, but may have been interrupted before this step.
+    // An erasure that has emptied the tenant is not resumed, but may have been interrupted before this step.
     if (marker.state?.phase !== 'delivering') await this.#ports.eraseDependents(prefix.slice(0, -1))
     await call(caller => marker.update(caller, version => takeOver(version, caller)))
     if (isFromBackup) {

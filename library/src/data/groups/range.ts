@@ -99,7 +99,7 @@ export function snapshotRows(group: Group, name: RangeName, maxBytes: number): C
 }
 
 export function snapshotBytes({ row, kept }: Change): number {
-  // [BW3] The share allows for objects of twice the size of their JSON.
+  // The share allows for objects of twice the size of their JSON.
   return (
     row.length +
     Math.max(snapshotLimits.overheadBytes + sizeOf(kept as unknown as Json), heapSizeOf(kept) / 2)

@@ -13,7 +13,7 @@ export const workLimits = {
   types: 10_000,
   /** Rows in one response. */
   batch: 32,
-  /** [BW1] Their heap size. The last row of each type may exceed it. */
+  /** Their heap size. The last row of each type may exceed it. */
   batchBytes: 2 << 20,
   /** A client takes only ready sagas (SG41) while it has this many sagas in progress. */
   activeRuns: 1_000,

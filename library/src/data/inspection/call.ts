@@ -1,4 +1,4 @@
-/** [DA4] Calls a method by name, at most once per idempotency key. Members and the CLI share this code and its records. */
+/** Calls a method by name, at most once per idempotency key. Members and the CLI share this code and its records. */
 import { randomUUID } from 'node:crypto'
 import { DefiniteError, IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'

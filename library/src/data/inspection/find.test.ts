@@ -37,7 +37,7 @@ test.for<[string, unknown[]]>([
   ['"42"', ['42']],
   ['{"$date":"2027-01-31"}', [day]],
   ['[42,"2027-01-31",{"$bigint":"7"}]', [[42, '2027-01-31', 7n]]],
-])('[DA12] the values that %j stands for', ([text, values]) => {
+])('the values that %j stands for', ([text, values]) => {
   expect(searchValues(text)).toEqual(values)
 })
 
@@ -46,11 +46,11 @@ test.for<[string, RegExp]>([
   ['[9007199254740993]', /would be rounded/],
   ['{"gte":1}', /a value of type object/],
   ['[null]', /element 0 is null/],
-])('[DA12] the value %j is rejected', ([text, message]) => {
+])('the value %j is rejected', ([text, message]) => {
   expect(() => searchValues(text)).toThrow(message)
 })
 
-test('[DA12] pages continue across the types of a value, and across groups', () =>
+test('pages continue across the types of a value, and across groups', () =>
   playGroups(
     () => [User],
     async ({ apps: [app] }) => {
@@ -71,7 +71,7 @@ test('[DA12] pages continue across the types of a value, and across groups', () 
     },
   ))
 
-test('[DA12] null finds the null and absent fields of a field index', () => {
+test('null finds the null and absent fields of a field index', () => {
   const Issue = define({
     state: () => ({ team: 'red', owner: undefined }),
     index: { owner: ['owner', 'team'] },
@@ -97,7 +97,7 @@ test('[DA12] null finds the null and absent fields of a field index', () => {
   })
 })
 
-test('[DA12] a value matches leading elements, and large states shorten a page', () =>
+test('a value matches leading elements, and large states shorten a page', () =>
   play([User], async ({ apps: [app] }) => {
     await app.get(User, 'ann').create({ team: 'red', joinedAt: day, code: day, tags: ['a', 'b'] })
     await app.get(User, 'bo').create({ team: 'red', tags: ['b'] })
@@ -115,7 +115,7 @@ test('[DA12] a value matches leading elements, and large states shorten a page',
     expect(await pages(app, 'code', '7', {})).toEqual([['a', 'b', 'c'], ['d']])
   }))
 
-test('[DA13] a search in an index that is being built reports the progress before the CLI gives up', () =>
+test('a search in an index that is being built reports the progress before the CLI gives up', () =>
   play([User], async ({ apps: [app], environment }) => {
     await app.get(User, 'ann').create({ code: 1 })
     const { changeStream } = app.wiring.groups.all[0]

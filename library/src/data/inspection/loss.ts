@@ -1,4 +1,4 @@
-/** [DA6] What an actor loses if a raw write replaces or deletes one of its rows. Pure. */
+/** What an actor loses if a raw write replaces or deletes one of its rows. Pure. */
 
 import { isDeepStrictEqual } from 'node:util'
 import { quoted } from '@synod/cluster/config/command.ts'

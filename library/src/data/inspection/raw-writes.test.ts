@@ -56,7 +56,7 @@ test.each([
   ['a warning records no conflict for its key', [withTimer], { ...keyed, ...warn }, 200, '"version":3}'],
   ['a harmless write can have a key', [], keyed, 200, '"version":2}'],
   ['a key does not disable the protection', [withTimer], keyed, 409, 'new Idempotency-Key'],
-])('[DA7] %s', async (_, concurrent, headers, status, text) => {
+])('%s', async (_, concurrent, headers, status, text) => {
   expect(await put(concurrent, headers)).toEqual({
     status,
     isWritten: status === 200,
@@ -64,7 +64,7 @@ test.each([
   })
 })
 
-test('[DA7] with reject, all attempts share the deadline of the request', async () => {
+test('with reject, all attempts share the deadline of the request', async () => {
   const deadlines: number[] = []
   await put([{ state: { a: 1 } }], reject, request => {
     deadlines.push((request as { deadlineMs: number }).deadlineMs)
@@ -73,7 +73,7 @@ test('[DA7] with reject, all attempts share the deadline of the request', async 
   expect(deadlines.map(ms => Number(deadlines[0]) - ms)).toEqual([0, 100, 200, 300])
 })
 
-test('[DA7] on a slow disk, a conflict does not use up the deadline of a write that only warns', async () => {
+test('on a slow disk, a conflict does not use up the deadline of a write that only warns', async () => {
   const deadlines: number[] = []
   const result = await put(Array(9).fill(withTimer), warn, request => {
     if (request.type !== 'transact') return
@@ -84,7 +84,7 @@ test('[DA7] on a slow disk, a conflict does not use up the deadline of a write t
   expect(deadlines).toEqual([deadlines[0], deadlines[0]])
 })
 
-test('[DA7] with reject, no write is sent after the deadline', async () => {
+test('with reject, no write is sent after the deadline', async () => {
   const result = await put([], reject, () => vi.advanceTimersByTime(600_000))
   expect(result).toMatchObject({ status: 503, isWritten: false })
 })

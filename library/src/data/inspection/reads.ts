@@ -1,4 +1,4 @@
-/** [DA1, DA2] Reads types and actors as they are stored. */
+/** Reads types and actors as they are stored. */
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import {
   type ActorDetails,

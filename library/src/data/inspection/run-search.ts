@@ -1,4 +1,4 @@
-/** [DA10] Finds runs by key prefix. It seeks in the index of keys, because the index of runs is ordered by time. */
+/** Finds runs by key prefix. It seeks in the index of keys, because the index of runs is ordered by time. */
 import { heapSizeOf, mergePages } from '@synod/actors'
 import {
   listLimits,

@@ -55,7 +55,7 @@ export function summarize(
   }
 }
 
-/** [DA1] A journal looks the same in both of its stored forms (SG61). */
+/** A journal looks the same in both of its stored forms (SG61). */
 function withJournalAsTree(row: Row): Row {
   const state = row.state as object
   const $saga = isEncodedJournal(state) ? journalIn(state) : undefined

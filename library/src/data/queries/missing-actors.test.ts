@@ -209,7 +209,7 @@ test('[OQ50] the start of a run does not store a deleted actor whose initial sta
   })
 })
 
-test.each(ways)('[OQ50] [DA8] inspection shows no state of an actor that is %s', (_, leave, exists) =>
+test.each(ways)('[OQ50] inspection shows no state of an actor that is %s', (_, leave, exists) =>
   deploy({ actors }, async ({ members: [app], environment }) => {
     await app.get(Seat, 'show/a').sell('ann')
     await leave(seatIn(app))

@@ -83,7 +83,7 @@ export function haveSameEntries(
   other: readonly number[],
   count: (counter: string) => number,
 ): boolean {
-  // [BA10] A function with the same ID sends no defaults, and treats an absent field as null.
+  // A function with the same ID sends no defaults, and treats an absent field as null.
   return own.every((hash, at) => hash === (other[at] ?? 0) || count(String(at)) === 0)
 }
 

@@ -42,7 +42,7 @@ function listedActor(row: string): ReturnType<typeof actorIn> {
   return actor?.type === onceType || actor?.type.includes('#') ? undefined : actor
 }
 
-/** [DA8] The same for the rows of counters, whose type is `<type>#<field>`. An actor may have no other row. It also has the marks of each feed. */
+/** The same for the rows of counters, whose type is `<type>#<field>`. An actor may have no other row. It also has the marks of each feed. */
 export const counterIndex = rowIndex({
   name: 'counters',
   version: 1,

@@ -334,7 +334,7 @@ export class Indexes {
     return this.#stored(keyIndex.name).count(type)
   }
 
-  /** [DA8] The first types, with their numbers of actors. Throws `Unavailable` while the index of counters is built. */
+  /** The first types, with their numbers of actors. Throws `Unavailable` while the index of counters is built. */
   counts(): { readonly items: TypeCount[]; readonly more: boolean } {
     const counters = this.#countersByType()
     const types = new Set(counters.keys())

@@ -1,4 +1,4 @@
-/** [BW3] Limits the heap of the commits that several holders retain together. A commit that they share counts once. */
+/** Limits the heap of the commits that several holders retain together. A commit that they share counts once. */
 import { heapSizeOf } from '@synod/actors'
 import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import { ChurnMap, heapShares } from '@synod/runtime/protocol'

@@ -22,7 +22,7 @@ export interface Seek extends Interval {
   readonly limit: number
   /** At most `maxPageBytes`, the default. */
   readonly maxBytes?: number
-  /** [DA8] An ascending list without an upper bound also returns the actors that store only counters. */
+  /** An ascending list without an upper bound also returns the actors that store only counters. */
   readonly withCounters?: boolean
   /** The replica may decline it. The page then starts at the first entry, and has no `skipped`. */
   readonly skip?: Skip | undefined

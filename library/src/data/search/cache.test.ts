@@ -6,6 +6,6 @@ vi.mock(import('@synod/cluster/node/capacity/heap-limit.ts'), async original => 
   oldLimitBytes: () => 96 << 20,
 }))
 
-test('[WD5] the memory limit is a share of the old generation', () => {
+test('the memory limit is a share of the old generation', () => {
   expect(searchLimits.bytes).toBe(32 << 20)
 })

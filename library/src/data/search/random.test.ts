@@ -16,70 +16,67 @@ const Migrated = actor({ ...Ticket.definition, migrations } as never) as unknown
 const api = { found: query({ run: db => db.search(Ticket, 'text', 'a/', 'ja', { limit: 100 }) }) }
 const seeds = Array.from({ length: Number(process.env.SEEDS ?? 6) }, (_, at) => at + 1)
 
-test.each(seeds)(
-  '[WD1, WD3, WD8] a search equals a scan during writes, imports, a migration and erasure: seed %i',
-  seed => {
-    overrideLimits(searchLimits, { pageRows: 3 })
-    return playLive(
-      api,
-      async ({ apps, connect }) => {
-        const pick = <Item>(items: readonly Item[]): Item =>
-          items[Math.floor(Math.random() * items.length)] as Item
-        const text = (): string => Array.from({ length: pick([1, 2, 5]) }, () => pick(words)).join(' ')
-        const key = (): string => `${pick(['a', 'a', 'b'])}/${pick([1, 2, 3])}/${pick([1, 2, 3, 4])}`
-        const importRow = (): Promise<unknown> => {
-          const { calls, store } = pick(apps).wiring
-          const value = { state: { subject: text(), body: text(), votes: 0 } }
-          const put = { op: 'put', keyspace, key: rowKey('tickets', key()), value } as const
-          return calls.unrecorded(caller => store.commitAlone([put], caller, false))
-        }
-        const writes = [
-          () => pick(apps).get(Ticket, key()).set({ subject: text() }),
-          () => pick(apps).get(Ticket, key()).set({ body: text() }),
-          () => pick(apps).get(Ticket, key()).set({ votes: Math.random() }),
-          () => pick(apps).get(Ticket, key()).remove(),
-          importRow,
-        ]
-        const someWrites = async (): Promise<void> => {
-          for (let count = 0; count < 5; count++) await pick(writes)()
-        }
-        let hitCount = 0
-        const compare = async (
-          app = pick(apps),
-          prefix = pick(prefixes),
-          limit = pick([2, 100]),
-        ): Promise<void> => {
-          const wanted = `${pick(['', pick(words)])} ${pick(words).slice(0, pick([1, 3, 9]))}`
-          const hits = await app.search(Ticket, 'text', prefix, wanted, { limit })
-          const scores = scan(await app.list(Ticket, prefix), wanted)
-          const best = [...scores.values()].sort((a, b) => b - a).slice(0, limit)
-          expect(hits.map(({ score }) => score)).toEqual(best.map(score => expect.closeTo(score, 9)))
-          for (const { key, score } of hits) expect(score).toBeCloseTo(scores.get(key) ?? 0, 9)
-          hitCount += hits.length
-        }
-        const live = observe(connect(apps.length - 1)[0].found)
-        for (let round = 0; round < 16; round++) {
-          const [app, prefix] = [pick(apps), pick(prefixes)]
-          // The table may be built while the writes happen.
-          await Promise.all([someWrites(), someWrites(), app.search(Ticket, 'text', prefix, 'p')])
-          if (round === 6) await pick(apps).erase('b/')
-          if (round === 9) for (const { wiring } of apps) wiring.define([Migrated])
-          if (round === 12) await apps[0].migrate()
-          await compare(app, prefix, 100)
-          await compare()
-        }
-        await someWrites()
-        await sleep(2_000)
-        const expected = [...scan(await apps[0].list(Ticket, 'a/'), 'ja').keys()]
-        expect(
-          live
-            .data()
-            ?.map(({ key }) => key)
-            .sort(),
-        ).toEqual(expected)
-        expect(hitCount).toBeGreaterThan(20)
-      },
-      { seed, actors: [Lot, Ticket], ...(seed % 3 === 0 && { replicas: 3 }) },
-    )
-  },
-)
+test.each(seeds)('a search equals a scan during writes, imports, a migration and erasure: seed %i', seed => {
+  overrideLimits(searchLimits, { pageRows: 3 })
+  return playLive(
+    api,
+    async ({ apps, connect }) => {
+      const pick = <Item>(items: readonly Item[]): Item =>
+        items[Math.floor(Math.random() * items.length)] as Item
+      const text = (): string => Array.from({ length: pick([1, 2, 5]) }, () => pick(words)).join(' ')
+      const key = (): string => `${pick(['a', 'a', 'b'])}/${pick([1, 2, 3])}/${pick([1, 2, 3, 4])}`
+      const importRow = (): Promise<unknown> => {
+        const { calls, store } = pick(apps).wiring
+        const value = { state: { subject: text(), body: text(), votes: 0 } }
+        const put = { op: 'put', keyspace, key: rowKey('tickets', key()), value } as const
+        return calls.unrecorded(caller => store.commitAlone([put], caller, false))
+      }
+      const writes = [
+        () => pick(apps).get(Ticket, key()).set({ subject: text() }),
+        () => pick(apps).get(Ticket, key()).set({ body: text() }),
+        () => pick(apps).get(Ticket, key()).set({ votes: Math.random() }),
+        () => pick(apps).get(Ticket, key()).remove(),
+        importRow,
+      ]
+      const someWrites = async (): Promise<void> => {
+        for (let count = 0; count < 5; count++) await pick(writes)()
+      }
+      let hitCount = 0
+      const compare = async (
+        app = pick(apps),
+        prefix = pick(prefixes),
+        limit = pick([2, 100]),
+      ): Promise<void> => {
+        const wanted = `${pick(['', pick(words)])} ${pick(words).slice(0, pick([1, 3, 9]))}`
+        const hits = await app.search(Ticket, 'text', prefix, wanted, { limit })
+        const scores = scan(await app.list(Ticket, prefix), wanted)
+        const best = [...scores.values()].sort((a, b) => b - a).slice(0, limit)
+        expect(hits.map(({ score }) => score)).toEqual(best.map(score => expect.closeTo(score, 9)))
+        for (const { key, score } of hits) expect(score).toBeCloseTo(scores.get(key) ?? 0, 9)
+        hitCount += hits.length
+      }
+      const live = observe(connect(apps.length - 1)[0].found)
+      for (let round = 0; round < 16; round++) {
+        const [app, prefix] = [pick(apps), pick(prefixes)]
+        // The table may be built while the writes happen.
+        await Promise.all([someWrites(), someWrites(), app.search(Ticket, 'text', prefix, 'p')])
+        if (round === 6) await pick(apps).erase('b/')
+        if (round === 9) for (const { wiring } of apps) wiring.define([Migrated])
+        if (round === 12) await apps[0].migrate()
+        await compare(app, prefix, 100)
+        await compare()
+      }
+      await someWrites()
+      await sleep(2_000)
+      const expected = [...scan(await apps[0].list(Ticket, 'a/'), 'ja').keys()]
+      expect(
+        live
+          .data()
+          ?.map(({ key }) => key)
+          .sort(),
+      ).toEqual(expected)
+      expect(hitCount).toBeGreaterThan(20)
+    },
+    { seed, actors: [Lot, Ticket], ...(seed % 3 === 0 && { replicas: 3 }) },
+  )
+})

@@ -31,39 +31,37 @@ test.each([
   ],
   ['Foo™ soft\u00adware ❤️🔥', ['foo software', '🔥', '❤ foo'], ['🙂']],
   ['near or not', ['"near" OR -not*', 'NEAR(or:not', 'near\0\ud800or'], ['near AND not']],
-])('[WD2] the words of %s', async (text, matching, others) => {
+])('the words of %s', async (text, matching, others) => {
   for (const one of [...matching, ...others])
     expect(await containsAll([text], queryWordsOf(one), { pause: () => undefined }), one).toBe(
       matching.includes(one),
     )
 })
 
-test.each([{}, { clients: 1 }, { replicas: 3 }])(
-  '[WD1 to WD3] a search ranks the actors of its prefix, with %o',
-  layout =>
-    simulate({ actors: [Ticket], faults: false, ...layout }, async app => {
-      await app.prepareSearch(Ticket, 'text', 'a/')
-      await write(app, {
-        'a/2': 'printer jam',
-        'a/1': 'Printer jam',
-        'a/3': 'printer',
-        'ab/1': 'printer jam',
-      })
-      await app.get(Ticket, 'a/0').set({ body: 'printer jam' })
-      const hits = await app.search(Ticket, 'text', 'a/', 'printer ja')
-      expect(hits.map(({ key }) => key)).toEqual(['a/1', 'a/2', 'a/0'])
-      await write(app, many('b/', 10))
-      await sleep(30 * 86_400_000)
-      expect(await app.query(db => db.search(Ticket, 'text', 'a/', 'printer ja'))).toEqual(hits)
-      for (const text of ['', '"*-:', '\0', '\udc00', 'x'.repeat(10_000)])
-        expect(await keysFor(app, text)).toEqual([])
-      await expect(keysFor(app, `${'printer '.repeat(1_250)}toner`)).rejects.toThrow('shorten it to 10000')
-      await app.erase('a/')
-      expect(await keysFor(app, 'printer')).toEqual([])
-    }),
+test.each([{}, { clients: 1 }, { replicas: 3 }])('a search ranks the actors of its prefix, with %o', layout =>
+  simulate({ actors: [Ticket], faults: false, ...layout }, async app => {
+    await app.prepareSearch(Ticket, 'text', 'a/')
+    await write(app, {
+      'a/2': 'printer jam',
+      'a/1': 'Printer jam',
+      'a/3': 'printer',
+      'ab/1': 'printer jam',
+    })
+    await app.get(Ticket, 'a/0').set({ body: 'printer jam' })
+    const hits = await app.search(Ticket, 'text', 'a/', 'printer ja')
+    expect(hits.map(({ key }) => key)).toEqual(['a/1', 'a/2', 'a/0'])
+    await write(app, many('b/', 10))
+    await sleep(30 * 86_400_000)
+    expect(await app.query(db => db.search(Ticket, 'text', 'a/', 'printer ja'))).toEqual(hits)
+    for (const text of ['', '"*-:', '\0', '\udc00', 'x'.repeat(10_000)])
+      expect(await keysFor(app, text)).toEqual([])
+    await expect(keysFor(app, `${'printer '.repeat(1_250)}toner`)).rejects.toThrow('shorten it to 10000')
+    await app.erase('a/')
+    expect(await keysFor(app, 'printer')).toEqual([])
+  }),
 )
 
-test('[WD9] the compiler checks names and fields, and a transaction cannot search', () => {
+test('the compiler checks names and fields, and a transaction cannot search', () => {
   const state = () => ({ tags: [''], author: null as { name: string } | null, votes: 0 })
   const Post = actor({ type: 'posts', state, search: { all: { tags: 1, 'author.name': 2 } } })
   // @ts-expect-error A number is no text.
@@ -87,7 +85,7 @@ test('[WD9] the compiler checks names and fields, and a transaction cannot searc
   })
 })
 
-test('[WD1] a search has the write that another process has just acknowledged', () =>
+test('a search has the write that another process has just acknowledged', () =>
   play([Ticket], async ({ apps }) => {
     let count = 0
     for (const reader of apps) {
@@ -99,7 +97,7 @@ test('[WD1] a search has the write that another process has just acknowledged', 
     }
   }))
 
-test('[WD1] a client follows a reload and lost changes, although the members lack the type', () =>
+test('a client follows a reload and lost changes, although the members lack the type', () =>
   deploy({ actors: [] }, async ({ connect }) => {
     const [app, writer] = [connect({ actors: [Ticket] }), connect({ actors: [Ticket] })]
     await writer.get(Ticket, 'a/1').set({ subject: 'printer', body: 'jam' })
@@ -111,7 +109,7 @@ test('[WD1] a client follows a reload and lost changes, although the members lac
     expect(await keysFor(app, 'jam')).toEqual(['a/1', 'a/2'])
   }))
 
-test('[WD4] a build pauses, and continues after the deadline of its caller', () =>
+test('a build pauses, and continues after the deadline of its caller', () =>
   deploy({ actors: [Ticket] }, async ({ members: [member], connect }) => {
     await write(member, many('a/', 400))
     const pauses = vi.spyOn(TimeSlicer.prototype, 'enqueue')
@@ -125,7 +123,7 @@ test('[WD4] a build pauses, and continues after the deadline of its caller', () 
     expect(await keysFor(app, 'n399')).toEqual(['a/399'])
   }))
 
-test('[WD5] memory is bounded, and a prefix beyond a limit is rejected', () =>
+test('memory is bounded, and a prefix beyond a limit is rejected', () =>
   play([Ticket], async ({ apps: [app] }) => {
     const { searches } = app.wiring
     overrideLimits(searchLimits, { actors: 30, bytes: 40_000 })
@@ -146,7 +144,7 @@ test('[WD5] memory is bounded, and a prefix beyond a limit is rejected', () =>
     expect(await keysFor(app, 'n29', 'c/')).toEqual(['c/29'])
   }))
 
-test('[WD5] the first of two builds that do not fit together is not dropped', () =>
+test('the first of two builds that do not fit together is not dropped', () =>
   deploy({ actors: [Ticket] }, async ({ members: [member], connect }) => {
     const app = connect({ actors: [Ticket] })
     await write(member, many('a/b/', 600))
@@ -157,7 +155,7 @@ test('[WD5] the first of two builds that do not fit together is not dropped', ()
     expect(await second).toEqual(['a/b/599'])
   }))
 
-test('[WD5] a prefix whose words fit, but not with the rest of its table, is rejected and not built again', () =>
+test('a prefix whose words fit, but not with the rest of its table, is rejected and not built again', () =>
   deploy({ actors: [Ticket] }, async ({ members: [member], connect }) => {
     const app = connect({ actors: [Ticket] })
     await write(member, many('a/', 100))
@@ -169,7 +167,7 @@ test('[WD5] a prefix whose words fit, but not with the rest of its table, is rej
     expect(add).toHaveBeenCalledTimes(100)
   }))
 
-test('[WD5] a build that concurrent writes take beyond the limit is rejected', () =>
+test('a build that concurrent writes take beyond the limit is rejected', () =>
   deploy({ actors: [Ticket] }, async ({ members: [member], connect }) => {
     const app = connect({ actors: [Ticket] })
     await write(member, many('a/', 600))
@@ -181,7 +179,7 @@ test('[WD5] a build that concurrent writes take beyond the limit is rejected', (
     expect(await built).toBeInstanceOf(RangeError)
   }))
 
-test('[WD4] a long text is indexed and checked in steps, which keep its words whole', async () => {
+test('a long text is indexed and checked in steps, which keep its words whole', async () => {
   const words = Array.from({ length: 20_000 }, (_, at) => `WORD${at}`)
   const [index, text, pause] = [new WordIndex(), words.join(' '), vi.fn(() => undefined)]
   expect([...index.add('a', [text], [1])].length).toBeGreaterThan(40)
@@ -189,7 +187,7 @@ test('[WD4] a long text is indexed and checked in steps, which keep its words wh
   expect(pause.mock.calls.length).toBeGreaterThan(40)
 })
 
-test('[WD6] an actor of newer code makes the results of its prefix incomplete', () => {
+test('an actor of newer code makes the results of its prefix incomplete', () => {
   const Newer = ticketWith({
     migrations: { 2: { from: ['votes'], to: ['votes'], run: () => ({ votes: 0 }) } },
   })
@@ -208,7 +206,7 @@ test('[WD6] an actor of newer code makes the results of its prefix incomplete', 
   )
 })
 
-test('[WD7] a hit that a write has removed is replaced, and the validated reads of a query can search', () =>
+test('a hit that a write has removed is replaced, and the validated reads of a query can search', () =>
   play([Ticket], async ({ apps: [app, other], environment }) => {
     const { searches } = app.wiring
     await write(app, { 'a/1': 'jam', 'a/2': 'jam' })
@@ -229,7 +227,7 @@ test('[WD7] a hit that a write has removed is replaced, and the validated reads 
     expect([await reads.areValid(), usage.rowsRead]).toEqual([true, 3])
   }))
 
-test('[WD8] a live search runs only for the texts of its prefix, and misses no write during its run', () => {
+test('a live search runs only for the texts of its prefix, and misses no write during its run', () => {
   let runs = 0
   const found = query({
     async run(db) {

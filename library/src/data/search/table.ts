@@ -1,4 +1,4 @@
-/** [WD1, WD4] The words of one search index and prefix. It loads the stored actors once, and then applies their changes. */
+/** The words of one search index and prefix. It loads the stored actors once, and then applies their changes. */
 
 import { detached } from '@synod/cluster/client/tracing.ts'
 import { rangeError } from '@synod/runtime/protocol'
@@ -180,7 +180,7 @@ export class SearchTable {
     }
   }
 
-  /** [WD5] The cache would drop a table of this size, and the next search would repeat the build. */
+  /** The cache would drop a table of this size, and the next search would repeat the build. */
   #onResize(): void {
     const { limits, onResize } = this.#ports
     if (this.isBuilt || this.bytes <= limits.bytes) onResize()

@@ -100,7 +100,7 @@ export class WordIndex {
     return copy
   }
 
-  /** [WD3] The best documents that have all words, the last as a prefix. `entries` counts the documents of each word. */
+  /** The best documents that have all words, the last as a prefix. `entries` counts the documents of each word. */
   *rank(words: readonly string[], limit: number): Steps<{ best: Ranked[]; entries: number }> {
     const { k1, b } = bm25
     const count = this.#keys.length

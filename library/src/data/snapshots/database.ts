@@ -36,7 +36,7 @@ export interface Reader {
     mayBeShort?: boolean,
   ): Promise<PositionedPage>
   count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number>
-  /** [WD7] Only a pass has it, and records what the search depends on. */
+  /** Only a pass has it, and records what the search depends on. */
   rank?: Rank
   /** The number of further rows that it can return, if it has such a limit. */
   readonly remainingRows?: number

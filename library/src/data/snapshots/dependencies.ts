@@ -13,7 +13,7 @@ export interface ReadRange extends Pick<Query, 'actor' | 'interval'> {
   readonly index: string | undefined
   /** [SN8] Its entries were counted or skipped unread. It depends on the entries that a write adds or removes. */
   readonly isCounted?: boolean
-  /** [WD8] A range of keys depends only on the fields of this search index. */
+  /** A range of keys depends only on the fields of this search index. */
   readonly search?: string | undefined
 }
 

@@ -81,7 +81,7 @@ export class Pass implements Reader {
   readonly #ranges: ReadRange[] = []
   /** The range of each count of unread entries in one group. */
   readonly #counted: ReadRange[] = []
-  /** [WD8] A change in these makes the result outdated, but leaves it valid. */
+  /** A change in these makes the result outdated, but leaves it valid. */
   readonly #searched: ReadRange[] = []
   #lastSearch: SearchScope | undefined
   /** By range, limit and offset, so that a repeated read takes no further memory. */
@@ -292,7 +292,7 @@ export class Pass implements Reader {
     return total
   }
 
-  /** [WD8] It follows the type first, so that it records every write that the ranking can lack. */
+  /** It follows the type first, so that it records every write that the ranking can lack. */
   async rank(request: RankRequest): Promise<Ranking> {
     const { reads, sources } = this.#ports
     const { actor, index, prefix } = request.scope
@@ -456,7 +456,7 @@ export class Pass implements Reader {
    */
   snapshotAt(): 'now' | Ticket | undefined {
     if (this.#changes.length === 0 || !isAffected(this.reads, this.#changes)) return 'now'
-    // [WD8] A ranking includes every write that was acknowledged before the start.
+    // A ranking includes every write that was acknowledged before the start.
     if (this.#searched.length > 0 && !isAffected(this.#snapshotReads, this.#changes))
       return Math.min(this.#startedAt, ...Array.from(this.sources, ({ currentAt }) => currentAt))
     const isPerGroup = [...this.#moved].every(source => this.#singlePages.has(source)) || this.#isAsOfCount()

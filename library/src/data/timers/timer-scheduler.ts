@@ -46,7 +46,7 @@ const saturatedPauseMs = 5
 const unknownTimePauseMs = 100
 /** [WT10] While delays are due, one date is admitted per this many firings. */
 const firingsPerDate = 16
-/** [BW1] Decoding blocks the event loop, so loading and admitting each stop after this many bytes in a step. */
+/** Decoding blocks the event loop, so loading and admitting each stop after this many bytes in a step. */
 const maxReadBytes = 4 << 20
 /** One faulty handler may fail for every actor of its type. */
 const maxLogLinesPerMinute = 100

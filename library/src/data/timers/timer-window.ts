@@ -41,7 +41,7 @@ export interface TimerWindowPorts {
   /** `passStartMs`: for a row of a catch-up pass, when the pass began by the clock of the group. */
   load(row: string, passStartMs?: number): void
   evict(row: string): void
-  /** [BW1] Whether this step has read enough bytes. */
+  /** Whether this step has read enough bytes. */
   mustYield(): boolean
 }
 

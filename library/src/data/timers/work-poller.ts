@@ -29,7 +29,7 @@ export interface WorkPollPorts {
   onFreeSlot(listener: () => void): () => void
   /** [SG43] New runs must not overtake those that wait in these lanes. */
   onBacklog(lanes: readonly string[]): void
-  /** [BW5] Called before the work of each response starts. */
+  /** Called before the work of each response starts. */
   onStorage(isFull: boolean): void
   fire(change: Change): Promise<TimerFailure | undefined>
 }

@@ -213,7 +213,7 @@ export class ConstraintRecord {
     return uniqueIndexesOf(actor).reduce((all, index) => {
       const entry = entryIn(all, actor, index)
       if (!isRecorded(entry, actor)) return all
-      // [BA10] A recorded function can have the identity of a list of fields.
+      // A recorded function can have the identity of a list of fields.
       const lacksFields =
         entry.label === undefined &&
         recordedFields(actor, index) !== undefined &&

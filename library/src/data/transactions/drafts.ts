@@ -184,7 +184,7 @@ export class Drafts implements Transaction {
     return this.#database.exists
   }
 
-  /** [WD9] For programs that no compiler checks. */
+  /** For programs that no compiler checks. */
   search(): never {
     return rejectSearch()
   }

@@ -106,7 +106,7 @@ test('[CN1] long keys, large results, claims and sagas pass the socket', async (
   expect(await app.list(Wallet, 'large/')).toEqual([])
 })
 
-test('[WD1] a client with a read-only token searches a type that the member lacks', async () => {
+test('a client with a read-only token searches a type that the member lacks', async () => {
   const writer = await open({ actors: [Ticket] })
   const reader = await open({ actors: [Ticket], token: await tokens('PUT', 'finder', { read: ['app'] }) })
   for (const keys of [['a/1'], ['a/1', 'a/2']]) {
@@ -334,7 +334,7 @@ test('[CN5] a revocation ends calls and subscriptions', async () => {
   await expect(app.get(Wallet, 'revoked').add()).rejects.toThrow(/revoked or expired/)
 })
 
-test('[CN5, TK11] a revocation ends reads in flight, and the member logs the rejection', async () => {
+test('[CN5] a revocation ends reads in flight, and the member logs the rejection', async () => {
   const app = await open({ token: await tokens('PUT', 'busy', { read: ['app'] }) })
   const reads = [
     () => app.get(Wallet, 'read').balance(),

@@ -69,13 +69,13 @@ async function start(serve: RequestListener = (_request, response) => response.e
   return { n1, n2, listed, service, open, get, dial }
 }
 
-test('[FW6] a GET is not repeated', async () => {
+test('a GET is not repeated', async () => {
   const { get, n2 } = await start(({ socket }) => socket.destroy())
   expect((await get()).statusCode).toBe(504)
   expect(n2.requests).toEqual([])
 })
 
-test('[FW6] a 503 of the application is final, and the path is unchanged', async () => {
+test('a 503 of the application is final, and the path is unchanged', async () => {
   const { get, n1, n2 } = await start((_request, response) => {
     response.statusCode = 503
     response.setHeader('Content-Type', 'application/problem+json').end(problemText(503, 'unavailable', 'own'))
@@ -87,7 +87,7 @@ test('[FW6] a 503 of the application is final, and the path is unchanged', async
 test.each([
   ['a length', 'Content-Length: 1', 'x'],
   ['chunks', 'Transfer-Encoding: chunked', '1\r\nx\r\n0\r\n\r\n'],
-])('[FW6] the head of a response with %s keeps its bytes beyond ASCII', async (_, framing, body) => {
+])('the head of a response with %s keeps its bytes beyond ASCII', async (_, framing, body) => {
   const file = 'attachment; filename="é.txt"'
   const { get } = await start(({ socket }) =>
     socket.end(
@@ -103,7 +103,7 @@ test.each([
   ])
 })
 
-test('[FW6] both bodies are streamed without a time limit, and the head comes first', async () => {
+test('both bodies are streamed without a time limit, and the head comes first', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const { open, service } = await start((request, response) => {
@@ -121,20 +121,20 @@ test('[FW6] both bodies are streamed without a time limit, and the head comes fi
   expect([service.server.requestTimeout, service.server.timeout]).toEqual([0, 0])
 })
 
-test('[FW6] a stream of events opens before its first event, and ends when the caller leaves', async () => {
+test('a stream of events opens before its first event, and ends when the caller leaves', async () => {
   const { get, n1 } = await start((_request, response) => response.flushHeaders())
   ;(await get()).destroy()
   await expect.poll(() => n1.requests[0]?.socket.destroyed).toBe(true)
 })
 
-test('[FW7] a WebSocket carries the data that came with either side of the handshake', async () => {
+test('a WebSocket carries the data that came with either side of the handshake', async () => {
   const caller = (await start()).dial('early ')
   await expect.poll(() => caller.received).toBe(`${accepted}n1 early `)
   caller.socket.write('late')
   await expect.poll(() => caller.received).toBe(`${accepted}n1 early late`)
 })
 
-test('[FW7] a handshake goes to another member if no connection was established', async () => {
+test('a handshake goes to another member if no connection was established', async () => {
   const { n1, get, dial } = await start((_request, response) =>
     response.setHeader('connection', 'close').end(),
   )
@@ -144,7 +144,7 @@ test('[FW7] a handshake goes to another member if no connection was established'
   await expect.poll(() => caller.received).toBe(`${accepted}n2 `)
 })
 
-test('[FW7] the rejection of a handshake is passed on whole', async () => {
+test('the rejection of a handshake is passed on whole', async () => {
   const { n1, dial } = await start()
   const body = 'x'.repeat(5_000_000)
   n1.onUpgrade = socket =>
@@ -156,7 +156,7 @@ test('[FW7] the rejection of a handshake is passed on whole', async () => {
 })
 
 test.each(['end', 'destroy', 'resetAndDestroy'] as const)(
-  '[FW7] when one side closes (%s), so does the other, and the place is free',
+  'when one side closes (%s), so does the other, and the place is free',
   async close => {
     const { n1, dial, get } = await start(undefined, { maxRequests: 1 })
     // This member never closes its own side.
@@ -174,7 +174,7 @@ test.each(['end', 'destroy', 'resetAndDestroy'] as const)(
   },
 )
 
-test('[FW7] the last data of a member arrives before the connection closes', async () => {
+test('the last data of a member arrives before the connection closes', async () => {
   const { n1, dial } = await start()
   n1.onUpgrade = socket => void socket.end(accepted + 'x'.repeat(5_000_000))
   const caller = dial()
@@ -182,20 +182,17 @@ test('[FW7] the last data of a member arrives before the connection closes', asy
   expect(caller.received.length).toBe(accepted.length + 5_000_000)
 })
 
-test.each(['the caller leaves', 'the service closes'])(
-  '[FW7] a waiting handshake ends when %s',
-  async how => {
-    const { n1, dial, service } = await start()
-    n1.onUpgrade = socket => void socket.resume()
-    const caller = dial()
-    await expect.poll(() => n1.sockets).toHaveLength(1)
-    if (how === 'the caller leaves') caller.socket.destroy()
-    else service.close()
-    await expect.poll(() => n1.sockets[0]?.readableEnded).toBe(true)
-  },
-)
+test.each(['the caller leaves', 'the service closes'])('a waiting handshake ends when %s', async how => {
+  const { n1, dial, service } = await start()
+  n1.onUpgrade = socket => void socket.resume()
+  const caller = dial()
+  await expect.poll(() => n1.sockets).toHaveLength(1)
+  if (how === 'the caller leaves') caller.socket.destroy()
+  else service.close()
+  await expect.poll(() => n1.sockets[0]?.readableEnded).toBe(true)
+})
 
-test('[FW7] closing the service ends its WebSockets', async () => {
+test('closing the service ends its WebSockets', async () => {
   const { n1, dial, service } = await start()
   const caller = dial()
   await expect.poll(() => caller.received).toContain('n1')
@@ -203,13 +200,13 @@ test('[FW7] closing the service ends its WebSockets', async () => {
   await expect.poll(() => [caller.socket.destroyed, n1.sockets[0]?.destroyed]).toEqual([true, true])
 })
 
-test('[FW7] an offer of another protocol is an ordinary request', async () => {
+test('an offer of another protocol is an ordinary request', async () => {
   const { open } = await start((request, response) => request.pipe(response))
   const sent = open('/', { method: 'POST', headers: { connection: 'Upgrade', upgrade: 'h2c' } })
   expect(await text((await once(sent.end('body'), 'response'))[0])).toBe('body')
 })
 
-test('[FW8] a member that is no longer listed gets no further request', async () => {
+test('a member that is no longer listed gets no further request', async () => {
   const { n1, n2, listed, get } = await start()
   await get()
   await expect.poll(async () => (await get()).statusCode).toBe(200)
@@ -219,7 +216,7 @@ test('[FW8] a member that is no longer listed gets no further request', async ()
   expect([n1.requests.length, n2.requests.length]).toEqual([0, 1])
 })
 
-test('[FW8] a handshake fails when its member is down, the next avoids it, and an open WebSocket stays', async () => {
+test('a handshake fails when its member is down, the next avoids it, and an open WebSocket stays', async () => {
   const { n1, dial } = await start()
   const established = dial()
   await expect.poll(() => established.received).toContain('n1')
@@ -233,7 +230,7 @@ test('[FW8] a handshake fails when its member is down, the next avoids it, and a
   await expect.poll(() => established.received).toContain('still')
 })
 
-test('[FW1] a remote caller of a WebSocket stays remote', async () => {
+test('a remote caller of a WebSocket stays remote', async () => {
   const { n1, dial, service } = await start()
   service.server.on('connection', socket =>
     Object.defineProperty(socket, 'remoteAddress', { value: '192.0.2.1' }),
@@ -249,7 +246,7 @@ test('[FW1] a remote caller of a WebSocket stays remote', async () => {
     })
 })
 
-test("[FW9] a real member's routes need its credentials, although the forwarder is local and has the token", async () => {
+test("a real member's routes need its credentials, although the forwarder is local and has the token", async () => {
   const { app, url, token, stop } = await startOrders()
   onTestFinished(stop)
   await app.ready

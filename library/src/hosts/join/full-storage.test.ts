@@ -144,7 +144,7 @@ test.each(['member', 'client'])(
 )
 
 test.each(['member', 'client'])(
-  '[BW5] a %s starts no at-most-once job until there is space, and other jobs pass it',
+  'a %s starts no at-most-once job until there is space, and other jobs pass it',
   async where => {
     const { app, Mail, Charge, sent, rejectsNewData } = await start(where)
     const charges = await app.startMany(
@@ -180,7 +180,7 @@ test.each(['member', 'client'].flatMap(where => ['journals', 'chunks'].map(form 
   },
 )
 
-test('[FU2, JB32] purging the backlog that has filled a disk lets it accept new data again', async () => {
+test('[JB32] purging the backlog that has filled a disk lets it accept new data again', async () => {
   const { app, Mail, folder, rejectsNewData } = await start('member')
   const usedBytes = (): number =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
@@ -205,7 +205,7 @@ test('[FU2, JB32] purging the backlog that has filled a disk lets it accept new 
 })
 
 test.each(['member', 'client'])(
-  '[BA12, BA15] a %s deletes a user and erases an organization while the cluster is full',
+  'a %s deletes a user and erases an organization while the cluster is full',
   async where => {
     const options = { plugins: [organization({ teams: { enabled: true } })] }
     const { app, rejectsNewData } = await start(where, authActors(options))

@@ -62,7 +62,7 @@ test.each<[string, Partial<JoinOptions>, boolean]>([
   ['a single member', { members: { a: '10.0.0.1:3001' } }, true],
   ['an HTTPS server', { server: createHttpsServer() }, true],
   ['the first step towards TLS', { tls: { certFile: 'a', keyFile: 'b', caFile: 'c', mode: 'allow' } }, true],
-])('[TL14] without consent to plaintext: %s', (_, change, isAccepted) => {
+])('without consent to plaintext: %s', (_, change, isAccepted) => {
   const configure = () => configOf({ ...fine, tls: undefined, ...change })
   onTestFinished(() => void vi.unstubAllEnvs())
   vi.stubEnv('SYNOD_ALLOW_PLAINTEXT', 'false')

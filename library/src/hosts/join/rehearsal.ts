@@ -1,4 +1,4 @@
-/** [LA8, HD36] Where a program keeps its backups under the launcher, and in a drill. */
+/** [HD36] Where a program keeps its backups under the launcher, and in a drill. */
 import { mkdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { hashOf } from '@synod/cluster/backup/head/folder-record.ts'

@@ -28,12 +28,12 @@ beforeAll(async () => {
 afterAll(() => member.stop())
 
 test.each(['a', 'a/', 'a/2', 'b10', 'c', '/'])(
-  '[DA10] the pages for the prefix %s have each match once',
+  'the pages for the prefix %s have each match once',
   async prefix => {
     expect((await pagesOf({ prefix, limit: '4' })).flat()).toEqual(keys.filter(key => key.startsWith(prefix)))
   },
 )
 
-test('[DA10] a request ends at its budget, and the next one continues', async () => {
+test('a request ends at its budget, and the next one continues', async () => {
   await expect.poll(() => pagesOf({ prefix: 'b', state: 'failed' })).toEqual([[], ['b999']])
 })

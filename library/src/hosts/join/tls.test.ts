@@ -22,7 +22,7 @@ async function reportedExpiry(address: string, options: RequestOptions = { ca })
   return Number(/^synod_tls_certificate_expiry_timestamp_seconds\S* (\S+)/m.exec(metrics)?.[1])
 }
 
-test('[MS22, TL12] members on HTTPS servers trust ca, or else the default CAs', async () => {
+test('[MS22] members on HTTPS servers trust ca, or else the default CAs', async () => {
   const { files, issuer } = threeLevels()
   const trusted = getCACertificates('default')
   setDefaultCACertificates([...trusted, ca])
@@ -35,7 +35,7 @@ test('[MS22, TL12] members on HTTPS servers trust ca, or else the default CAs', 
   expect(await second.get(Counter, 'a').add()).toBe(2)
 })
 
-test('[TL12] the expiry follows the certificate of the HTTPS server', async () => {
+test('the expiry follows the certificate of the HTTPS server', async () => {
   const { start, address } = await members(1)
   const server = createHttpsServer({
     SNICallback: (_name, done) => done(null, createSecureContext(shortLived)),
@@ -46,7 +46,7 @@ test('[TL12] the expiry follows the certificate of the HTTPS server', async () =
   expect(await reportedExpiry(address(1))).toBe(expiry(own))
 })
 
-test('[TL11] tls adds HTTPS to a plain server, requires it for Synod, and reloads the files', async () => {
+test('tls adds HTTPS to a plain server, requires it for Synod, and reloads the files', async () => {
   const { start, address } = await members(1)
   const folder = temporaryFolder()
   const tls = writeTlsFiles({ ...own, key: shortLived.key }, folder)
@@ -67,7 +67,7 @@ test('[TL11] tls adds HTTPS to a plain server, requires it for Synod, and reload
   expect(await get(`http://${address(1)}/`)).toBe('application')
 })
 
-test('[TL11, TL13] an HTTPS server keeps its own client authentication', async () => {
+test('an HTTPS server keeps its own client authentication', async () => {
   const { start, address } = await members(1)
   const { files } = threeLevels()
   const server = createHttpsServer({ ...own, requestCert: true })
@@ -92,7 +92,7 @@ test.for([
   ['serverKeyFile must be the path', { serverCertFile: 'd' }],
   ['mode must be', { mode: 'on' }],
   ['presents its own certificate', { serverCertFile: 'd', serverKeyFile: 'e' }],
-] as const)('[TL11] invalid option: %s', ([message, changes]) => {
+] as const)('invalid option: %s', ([message, changes]) => {
   const tls = { certFile: 'a', keyFile: 'b', caFile: 'c', ...changes } as TlsOptions
   expect(() => tlsSettingsOf(tls, createHttpsServer())).toThrow(message)
 })

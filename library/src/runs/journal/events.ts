@@ -63,7 +63,7 @@ export interface Failed {
   readonly isShutdown?: boolean | undefined
   /** The service has rejected the call because of its rate limit, so it does not count as an attempt (QU13). */
   readonly isThrottled?: boolean | undefined
-  /** The call must not start again while storage is full (BW5). */
+  /** The call must not start again while storage is full. */
   readonly needsSpace?: true | undefined
   /** The code of the call has not run in this attempt. */
   readonly isPostponed?: true | undefined

@@ -86,7 +86,7 @@ export interface StepRecord extends StepSpec {
   timeouts?: number | undefined
   /** Attempts of a change that ended without an outcome. They have no effect, so they are not failures. */
   interruptions?: number | undefined
-  /** Full storage has rejected a write of its last attempt, or kept that attempt from starting (BW5). */
+  /** Full storage has rejected a write of its last attempt, or kept that attempt from starting. */
   needsSpace?: true | undefined
   /** It had never run before its current claim, so it is no longer in doubt if this attempt is postponed. */
   wasPending?: true | undefined

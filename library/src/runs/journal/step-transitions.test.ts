@@ -6,7 +6,7 @@ import { countFailure, markInDoubt } from './step-transitions.ts'
 test.each([
   ['call', true, 'pending'],
   ['compensation', false, 'inDoubt'],
-])('[SG4, BW5] after its first claim and a postponed %s (%s), a step is %s', (_, isForward, state) => {
+])('[SG4] after its first claim and a postponed %s (%s), a step is %s', (_, isForward, state) => {
   const step = { name: 'charge', kind: 'call', state: 'pending', maxAttempts: 1 } as StepRecord
   markInDoubt(step)
   countFailure(

@@ -95,7 +95,7 @@ const maxTimes = 8
 
 /** [SG4] The call may take effect even if its outcome is never recorded. */
 export function markInDoubt(step: StepRecord): void {
-  // Only such a call can be postponed before it has ever run (BW5).
+  // Only such a call can be postponed before it has ever run.
   if (step.state === 'pending' && step.maxAttempts === 1) step.wasPending = true
   else if (step.wasPending) delete step.wasPending
   step.state = 'inDoubt'

@@ -162,7 +162,7 @@ export class Attempts {
     return call
   }
 
-  /** [BW5] A rejected write would fail a call that has only one attempt, or make one repeat its external effects again. */
+  /** A rejected write would fail a call that has only one attempt, or make one repeat its external effects again. */
   #mustAwaitSpace(attempt: Attempt): boolean {
     return (attempt.step.needsSpace === true || isAtMostOnce(attempt)) && this.ports.storage.rejectsNewData
   }
@@ -227,7 +227,7 @@ export class Attempts {
         isShutdown,
       }
     if (abortReason?.name === 'TimeoutError') return this.failed(attempt, 'timeout', abortReason)
-    // Like a shutdown, full storage uses no attempt, unless the call may happen at most once (BW5).
+    // Like a shutdown, full storage uses no attempt, unless the call may happen at most once.
     if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByFullStorage(error))
       return { ...this.failed(attempt, 'interrupted', abortReason ?? error), needsSpace: true }
     // [UQ11] A deployment or `drop` lets the write succeed.

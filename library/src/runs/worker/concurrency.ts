@@ -55,7 +55,7 @@ export class ConcurrencyLimiter {
     this.#allowance = allowance
   }
 
-  /** [BW2] Large runs that wait for memory leave the other slots to small ones. */
+  /** Large runs that wait for memory leave the other slots to small ones. */
   freeSlots({ name, size }: Pool): number {
     const slots = this.#pools.get(name)
     return Math.max(0, size - (slots?.holders.size ?? 0) - (slots?.queue.size ?? 0))
@@ -139,7 +139,7 @@ export class ConcurrencyLimiter {
     return slots
   }
 
-  /** [BW2] Later tasks of the pool reserve for a result like the recent ones. */
+  /** Later tasks of the pool reserve for a result like the recent ones. */
   recordResult({ name }: Pool, bytes: number): void {
     const slots = this.#pools.get(name)
     if (slots !== undefined) slots.resultBytes = Math.max(bytes, Math.floor(slots.resultBytes * resultDecay))
@@ -188,7 +188,7 @@ export class ConcurrencyLimiter {
     for (const listener of this.#listeners) listener()
   }
 
-  /** Divides overcommitted memory among the pools that wait for memory, and not for a slot (BW7). */
+  /** Divides overcommitted memory among the pools that wait for memory, and not for a slot. */
   #admitMore(bytes: number): boolean {
     const waiting = [...this.#pools.values()].filter(
       slots => slots.queue.size > 0 && slots.holders.size < slots.size,
@@ -209,7 +209,7 @@ export class ConcurrencyLimiter {
 
   #mayStart(slots: Slots, bytes: number, overcommits = false): boolean {
     if (slots.holders.size >= slots.size) return false
-    // A step leaves as much memory as it uses, and can always run one saga, so a step that hangs blocks no other (BW2).
+    // A step leaves as much memory as it uses, and can always run one saga, so a step that hangs blocks no other.
     if (bytes === 0 || slots.semaphore.weight === 0 || this.#fits(slots, bytes) || overcommits) return true
     this.#overcommit.request()
     return false

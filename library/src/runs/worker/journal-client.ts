@@ -62,7 +62,7 @@ export function renewIntervalOf(leaseMs: number): number {
 }
 
 export class JournalClient {
-  /** [BW9] For the parallel calls of a workflow. */
+  /** For the parallel calls of a workflow. */
   callBytes = 0
   readonly owner: string
   /** [JB75] Whether the job may have no journal yet. */
@@ -111,7 +111,7 @@ export class JournalClient {
     )
   }
 
-  /** [BW2] Only without a lease. Claims do not depend on the payload, and the response to a claim restores it. */
+  /** Only without a lease. Claims do not depend on the payload, and the response to a claim restores it. */
   unloadPayload(): void {
     assert(this.#journal.lease?.owner !== this.owner, 'the holder of a lease keeps the input of its step')
     const bytes = this.payloadBytes

@@ -14,7 +14,7 @@ export interface LeaseScope {
   readonly fence: Fence
   /** The outcome, and a claim of the next task if there is capacity for it. */
   eventsFor(outcome: TaskOutcome): RunEvent[]
-  /** [BW9] Returns whether the heap has room for calls of this size. `isUrgent`: the run cannot give up its lease. */
+  /** Returns whether the heap has room for calls of this size. `isUrgent`: the run cannot give up its lease. */
   reserve(bytes: number, isUrgent: boolean): boolean
 }
 

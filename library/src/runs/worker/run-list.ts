@@ -86,7 +86,7 @@ export async function listRuns(
   }
 }
 
-/** [DA9] By type and state. @internal */
+/** By type and state. @internal */
 export async function countRuns({ remote, points }: RunListPorts, caller: Caller): Promise<RunCount[]> {
   const pages = await Promise.all(
     Array.from(await points(caller), ([group, point]) =>

@@ -71,7 +71,7 @@ type Requirement =
   | { readonly name: typeof quarantineName; readonly gapMs: number; readonly lane: string }
 
 const quarantineName = 'quarantine'
-/** [BW8] For the results of one step and size class that are being committed. */
+/** For the results of one step and size class that are being committed. */
 const committingBytes = oldLimitBytes() / 64
 const never = Number.POSITIVE_INFINITY
 
@@ -256,10 +256,10 @@ export class Worker {
   #afterTask(task: Task, fence: Fence): void {
     const { client } = this
     const { attempt, failure, workflow } = client.journal
-    // [BW2] Later runs reserve for a history like this one.
+    // Later runs reserve for a history like this one.
     if (workflow !== undefined && task.type === 'execute')
       this.#ports.limiter.recordResult(poolOf(this.#runType, task), workflow.bytes + client.callBytes)
-    // [BW9] Its next claim reserves again.
+    // Its next claim reserves again.
     if (client.callBytes > 0 && client.journal.lease === null) this.#releaseExcept([])
     client.callBytes = 0
     const isCompleted = failure === null && isFinished(client.journal)
@@ -391,7 +391,7 @@ export class Worker {
       .catch(this.#ports.onError)
   }
 
-  /** [BW8] Not `async`, which would retain `outcome`. */
+  /** Not `async`, which would retain `outcome`. */
   #commitOutcome(outcome: TaskOutcome, task: Task, fence: Fence): Promise<void> | undefined {
     if (outcome.type === 'succeeded') {
       const bytes = heapSizeOf(outcome.result)
@@ -519,7 +519,7 @@ function resultPool({ name }: Pool, bytes: number): Pool {
   }
 }
 
-/** [BW2] A suspended function retains its temporary values, so it must not read the journal itself. */
+/** A suspended function retains its temporary values, so it must not read the journal itself. */
 function leaseOf({ journal: { lease, attempt } }: JournalClient): Pick<Journal, 'lease' | 'attempt'> {
   return { lease, attempt }
 }

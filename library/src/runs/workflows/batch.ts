@@ -38,7 +38,7 @@ export type Result = Pick<HistoryEntry, 'state' | 'result' | 'thrown' | 'resultE
 /** From a running call, in the order in which it happened. */
 export type Report =
   | { readonly type: 'emitted'; readonly entry: StreamEntry; readonly bytes: number; readonly index: number }
-  /** [BW8] A large result waits as JSON outside the heap. */
+  /** A large result waits as JSON outside the heap. */
   | { readonly type: 'returned'; readonly name: string; readonly result: Result | Buffer }
   | { readonly type: 'threw'; readonly name: string; readonly failed: Failed; readonly error: StoredError }
   /** [WF4] It has used `ctx`. */
@@ -66,7 +66,7 @@ export class Batch {
   }[] = []
   /** [SG35] Whether losing the batch would only repeat calls that may be repeated. */
   isRepeatable = true
-  /** [BW9] Whether its calls must wait for memory. */
+  /** Whether its calls must wait for memory. */
   isThrottled = false
   bytes = 0
   readonly #replay: Replay

@@ -131,7 +131,7 @@ export class Driver {
       if (change !== undefined && (batch.actions.length === 0 || this.#defer(batch)))
         await this.#transact(change, loaded)
       else if (batch.actions.length > 0) {
-        // [BW9] Without its requests, the suspended function can be collected during the commit.
+        // Without its requests, the suspended function can be collected during the commit.
         const isEvicted = batch.isThrottled && batch.view.lease === null
         if (isEvicted) replay.pending.clear()
         await this.#commit(batch)

@@ -25,7 +25,7 @@ interface RunningCall {
 
 /** [WF10] Of the values that wait for their commit. Beyond the first, `emit` resolves late; beyond the second, it throws. */
 const bufferBytes = { soft: 256 << 10, hard: 8 << 20 } as const
-/** [BW9] Half of the estimated heap sizes, because the limiter doubles them. */
+/** Half of the estimated heap sizes, because the limiter doubles them. */
 const weights = { callBytes: 4 << 10, requestBytes: 256, freeCalls: 4 } as const
 
 export class RunningCalls {
@@ -78,7 +78,7 @@ export class RunningCalls {
     )
   }
 
-  /** [BW9] Returns whether the calls that the function has requested may start. */
+  /** Returns whether the calls that the function has requested may start. */
   reserve(run: Run, replay: Replay): boolean {
     const { pending } = replay
     let calls = 0

@@ -126,7 +126,7 @@ export class BlockWriter {
     if (this.#options.clock.monotonicMs() - this.beganMs > longestMs) this.#next()
   }
 
-  /** [RC19] Starts a new block if the wall clock was set, or the machine was suspended, since this one began: readers select by wall-clock time. */
+  /** Starts a new block if the wall clock was set, or the machine was suspended, since this one began: readers select by wall-clock time. */
   followWallClock(): void {
     const recordedMs = this.#doubles[header.wallMs / 2] as number
     if (Math.abs(this.#options.clock.wallMs(this.beganMs) - recordedMs) > maxClockDriftMs) this.#next()

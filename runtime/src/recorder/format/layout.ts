@@ -52,12 +52,12 @@ export const flags = {
   kept: 128,
 } as const
 
-/** No record is longer, the texts that it defines included (RC5). */
+/** No record is longer, the texts that it defines included. */
 export const maxRecordWords = 2_048
 export const maxTextBytes = 200
 export const maxNoteBytes = 2_000
 
-/** No run is longer (RC8), so that a damaged one costs a reader little. */
+/** No run is longer, so that a damaged one costs a reader little. */
 export const maxPerRun = 256
 
 /** Event numbers and positions stay below this number, so that both fit a small integer of either sign. */

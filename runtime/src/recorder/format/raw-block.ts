@@ -42,7 +42,7 @@ export class RawRecord {
   transaction = 0
   call = 0
   slot = 0
-  /** Of a run (RC8): the first of its records that is meant, and how many are. */
+  /** Of a run: the first of its records that is meant, and how many are. */
   index = 0
   count = 1
 }

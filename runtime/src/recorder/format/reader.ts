@@ -9,7 +9,7 @@ export class RecordingError extends Error {
   override readonly name = 'RecordingError'
 }
 
-/** The blocks of a saved recording, in the order of the file. `last` is the block before them, for `after` (RC13). */
+/** The blocks of a saved recording, in the order of the file. `last` is the block before them, for `after`. */
 export function* readBlocks(bytes: Uint8Array, last?: BlockReader): Iterable<BlockReader> {
   for (let at = 0; at < bytes.length; ) {
     const block = new BlockReader(bytes.subarray(at), at === 0 ? last : undefined)
@@ -32,14 +32,14 @@ export class BlockReader implements Block {
   readonly about: Readonly<Record<string, Json>>
   /** The length of the block. */
   readonly bytes: number
-  /** Where the next records will be: for `after` (RC13). */
+  /** Where the next records will be: for `after`. */
   readonly end: Position
   readonly #view: DataView
   readonly #source: Uint8Array
   readonly #words: number
   readonly #texts: Map<number, string>
   readonly #hasRuns: boolean
-  /** The record that is being read, and which of its run (RC8). */
+  /** The record that is being read, and which of its run. */
   #at = 0
   #index = 0
 

@@ -1,4 +1,4 @@
-/** Runs: records that differ only by numbers that rise by one are written as the first of them, with a count (RC8). */
+/** Runs: records that differ only by numbers that rise by one are written as the first of them, with a count. */
 import { flags, maxPerRun } from './layout.ts'
 
 /**

@@ -21,7 +21,7 @@ export interface Bounds {
   readonly losses: number
   /** Messages that stay in flight after they are delivered. */
   readonly copies: number
-  /** Steps whose commit keeps running, so that its end is a step of its own (SE12). Default: 0. */
+  /** Steps whose commit keeps running, so that its end is a step of its own. Default: 0. */
   readonly slowCommits?: number
   /**
    * How often a timer may fire over all nodes, by `type name` ("proposer election"). `*` is the bound of each timer that

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { copyOf, hashOf, textOf } from './plain.ts'
 
-test('[SE9] a copy preserves object identities, and shares frozen parts', () => {
+test('a copy preserves object identities, and shares frozen parts', () => {
   const frozen = Object.freeze({ a: 1 })
   const both = { list: [1] }
   const value = {
@@ -20,7 +20,7 @@ test('[SE9] a copy preserves object identities, and shares frozen parts', () => 
   expect(copy.frozen).toBe(frozen)
 })
 
-test('[SE9] views keep their methods, functions are refused', () => {
+test('views keep their methods, functions are refused', () => {
   class View {
     readonly data: { value: number }
     constructor(data: { value: number }) {
@@ -38,7 +38,7 @@ test('[SE9] views keep their methods, functions are refused', () => {
   expect(() => textOf({ call: () => 1 })).toThrow('holds a function')
 })
 
-test('[SE4] equal values have the same text, whatever order they were made in', () => {
+test('equal values have the same text, whatever order they were made in', () => {
   const one = {
     a: 1,
     b: new Map<unknown, unknown>([
@@ -59,7 +59,7 @@ test('[SE4] equal values have the same text, whatever order they were made in', 
   expect(textOf(one)).toBe(textOf(two))
 })
 
-test('[SE4] different values have different texts', () => {
+test('different values have different texts', () => {
   const shared = {}
   const values = [
     null,
@@ -92,7 +92,7 @@ test('[SE4] different values have different texts', () => {
   expect(new Set(texts.map(hashOf)).size).toBe(values.length)
 })
 
-test('[SE4] hashes of many similar texts do not collide', () => {
+test('hashes of many similar texts do not collide', () => {
   const hashes = new Set<number>()
   for (let at = 0; at < 50_000; at++) hashes.add(hashOf(`n${at % 7} {"round":${at},"by":"n1"}`))
   expect(hashes.size).toBe(50_000)

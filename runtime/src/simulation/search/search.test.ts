@@ -8,7 +8,7 @@ import { search } from './search.ts'
 const all = { depth: 20, states: 10_000 }
 const listener = { node: n2, actors: [placed(hearing('ear'))] }
 
-test('[SE3, SE4, SE6] two messages arrive in either order: five states, and nothing beyond', () => {
+test('two messages arrive in either order: five states, and nothing beyond', () => {
   const lists = new Set<string>()
   const rules = seen(lists, world => heardBy(world, 'ear').join(''))
   const report = search(
@@ -19,14 +19,14 @@ test('[SE3, SE4, SE6] two messages arrive in either order: five states, and noth
   expect(report).toMatchObject({ states: 5, steps: 4, depth: 2, exhausted: true })
 })
 
-test('[SE4] if the order leaves no trace, the paths meet', () => {
+test('if the order leaves no trace, the paths meet', () => {
   const sorting = hearing('ear', (_event, _out, heard) => heard.sort())
   const inputs = ['a', 'b', 'c'].map(type => said(type, 'ear'))
   const report = search(modelOf({ nodes: [{ node: n2, actors: [placed(sorting)] }], inputs }), all)
   expect(report).toMatchObject({ states: 8, steps: 12, depth: 3 })
 })
 
-test('[SE7] the same model gives the same numbers', () => {
+test('the same model gives the same numbers', () => {
   const inputs = ['a', 'b', 'c'].map(type => said(type, 'ear'))
   const model = modelOf({
     nodes: [listener],
@@ -36,7 +36,7 @@ test('[SE7] the same model gives the same numbers', () => {
   expect(search(model, all)).toEqual(search(model, all))
 })
 
-test('[SE1] messages between actors of one node are part of one step', () => {
+test('messages between actors of one node are part of one step', () => {
   const teller = hearing('teller', (_event, out) => out.send(address(n2, 'ear', 'x'), { type: 'told' }))
   const nodes = [{ node: n2, actors: [placed(teller), placed(hearing('ear'))] }]
   const lists = new Set<string>()
@@ -66,7 +66,7 @@ function savers() {
   ]
 }
 
-test('[SE2] death before a commit loses the rows and the messages that rest on them, death after it only the waiting messages', () => {
+test('death before a commit loses the rows and the messages that rest on them, death after it only the waiting messages', () => {
   const states = new Set<string>()
   const rules = seen(states, world => {
     const flying = world.flights.map(({ message }) => (message as { type: string }).type)
@@ -84,7 +84,7 @@ test('[SE2] death before a commit loses the rows and the messages that rest on t
   ])
 })
 
-test('[SE3] losses and copies are bounded', () => {
+test('losses and copies are bounded', () => {
   const count = (losses: number, copies: number): string[] => {
     const lists = new Set<string>()
     const rules = seen(lists, world => `${heardBy(world, 'ear').join('')}${world.flights.length}`)
@@ -97,7 +97,7 @@ test('[SE3] losses and copies are bounded', () => {
   expect(count(0, 2)).toEqual(['1', 'a0', 'a1', 'aa0', 'aa1', 'aaa0'])
 })
 
-test('[SE3] a timer fires at any time, as often as its bound allows, and moves the clock of its node', () => {
+test('a timer fires at any time, as often as its bound allows, and moves the clock of its node', () => {
   const ticking = hearing('ear', (event, out, heard) => {
     heard.push(String(event.now.monotonicMs % 1_000))
     out.setTimer('tick', 50)
@@ -111,7 +111,7 @@ test('[SE3] a timer fires at any time, as often as its bound allows, and moves t
   expect([...lists]).toEqual(['', 'a 0', 'a 0 @tick 7', 'a 0 @tick 7 @tick 14'])
 })
 
-test('[SE5] a broken rule is shown with a shortest path', () => {
+test('a broken rule is shown with a shortest path', () => {
   const rules = {
     'never b after a': (world: Parameters<typeof heardBy>[0]) =>
       assert(!/ab/.test(heardBy(world, 'ear').join('')), 'b after a'),
@@ -125,7 +125,7 @@ test('[SE5] a broken rule is shown with a shortest path', () => {
   ])
 })
 
-test('[SE5] so is an actor that throws, and an actor that breaks its own invariant', () => {
+test('so is an actor that throws, and an actor that breaks its own invariant', () => {
   const frail = hearing('ear', (_event, _out, heard) => assert(heard.length < 2, 'it is too much'))
   const checked = {
     ...hearing('ear'),
@@ -142,7 +142,7 @@ test('[SE5] so is an actor that throws, and an actor that breaks its own invaria
   }
 })
 
-test('[SE5] a rule about turns sees a node before and after each step, restarts included', () => {
+test('a rule about turns sees a node before and after each step, restarts included', () => {
   const turnRules = {
     'nothing is forgotten': (before: { states: ReadonlyMap<unknown, unknown> }, after: typeof before) => {
       const [was, is] = [before, after].map(({ states }) => [...states.values()].flat().length)
@@ -160,7 +160,7 @@ test('[SE5] a rule about turns sees a node before and after each step, restarts 
   })
 })
 
-test('[SE6] the report names the goals that were never reached, and the complete depth', () => {
+test('the report names the goals that were never reached, and the complete depth', () => {
   const goals = {
     'hears b': ({ after }: { after: Parameters<typeof heardBy>[0] }) => heardBy(after, 'ear').includes('b'),
     'hears c': ({ after }: { after: Parameters<typeof heardBy>[0] }) => heardBy(after, 'ear').includes('c'),
@@ -176,7 +176,7 @@ test('[SE6] the report names the goals that were never reached, and the complete
   expect(search(model, { depth: 9, states: 4 })).toMatchObject({ states: 4, depth: 1, exhausted: false })
 })
 
-test('[SE8] when the faults end, all messages arrive and timers fire; then the final condition must hold', () => {
+test('when the faults end, all messages arrive and timers fire; then the final condition must hold', () => {
   const asking = hearing('asker', (event, out, heard) => {
     if (event.kind === 'message' && event.message.type === 'answer') return
     out.send(address(n2, 'ear', 'x'), { type: 'question' })
@@ -213,7 +213,7 @@ test('[SE8] when the faults end, all messages arrive and timers fire; then the f
   })
 })
 
-test('[SE10] a node that dies for good: who waits for its answer waits for ever', () => {
+test('a node that dies for good: who waits for its answer waits for ever', () => {
   const asking = hearing('asker', (event, out) => {
     if (event.kind === 'message' && event.message.type === 'answer') return
     out.send(address(n2, 'ear', 'x'), { type: 'question' })
@@ -247,7 +247,7 @@ test('[SE10] a node that dies for good: who waits for its answer waits for ever'
   expect(formatCounterexample(broken?.way ?? [])).toContain('  2  n2 dies, and never returns')
 })
 
-test('[SE3] `*` bounds each timer that is not listed', () => {
+test('`*` bounds each timer that is not listed', () => {
   const ticking = hearing('ear', (event, out) => {
     if (event.kind !== 'message') return
     out.setTimer('tick', 50)
@@ -261,13 +261,13 @@ test('[SE3] `*` bounds each timer that is not listed', () => {
   expect([count({}), count({ '*': 1 }), count({ '*': 1, 'ear tock': 0 })]).toEqual([2, 6, 3])
 })
 
-test('[SE6] a search can be ended from outside', () => {
+test('a search can be ended from outside', () => {
   const inputs = ['a', 'b', 'c'].map(type => said(type, 'ear'))
   const report = search(modelOf({ nodes: [listener], inputs }), { ...all, ends: states => states > 5 })
   expect(report).toMatchObject({ exhausted: false, broken: undefined })
 })
 
-test('[SE11] a question and its prompt answer are one step', () => {
+test('a question and its prompt answer are one step', () => {
   const asked = hearing('asked', ({ kind }, out) => {
     if (kind === 'message') out.send(address(n1, 'ear', 'x'), { type: 'answer' })
   })
@@ -287,7 +287,7 @@ test('[SE11] a question and its prompt answer are one step', () => {
   expect([...lists]).toEqual(['', 'question,answer'])
 })
 
-test('[SE11] a prompt timer fires in the step that arms it', () => {
+test('a prompt timer fires in the step that arms it', () => {
   const hasty = hearing('hasty', ({ kind }, out) => {
     if (kind === 'message') out.setTimer('now', 0)
   })

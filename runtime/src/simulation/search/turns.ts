@@ -28,7 +28,7 @@ export interface SearchNode {
   readonly timers: ReadonlyMap<ActorId, readonly string[]>
   /** How far fired timers have moved its clocks. */
   readonly passedMs: number
-  /** [SE12] While a commit runs, the node's kernel is rebuilt by replaying the steps since the last state without one. */
+  /** While a commit runs, the node's kernel is rebuilt by replaying the steps since the last state without one. */
   readonly running?: { readonly from: SearchNode; readonly causes: readonly TurnCause[] } | undefined
 }
 

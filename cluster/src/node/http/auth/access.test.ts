@@ -109,7 +109,7 @@ describe('[ND11] a page of another site', () => {
   })
 })
 
-describe('[DB7] a browser with a cookie', () => {
+describe('a browser with a cookie', () => {
   test.each<[string, Role | undefined, Caller['headers'], string, number]>([
     ['none', undefined, {}, 'GET', 401],
     ['looks', 'viewer', {}, 'GET', 200],

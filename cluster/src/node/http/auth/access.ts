@@ -116,7 +116,7 @@ export class Access {
     if (this.#isForeign(caller)) return lacksPort(caller) ? portMissing : foreign
     const principal = this.#authenticate(caller)
     if (principal !== undefined) {
-      // [TK1] A named token never falls back to anonymous access.
+      // A named token never falls back to anonymous access.
       if ('status' in principal) return principal
       setPrincipal(caller.headers, principal)
       if (principal.token !== undefined) return denyNamed(principal, caller, audience)
@@ -140,7 +140,7 @@ export class Access {
     return headers.authorization?.includes(tokenPrefix) ? this.tokens.refresh() : undefined
   }
 
-  /** [TK5] Closes the response or socket of an admitted request when its token becomes invalid. */
+  /** Closes the response or socket of an admitted request when its token becomes invalid. */
   track(request: IncomingMessage, stream: Writable): void {
     const token = principalOf(request)?.token
     if (token === undefined) return
@@ -210,7 +210,7 @@ export class Access {
   }
 }
 
-/** [TK1] Keyspace permissions are checked when the request has been parsed (../../gateway/node.ts). */
+/** Keyspace permissions are checked when the request has been parsed (../../gateway/node.ts). */
 function denyNamed({ name, role }: Principal, caller: Caller, audience: Audience): Denied | undefined {
   const isChange = changes(caller, audience)
   const minRole =

@@ -20,7 +20,7 @@ function server() {
   return { log, entries, reject, total }
 }
 
-test('[TK11] an entry contains no token, key or query', () => {
+test('an entry contains no token, key or query', () => {
   const { entries, reject } = server()
   for (const url of [`/admin/tokens/${generateToken()}`, '/kv/users/ann', '/enter?pass=a', 'x'.repeat(9_000)])
     reject(url)
@@ -33,7 +33,7 @@ test('[TK11] an entry contains no token, key or query', () => {
   ])
 })
 
-test('[TK12] a day-long flood writes few entries, counts every request, and hides no other token', () => {
+test('a day-long flood writes few entries, counts every request, and hides no other token', () => {
   const { entries, reject, total } = server()
   for (let at = 0; at < 17_280; at++) {
     reject(`/${at}`)
@@ -49,7 +49,7 @@ test('[TK12] a day-long flood writes few entries, counts every request, and hide
   expect(total()).toBe(17_283)
 })
 
-test('[TK12] entries and labels are bounded for any number of tokens', () => {
+test('entries and labels are bounded for any number of tokens', () => {
   const { log, entries, reject, total } = server()
   for (let at = 0; at < 1_000; at++) reject('/', `t${at}`)
   log.flush()

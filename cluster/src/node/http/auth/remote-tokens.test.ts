@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { RemoteTokens } from './remote-tokens.ts'
 import { hashToken } from './token-verifier.ts'
 
-test('[TK9] a fetched table never goes back, except to that of a restored cluster', async () => {
+test('a fetched table never goes back, except to that of a restored cluster', async () => {
   let copy: object | undefined
   const server = createServer((_, response) =>
     copy ? response.end(JSON.stringify(copy)) : response.destroy(),

@@ -1,4 +1,4 @@
-/** [TK9] Named tokens for the dashboard and the launcher, which fetch the table from the nodes when a token is used. */
+/** Named tokens for the dashboard and the launcher, which fetch the table from the nodes when a token is used. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TokenTable } from '@synod/actors'
 import { TokenVerifier } from './token-verifier.ts'

@@ -85,7 +85,7 @@ export class TokenVerifier {
     return { status: 401, detail, reason: 'disabled', tokenName }
   }
 
-  /** [TK5] Destroys a response or an upgraded socket when its token is revoked or expires. */
+  /** Destroys a response or an upgraded socket when its token is revoked or expires. */
   track(token: TokenRecord, stream: Writable): void {
     if (stream.destroyed) return
     this.#streams.set(stream, token)

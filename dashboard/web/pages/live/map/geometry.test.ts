@@ -29,7 +29,7 @@ test.each([1, 2, 3, 4, 5, 6, 7])('%i nodes stay inside the area', count => {
   }
 })
 
-test.each([4, 5, 6, 7])('[NP5] %i nodes do not overlap', count => {
+test.each([4, 5, 6, 7])('%i nodes do not overlap', count => {
   for (const area of [
     { width: 312, height: 400 },
     { width: 342, height: 400 },

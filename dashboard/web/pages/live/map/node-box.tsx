@@ -187,7 +187,7 @@ function Down({
 }): ReactNode {
   const seconds = sinceMs === undefined ? undefined : Math.floor((atMs - sinceMs) / 1_000)
   const since = seconds === undefined ? '' : ` for ${durationText(Math.max(0, seconds) * 1_000)}`
-  // [OV24] If no node responds, the dashboard may be the one that is cut off.
+  // If no node responds, the dashboard may be the one that is cut off.
   const isUnconfirmed = state === 'silent' && !Object.values(nodes).some(other => other.state === 'ready')
   const words = `${state === 'paused' ? 'paused' : isUnconfirmed ? 'silent' : 'down'}${since}`
   if (isSmall) return <span className="px-2.5">{words}</span>

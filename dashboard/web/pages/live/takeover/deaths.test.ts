@@ -43,7 +43,7 @@ test('a failover names the candidate that kept the leadership', () => {
   expect(deathsIn({ leads, groups }).map(deathWords)).toEqual(['n1 failed. Failover to n3 took 24 ms.'])
 })
 
-test('[DB13] a failover has the figures of its incident, and no data counts as safe before a later check', () => {
+test('a failover has the figures of its incident, and no data counts as safe before a later check', () => {
   const incident = { failures: 'At least 3 requests failed', longestWait: '3.90 s' }
   const cost = (atMs: number, known?: typeof incident) =>
     costWords({ fromMs: 5_000, toMs: 5_015 }, known, { atMs } as ChecksView, true)

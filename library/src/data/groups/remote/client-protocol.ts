@@ -159,7 +159,7 @@ export interface WorkResponse {
   readonly recorded?: readonly (readonly number[])[]
   /** [SG43] The requested lanes in which more sagas wait. */
   readonly backlog?: readonly string[]
-  /** [BW5] Present while storage rejects new data. */
+  /** Present while storage rejects new data. */
   readonly isStorageFull?: true
   /** In response to `changedQueue`: the lanes in which its steps wait, in any group. */
   readonly waitingLanes?: readonly string[]

@@ -132,7 +132,7 @@ export interface Barrier {
 type QueryBody =
   | RunQuery
   | { readonly type: 'time' }
-  /** [DA1] The number of stored actors of each type. */
+  /** The number of stored actors of each type. */
   | { readonly type: 'types'; readonly point: number }
   /** [MG9] The actor types of the member's own code. */
   | { readonly type: 'definitions'; readonly point: number }

@@ -97,7 +97,7 @@ export interface RunResponses {
 
 export const maxRunItems = 1_000
 const maxHeads = 128
-/** [BW1] Of the journals that one page decodes. */
+/** Of the journals that one page decodes. */
 const maxListedBytes = 8 << 20
 const queryTypes: readonly string[] = [
   'runs',

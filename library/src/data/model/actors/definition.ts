@@ -215,13 +215,13 @@ export interface Actor<
   /** It only takes requests from the outbox, and fires no timers (WT8). @internal */
   readonly isOutbox?: true
   /**
-   * An adapter has derived it from the schema of another library, and may do so again (BA18). The initial state has only the
-   * defaults of that schema, so `check` does not compare stored fields with it (BA11). @internal
+   * An adapter has derived it from the schema of another library, and may do so again. The initial state has only the
+   * defaults of that schema, so `check` does not compare stored fields with it. @internal
    */
   readonly hasExternalSchema?: true
   /** If present, other fields may hold credentials, and the dashboard masks them. @internal */
   readonly publicFields?: readonly string[]
-  /** Deletes the actors that belong to an erased tenant, but have other keys (BA15). It receives the application. @internal */
+  /** Deletes the actors that belong to an erased tenant, but have other keys. It receives the application. @internal */
   readonly eraseDependents?: (app: never, tenant: string) => Promise<void>
   /** Only in the copy of a definition that one process uses (SC3). @internal */
   readonly earlierDefaults?: EarlierDefaults

@@ -123,7 +123,7 @@ export function without(fields: Fields, names: readonly string[]): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)))
 }
 
-/** [XP16] The defaults that a row of this version has been read with, by its own code or by a later version. */
+/** The defaults that a row of this version has been read with, by its own code or by a later version. */
 export function shownDefaults(versions: readonly VersionDefaults[], stored: number): Fields {
   let defaults: Fields = {}
   const copying: VersionDefaults[] = []

@@ -38,7 +38,7 @@ export interface Misfit {
 }
 
 export function misfitsOf(actor: Actor, declared: Declared, history: History, hasRows: boolean): Misfit[] {
-  // [BA11] Its library owns the schema, and the application cannot write a step for it.
+  // Its library owns the schema, and the application cannot write a step for it.
   if (actor.hasExternalSchema) return []
   const isKnown = isRecorded(actor, declared, history.versions)
   const hasData = hasRows && history.versions.length > 0

@@ -49,7 +49,7 @@ function foreignFields(actor: Actor, versions: readonly VersionDefaults[], initi
 /** Gives the copy of a definition the record of its type. */
 export function loadVersions(actor: Actor, versions: readonly VersionDefaults[]): void {
   const { fields } = initialStateOf(actor)
-  // [BA11] Its library selects the columns.
+  // Its library selects the columns.
   const foreign = actor.hasExternalSchema ? [] : foreignFields(actor, versions, fields)
   const hidden = [...new Set([...(actor.definition.removed ?? []), ...foreign])]
   actor.earlierDefaults?.load(versions, without(recordedDefaults(actor, versions, fields), hidden), hidden)

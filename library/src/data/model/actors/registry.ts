@@ -113,12 +113,12 @@ function unregistered(subject: string): DefinitionConflict {
   )
 }
 
-/** [BA18] An adapter derives such a definition from its own options, and uses it only to name the registered one. */
+/** An adapter derives such a definition from its own options, and uses it only to name the registered one. */
 function isExternal(defined: Defined): defined is Actor {
   return isActor(defined) && defined.hasExternalSchema === true
 }
 
-/** [BA18] Otherwise the adapter would store duplicates, or search the wrong columns. */
+/** Otherwise the adapter would store duplicates, or search the wrong columns. */
 function requireIndexes(registered: Actor, derived: Actor): void {
   const { indexes } = layoutOf(registered)
   for (const [name, declaration] of layoutOf(derived).indexes) {

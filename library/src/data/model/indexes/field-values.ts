@@ -12,7 +12,7 @@ export type FieldPath = readonly [string, ...string[]]
 /** Stands for a default that differs between evaluations of the initial state, such as `new Date()`. */
 export const varyingDefault: unique symbol = Symbol('varying default')
 
-/** [BA1] As the last name of a path, it replaces a long string with its hash, so that a field of any length can be indexed. */
+/** As the last name of a path, it replaces a long string with its hash, so that a field of any length can be indexed. */
 export const hashSuffix = '$hash'
 /** The length of a SHA-256 hash in hex. Shorter strings are indexed as they are, so they cannot equal a hash. */
 const hashLength = 64

@@ -42,7 +42,7 @@ function textsOf(actor: Actor, index: string, { row, kept }: Change): Texts {
   try {
     return holdsActor(kept) ? textsIn(actor, index, stateOf(actor, row, kept)) : undefined
   } catch {
-    // [WD6] A search reads such a row again, and reports its error.
+    // A search reads such a row again, and reports its error.
     return null
   }
 }

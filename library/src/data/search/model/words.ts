@@ -1,4 +1,4 @@
-/** [WD2] Splits a text into the words that a search compares. Stored texts and queries follow the same rules. */
+/** Splits a text into the words that a search compares. Stored texts and queries follow the same rules. */
 
 const nonAscii = /[\u0080-\uffff]/
 const asciiWord = /[A-Z0-9]{1,64}/g
@@ -16,7 +16,7 @@ const specialLetter = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'g')
 const pieceLength = 2_000
 const pieceToWordEnd = new RegExp(String.raw`.{1,${pieceLength}}[\p{L}\p{N}\p{M}\p{Cf}]{0,1000}`, 'gsu')
 
-/** [WD4] Callers pause between the pieces. They also bound normalization, whose time is quadratic in a run of marks. */
+/** Callers pause between the pieces. They also bound normalization, whose time is quadratic in a run of marks. */
 export function piecesOf(text: string): readonly string[] {
   return text.length <= pieceLength ? [text] : (text.match(pieceToWordEnd) ?? [])
 }
