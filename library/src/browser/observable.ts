@@ -27,7 +27,7 @@ export class Observable<State> {
   readonly notify = (): void => {
     for (const listener of [...this.listeners.keys()]) {
       const state = this.#state
-      if ((this.listeners.get(listener) ?? state) === state) continue
+      if (!this.listeners.has(listener) || this.listeners.get(listener) === state) continue
       this.listeners.set(listener, state)
       try {
         listener(state)

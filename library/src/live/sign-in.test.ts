@@ -295,6 +295,25 @@ test.each([
   ),
 )
 
+test('[LQ61] followSession reads the session again when the server has ended it', () =>
+  playLive(
+    auction,
+    async ({ connect, endpoint }) => {
+      let cookie = 'ann'
+      const [client] = connect(0, { token: () => cookie })
+      const notify = vi.fn()
+      Object(followSession(client)).getActions(undefined, { atoms: { session: { listen() {} } }, notify })
+      observe(client.whoami)
+      await sleep(1_000)
+      expect(notify).not.toHaveBeenCalled()
+      cookie = ''
+      endpoint(0).revoke('ann')
+      await sleep(10_000)
+      expect(notify).toHaveBeenCalledOnce()
+    },
+    { authenticate },
+  ))
+
 test('[LQ61] a new tab does not disturb one of the same user, and only once one of another user', () =>
   playLive(auction, async ({ connect }) => {
     const newTab = browser()
