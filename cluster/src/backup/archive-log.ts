@@ -101,7 +101,7 @@ export class AppendedLog implements ArchiveLog {
     const { begin, last, backupBytes, bytes } = tail
     return {
       cursor: { ...emptyLog(file, backupBytes), logBytes: bytes - backupBytes },
-      layout: layoutOf(begin),
+      layout: layoutOf(begin.map, begin.level),
       atMs: last.atMs,
       cuts: last.cuts,
       ...(size > bytes && { trim: () => this.#fs.call('truncate', file, bytes) }),

@@ -175,7 +175,9 @@ export class RestorePointWriter {
     const cluster = await this.#ports.cluster()
     const { asker, map } = cluster
     const archive =
-      this.#archive?.layout === layoutOf(cluster) ? this.#archive : await this.#open(cluster, maySpool)
+      this.#archive?.layout === layoutOf(cluster.map, cluster.clusterVersion)
+        ? this.#archive
+        : await this.#open(cluster, maySpool)
     this.#archive = archive
     try {
       for (const group of dataGroups(map)) await this.#readLog(archive, asker, group)
@@ -205,7 +207,8 @@ export class RestorePointWriter {
     const slots = await cutThrough(asker, groups)
     // The file may lack a keyspace or a group that was created before the cut.
     const { tokens, ...current } = await cluster()
-    if (layoutOf(current) !== archive.layout) throw new Failure('the shard map has just changed')
+    if (layoutOf(current.map, current.clusterVersion) !== archive.layout)
+      throw new Failure('the shard map has just changed')
     const nowMs = wallMs()
     if (nowMs < archive.atMs - maxClockSkewMs) throw new RangeEnded('the system clock moved backwards')
     for (const [at, group] of groups.entries()) await this.#readLog(archive, asker, group, slots[at])
@@ -245,14 +248,18 @@ export class RestorePointWriter {
     }
     if (!maySpool) throw new Failure('the log of this node does not continue the newest backup')
     const spool = await log.createSpool()
-    return emptyArchive(spool, layoutOf(cluster), await positionsNow(cluster.asker, dataGroups(cluster.map)))
+    return emptyArchive(
+      spool,
+      layoutOf(cluster.map, cluster.clusterVersion),
+      await positionsNow(cluster.asker, dataGroups(cluster.map)),
+    )
   }
 
   /** [BU11] Undefined unless the file is intact, has the same history, and the logs still hold what follows. */
   async #resume(file: string, cluster: ClusterAccess): Promise<Archive | undefined> {
     const { log, wallMs } = this.#ports
     const end = await log.findEnd(file)
-    if (end?.layout !== layoutOf(cluster)) return undefined
+    if (end?.layout !== layoutOf(cluster.map, cluster.clusterVersion)) return undefined
     const { cursor, atMs, cuts } = end
     if (cursor.logBytes > this.#limits(cursor).maxBytes || wallMs() < atMs - maxClockSkewMs) return undefined
     if (!(await isHistory(cluster.asker, dataGroups(cluster.map), cuts))) return undefined

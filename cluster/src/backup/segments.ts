@@ -77,7 +77,7 @@ export function isDeltaName(file: string): boolean {
 }
 
 /** [BU14, BU27] What must stay the same within one backup. Shards may move, and groups may change their members. */
-export function layoutOf({ map, level: clusterVersion }: Pick<Begin, 'map' | 'level'>): string {
+export function layoutOf(map: Begin['map'], clusterVersion: number | undefined): string {
   const groups = dataGroups(map).map(({ group }) => group)
   const layout = JSON.stringify([clusterVersion, groups, map.ended, Object.keys(map.keyspaces).sort()])
   return createHash('sha256').update(layout).digest('hex')
@@ -92,7 +92,7 @@ export function labelOf(begin: Begin): BackupLabel {
     retention: begin.retention,
     base: begin.base,
     map: { id: map.id },
-    layout: layoutOf(begin),
+    layout: layoutOf(map, level),
   }
 }
 

@@ -354,7 +354,7 @@ export class BackupScheduler {
     const stream = delta.stream(this.#folder.nextSequence)
     const file = await this.#folder.write(stream, this.#ports.wallMs(), 'delta')
     await this.#folder.scan()
-    await this.#restorePoints?.continueAfter(file, delta.slots, layoutOf(delta.begin))
+    await this.#restorePoints?.continueAfter(file, delta.slots, layoutOf(delta.begin.map, delta.begin.level))
     await this.#publishBackup(file, stream)
   }
 

@@ -53,7 +53,7 @@ export class Faults {
     this.#nodes = nodes
     this.#port = port
     this.#note = note
-    for (const node of nodes) node.firstFaults = () => this.#clusterVersionOf(node).map(({ rule }) => rule)
+    for (const node of nodes) node.firstFaults = () => this.#rulesFor(node).map(({ rule }) => rule)
   }
 
   /** Nodes may join. */
@@ -156,7 +156,7 @@ export class Faults {
   }
 
   async #giveRules(node: NodeProcess): Promise<void> {
-    const given = this.#clusterVersionOf(node)
+    const given = this.#rulesFor(node)
     await this.#port.replace(
       node,
       given.map(({ rule }) => rule),
@@ -165,15 +165,13 @@ export class Faults {
     for (const { fault, rule } of given) {
       if (!this.#active.has(fault)) await this.#port.remove(node, rule.id)
     }
-    for (const { fault, rule } of this.#clusterVersionOf(node)) {
+    for (const { fault, rule } of this.#rulesFor(node)) {
       if (!given.some(one => one.fault === fault)) await this.#port.add(node, rule)
     }
   }
 
   /** The rules that a node must have now, with the ids of their faults. */
-  #clusterVersionOf({
-    spec,
-  }: NodeProcess): readonly { readonly fault: string; readonly rule: FaultRequest }[] {
+  #rulesFor({ spec }: NodeProcess): readonly { readonly fault: string; readonly rule: FaultRequest }[] {
     this.#forgetEnded()
     return [...this.#active.values()].flatMap(({ id, placed, endsAt }) =>
       placed
