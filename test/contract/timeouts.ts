@@ -38,7 +38,7 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
   'actors/src/paxos/leading.ts': ['silenceTicks'],
   'library/src/hosts/connect/stall-detector.ts': ['probeMs'],
-  'cluster/src/client/connection.ts': ['silenceMs.most'],
+  'cluster/src/client/connection.ts': ['silenceMs.max'],
   'runtime/src/mesh/options.ts': ['handshakeMs', 'silenceMs', 'phi'],
 }
 
