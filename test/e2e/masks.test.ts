@@ -29,8 +29,17 @@ test('the dashboard masks the credentials of Better Auth on the server', async (
   const visit = async (dashboard: string): Promise<void> => {
     const types = await storeSecrets(site.app)
     await site.app.get(Ticket, 'row').issue()
-    await client.get(Undeclared, 'row').issue()
     await page.goto(loginLink(dashboard, site.token, 'viewer'))
+
+    await test.step('the changes of a trace', async () => {
+      // The first call of a function is always sampled.
+      await client.get(Undeclared, 'first-call').issue()
+      await page.goto(`${dashboard}/traces/first-call`)
+      await expect(page.getByRole('region', { name: 'Changes' })).toContainText('token none → [redacted]')
+      expect(frames.filter(frame => frame.includes(secretPrefix))).toEqual([])
+    })
+
+    await client.get(Undeclared, 'row').issue()
     const keys = page.getByRole('table', { name: 'Keys and fields' })
     const details = page.getByRole('region', { name: 'Details' })
     const expectMasked = async (query: string): Promise<void> => {
@@ -64,18 +73,6 @@ test('the dashboard masks the credentials of Better Auth on the server', async (
       expect(texts).toContainEqual(expect.stringContaining('app/row/auth.logins'))
       expect(texts).toContainEqual(expect.stringContaining('"value":"[redacted]"'))
       expect(texts.filter(text => text.includes(secretPrefix))).toEqual([])
-    })
-
-    await test.step('the changes of a trace', async () => {
-      const changes = page.getByRole('region', { name: 'Changes' })
-      // Only a sample of the fast calls is retained with its changes.
-      await expect(async () => {
-        const key = crypto.randomUUID()
-        await client.get(Undeclared, key).issue()
-        await page.goto(`${dashboard}/traces/${key}`)
-        await expect(changes).toContainText('token none → [redacted]', { timeout: 20_000 })
-      }).toPass()
-      expect(frames.filter(frame => frame.includes(secretPrefix))).toEqual([])
     })
   }
   await withDashboard(site, visit).finally(() => client.close().then(site.stop))
