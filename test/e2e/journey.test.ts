@@ -143,6 +143,7 @@ test('the dashboard dies: the open page recovers, and knows what happened meanwh
   await expect(starts).not.toHaveCount(0)
   const [known, first] = [await starts.allTextContents(), dashboard()]
 
+  const killedMs = Date.now()
   process.kill(first, 'SIGKILL')
   await cluster.run('fault', 'kill', 'n3')
   await heading(page, 'One node is down.')
@@ -151,7 +152,9 @@ test('the dashboard dies: the open page recovers, and knows what happened meanwh
   expect(await starts.allTextContents()).toEqual(expect.arrayContaining(known))
   const heard = async () => {
     const past = (await (await page.request.get('/api/views/past')).json()) as PastView
-    return coverageOf(pointsOf(past, { node: 'n2' }), past.stepMs, past.nowMs, past.nowMs)
+    const { span, gaps } = coverageOf(pointsOf(past, { node: 'n2' }), past.stepMs, past.nowMs, past.nowMs)
+    // An earlier test may have killed n2 in the same cluster.
+    return { span, gaps: gaps.filter(({ toMs }) => toMs > killedMs) }
   }
   await expect.poll(heard).toMatchObject({ span: { fromMs: expect.any(Number) }, gaps: [] })
 
