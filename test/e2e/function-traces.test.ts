@@ -22,7 +22,7 @@ test("the list names functions, shows Synod's requests last, and filters by func
     await expect(rows.filter({ hasText: 'client checkout (commit)' })).toBeVisible()
     await expect(rows.filter({ hasText: 'accounts.deposit' })).toHaveCount(0)
     await rows.nth(1).click()
-    await expect(page.getByRole('heading', { level: 1 })).toContainText('client checkout client completed in')
+    await expect(page.getByRole('heading', { level: 1 })).toContainText('client checkout client committed in')
     await page.goBack()
     await rows.filter({ hasText: '(commit)' }).click()
     await expect(page.getByRole('heading', { level: 1 })).toContainText(
