@@ -1,7 +1,7 @@
 /** Keeps a client and the client of Better Auth on the same user. It imports nothing from Better Auth, which is optional. */
 import { backoffMs } from './connection.ts'
 import { internalsOf } from './extensions.ts'
-import { signedOut, tabsOf } from './tabs.ts'
+import { signedOut, tabs } from './tabs.ts'
 import type { ClientControl } from './types.ts'
 
 interface Session {
@@ -89,7 +89,7 @@ export function followSession(client: ClientControl): { readonly id: 'synod' } {
       refetch = () => store.notify('$sessionSignal')
       session.listen(onSession)
       own.identity.subscribe(onIdentity)
-      tabsOf().listen(refetch)
+      tabs.listen(refetch)
       return {}
     },
   }

@@ -6,7 +6,7 @@ import { Mutations } from './mutations.ts'
 import { Observable } from './observable.ts'
 import { encode, type Failure, type ServerMessage, type Welcome } from './protocol.ts'
 import { type State, Subscriptions } from './subscriptions.ts'
-import { credentialsChanged, pageOpened, signedOut, type Tabs } from './tabs.ts'
+import { credentialsChanged, signedOut, type Tabs } from './tabs.ts'
 import {
   type ConnectionState,
   idle,
@@ -30,8 +30,11 @@ export class Client {
   readonly #mutations: Mutations
   readonly #timeoutMs: number
   readonly #tabs: Tabs | undefined
+  readonly #hasConstantToken: boolean
   readonly #stopListening: (() => void) | undefined
   #user: string | undefined
+  /** What another tab has reported before this one had an identity to compare it with. */
+  #otherIdentity: string | undefined
   /** The error of every query while the client is closed or refused. */
   #refusal: Failure | undefined
   #isFlushDue = false
@@ -42,9 +45,10 @@ export class Client {
     this.#timeoutMs = timeoutMs
     this.#tabs = transport.tabs
     this.#stopListening = transport.tabs?.listen(message => this.#onOtherTab(message))
-    transport.tabs?.post(pageOpened)
+    this.#hasConstantToken = typeof token === 'string'
     this.#connection = new Connection(transport, token, {
       onMessage: (message, text) => this.#receive(message, text),
+      onAttempt: () => this.#mutations.onAttempt(this.#tabs?.focusPeriod()),
       onDisconnect: refusal => this.#onDisconnect(refusal),
       onLag: () => this.subscriptions.render(),
     })
@@ -91,13 +95,8 @@ export class Client {
   mutate(name: string, args: string, update: OptimisticUpdate | undefined): Promise<unknown> {
     if (this.#refusal === closed) throw new LiveError(closed)
     this.#connection.resume()
-    const isUserKnown = this.#mutations.user ?? this.verifyUser
-    return this.#mutations.add(
-      name,
-      args,
-      isUserKnown ? undefined : this.#tabs?.lastUser() || undefined,
-      update,
-    )
+    const mayMissSignIn = this.verifyUser === undefined && !this.#hasConstantToken
+    return this.#mutations.add(name, args, mayMissSignIn ? this.#tabs?.focusPeriod() : undefined, update)
   }
 
   /** Without `isReported`, the other tabs learn only the outcome of the handshake. */
@@ -107,7 +106,6 @@ export class Client {
     this.#mutations.onReconnect()
     this.#forgetUser()
     this.identity.set(undefined)
-    this.#tabs?.lastUser('')
     if (isReported) this.#tabs?.post(credentialsChanged)
     else this.#connection.start()
   }
@@ -120,8 +118,10 @@ export class Client {
   /** [LQ61] The user stays until the next `welcome`, because this page still calls mutations for that user. */
   #onOtherTab(message: string): void {
     const { isStarted } = this.#connection
-    if (message === pageOpened) this.#mutations.onPageOpened()
-    if (message === pageOpened || message === this.identity.state()) return
+    const identity = this.identity.state()
+    // The first handshake continues, because it may have the same outcome, and mutations wait for it.
+    this.#otherIdentity = identity === undefined && message !== credentialsChanged ? message : undefined
+    if (message === (identity ?? this.#otherIdentity)) return
     this.#connection.stop()
     if (message === credentialsChanged) {
       this.#mutations.onReconnect()
@@ -134,7 +134,8 @@ export class Client {
   #onIdentified(identity: string): void {
     if (this.identity.state() === undefined) this.#tabs?.post(identity)
     this.identity.set(identity)
-    this.#tabs?.lastUser(identity === signedOut ? '' : identity)
+    const other = this.#otherIdentity
+    if (other !== undefined) queueMicrotask(() => this.#onOtherTab(other))
   }
 
   #forgetUser(): void {

@@ -27,6 +27,8 @@ export interface Transport {
 }
 
 export interface ConnectionListener {
+  /** A socket is about to open, with the current credentials. */
+  onAttempt(): void
   onMessage(message: ServerMessage, text: string): void
   /** `refusal` is set if the server has refused a fresh token, or the client itself. */
   onDisconnect(refusal?: Failure): void
@@ -231,6 +233,7 @@ export class Connection {
       const token = await this.#fetchToken(this.#forceRefresh)
       if (!isCurrent()) return
       attempt.token = token
+      this.#listener.onAttempt()
       // The handshake gets its full timeout, however long the token has taken.
       this.#currentMs = this.nowMs()
       attempt.socket = this.#transport.open(

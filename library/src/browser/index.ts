@@ -1,7 +1,7 @@
 /** `synod/browser`: live queries and mutations over one WebSocket. It imports nothing from Node.js. */
 import { clientOver } from './client.ts'
 import type { Transport } from './connection.ts'
-import { tabsOf } from './tabs.ts'
+import { tabs } from './tabs.ts'
 import type { LiveClient, SessionOptions } from './types.ts'
 
 export { followSession } from './better-auth.ts'
@@ -46,7 +46,7 @@ export function createClient<Api>(options: LiveClientOptions = {}): LiveClient<A
     socket.onclose = socket.onerror = onClose
     return socket
   }
-  return clientOver({ open, onResume, tabs: tabsOf(urls[0]) }, options)
+  return clientOver({ open, onResume, tabs }, options)
 }
 
 function onResume(listener: () => void): () => void {

@@ -12,8 +12,10 @@ interface Mutation extends Pick<MutateRequest, 'key' | 'name' | 'args' | 'sequen
   dueMs: number
   /** The user for whom it was called. Undefined until the first `welcome`. */
   user: string | undefined
-  /** The user who had last connected in this browser at the time of the call. */
-  readonly lastUser: string | undefined
+  /** Of the tab, at the time of the call. Undefined if a sign-in in another tab cannot go unnoticed. */
+  readonly focusPeriod: number | undefined
+  /** Whether a connection or an attempt has ended since the call. */
+  wasDisconnected?: true
   expiresAt: number
   phase: 'queued' | 'sent' | 'backoff'
   isInDoubt: boolean
@@ -22,6 +24,7 @@ interface Mutation extends Pick<MutateRequest, 'key' | 'name' | 'args' | 'sequen
 }
 
 const otherUser: Failure = { code: 'UNAUTHENTICATED', message: 'the user has changed since the call' }
+const leftTab: Failure = { code: 'UNAVAILABLE', message: 'the tab lost the focus before it had connected' }
 
 /** A page without TLS lacks `randomUUID`. */
 const randomKey = (): string => crypto.randomUUID?.() ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
@@ -53,7 +56,7 @@ export class Mutations {
   add(
     name: string,
     args: string,
-    lastUser: string | undefined,
+    focusPeriod: number | undefined,
     update: OptimisticUpdate | undefined,
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
@@ -71,7 +74,7 @@ export class Mutations {
         args,
         sequence,
         user: this.user,
-        lastUser,
+        focusPeriod,
         isOrdered: update !== undefined,
         calledMs,
         dueMs,
@@ -125,9 +128,12 @@ export class Mutations {
     setTimeout(resend, backoffMs(mutation.retries++))
   }
 
-  /** [LQ61] The new page may follow a sign-in, so the next handshake no longer shows who has called. */
-  onPageOpened(): void {
-    for (const mutation of this.#open.values()) mutation.user ??= mutation.lastUser
+  /** [LQ61] The user may have signed in elsewhere, so this attempt would no longer show who has called. */
+  onAttempt(current: number | undefined): void {
+    for (const mutation of this.#open.values()) {
+      const { user, wasDisconnected, focusPeriod = current } = mutation
+      if (user === undefined && wasDisconnected && focusPeriod !== current) this.#abandon(mutation, leftTab)
+    }
   }
 
   onWelcome(user: string): void {
@@ -148,6 +154,7 @@ export class Mutations {
     for (const mutation of this.#open.values()) {
       mutation.isInDoubt ||= mutation.phase === 'sent'
       mutation.phase = 'queued'
+      mutation.wasDisconnected = true
       if (refusal !== undefined) this.#abandon(mutation, refusal)
     }
   }

@@ -2,30 +2,23 @@
 
 /** A message is one of these, or the `user` of a `welcome`. */
 export const credentialsChanged = 'changed'
-export const pageOpened = 'opened'
 export const signedOut = 'signedOut'
 
 export interface Tabs {
   post(message: string): void
   /** Returns the function that stops it. */
   listen(listener: (message: string) => void): () => void
-  /** The `user` of the latest `welcome` of any tab, including closed ones. Empty if it is unknown. Pass a value to replace it. */
-  lastUser(user?: string): string
+  /** Two calls return the same number only if this tab has had the focus from the first to the second. */
+  focusPeriod(): number
 }
 
+const page = globalThis as Partial<EventTarget> & { readonly document?: { hasFocus(): boolean } }
 /** One for the page, so that its own clients do not receive its messages. A server has no `location`, and no tabs. */
 let channel: InstanceType<typeof BroadcastChannel> | undefined
+let period = 0
+const endPeriod = (): number => ++period
 
-export const tabsOf = (endpoint = ''): Tabs => ({
-  lastUser(user) {
-    try {
-      if (channel && user !== undefined) localStorage.setItem(`synod.user ${endpoint}`, user)
-      return (channel && localStorage.getItem(`synod.user ${endpoint}`)) ?? ''
-    } catch {
-      // The browser's settings can forbid storage.
-      return ''
-    }
-  },
+export const tabs: Tabs = {
   post: message => channel?.postMessage(message),
   listen(listener) {
     const onMessage = (event: Event): void => listener((event as MessageEvent).data)
@@ -34,4 +27,8 @@ export const tabsOf = (endpoint = ''): Tabs => ({
     channel?.addEventListener('message', onMessage)
     return () => channel?.removeEventListener('message', onMessage)
   },
-})
+  focusPeriod() {
+    page.addEventListener?.('blur', endPeriod)
+    return page.document?.hasFocus() === false ? endPeriod() : period
+  },
+}

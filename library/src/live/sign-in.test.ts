@@ -159,13 +159,9 @@ test('[LQ27] an outage of the session store forces a refresh of the token at mos
 /** Each call of the result opens another tab of one browser. */
 function browser(): () => Tabs {
   const listeners = new Map<Tabs, (message: string) => void>()
-  let lastUser = ''
   return () => {
     const tab: Tabs = {
-      lastUser(user = lastUser) {
-        lastUser = user
-        return user
-      },
+      focusPeriod: () => 0,
       post(message) {
         for (const [other, listener] of listeners) if (other !== tab) setTimeout(listener, 0, message)
       },
@@ -235,34 +231,55 @@ test.each([true, false])(
 )
 
 test.each([
-  { last: 'ann', caller: 'ann', opened: 'bob', outcome: 'UNAUTHENTICATED' },
-  { last: 'ann', caller: 'ann', opened: 'ann', outcome: 1 },
-  { last: 'ann', caller: 'bob', opened: undefined, outcome: 1 },
-  { last: '', caller: 'bob', opened: 'bob', outcome: 1 },
+  { focus: 'kept', isReachable: false, isConstant: false, outcome: 1 },
+  { focus: 'lost', isReachable: false, isConstant: false, outcome: 'UNAVAILABLE' },
+  { focus: 'absent', isReachable: false, isConstant: false, outcome: 'UNAVAILABLE' },
+  { focus: 'absent', isReachable: true, isConstant: false, outcome: 1 },
+  { focus: 'lost', isReachable: false, isConstant: true, outcome: 1 },
 ])(
-  '[LQ6, LQ61] after a connection as "$last", a tab of $caller queues its first mutation, and a page opens as $opened: $outcome',
-  ({ last, caller, opened, outcome }) =>
+  '[LQ6, LQ61] the first mutation of a tab whose focus is $focus (reachable: $isReachable, constant token: $isConstant): $outcome',
+  ({ focus, isReachable, isConstant, outcome }) =>
     playLive(
       auction,
       async ({ connect }) => {
-        let cookie = last
-        const newTab = browser()
-        const open = () => connect(0, { token: () => cookie }, newTab())
-        const [closed] = open()
-        observe(closed.whoami)
+        let [cookie, period] = ['ann', 0]
+        const tab = { ...browser()(), focusPeriod: () => (focus === 'absent' ? ++period : period) }
+        const [client, network] = connect(0, { token: isConstant ? cookie : () => cookie }, tab)
+        network.carry = async () => isReachable
+        const call = client.raise('a').catch(error => (error.mayHaveTakenEffect ? 'in doubt' : error.code))
         await sleep(2_000)
-        closed.$close()
-        cookie = caller
-        const [client, network] = open()
-        network.carry = async () => false
-        const call = client.raise('a').catch(({ code }) => code)
-        await sleep(2_000)
-        cookie = opened ?? cookie
-        if (opened) open()
-        await sleep(100)
+        // The user signs in through a redirect in another tab, which never creates a client.
+        if (focus !== 'kept') [cookie, period] = ['bob', period + 1]
         network.carry = async () => true
         expect(await call).toBe(outcome)
         expect(await client.raise('a')).toBe(outcome === 1 ? 2 : 1)
+      },
+      { authenticate },
+    ),
+)
+
+test.each([
+  ['ann', 1],
+  ['bob', 'UNAUTHENTICATED'],
+])(
+  '[LQ61] a tab of %s connects during the first handshake of a background tab of ann: %s',
+  (other, outcome) =>
+    playLive(
+      auction,
+      async ({ connect }) => {
+        let [cookie, period] = ['ann', 0]
+        const newTab = browser()
+        const tab = Object.assign(newTab(), { focusPeriod: () => ++period })
+        const [client, network] = connect(0, { token: () => cookie }, tab)
+        network.carry = () => sleep(1_000).then(() => true)
+        const user = observe(client.whoami)
+        const call = client.raise('a').catch(({ code }) => code)
+        await sleep(100)
+        cookie = other
+        observe(connect(0, { token: () => cookie }, newTab())[0].whoami)
+        expect(await call).toBe(outcome)
+        await sleep(10_000)
+        expect(user.data()).toBe(other)
       },
       { authenticate },
     ),

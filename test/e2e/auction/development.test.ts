@@ -206,12 +206,14 @@ for (const plugins of ['[followSession(client)]', '[]'])
 
     const data = { email: 'bob@example.com', password: 'the password of bob' }
     await first.request.post(`${url}/api/auth/sign-in/email`, { headers: { Origin: url }, data })
-    // The plugin needs no other page to detect the change.
-    if (plugins === '[]') await first.reload().then(() => first.getByText('Sign out bob').waitFor())
+    // Playwright lets all pages keep the focus. The plugin detects the change even so.
+    if (plugins === '[]') await second.evaluate("dispatchEvent(new Event('blur'))")
     isReachable = true
-    expect(await second.evaluate('window.outcome')).toBe(
-      'the user has changed since the call; no changes were applied',
-    )
+    const cause =
+      plugins === '[]'
+        ? 'the tab lost the focus before it had connected'
+        : 'the user has changed since the call'
+    expect(await second.evaluate('window.outcome')).toBe(`${cause}; no changes were applied`)
   })
 
 test('a page that cannot read its session waits, and does not offer a sign-up', async ({ browser }) => {
