@@ -30,6 +30,7 @@ test('the dashboard masks the credentials of Better Auth on the server', async (
     const types = await storeSecrets(site.app)
     await site.app.get(Ticket, 'row').issue()
     await page.goto(loginLink(dashboard, site.token, 'viewer'))
+    await page.waitForURL(`${dashboard}/`)
 
     await test.step('the changes of a trace', async () => {
       // The first call of a function is always sampled.
