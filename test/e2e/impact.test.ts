@@ -1,8 +1,10 @@
 /** The figures of an incident, compared with what a client observed in the same run. */
 import { expect, type Page } from '@playwright/test'
 import { mapValues, type Overview } from '../../cli/src/overview/index.ts'
+import { readRunning } from '../../cluster/src/launcher/running.ts'
 import type { PastView } from '../../dashboard/server/history/past.view.ts'
 import type { IncidentsView } from '../../dashboard/server/incidents/incidents.view.ts'
+import { actor, connect } from '../../library/src/index.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { type Cluster, test } from './cluster.ts'
 
@@ -139,6 +141,41 @@ for (const { name, app, path, group } of deployments) {
     })
   })
 }
+
+test.describe('a client', () => {
+  test.use({ app: 'impact-server.ts', nodes: 3 })
+
+  test('the incident has the whole wait of a call, although no node has seen it', async ({
+    page,
+    cluster,
+  }) => {
+    const { nodes = [], adminToken: token = '' } = readRunning(cluster.data) ?? {}
+    const Counter = actor({
+      type: 'counters',
+      state: () => ({ count: 0 }),
+      on: { add: state => ++state.count },
+    })
+    const urls = nodes.filter(({ id }) => id === 'n1').map(({ url }) => url)
+    const client = await connect({ urls, token, actors: [Counter], deadlineMs: 120_000 })
+    try {
+      await client.get(Counter, 'key').add()
+      await cluster.kill('n1')
+      const sentMs = performance.now()
+      const call = client.get(Counter, 'key').add()
+      const seconds = call.then(() => (performance.now() - sentMs) / 1_000)
+      // An incident shows no shorter wait.
+      await expect.poll(() => performance.now() - sentMs).toBeGreaterThan(1_000)
+      await cluster.restart('n1')
+      const observed = await seconds
+      await page.goto('/incidents')
+      const share = async () => secondsIn(await fact(page, 'Longest wait').textContent()) / observed
+      await expect.poll(share).toBeGreaterThan(0.9)
+      expect(await share()).toBeLessThan(1.02)
+    } finally {
+      await client.close()
+    }
+  })
+})
 
 test('a paused node is not drawn as a leader, and a failed trace has the status of its time', async ({
   page,

@@ -1,6 +1,8 @@
 /** Records requests. Each gets a trace, and an event number as the cause of all its work. */
+
 import { randomInt } from 'node:crypto'
 import { type EdgeRequest, hexOf, type Recorder } from '@synod/runtime/host'
+import type { RequestRole } from '../metrics/latencies.ts'
 import type { Principal } from './principal.ts'
 import { parseTraceparent, TraceIds } from './trace-context.ts'
 
@@ -10,6 +12,8 @@ export type OpenRequest = { -readonly [Field in keyof EdgeRequest]: EdgeRequest[
   isRecorded: boolean
   /** An actor was asked to work on it. */
   hasReachedKernel: boolean
+  /** Of an application's call. */
+  role: RequestRole | undefined
   /** Undefined for an anonymous caller. */
   readonly principal?: Principal | undefined
 }
@@ -53,6 +57,7 @@ export class RequestRecorder {
       describeError: undefined,
       isNotable: false,
       isRecorded: true,
+      role: undefined,
       hasReachedKernel: false,
       principal,
     }

@@ -21,6 +21,8 @@ export class Latencies {
   /** By kind. An ordinary request has none. */
   readonly roles = new Map<string, RequestRole>()
 
+  #clientWaitMs = 0
+
   // The last one, because most requests are like the one before.
   #kind = ''
   #outcome: RequestOutcome = 'ok'
@@ -31,6 +33,18 @@ export class Latencies {
     if (kind !== this.#kind || outcome !== this.#outcome) this.#turnTo(kind, outcome)
     if (role !== undefined && this.#kinds.has(kind)) this.roles.set(kind, role)
     this.#histogram.record(ms)
+  }
+
+  /** A call of a client can span several requests and nodes, as in a failover, so only the client knows its duration. */
+  recordClientWait(ms: number): void {
+    this.#clientWaitMs = Math.max(this.#clientWaitMs, ms)
+  }
+
+  /** The longest one since the last call. */
+  clientWaitLately(): number {
+    const ms = this.#clientWaitMs
+    this.#clientWaitMs = 0
+    return ms
   }
 
   #turnTo(kind: string, outcome: RequestOutcome): void {

@@ -62,7 +62,8 @@ export class StatsSampler {
     const busy = this.#busy()
     const overloaded = this.#counters.delta('overloaded', this.#clients.rejectedEarly)
     const late = this.#clients.late()
-    const isBusy = Object.keys(requests).length > 0 || commits.count > 0 || overloaded + late > 0
+    const clientWaitMs = Math.round(this.#metrics.calls.clientWaitLately())
+    const isBusy = Object.keys(requests).length + commits.count + overloaded + late + clientWaitMs > 0
     const waits = Object.values(groups).some(({ waiting, inDoubt }) => (waiting ?? inDoubt) !== undefined)
     if (!isBusy && !waits && !isSlow(delays, 1) && !isComplete) return {}
     return {
@@ -74,6 +75,7 @@ export class StatsSampler {
         ...delays,
         ...(overloaded > 0 && { overloaded }),
         ...(late > 0 && { late }),
+        ...(clientWaitMs > 0 && { clientWaitMs }),
       },
       ...section('groups', groups),
       ...section('links', links),

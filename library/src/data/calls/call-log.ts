@@ -45,6 +45,7 @@ export class CallTimer {
     const open = edge.begin(name, this.#client, callerTrace(span))
     open.path = key
     open.label = label
+    open.role = role
     if (span !== undefined) open.traceState = span.ids.traceState?.serialize()
     let outcome: RequestOutcome = 'ok'
     let result: Result | undefined
@@ -70,6 +71,7 @@ export class CallTimer {
     open.beganMs -= tookMs
     open.label = label
     open.outcome = recordedOutcome(outcome)
+    open.role = 'background'
     this.#ports.edge.end(open)
   }
 
@@ -105,7 +107,8 @@ export class CallLog extends CallTimer {
 
   /** [FN6] Records a call that a client has reported. */
   recordReported(report: CallReport, principal: Principal | undefined): void {
-    const { edge } = this.#ports
+    const { edge, latencies } = this.#ports
+    if (report.isWait) latencies.recordClientWait(report.tookMs)
     const { route, key, label, traceparent, outcome, tookMs, sharedBy, transaction, error } = report
     const open = edge.begin(route, reportingClient, traceparent, principal)
     Object.assign(open, { beganMs: open.beganMs - tookMs, path: key, label, outcome, sharedBy, transaction })

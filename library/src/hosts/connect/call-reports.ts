@@ -32,6 +32,7 @@ export function callReporter(pool: Pick<MemberPool, 'forGroup'>, token: string):
       traceState: open.traceState?.slice(0, callReportLimits.traceStateLength),
       outcome,
       tookMs,
+      isWait: open.role === undefined,
       sharedBy: sharedBy ?? 1,
       transaction: open.transaction as CallReport['transaction'],
       // A credential that is cut off at the limit could no longer be recognized.

@@ -62,6 +62,7 @@ const requestSchema = z.discriminatedUnion('type', [
     transaction: z.object({ session: reportedText, sequence: z.int().min(0) }).optional(),
     error: reportedText.optional(),
     traceState: z.string().max(callReportLimits.traceStateLength).optional(),
+    isWait: z.boolean().optional(),
   }),
   z.object({
     type: z.literal('app.forward'),

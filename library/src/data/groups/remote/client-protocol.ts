@@ -40,6 +40,8 @@ export interface CallReport {
   readonly transaction?: { readonly session: string; readonly sequence: number } | undefined
   readonly error?: string | undefined
   readonly traceState?: string | undefined
+  /** Whether a caller has waited for the cluster. That excludes background work, and waits for a run. */
+  readonly isWait?: boolean | undefined
 }
 
 /** A record holds no longer texts or durations. The recorder shortens a `tracestate` further, between its entries. */
