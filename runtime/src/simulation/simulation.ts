@@ -100,15 +100,10 @@ export class Simulation extends Cluster {
    * it answers.
    */
   ask(node: string, to: Address, message: unknown, timeoutMs: number, done: (answer: Answer) => void): void {
-    this.host(node).ask({
-      to,
-      message,
-      timeoutMs,
-      done: answer => {
-        this.trace.event('answer', this.now, 0, fnv1a(answer.outcome), 0)
-        if (this.trace.written) this.trace.line({ at: this.now, kind: 'answer', node, to, message, answer })
-        done(answer)
-      },
+    this.host(node).ask(to, message, timeoutMs, answer => {
+      this.trace.event('answer', this.now, 0, fnv1a(answer.outcome), 0)
+      if (this.trace.written) this.trace.line({ at: this.now, kind: 'answer', node, to, message, answer })
+      done(answer)
     })
   }
 

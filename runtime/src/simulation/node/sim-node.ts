@@ -5,11 +5,11 @@
  * A commit takes virtual time, during which turns continue. A crash in between loses the commit or keeps it.
  */
 import type { Now, Placement } from '../../actor.ts'
-import type { ActorId, NodeId } from '../../address.ts'
+import type { ActorId, Address, NodeId } from '../../address.ts'
 import { newestClusterVersion } from '../../cluster-version.ts'
 import { errorMessage } from '../../errors.ts'
 import { Kernel } from '../../kernel/kernel.ts'
-import type { Envelope, KernelPorts } from '../../kernel/ports.ts'
+import type { Answer, Envelope, KernelPorts } from '../../kernel/ports.ts'
 import type { DataLossResult } from '../../membership/data-loss-detection.ts'
 import { DamagedRow } from '../../storage/corruption.ts'
 import { MemoryStorage } from '../../storage/memory.ts'
@@ -17,7 +17,6 @@ import type { Identity, Sighting } from '../../storage/storage.ts'
 import { crashCause, type PlannedCrash, SimulatedCrash } from '../crash-points.ts'
 import type { SimulatedFrame, TurnFrame } from '../network.ts'
 import { PausedInbox } from '../paused-inbox.ts'
-import { type PendingAsk, PendingAsks } from '../pending-asks.ts'
 import { StateDisk } from '../state-disk.ts'
 import { watched } from '../watched.ts'
 import type { World } from '../world.ts'
@@ -56,7 +55,8 @@ export class SimNode {
   #isCommitFailing = false
   readonly #random
   readonly #membership: SimMembership
-  readonly #asks: PendingAsks
+  /** The callbacks of the requests from outside that have no answer yet. */
+  readonly #asks = new Set<(answer: Answer) => void>()
   #monotonicOrigin = 0
   #pausedUntil = 0
   #busyUntil = 0
@@ -77,7 +77,6 @@ export class SimNode {
     this.#membership = new SimMembership(world, this, this.#random.fork('membership'))
     this.stateDisk = new StateDisk(world, this, this.#random.fork('state files'))
     this.#commits = new SimCommits(world, this, this.#random.fork('commits'), error => this.#died(error))
-    this.#asks = new PendingAsks()
     this.#inbox = new PausedInbox(world.scheduler, this.#random, this)
   }
 
@@ -143,7 +142,7 @@ export class SimNode {
     this.#turnDue = Number.POSITIVE_INFINITY
     this.#outgoing = []
     this.#answers = []
-    for (const done of this.#asks.waiting()) {
+    for (const done of this.#asks) {
       this.#world.scheduler.after(0, () => done({ outcome: 'timeout' }))
     }
   }
@@ -183,17 +182,19 @@ export class SimNode {
     return this.kernel?.state(actor)
   }
 
-  ask({ to, message, timeoutMs, done }: PendingAsk): void {
+  ask(to: Address, message: unknown, timeoutMs: number, done: (answer: Answer) => void): void {
     const kernel = this.kernel
     if (kernel === undefined || this.status !== 'running') {
       this.#world.scheduler.after(0.1, () => done({ outcome: 'refused', reason: 'unreachable' }))
       return
     }
     const request = this.#world.recording?.of(this.id)?.asked(to, message)
-    const once = this.#asks.add(answer => {
+    const once = (answer: Answer): void => {
+      if (!this.#asks.delete(once)) return
       request?.answered(answer)
       done(answer)
-    })
+    }
+    this.#asks.add(once)
     const ask = () => kernel.ask(to, message, timeoutMs, answer => this.#answered(() => once(answer)))
     this.#inbox.take(undefined, request === undefined ? ask : () => request.asking(ask), () => {})
   }
