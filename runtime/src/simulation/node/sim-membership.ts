@@ -5,11 +5,11 @@
  */
 import type { NodeId } from '../../address.ts'
 import { type DataLossResult, detectDataLoss, provesLossLater } from '../../membership/data-loss-detection.ts'
-import type { Life } from '../../membership/witnesses.ts'
+import { PeerProgressTracker } from '../../membership/peer-progress.ts'
+import { type Life, Witnesses } from '../../membership/witnesses.ts'
 import type { MemoryStorage } from '../../storage/memory.ts'
 import type { Sighting } from '../../storage/storage.ts'
 import type { HelloFrame, SeenFrame, TurnFrame } from '../network.ts'
-import { PeersSeen } from '../peers-seen.ts'
 import type { Random } from '../random.ts'
 import type { World } from '../world.ts'
 
@@ -37,7 +37,10 @@ export class SimMembership {
   readonly #world: World
   readonly #node: Candidate
   readonly #random: Random
-  readonly #seen: PeersSeen
+  readonly #witnesses: Witnesses
+  #sightings = new PeerProgressTracker(new Map())
+  /** The latest life of each peer that has opened a link. The links of its earlier lives are closed. */
+  readonly #peerBoots = new Map<NodeId, number>()
   /** The turn on the disk when this life began. */
   #bootTurn = 0
 
@@ -45,22 +48,23 @@ export class SimMembership {
     this.#world = world
     this.#node = node
     this.#random = random
-    this.#seen = new PeersSeen(node.id)
+    this.#witnesses = new Witnesses(node.id)
   }
 
   /** Peers that have answered in this life. */
   links(): Iterable<NodeId> {
-    return this.#seen.witnesses.peers()
+    return this.#witnesses.peers()
   }
 
   isLinked(peer: NodeId): boolean {
-    return this.#seen.witnesses.has(peer)
+    return this.#witnesses.has(peer)
   }
 
   /** A life begins. */
   begin(): void {
     this.#bootTurn = this.#node.storage.turn()
-    this.#seen.load(this.#node.storage.sightings())
+    this.clear()
+    this.#sightings = new PeerProgressTracker(this.#node.storage.sightings())
     this.#greet(this.#node.boot)
   }
 
@@ -71,27 +75,31 @@ export class SimMembership {
   }
 
   clear(): void {
-    this.#seen.clear()
+    this.#witnesses.clear()
+    this.#sightings = new PeerProgressTracker(new Map())
+    this.#peerBoots.clear()
   }
 
-  admit(from: NodeId, frame: TurnFrame): boolean {
-    return this.#seen.admit(from, frame)
+  /** Records a peer's claim. Returns false if it comes from a life that is over. */
+  admit(from: NodeId, { boot, incarnation, turn }: TurnFrame): boolean {
+    if (boot < (this.#peerBoots.get(from) ?? 0)) return false
+    return this.#sightings.claimed(from, incarnation, turn)
   }
 
   news(): ReadonlyMap<NodeId, Sighting> | undefined {
-    return this.#seen.sightings.takeUnsaved()
+    return this.#sightings.takeUnsaved()
   }
 
   onHello(from: NodeId, { boot, askedMs }: HelloFrame): void {
-    this.#seen.greeted(from, boot)
+    this.#peerBoots.set(from, Math.max(boot, this.#peerBoots.get(from) ?? 0))
     const { status } = this.#node
-    const testimony = { settled: status === 'running', sightings: this.#seen.sightings.copy() }
+    const testimony = { settled: status === 'running', sightings: this.#sightings.copy() }
     const life = this.#life()
     this.#world.network.send(this.#node.id, from, { kind: 'seen', boot, askedMs, life, testimony })
   }
 
   onSeen(from: NodeId, { boot, askedMs, life, testimony }: SeenFrame): void {
-    const { witnesses } = this.#seen
+    const witnesses = this.#witnesses
     const wasRunning = this.#node.status === 'running'
     if (boot !== this.#node.boot || (wasRunning && witnesses.has(from))) return
     // As with the pings of a production node, a peer that has answered is only asked whether it is still there.
@@ -118,7 +126,7 @@ export class SimMembership {
       this.#ask()
       if (status !== 'running') this.#settle()
     }
-    const { witnesses } = this.#seen
+    const witnesses = this.#witnesses
     if (this.#node.status === 'running' && this.#world.nodes.every(one => one === id || witnesses.has(one)))
       return
     this.#world.scheduler.after(helloEveryMs, () => this.#greet(boot))
@@ -129,7 +137,7 @@ export class SimMembership {
    */
   #ask(): void {
     const { id, boot, status } = this.#node
-    const { witnesses } = this.#seen
+    const witnesses = this.#witnesses
     for (const peer of this.#world.nodes) {
       const enough = status === 'running' ? witnesses.has(peer) : witnesses.isSettled(peer)
       if (peer === id || enough) continue
@@ -139,7 +147,7 @@ export class SimMembership {
 
   #settle(): void {
     const { id, storage, status } = this.#node
-    const { witnesses, sightings } = this.#seen
+    const witnesses = this.#witnesses
     const standing = detectDataLoss({
       cluster: 'simulated',
       node: id,
@@ -155,7 +163,7 @@ export class SimMembership {
     })
     if (!standing.settled) return
     const learns = standing.how !== 'kept' && this.#world.planted !== 'sightingsNotLearnt'
-    this.#node.settled(standing, learns ? sightings.learn(witnesses.reported) : undefined)
+    this.#node.settled(standing, learns ? this.#sightings.learn(witnesses.reported) : undefined)
   }
 
   /** Whether a late answer proves a loss of memory. */
