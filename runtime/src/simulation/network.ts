@@ -12,12 +12,8 @@ import { FaultPlane } from '../faults/plane.ts'
 import { type Envelope, messageType } from '../kernel/ports.ts'
 import type { Life, Testimony } from '../membership/witnesses.ts'
 import { Transmitter } from './bandwidth.ts'
-import type { Random } from './random.ts'
-import type { Recording } from './recording.ts'
-import type { Scheduler } from './scheduler.ts'
-import type { Tally } from './tally.ts'
-import type { Trace } from './trace.ts'
 import { AddressHash, arriving, encodedMessages } from './wire.ts'
+import type { World } from './world.ts'
 
 /** Probabilities apply to each message. */
 export interface Weather {
@@ -57,13 +53,8 @@ export interface SeenFrame {
   readonly testimony: Testimony
 }
 
-export interface NetworkPorts {
-  readonly nodes: readonly NodeId[]
-  readonly scheduler: Scheduler
-  readonly random: Random
-  readonly trace: Trace
-  readonly happened: Tally
-  readonly recording: Recording | undefined
+export interface NetworkPorts
+  extends Pick<World, 'nodes' | 'scheduler' | 'random' | 'trace' | 'happened' | 'recording'> {
   deliver(from: NodeId, to: NodeId, frame: SimulatedFrame): void
 }
 

@@ -1,15 +1,13 @@
 /** Messages that arrive while a process is paused wait in its sockets, and are read when it wakes up. */
 import type { NodeId } from '../address.ts'
+import type { SimNode } from './node/sim-node.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /** How long a process takes to read the waiting messages after it wakes up. */
 const wakingMs = 3
 
-interface Sleeper {
-  readonly boot: number
-  readonly paused: boolean
-}
+type Sleeper = Pick<SimNode, 'boot' | 'paused'>
 
 interface Held {
   /** Undefined: from outside the cluster. */

@@ -4,7 +4,7 @@
  *
  * A loss on the way is recorded by the node that should have received the message, even while it is down.
  */
-import type { Json, Now } from '../actor.ts'
+import type { Json } from '../actor.ts'
 import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { BlockWriter } from '../recorder/format/block-writer.ts'
@@ -12,6 +12,7 @@ import { numbersEnd, position } from '../recorder/format/layout.ts'
 import { SavedBlocks } from '../recorder/saved-blocks.ts'
 import type { MessageSubjects } from '../recorder/subjects.ts'
 import { orderOf } from './fault-notes.ts'
+import type { SimNode } from './node/sim-node.ts'
 import { type Describe, SimRecorder } from './node/sim-recorder.ts'
 import { fnv1a } from './random.ts'
 import type { World } from './world.ts'
@@ -19,13 +20,6 @@ import type { World } from './world.ts'
 const blockWords = 1 << 16
 /** The simulation notes what the launcher of a real cluster would. */
 const launcher = '' as NodeId
-
-/** A node whose process begins. */
-interface Process {
-  readonly id: NodeId
-  readonly boot: number
-  now(): Now
-}
 
 export interface RecordingOptions {
   readonly describe?: Describe
@@ -71,7 +65,7 @@ export class Recording {
     this.begin({ id: launcher, boot: 0, now })
   }
 
-  begin(process: Process): void {
+  begin(process: Pick<SimNode, 'id' | 'boot' | 'now'>): void {
     if (this.#world === undefined) throw new Error('this recording has no simulation')
     const { scheduler, epochMs, random } = this.#world
     const { id, boot } = process

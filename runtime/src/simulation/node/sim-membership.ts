@@ -4,38 +4,20 @@
  * only of earlier lives, and is compared with the disk as it was when this life began.
  */
 import type { NodeId } from '../../address.ts'
-import { type DataLossResult, detectDataLoss, provesLossLater } from '../../membership/data-loss-detection.ts'
+import { detectDataLoss, provesLossLater } from '../../membership/data-loss-detection.ts'
 import { PeerProgressTracker } from '../../membership/peer-progress.ts'
 import { type Life, Witnesses } from '../../membership/witnesses.ts'
-import type { MemoryStorage } from '../../storage/memory.ts'
 import type { Sighting } from '../../storage/storage.ts'
 import type { HelloFrame, SeenFrame, TurnFrame } from '../network.ts'
 import type { Random } from '../random.ts'
 import type { World } from '../world.ts'
-
-type Settled = Extract<DataLossResult, { settled: true }>
-
-/** The node that this membership belongs to. */
-export interface Candidate {
-  readonly id: NodeId
-  readonly storage: MemoryStorage
-  readonly boot: number
-  readonly status: 'down' | 'settling' | 'running'
-  readonly paused: boolean
-  /**
-   * Called when the standing is settled: at first, or again after a late witness. `learnt`: the sightings that a new
-   * identity takes over.
-   */
-  settled(standing: Settled, learnt?: ReadonlyMap<NodeId, Sighting>): void
-  /** From now on, messages may be sent to this peer. */
-  linked(peer: NodeId): void
-}
+import type { SimNode } from './sim-node.ts'
 
 const helloEveryMs = 100
 
 export class SimMembership {
   readonly #world: World
-  readonly #node: Candidate
+  readonly #node: SimNode
   readonly #random: Random
   readonly #witnesses: Witnesses
   #sightings = new PeerProgressTracker(new Map())
@@ -44,7 +26,7 @@ export class SimMembership {
   /** The turn on the disk when this life began. */
   #bootTurn = 0
 
-  constructor(world: World, node: Candidate, random: Random) {
+  constructor(world: World, node: SimNode, random: Random) {
     this.#world = world
     this.#node = node
     this.#random = random

@@ -239,6 +239,7 @@ export class SimNode {
     else this.kernel.receive(from, frame.envelopes)
   }
 
+  /** Called at first, and again after a late witness. `learnt`: the sightings that a new identity takes over. */
   settled(
     standing: Extract<DataLossResult, { settled: true }>,
     learnt?: ReadonlyMap<NodeId, Sighting>,
