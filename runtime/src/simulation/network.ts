@@ -63,7 +63,7 @@ export class Network {
   readonly faults = new FaultPlane()
   /** Whether any message so far arrived, or will arrive, more than once. Sockets never do that. */
   doubled = false
-  #weather: Weather
+  weather: Weather
   readonly #ports: NetworkPorts
   readonly #index: ReadonlyMap<NodeId, number>
   readonly #addresses = new AddressHash()
@@ -76,18 +76,10 @@ export class Network {
 
   constructor(ports: NetworkPorts, weather: Weather) {
     this.#ports = ports
-    this.#weather = weather
+    this.weather = weather
     this.#index = new Map(ports.nodes.map((node, index) => [node, index]))
     this.#lastArrival = ports.nodes.flatMap(() => ports.nodes.map(() => 0))
     this.#transmitters = this.#lastArrival.map(() => new Transmitter(ports.scheduler))
-  }
-
-  get weather(): Weather {
-    return this.#weather
-  }
-
-  set weather(weather: Weather) {
-    this.#weather = weather
   }
 
   /** Sets the bandwidth of one direction, for frames sent from now on. Undefined: that of the weather. */
@@ -111,7 +103,7 @@ export class Network {
       return 0
     const isLimited = Number.isFinite(Math.min(this.#bytesPerMs(node, peer), this.#bytesPerMs(peer, node)))
     const queueingMs = this.#transmitter(node, peer).timeoutMs() + this.#transmitter(peer, node).timeoutMs()
-    return queueingMs + (isLimited ? 4 * this.#weather.minDelayMs : 0)
+    return queueingMs + (isLimited ? 4 * this.weather.minDelayMs : 0)
   }
 
   /** Loses the frames that wait for bandwidth on the links of a node. */
@@ -127,7 +119,7 @@ export class Network {
   }
 
   #bytesPerMs(from: NodeId, to: NodeId): number {
-    return this.#transmitter(from, to).bytesPerMs ?? this.#weather.bytesPerMs ?? Number.POSITIVE_INFINITY
+    return this.#transmitter(from, to).bytesPerMs ?? this.weather.bytesPerMs ?? Number.POSITIVE_INFINITY
   }
 
   /** Loses everything that one node has not yet transmitted to the other. Messages in flight still arrive. */
@@ -173,7 +165,7 @@ export class Network {
   }
 
   #sendHello(from: NodeId, to: NodeId, direction: number, frame: HelloFrame | SeenFrame): void {
-    if (this.#cuts.has(direction) || this.#ports.random.chance(this.#weather.loss)) return
+    if (this.#cuts.has(direction) || this.#ports.random.chance(this.weather.loss)) return
     this.#arriveInOrder(from, to, direction, frame, this.#delay())
   }
 
@@ -203,7 +195,7 @@ export class Network {
   #propagate(from: NodeId, to: NodeId, direction: number, frame: TurnFrame, bytes: Uint8Array): void {
     const { trace } = this.#ports
     const { envelopes } = frame
-    const weather = this.#weather
+    const weather = this.weather
     if (weather.loss === 0 && weather.duplicate === 0 && weather.reorder === 0 && !this.faults.active) {
       if (trace.written) this.#write('send', from, to, envelopes)
       const arrives = { ...frame, envelopes: arriving(envelopes, bytes) }
@@ -239,7 +231,7 @@ export class Network {
   /** The delays beyond the usual one, one for each copy that arrives. */
   #fate(from: NodeId, to: NodeId, envelope: Envelope): readonly number[] {
     const { random } = this.#ports
-    const weather = this.#weather
+    const weather = this.weather
     if (random.chance(weather.loss)) {
       this.#ports.happened.add('lost')
       this.#ports.recording?.lost(to, [envelope], 'weather')
@@ -283,7 +275,7 @@ export class Network {
   }
 
   #delay(): number {
-    return this.#ports.random.between(this.#weather.minDelayMs, this.#weather.maxDelayMs)
+    return this.#ports.random.between(this.weather.minDelayMs, this.weather.maxDelayMs)
   }
 
   #direction(from: NodeId, to: NodeId): number {

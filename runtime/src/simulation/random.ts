@@ -20,10 +20,7 @@ export interface Random {
 }
 
 export function seededRandom(seed: number | string): Random {
-  return randomOf(String(seed))
-}
-
-function randomOf(path: string): Random {
+  const path = String(seed)
   const next = sfc32(path)
   const integer = (from: number, to: number) => from + Math.floor(next() * (to - from + 1))
   return {
@@ -37,7 +34,7 @@ function randomOf(path: string): Random {
       return item
     },
     shuffle: items => shuffled(items, integer),
-    fork: name => randomOf(`${path}/${name}`),
+    fork: name => seededRandom(`${path}/${name}`),
   }
 }
 

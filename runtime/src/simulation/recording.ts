@@ -14,6 +14,7 @@ import type { MessageSubjects } from '../recorder/subjects.ts'
 import { orderOf } from './fault-notes.ts'
 import type { SimNode } from './node/sim-node.ts'
 import { type Describe, SimRecorder } from './node/sim-recorder.ts'
+import { epochMs } from './options.ts'
 import { fnv1a } from './random.ts'
 import type { World } from './world.ts'
 
@@ -33,7 +34,7 @@ export class Recording {
   readonly #recorders = new Map<NodeId, SimRecorder>()
   /** The position of the next message, per direction. */
   readonly #next = new Map<string, number>()
-  #world: Pick<World, 'scheduler' | 'epochMs' | 'random'> | undefined
+  #world: Pick<World, 'scheduler' | 'random'> | undefined
 
   /**
    * `subjects`: the messages of the simulated actors. `describe`: tells about requests from outside. `maxBytes`: beyond
@@ -57,17 +58,17 @@ export class Recording {
   }
 
   /** The simulation begins. A recording belongs to one. */
-  attach(world: Pick<World, 'scheduler' | 'epochMs' | 'random'>): void {
+  attach(world: Pick<World, 'scheduler' | 'random'>): void {
     if (this.#world !== undefined) throw new Error('this recording belongs to another simulation')
     this.#world = world
-    const { scheduler, epochMs } = world
+    const { scheduler } = world
     const now = () => ({ monotonicMs: scheduler.now, wallMs: epochMs + scheduler.now })
     this.begin({ id: launcher, boot: 0, now })
   }
 
   begin(process: Pick<SimNode, 'id' | 'boot' | 'now'>): void {
     if (this.#world === undefined) throw new Error('this recording has no simulation')
-    const { scheduler, epochMs, random } = this.#world
+    const { scheduler, random } = this.#world
     const { id, boot } = process
     this.#recorders.get(id)?.flush()
     const clock = { monotonicMs: () => process.now().monotonicMs, wallMs: () => process.now().wallMs }

@@ -12,7 +12,7 @@ import { drawMix, type NemesisMix } from './nemesis/mix.ts'
 import { Nemesis } from './nemesis/nemesis.ts'
 import { fairWeather, Network } from './network.ts'
 import { SimNode } from './node/sim-node.ts'
-import { epochMs, type RunLimits, SimulationError, type SimulationOptions } from './options.ts'
+import { type RunLimits, SimulationError, type SimulationOptions } from './options.ts'
 import { fnv1a, type Random, seededRandom } from './random.ts'
 import { Reachability } from './reachability.ts'
 import type { Recording } from './recording.ts'
@@ -203,7 +203,6 @@ export class Simulation extends Cluster {
       trace: this.trace,
       happened: this.happened,
       recording: this.recording,
-      epochMs,
       limits: this.#options.limits,
       activate: this.#options.activate,
       planted: this.#options.planted,

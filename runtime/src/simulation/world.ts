@@ -26,8 +26,6 @@ export interface World {
   readonly trace: Trace
   readonly happened: Tally
   readonly recording: Recording | undefined
-  /** The wall time at the start. */
-  readonly epochMs: number
   readonly limits: Partial<Limits> | undefined
   readonly activate: SimulationOptions['activate']
   readonly planted: PlantedFault | undefined

@@ -16,6 +16,7 @@ import { MemoryStorage } from '../../storage/memory.ts'
 import type { Identity, Sighting } from '../../storage/storage.ts'
 import { crashCause, type PlannedCrash, SimulatedCrash } from '../crash-points.ts'
 import type { SimulatedFrame, TurnFrame } from '../network.ts'
+import { epochMs } from '../options.ts'
 import { PausedInbox } from '../paused-inbox.ts'
 import { StateDisk } from '../state-disk.ts'
 import { watched } from '../watched.ts'
@@ -49,6 +50,8 @@ export class SimNode {
   /** The damaged row that the store reported. The node cannot start until its disk is replaced. */
   damage: DamagedRow | undefined
   plannedEnd: PlannedCrash | undefined
+  /** Whether the kernel is running a turn or starting its actors. */
+  isHandling = false
   /** Actors that run here after every boot. */
   readonly placed: Placement[] = []
   readonly #world: World
@@ -61,7 +64,6 @@ export class SimNode {
   #pausedUntil = 0
   #busyUntil = 0
   #turnDue = Number.POSITIVE_INFINITY
-  #inTurn = false
   readonly #commits: SimCommits
   #outgoing: { peer: NodeId; envelopes: readonly Envelope[] }[] = []
   #answers: (() => void)[] = []
@@ -84,11 +86,6 @@ export class SimNode {
     return this.#pausedUntil > this.#world.scheduler.now
   }
 
-  /** Whether the kernel is running a turn or starting its actors. */
-  get isHandling(): boolean {
-    return this.#inTurn
-  }
-
   /** Up, settled and not paused, so that others hear it. */
   get audible(): boolean {
     return this.status === 'running' && !this.paused
@@ -98,7 +95,7 @@ export class SimNode {
     const { now } = this.#world.scheduler
     return {
       monotonicMs: this.#monotonicOrigin + now,
-      wallMs: this.stoppedWallMs ?? this.#world.epochMs + now + this.wallSkewMs,
+      wallMs: this.stoppedWallMs ?? epochMs + now + this.wallSkewMs,
     }
   }
 
@@ -261,7 +258,7 @@ export class SimNode {
     this.status = 'running'
     this.#turnDue = Number.POSITIVE_INFINITY
     this.kernel = new Kernel(this.#ports(identity))
-    this.#inTurn = true
+    this.isHandling = true
     try {
       for (const actor of this.placed) this.spawn(actor)
       this.kernel.startStored()
@@ -269,7 +266,7 @@ export class SimNode {
       this.#died(error)
       return
     } finally {
-      this.#inTurn = false
+      this.isHandling = false
     }
     for (const peer of this.#membership.links()) this.linked(peer)
     this.#schedule()
@@ -313,7 +310,7 @@ export class SimNode {
       linkTimeoutMs: peer => (this.#suspects.has(peer) ? 0 : this.#world.network.timeoutMs(this.id, peer)),
       sightings: () => this.#membership.news(),
       wake: () => {
-        if (!this.#inTurn) this.#schedule()
+        if (!this.isHandling) this.#schedule()
       },
       activate: (actor, first) => {
         const found = activate?.(this.id, actor, first)
@@ -335,7 +332,7 @@ export class SimNode {
 
   /** Plans the next turn. A later turn that was planned before becomes stale. */
   #schedule(): void {
-    if (this.kernel === undefined || this.#inTurn) return
+    if (this.kernel === undefined || this.isHandling) return
     const wanted = this.kernel.nextTurnAt()
     if (wanted === Number.POSITIVE_INFINITY) return
     const due = Math.max(
@@ -361,14 +358,14 @@ export class SimNode {
       this.#schedule()
       return
     }
-    this.#inTurn = true
+    this.isHandling = true
     try {
       kernel.turn()
     } catch (error) {
       this.#died(error)
       return
     } finally {
-      this.#inTurn = false
+      this.isHandling = false
     }
     this.#busyUntil = scheduler.now + this.#random.between(turnMs.from, turnMs.to) + this.slowTurnMs
     this.#record('turn', this.storage.turn(), this.#outgoing.length)
@@ -412,7 +409,7 @@ export class SimNode {
   }
 
   #answered(tell: () => void): void {
-    if (this.#inTurn) this.#answers.push(tell)
+    if (this.isHandling) this.#answers.push(tell)
     else this.#world.scheduler.after(0, tell)
   }
 
