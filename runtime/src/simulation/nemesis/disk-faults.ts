@@ -1,7 +1,7 @@
 /** Faults of disks: slow, failing once, full for a while. */
 import type { NodeId } from '../../address.ts'
 import type { Fault, Field } from './field.ts'
-import { restartLater } from './node-faults.ts'
+import { takeDown } from './node-faults.ts'
 
 export const diskFaults = {
   slowDisk: field => {
@@ -10,12 +10,7 @@ export const diskFaults = {
     field.later(field.lasting(), () => field.sim.slowDisk(node, 0))
   },
 
-  failDisk: field => {
-    const node = field.take()
-    if (node === undefined) return
-    field.sim.failCommit(node)
-    restartLater(field, node)
-  },
+  failDisk: field => takeDown(field, node => field.sim.failCommit(node)),
 
   /**
    * Every life ends with its first commit until there is space. The node is started again and again, as a launcher

@@ -44,12 +44,7 @@ export const linkFaults = {
   clog: field => {
     const [from, to] = someDirection(field)
     const { sim } = field
-    const directions: readonly Direction[] = field.random.chance(0.5)
-      ? [[from, to]]
-      : [
-          [from, to],
-          [to, from],
-        ]
+    const directions: readonly Direction[] = field.random.chance(0.5) ? [[from, to]] : between([from], [to])
     for (const [one, other] of directions) sim.clog(one, other)
     field.later(field.lasting(), () => {
       for (const [one, other] of directions) sim.unclog(one, other)

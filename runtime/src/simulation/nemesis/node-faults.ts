@@ -6,19 +6,10 @@ import type { Fault, Field } from './field.ts'
 const hourMs = 3_600_000
 
 export const nodeFaults = {
-  crash: field => {
-    const node = field.take()
-    if (node === undefined) return
-    field.sim.crash(node)
-    restartLater(field, node)
-  },
+  crash: field => takeDown(field, node => field.sim.crash(node)),
 
-  crashAtCommit: field => {
-    const node = field.take()
-    if (node === undefined) return
-    field.sim.crash(node, { at: field.random.pick(crashPoints) })
-    restartLater(field, node)
-  },
+  crashAtCommit: field =>
+    takeDown(field, node => field.sim.crash(node, { at: field.random.pick(crashPoints) })),
 
   pause: field => {
     const node = field.take()
@@ -50,9 +41,13 @@ export const nodeFaults = {
   },
 } satisfies Record<string, Fault>
 
-/** Ends a node if necessary and restarts it. A fault that waits for the next commit may never have struck. */
-export function restartLater(field: Field, node: NodeId): void {
+/** Strikes a node, unless too many are out already, and restarts it later. */
+export function takeDown(field: Field, strike: (node: NodeId) => void): void {
+  const node = field.take()
+  if (node === undefined) return
+  strike(node)
   field.later(field.lasting(), () => {
+    // A fault that waits for the next commit may never have struck.
     if (field.sim.status(node) !== 'down') field.sim.crash(node)
     field.sim.restart(node)
     field.giveBackWhenUp(node)

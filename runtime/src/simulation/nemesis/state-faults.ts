@@ -3,7 +3,7 @@ import type { Random } from '../random.ts'
 import type { Simulation } from '../simulation.ts'
 import type { StateFailure } from '../state-disk.ts'
 import type { Fault, Field } from './field.ts'
-import { restartLater } from './node-faults.ts'
+import { takeDown } from './node-faults.ts'
 
 export const stateFaults = {
   lateCheckpoint: field => {
@@ -39,8 +39,5 @@ export function drawStateBudgets(sim: Simulation, random: Random): void {
 }
 
 function fail(field: Field, failure: StateFailure): void {
-  const node = field.take()
-  if (node === undefined) return
-  field.sim.failStateFile(node, failure)
-  restartLater(field, node)
+  takeDown(field, node => field.sim.failStateFile(node, failure))
 }
