@@ -75,6 +75,11 @@ export function change(
   )
 }
 
+/** Goods or money enter or leave the shop. The result must not be negative. */
+export function adjust(key: Key, amount: number): Decision {
+  return transact({ op: 'add', ...key, amount, min: 0, external: true })
+}
+
 export function json(order: Order): Json {
   return order as unknown as Json
 }

@@ -1,7 +1,7 @@
 /** Payment: users and their credit, and paying for an order before its checkout (the routes of 2021 to 2023). */
 import { type Decision, done, type Held, type Logic, transact } from '../services/logic.ts'
 import type { PaymentRequest } from './messages.ts'
-import { change, creditKey, type Order, orderKey, withOrder } from './order.ts'
+import { adjust, change, creditKey, type Order, orderKey, withOrder } from './order.ts'
 import { badAmount, badId, badPrefix, maxRows } from './parameters.ts'
 import { explain, explainRecorded, refused } from './refusal.ts'
 
@@ -23,21 +23,9 @@ export const paymentLogic: Logic<PaymentRequest> = {
       case 'find':
         return find(request.user, held[0])
       case 'addFunds':
-        return transact({
-          op: 'add',
-          ...creditKey(request.user),
-          amount: request.amount,
-          min: 0,
-          external: true,
-        })
+        return adjust(creditKey(request.user), request.amount)
       case 'pay':
-        return transact({
-          op: 'add',
-          ...creditKey(request.user),
-          amount: -request.amount,
-          min: 0,
-          external: true,
-        })
+        return adjust(creditKey(request.user), -request.amount)
       case 'batchInit':
         return { kind: 'load', rows: request.users }
       default:

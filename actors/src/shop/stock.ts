@@ -3,7 +3,7 @@
 import { done, type Held, type Logic, transact } from '../services/logic.ts'
 import type { Operation } from '../transactions/operations.ts'
 import type { StockRequest } from './messages.ts'
-import { countKey, priceKey } from './order.ts'
+import { adjust, countKey, priceKey } from './order.ts'
 import { badAmount, badId, badPrefix, maxRows } from './parameters.ts'
 import { explain, explainRecorded, refused } from './refusal.ts'
 
@@ -20,21 +20,9 @@ export const stockLogic: Logic<StockRequest> = {
       case 'find':
         return find(request.item, held)
       case 'add':
-        return transact({
-          op: 'add',
-          ...countKey(request.item),
-          amount: request.amount,
-          min: 0,
-          external: true,
-        })
+        return adjust(countKey(request.item), request.amount)
       case 'subtract':
-        return transact({
-          op: 'add',
-          ...countKey(request.item),
-          amount: -request.amount,
-          min: 0,
-          external: true,
-        })
+        return adjust(countKey(request.item), -request.amount)
       case 'batchInit':
         return { kind: 'load', rows: request.items }
     }
