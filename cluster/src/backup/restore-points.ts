@@ -1,6 +1,7 @@
 /** Archives the groups' logs in the newest backup, with a restore point every few seconds (SPEC.md, BU9 to BU11). */
 import { dataGroups, type GroupConfig } from '@synod/actors'
 import { getOrCreate } from '@synod/runtime/lookup'
+import { serialQueue } from '../process/async.ts'
 import { Failure } from '../process/failure.ts'
 import type { ArchiveLog, LogCursor } from './archive-log.ts'
 import { cutThrough } from './collect.ts'
@@ -64,7 +65,7 @@ export class RestorePointWriter {
   /** The calls of `requestPoint`, and how many of them a restore point in a backup covers. */
   #requests = 0
   #storedRequests = 0
-  #queue: Promise<unknown> = Promise.resolve()
+  readonly #serially = serialQueue()
 
   constructor(ports: RestorePointPorts) {
     this.#ports = ports
@@ -163,12 +164,6 @@ export class RestorePointWriter {
 
   #limits({ backupBytes }: LogCursor): ReturnType<typeof logLimits> {
     return logLimits(backupBytes, this.#ports.freeBytes())
-  }
-
-  #serially<Result>(operation: () => Promise<Result>): Promise<Result> {
-    const result = this.#queue.then(operation)
-    this.#queue = result.catch(() => undefined)
-    return result
   }
 
   async #poll(isForced: boolean, maySpool = true): Promise<Archive> {

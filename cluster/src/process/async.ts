@@ -19,3 +19,13 @@ export async function* prepend<Item>(first: Item, rest: AsyncIterator<Item>): As
   yield first
   yield* { [Symbol.asyncIterator]: () => rest }
 }
+
+/** Returns a function that starts each operation when the previous one has ended, even if that one failed. */
+export function serialQueue(): <Result>(operation: () => Promise<Result>) => Promise<Result> {
+  let last: Promise<unknown> = Promise.resolve()
+  return operation => {
+    const result = last.then(operation, operation)
+    last = result
+    return result
+  }
+}

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isOutOfSpace } from '@synod/runtime/disk-space'
 import type { BackupSettings } from '../../config/config.ts'
 import type { Takeover } from '../../config/history.ts'
+import { serialQueue } from '../../process/async.ts'
 import { maxSilencePerReadMs, renewalIntervalMs, silenceFactors, writerTimeoutMs } from './claim-timing.ts'
 import {
   type Action,
@@ -97,7 +98,7 @@ export class Claim {
   #heldSinceMs = 0
   /** The current point with a later `idleUntilMs`, for the next renewal. */
   #idlePoint: Point | undefined
-  #queue: Promise<unknown> = Promise.resolve()
+  readonly #serially = serialQueue()
 
   constructor(ports: ClaimPorts) {
     this.#ports = ports
@@ -447,12 +448,6 @@ export class Claim {
     const record = { ...this.#record, ...changes }
     if (!isDeepStrictEqual(record, this.#record)) this.#ports.save(record)
     this.#record = record
-  }
-
-  #serially<Result>(operation: () => Promise<Result>): Promise<Result> {
-    const result = this.#queue.then(operation, operation)
-    this.#queue = result
-    return result
   }
 }
 

@@ -4,6 +4,7 @@ import { basename, dirname } from 'node:path'
 import type { Log } from '@synod/runtime/host'
 import { isBucket, recipientsOf } from '../../config/backup.ts'
 import type { BackupSettings } from '../../config/config.ts'
+import { serialQueue } from '../../process/async.ts'
 import { codeOf, Failure } from '../../process/failure.ts'
 import { AppendedLog, type ArchiveLog, SegmentedLog } from '../archive-log.ts'
 import type { DataDisk } from '../disk-space.ts'
@@ -96,7 +97,7 @@ export class BackupFolder {
   #written: string | undefined
   #inherited: readonly InheritedFile[] = []
   #draft: string | undefined
-  #scanning: Promise<unknown> = Promise.resolve()
+  readonly #serially = serialQueue()
 
   constructor(settings: BackupSettings, fs: IsolatedFs, ports: FolderPorts) {
     this.#settings = settings
@@ -143,10 +144,7 @@ export class BackupFolder {
    * it reads the headers of the others only with `readsAll`.
    */
   scan(readsAll = false): Promise<void> {
-    const scan = (): Promise<void> => this.#scan(readsAll)
-    const scanning = this.#scanning.then(scan, scan)
-    this.#scanning = scanning
-    return scanning
+    return this.#serially(() => this.#scan(readsAll))
   }
 
   /** [BU4, BU7] Returns the file, which was read back, and never replaces another. */
