@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { dataGroups, quorumReplicaType, type ShardMap, storedReplica } from '@synod/actors'
-import type { Identity } from '@synod/runtime/host'
+import { type Identity, StoreDamaged } from '@synod/runtime/host'
 import { actorId, type NodeId, newestClusterVersion } from '@synod/runtime/protocol'
 import { readLayout, type StoredFacts } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
@@ -12,7 +12,7 @@ import { Scratch } from '../scratch.ts'
 import { salvagedTokens } from '../security.ts'
 import { salvageGroup } from './group.ts'
 import type { KeyspaceModel } from './losses.ts'
-import { isStoreDamage, StoppedNode } from './stopped-node.ts'
+import { StoppedNode } from './stopped-node.ts'
 
 export interface Salvaged extends Salvage {
   /** When the last value was proposed, in Unix milliseconds by the clock of its leader. 0 if that is unknown. */
@@ -52,7 +52,8 @@ function salvageFolder(folder: string, model: KeyspaceModel | undefined, isStore
   } catch (error) {
     stopped?.close()
     const isOfLaterRelease = (storedMap.written ?? 0) > newestClusterVersion
-    if (!isStoreDamaged && !isOfLaterRelease && isStoreDamage(error))
+    // Other errors, such as a denied permission, must not cause a salvage.
+    if (!isStoreDamaged && !isOfLaterRelease && error instanceof StoreDamaged)
       return salvageFolder(folder, model, true)
     throw scratch.explain(error)
   }

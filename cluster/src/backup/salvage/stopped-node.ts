@@ -7,7 +7,6 @@ import {
   openSqlite,
   openStateFile,
   orphanedStates,
-  StoreDamaged,
   StoreOutdated,
   scanStateFile,
   stateFilePath,
@@ -30,7 +29,7 @@ export class StoppedNode {
   /** SQLite creates these even for a reader. */
   readonly #sidecars: string[] = []
 
-  /** Throws `StorageError` if the store is in use. Unless `isDamaged`, this or any read can throw `isStoreDamage` errors. */
+  /** Throws `StorageError` if the store is in use. Unless `isDamaged`, this or any read can throw `StoreDamaged`. */
   constructor(folder: string, scratch: Scratch, isDamaged = false) {
     this.#folder = folder
     this.scratch = scratch
@@ -116,11 +115,6 @@ export class StoppedNode {
   #noteSidecars(file: string): void {
     this.#sidecars.push(...[`${file}-wal`, `${file}-shm`].filter(path => !existsSync(path)))
   }
-}
-
-/** Whether an error of the store advises this command. Others, such as a denied permission, must not cause a salvage. */
-export function isStoreDamage(error: unknown): boolean {
-  return error instanceof StoreDamaged
 }
 
 function openCopy<Store>(folder: string, open: (copy: string) => Store): Store {

@@ -51,8 +51,7 @@ export class S3Requests {
     const isUpload = bytes > smallRequestBytes
     if (isUpload) this.#uploads++
     try {
-      const result = await this.#retry(action, url, bytes, send)
-      return result
+      return await this.#retry(action, url, bytes, send)
     } finally {
       if (isUpload) this.#uploads--
     }

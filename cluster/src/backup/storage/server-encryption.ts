@@ -1,8 +1,9 @@
 /** [BU136] The settings of server-side encryption. */
 import { exitCode, Failure } from '../../process/failure.ts'
-import { warnOnce } from './warnings.ts'
 
 const algorithms = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
+/** The warning concerns the whole process, which may be a command without a logger. */
+const unconfirmed = new Set<(typeof algorithms)[number]>()
 
 /** Parameters of the requests that create an object. S3 rejects them on a part or a read. */
 export interface ServerEncryption {
@@ -28,8 +29,9 @@ export function warnIfUnconfirmed(
   { ServerSideEncryption: requested }: ServerEncryption,
   confirmed: string | undefined,
 ): void {
-  if (requested === undefined || requested === confirmed) return
-  warnOnce(
+  if (requested === undefined || requested === confirmed || unconfirmed.has(requested)) return
+  unconfirmed.add(requested)
+  process.emitWarning(
     `The S3 server did not confirm SYNOD_S3_SSE=${requested}, so it may store backups unencrypted. Check the server, or set backup.encryption.`,
   )
 }
