@@ -361,14 +361,11 @@ export function historyOf({ cluster, clusterId, timeline, map }: BackupHeader): 
 
 /** Groups by cluster and timeline. Backups from before a cluster had an ID join its oldest original timeline. */
 export function byHistory<Item extends History>(items: readonly Item[]): readonly (readonly Item[])[] {
-  const groups = new Map<string, Item[]>()
-  for (const item of items) {
-    const { cluster, timeline } = item
+  const groups = Map.groupBy(items, ({ cluster, timeline, timelineId }) => {
     const isSuccessor = (other: Item) =>
       other.cluster === cluster && other.timeline === timeline && other.timelineId
-    const key = `${cluster} ${item.timelineId ?? items.find(isSuccessor)?.timelineId}`
-    groups.set(key, [...(groups.get(key) ?? []), item])
-  }
+    return `${cluster} ${timelineId ?? items.find(isSuccessor)?.timelineId}`
+  })
   return [...groups.values()]
 }
 

@@ -1,4 +1,5 @@
 /** Converts between the contents of a state file in memory and a block stream. */
+import { getOrCreate } from '../lookup.ts'
 import { originalKey } from '../storage/sqlite/stored-key.ts'
 import {
   decodeBlock,
@@ -24,9 +25,7 @@ import type { StateBatch } from './state-files.ts'
 const streams = new WeakMap<Contents, Buffer>()
 
 export function streamOf(contents: Contents): Buffer {
-  const stream = streams.get(contents) ?? encodeStream(contents)
-  streams.set(contents, stream)
-  return stream
+  return getOrCreate(streams, contents, () => encodeStream(contents))
 }
 
 function encodeStream({ keys, values }: Contents): Buffer {

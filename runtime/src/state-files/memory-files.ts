@@ -4,6 +4,7 @@
  */
 import { assert } from '../actor.ts'
 import type { Activities } from '../budget/activities.ts'
+import { getOrCreate } from '../lookup.ts'
 import { StorageError } from '../storage/storage.ts'
 import { InvalidData } from './block.ts'
 import { type ImportTarget, streamOf, withoutBlocks } from './memory-blocks.ts'
@@ -282,11 +283,9 @@ export class MemoryStateFiles implements HostedStateFiles {
 const sizes = new WeakMap<Contents, number>()
 
 export function bytesOf(contents: Contents): number {
-  const bytes =
-    sizes.get(contents) ??
-    contents.keys.reduce((sum, key, at) => sum + key.length + (contents.values[at]?.length ?? 0), 0)
-  sizes.set(contents, bytes)
-  return bytes
+  return getOrCreate(sizes, contents, () =>
+    contents.keys.reduce((sum, key, at) => sum + key.length + (contents.values[at]?.length ?? 0), 0),
+  )
 }
 
 export function checksumError(name: string): StateCorrupt {

@@ -1,5 +1,6 @@
 /** [ST50] Corrects a write-ahead log in place, where its checksums leave only one explanation for the damage. */
-import { closeSync, openSync, writeSync } from 'node:fs'
+import { writeSync } from 'node:fs'
+import { withDescriptor } from '../fsync.ts'
 import { Frames, frameHeaderBytes, headerBytes, readHeader } from './format.ts'
 
 const maxPageBytes = 1 << 16
@@ -13,8 +14,7 @@ export interface RepairedWal {
 
 /** `knownHeader` is a header that the log had at some time. */
 export function repairWal(path: string, knownHeader: Buffer | undefined): RepairedWal {
-  const log = openSync(path, 'r+')
-  try {
+  return withDescriptor(path, 'r+', log => {
     const repairs: string[] = []
     const found = readHeader(log)
     const header = new Frames(found).isLog ? found : correctedHeader(log, found, knownHeader)
@@ -33,9 +33,7 @@ export function repairWal(path: string, knownHeader: Buffer | undefined): Repair
       repairs.push(`corrected the frame at byte ${offset} of ${path}`)
     }
     return { header, repairs }
-  } finally {
-    closeSync(log)
-  }
+  })
 }
 
 /** The checksum of the first frame continues that of the header, and so confirms it. */
