@@ -28,7 +28,7 @@ import type { DashboardAddress } from '../gateway/dashboard-address.ts'
 import { principalIn } from '../gateway/http-request.ts'
 import type { GatewayNode } from '../gateway/node.ts'
 import { parse } from '../gateway/parse.ts'
-import { HttpProblem, problem } from '../gateway/problem.ts'
+import { HttpProblem, notFound, problem } from '../gateway/problem.ts'
 import { deleteKeyspace, putKeyspace } from '../keyspaces/keyspaces.ts'
 import type { LogLine } from '../logging/recent-lines.ts'
 import { currentMap } from '../members/directory.ts'
@@ -270,12 +270,12 @@ export async function groupStatuses(options: LocalOptions): Promise<GroupRow[]> 
   )
 }
 
-/** A problem if this node has no member of the group. */
-function missingGroup(c: Context, options: AdminOptions, group: string): Response | undefined {
+/** The group that the path names. Throws `HttpProblem` if this node has no member of it. */
+function localGroup(c: Context, options: AdminOptions): string {
+  const group = c.req.param('group') ?? ''
   const local = localGroups(options)
-  if (local.includes(group)) return undefined
-  const detail = `no member of group ${group} on node ${options.node.node}; here: ${local.join(', ')}`
-  return problem(c, 404, 'not-found', detail)
+  if (local.includes(group)) return group
+  throw notFound(`no member of group ${group} on node ${options.node.node}; here: ${local.join(', ')}`)
 }
 
 /** Of keys without a log. */
@@ -288,9 +288,7 @@ function versions(c: Context, { node }: AdminOptions): Response {
 }
 
 async function auditGroup(c: Context, options: AdminOptions, audits: ReplicaAudits): Promise<Response> {
-  const group = c.req.param('group') ?? ''
-  const missing = missingGroup(c, options, group)
-  if (missing !== undefined) return missing
+  const group = localGroup(c, options)
   const { kernel } = options.node
   const state = (): unknown => kernel?.state(actorId(replicaType, group))
   if (state() === undefined) return problem(c, 503, 'unavailable', 'the group is starting')
@@ -312,9 +310,7 @@ async function askGroup(
   query: unknown,
   present = (result: unknown) => result,
 ): Promise<Response> {
-  const group = c.req.param('group') ?? ''
-  const missing = missingGroup(c, options, group)
-  if (missing !== undefined) return missing
+  const group = localGroup(c, options)
   const answer = await askLearner(options.node, group, query)
   return answer.outcome === 'answered'
     ? json(c, present(answer.result))

@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import type { GatewayNode } from '../gateway/node.ts'
 import { parse } from '../gateway/parse.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { HttpProblem, unavailable } from '../gateway/problem.ts'
 import { outcomeUnknown, requestDeadline, withDeadline } from '../members/directory.ts'
 
 const schema = z.strictObject({ group: z.string(), node: z.string() })
@@ -29,8 +29,6 @@ interface Options {
 export async function serveLeadershipTransfer(c: Context, options: Options): Promise<Response> {
   return c.json(await transferLeadership(parse(schema, await jsonBody(c)), options))
 }
-
-const unavailable = (detail: string) => new HttpProblem(detail, 503, 'unavailable')
 
 /** Resolves when the node is the leader. Otherwise throws `HttpProblem` with the cause. */
 export async function transferLeadership(

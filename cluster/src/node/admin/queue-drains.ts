@@ -1,6 +1,6 @@
 /** The drains or the purges of queues on this member. They can take longer than a proxy keeps a request open. */
 import { nanoid } from 'nanoid'
-import { HttpProblem } from '../gateway/problem.ts'
+import { notFound, refused } from '../gateway/problem.ts'
 import type { Log } from '../logging/log.ts'
 
 type Outcome<Result> = { readonly result: Result } | { readonly error: unknown }
@@ -28,10 +28,8 @@ export class QueueDrains<Result extends object> {
   /** Returns the ID of the drain. */
   start(queue: string, run: () => Promise<Result>): string {
     if ([...this.#drains.values()].some(other => other.queue === queue && other.outcome === undefined))
-      throw new HttpProblem(
+      throw refused(
         `queue ${queue} is already being ${this.#command === 'drain' ? 'drained' : 'purged'}; wait until that ${this.#command} ends`,
-        409,
-        'refused',
       )
     const id = nanoid()
     const drain: Drain<Result> = { queue, waiters: new Set() }
@@ -47,11 +45,7 @@ export class QueueDrains<Result extends object> {
   async status(id: string): Promise<{ readonly id: string } & Partial<Result>> {
     const drain = this.#drains.get(id)
     if (drain === undefined)
-      throw new HttpProblem(
-        `this member does not know the ${this.#command}; it may have restarted`,
-        404,
-        'not-found',
-      )
+      throw notFound(`this member does not know the ${this.#command}; it may have restarted`)
     if (drain.outcome === undefined) {
       const { promise, resolve } = Promise.withResolvers<void>()
       const timer = setTimeout(resolve, maxWaitMs)

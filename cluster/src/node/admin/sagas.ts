@@ -4,7 +4,7 @@ import { Hono } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { notFound } from '../gateway/problem.ts'
 import type { Log } from '../logging/log.ts'
 import { type QueueAdmin, queueRoutes } from './queues.ts'
 import {
@@ -108,13 +108,12 @@ export function runRoutes({ sagas, log }: RunRoutePorts): Hono {
     if (found !== undefined) return found
     const detail =
       'this cluster has no jobs, workflows or sagas: they run in applications, whose URL ends in /_synod'
-    throw new HttpProblem(detail, 404, 'not-found')
+    throw notFound(detail)
   }
   const status = async ({ type, key }: RunId): Promise<RunDetails> => {
     const found = await admin().status({ type, key })
     if (found !== undefined) return found
-    const detail = `there is no run ${type} ${key}: it has not started, or its key has expired`
-    throw new HttpProblem(detail, 404, 'not-found')
+    throw notFound(`there is no run ${type} ${key}: it has not started, or its key has expired`)
   }
   const app = new Hono()
   app.get('/', c => c.json(admin().list(parse(querySchema, c.req.query()))))

@@ -15,7 +15,7 @@ import type { DashboardAddress } from './dashboard-address.ts'
 import { fencedInFlight, fencedRejection } from './fenced.ts'
 import { keyspacesOf, missingPermission } from './permissions.ts'
 import { scopeOf } from './principal.ts'
-import { HttpProblem } from './problem.ts'
+import { forbidden } from './problem.ts'
 import type { OpenRequest, RequestRecorder } from './request-recorder.ts'
 
 export interface GatewayNode {
@@ -99,7 +99,7 @@ export function requestOfActor<Result>(
   const missing = scope && missingPermission(scope, type, request)
   if (missing !== undefined) {
     if (open?.principal) open.principal.missingPermission = missing
-    throw new HttpProblem(missing, 403, 'forbidden')
+    throw forbidden(missing)
   }
   // [ND74] Half of the deadline remains for the request itself.
   const renewed = node.fence?.whenRenewed?.(request.deadlineMs / 2)

@@ -3,7 +3,7 @@ import { type Operation, shopKeyspaces, transactionLimits } from '@synod/actors'
 import { flawOf, isPlainJson, withoutUndefined } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { parse, unknownName } from './parse.ts'
-import { HttpProblem } from './problem.ts'
+import { forbidden, HttpProblem } from './problem.ts'
 
 const name = z
   .string()
@@ -162,11 +162,7 @@ export function rejectShopWrites(operations: readonly { op: string; keyspace: st
   )
   if (write === undefined) return
   const { keyspace } = write
-  throw new HttpProblem(
-    `keyspace ${keyspace} belongs to the shop: write to it through the routes of /${keyspace}`,
-    403,
-    'forbidden',
-  )
+  throw forbidden(`keyspace ${keyspace} belongs to the shop: write to it through the routes of /${keyspace}`)
 }
 
 export function parseName(what: string, text: string): string {

@@ -127,3 +127,8 @@ export class HttpProblem extends Error {
     this.type = type
   }
 }
+
+export const forbidden = (detail: string): HttpProblem => new HttpProblem(detail, 403, 'forbidden')
+export const notFound = (detail: string): HttpProblem => new HttpProblem(detail, 404, 'not-found')
+export const refused = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
+export const unavailable = (detail: string): HttpProblem => new HttpProblem(detail, 503, 'unavailable')

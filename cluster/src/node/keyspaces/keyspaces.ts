@@ -7,11 +7,11 @@ import { keyspaceName } from '../../config/schema.ts'
 import { settingsOf } from '../../config/stored-layout.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { HttpProblem, refused } from '../gateway/problem.ts'
 import { awaitBootstrap } from '../members/await-bootstrap.ts'
 import { changeMap } from '../members/directory.ts'
 import type { MembersPorts } from '../members/place.ts'
-import { maxShards, refused } from '../shards/ports.ts'
+import { maxShards } from '../shards/ports.ts'
 import { clear, isEmpty, type RowsPorts, whenStored } from './rows.ts'
 
 /** `groups`: the keyspace whose groups it shares. */

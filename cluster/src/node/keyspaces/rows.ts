@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { type BulkAnswer, type ScanAnswer, type SessionRequest, type ShardMap, session } from '@synod/actors'
 import { address } from '@synod/runtime/protocol'
 import type { GatewayNode } from '../gateway/node.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { unavailable } from '../gateway/problem.ts'
 import type { MembersPorts } from '../members/place.ts'
 
 export interface RowsPorts {
@@ -19,8 +19,6 @@ const deadlineMs = 5_000
 /** Callers wait some seconds longer for an answer. */
 const clearMs = 5_000
 const rowsAtOnce = 1_000
-
-const unavailable = (detail: string) => new HttpProblem(detail, 503, 'unavailable')
 
 /** [KS2] Resolves when all nodes that answer have this map on their disks, or a later one. */
 export async function whenStored({ epoch }: ShardMap, { clusterVersion }: RowsPorts): Promise<void> {

@@ -1,7 +1,7 @@
 /** [LV6] Guards the requests that need the cluster ID, or would change the members among which it is decided. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { refused } from '../gateway/problem.ts'
 
 export type VersionView = Pick<ClusterVersion, 'report' | 'absentFounders'>
 
@@ -18,11 +18,7 @@ export async function awaitBootstrap(
     if (performance.now() >= deadlineMs) {
       const absent = cluster.absentFounders()
       const detail = absent.length === 0 ? '' : `: no response from ${absent.join(', ')}`
-      throw new HttpProblem(
-        `the cluster bootstrap is incomplete until all initial members are running${detail}`,
-        409,
-        'refused',
-      )
+      throw refused(`the cluster bootstrap is incomplete until all initial members are running${detail}`)
     }
     await sleep(pollMs, undefined, { ref: false })
   }

@@ -17,7 +17,7 @@ import {
 import type { RunningNode } from '@synod/runtime/host'
 import { actorId, type NodeId } from '@synod/runtime/protocol'
 import type { GatewayNode } from '../gateway/node.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { HttpProblem, unavailable } from '../gateway/problem.ts'
 
 const askMs = 3000
 /** For a whole request of an operator. Below the 15 s that the CLI waits for a response. */
@@ -95,8 +95,7 @@ export async function changeMap(
   deadlineMs = requestDeadline(),
 ): Promise<ShardMap> {
   const first = await currentMap(withDeadline(node, deadlineMs), known)
-  if (first.source !== 'directory')
-    throw new HttpProblem('the directory currently has no leader', 503, 'unavailable')
+  if (first.source !== 'directory') throw unavailable('the directory currently has no leader')
   let { map } = first
   const confirmByMs = Math.min(deadlineMs, performance.now() + confirmTimeoutMs)
   const bounded = withDeadline(node, confirmByMs)

@@ -7,7 +7,7 @@ import { z } from 'zod'
 import type { Member } from '../../config/config.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { HttpProblem, notFound, refused } from '../gateway/problem.ts'
 import { awaitBootstrap } from './await-bootstrap.ts'
 import { drainCapacityError } from './capacity-check.ts'
 import { changeMap, currentMap, requestDeadline, withDeadline } from './directory.ts'
@@ -59,7 +59,7 @@ type Receiver = NodesPorts & { readonly cluster: string }
 export async function changeNode(c: Context, options: Receiver): Promise<Response> {
   const order = parse(schema, await jsonBody(c))
   const refusal = (order.at && options.whyNoJoins?.()) ?? whyStranger(order, options)
-  if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
+  if (refusal !== undefined) throw refused(refusal)
   const replaces = c.req.query('replaced') === 'true'
   return c.json({ node: order.node, ...(await orderNode(order, options, replaces)) })
 }
@@ -103,11 +103,7 @@ export async function orderNode(
   const { map: known } = await currentMap(node, cachedMap())
   const ids = nodesIn(known, first)
   if (order.at === undefined && !ids.includes(id as NodeId) && !Object.hasOwn(known.nodes ?? {}, id)) {
-    throw new HttpProblem(
-      `there is no node ${id}; known nodes: ${ids.toSorted().join(', ')}`,
-      404,
-      'not-found',
-    )
+    throw notFound(`there is no node ${id}; known nodes: ${ids.toSorted().join(', ')}`)
   }
   const lack =
     order.leaves === true ? await drainCapacityError(id as NodeId, { node, map: known, ids }) : undefined
@@ -118,7 +114,7 @@ export async function orderNode(
     map => {
       const present = map.nodes?.[id as NodeId]
       const refusal = order.at && whyNotIn(id, order.at, present, first, clusterVersion)
-      if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
+      if (refusal !== undefined) throw refused(refusal)
       const role = withRole(map, id as NodeId, { readReplica, promote }, { clusterVersion, isApplication })
       const { isReplaced, ...entry }: MapNode = { ...role, ...order }
       const next: MapNode = (isReplaced || replaces) && entry.leaves ? { ...entry, isReplaced: true } : entry
@@ -129,7 +125,7 @@ export async function orderNode(
           ? whyNotLeave(ids, stays, isEverywhere)
           : whyNoMore(id, next, ids)
       const both = order.leaves === true && !isEverywhere ? `, or do both with: synod replace ${id}` : ''
-      if (problem !== undefined) throw new HttpProblem(`${problem}${both}`, 409, 'refused')
+      if (problem !== undefined) throw refused(`${problem}${both}`)
       return { nodes: { ...leftLongAgo(map), [id]: next } }
     },
     deadlineMs,

@@ -15,7 +15,7 @@ import { listed } from '../../text/format.ts'
 import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { HttpProblem, refused } from '../gateway/problem.ts'
 import { awaitBootstrap, type VersionView } from './await-bootstrap.ts'
 import { type Asking, changeMap, outcomeUnknown, requestDeadline, withDeadline } from './directory.ts'
 
@@ -85,11 +85,10 @@ function successor(
       `there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`,
     )
   }
-  if (phases?.[group] === 'begins') throw new HttpProblem(`${group} has not started yet`, 409, 'refused')
+  if (phases?.[group] === 'begins') throw refused(`${group} has not started yet`)
   const chosen = [...new Set(members)] as NodeId[]
   const learner = chosen.find(node => nodes?.[node]?.readReplica)
-  if (learner !== undefined)
-    throw new HttpProblem(`${learner} is a read replica: first run synod promote ${learner}`, 409, 'refused')
+  if (learner !== undefined) throw refused(`${learner} is a read replica: first run synod promote ${learner}`)
   if (chosen.length % 2 === 0 && !isEverywhere) {
     throw new HttpProblem(
       `${group}: choose 1, 3, 5 or 7 members; ${chosen.length} tolerate no more failures than one fewer`,

@@ -1,7 +1,7 @@
 /** How a request changes a node's role: voter or read replica (SPEC.md, ME16 and ME18). */
 import type { MapNode, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { HttpProblem } from '../gateway/problem.ts'
+import { refused } from '../gateway/problem.ts'
 import type { MembersPorts } from './place.ts'
 
 interface RoleRequest {
@@ -18,21 +18,17 @@ export function withRole(
 ): MapNode | undefined {
   const entry = map.nodes?.[id]
   if (promote) {
-    if (entry?.leaves === true) throw rejected(`${id} is drained: first run synod drain ${id} --back`)
+    if (entry?.leaves === true) throw refused(`${id} is drained: first run synod drain ${id} --back`)
     if (entry?.readReplica !== true) return entry
     if (!clusterVersion.incarnations().has(id))
-      throw rejected(`${id} is unreachable, so it remains a read replica: start it first`)
+      throw refused(`${id} is unreachable, so it remains a read replica: start it first`)
     const { readReplica: _, ...voter } = entry
     return voter
   }
   // A promoted node still announces itself with the role in its configuration.
   if (!readReplica || entry !== undefined) return entry
-  if (isApplication === true) throw rejected('the cluster of an application cannot have read replicas')
+  if (isApplication === true) throw refused('the cluster of an application cannot have read replicas')
   if (Object.values(map.groups).some(({ former }) => former?.includes(id)))
-    throw rejected(`${id} was a voter of this cluster: choose another name for the read replica`)
+    throw refused(`${id} was a voter of this cluster: choose another name for the read replica`)
   return { readReplica }
-}
-
-function rejected(detail: string): HttpProblem {
-  return new HttpProblem(detail, 409, 'refused')
 }

@@ -13,7 +13,7 @@ import type { GatewayNode } from '../gateway/node.ts'
 import { parse } from '../gateway/parse.ts'
 import { hasPermission } from '../gateway/permissions.ts'
 import { scopeOf } from '../gateway/principal.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { forbidden, unavailable } from '../gateway/problem.ts'
 import type { Route } from '../gateway/route.ts'
 import {
   type ActorDetails,
@@ -202,11 +202,10 @@ function callRoutes(ports: ActorRoutePorts): readonly Route[] {
 /** The application reads and commits without a token, so this is the only check of keyspace permissions. */
 function authorize(c: Context, ports: ActorRoutePorts, access: 'read' | 'write'): ActorService {
   const service = ports.service()
-  if (service === undefined) throw new HttpProblem('this member is starting', 503, 'unavailable')
+  if (service === undefined) throw unavailable('this member is starting')
   const token = scopeOf(principalIn(c))
   if (token === undefined || hasPermission(token, access, service.keyspace)) return service
-  const detail = `token ${token.name} lacks ${access} permission on keyspace ${service.keyspace}`
-  throw new HttpProblem(detail, 403, 'forbidden')
+  throw forbidden(`token ${token.name} lacks ${access} permission on keyspace ${service.keyspace}`)
 }
 
 function jsonSchemaOf(schema: z.ZodType): { readonly properties?: object | undefined } {

@@ -4,7 +4,7 @@ import { boundBody } from '../gateway/body.ts'
 import { brokenRequest } from '../gateway/broken-request.ts'
 import { principalIn, recorded, requestOf } from '../gateway/http-request.ts'
 import type { TransactingNode } from '../gateway/node.ts'
-import { HttpProblem, internalError, problem, responseOf } from '../gateway/problem.ts'
+import { forbidden, HttpProblem, internalError, problem, responseOf } from '../gateway/problem.ts'
 import { honoPath, methods, type Route } from '../gateway/route.ts'
 import { validateUrl } from '../gateway/url.ts'
 import type { Metric } from '../metrics/metric.ts'
@@ -79,8 +79,7 @@ export function createGateway(options: GatewayOptions): Hono {
 /** The access check sees the path as it was sent, and other spellings reach this route too. */
 function rejectClientToken(c: Context): void {
   const token = principalIn(c)?.token
-  if (token?.role === 'client')
-    throw new HttpProblem(`token ${token.name} lacks the metrics role`, 403, 'forbidden')
+  if (token?.role === 'client') throw forbidden(`token ${token.name} lacks the metrics role`)
 }
 
 function problemOf(error: unknown, c: Context, onDefect: GatewayOptions['onDefect']): Response {

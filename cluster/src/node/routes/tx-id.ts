@@ -4,7 +4,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { TxId } from '@synod/actors'
 import { z } from 'zod'
 import { type Principal, scopeOf } from '../gateway/principal.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { forbidden, HttpProblem } from '../gateway/problem.ts'
 
 export interface Handle {
   readonly id: TxId
@@ -36,7 +36,7 @@ export function readHandle(handle: string, principal?: Principal): Handle {
     const [given, expected] = [Buffer.from(handle), Buffer.from(signed(text, principal))]
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) {
       const detail = `this transaction ID was not issued to token ${scope.name}; use the token that ran the transaction, or a viewer token`
-      throw new HttpProblem(detail, 403, 'forbidden')
+      throw forbidden(detail)
     }
   }
   try {

@@ -13,10 +13,10 @@ import type { Context } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { HttpProblem, notFound, refused } from '../gateway/problem.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
 import { checkMove } from './move-check.ts'
-import { newGroup, partsNamed, refused, refuseFixed, type ShardsPorts, stayingNodes } from './ports.ts'
+import { newGroup, partsNamed, refuseFixed, type ShardsPorts, stayingNodes } from './ports.ts'
 import { type Sizes, sizesIn } from './survey.ts'
 
 const schema = z.strictObject({ shard: z.string(), group: z.string() })
@@ -71,7 +71,7 @@ function targetOf(map: ShardMap, { shard, group }: MoveOrder, ports: ShardsPorts
   if (takesShards(map, group)) return map.groups[group] as GroupConfig
   const known = Object.keys(map.groups).filter(one => takesShards(map, one))
   const detail = `there is no group ${group} for data; known groups: ${known.sort().join(', ')}, or specify ${aNewGroup}`
-  throw new HttpProblem(detail, 404, 'not-found')
+  throw notFound(detail)
 }
 
 /** As many nodes as this group has: those with the fewest groups of its name, and then of all. */

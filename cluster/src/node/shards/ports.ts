@@ -8,7 +8,7 @@ import {
   type ShardMap,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { HttpProblem } from '../gateway/problem.ts'
+import { notFound, refused, unavailable } from '../gateway/problem.ts'
 import { awaitBootstrap } from '../members/await-bootstrap.ts'
 import type { MembersPorts } from '../members/place.ts'
 import type { Surveyor } from './survey.ts'
@@ -25,8 +25,6 @@ export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'cluste
 /** Each operation looks through the shards of its group. */
 export const maxShards = 512
 
-export const refused = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
-
 /** Throws `HttpProblem` if the shards of this cluster stay as they are. */
 export async function refuseFixed({ clusterVersion, isApplication }: ShardsPorts): Promise<void> {
   if (isApplication) throw refused('the shards of an application cannot be changed')
@@ -38,7 +36,7 @@ export function partsNamed(map: ShardMap, name: string): readonly [NamedShard, .
   const [first, ...others] = partsOf(map, name)
   if (first === undefined) {
     const known = [...new Set(allShards(map).map(({ shard }) => shard))].sort().join(', ')
-    throw new HttpProblem(`there is no shard ${name}; known shards: ${known}`, 404, 'not-found')
+    throw notFound(`there is no shard ${name}; known shards: ${known}`)
   }
   if (map.keyspaces[first.keyspace]?.ends) throw refused(`${first.keyspace} is being removed`)
   return [first, ...others]
@@ -59,6 +57,6 @@ export function newGroup(
   const born = [...clusterVersion.incarnations()].filter(([node]) => members.includes(node))
   const [first, ...others] = members
   if (first === undefined || born.length < members.length)
-    throw new HttpProblem(`a new group needs ${members.length} reachable nodes`, 503, 'unavailable')
+    throw unavailable(`a new group needs ${members.length} reachable nodes`)
   return dynamicGroup(map, map.groups[like] as GroupConfig, [first, ...others], Object.fromEntries(born))
 }

@@ -16,8 +16,9 @@ import { z } from 'zod'
 import { position } from '../../text/format.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
+import { refused } from '../gateway/problem.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
-import { maxShards, partsNamed, refused, refuseFixed, type ShardsPorts } from './ports.ts'
+import { maxShards, partsNamed, refuseFixed, type ShardsPorts } from './ports.ts'
 import { sizesIn } from './survey.ts'
 
 /** `at`: the first key of the new shard. Without it, each half gets half of the bytes. */

@@ -11,7 +11,7 @@ import {
   type ShardMap,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { HttpProblem } from '../gateway/problem.ts'
+import { unavailable } from '../gateway/problem.ts'
 import { type Asking, askLeader } from '../members/directory.ts'
 import { Amounts } from './amounts.ts'
 
@@ -104,12 +104,11 @@ export async function sizesIn(
     let after: string | null = null
     do {
       const found: Measured = await ask<Measured>(node, group, { type: 'measure', after })
-      if (signal?.aborted) throw new HttpProblem('the client disconnected', 503, 'unavailable')
+      if (signal?.aborted) throw unavailable('the client disconnected')
       if (found.counting !== undefined && found.counting.values > maxValuesWhileCounting) {
         // Rounded, because the mover logs each distinct message.
         const percent = 10 * Math.floor(10 * found.counting.progress)
-        const detail = `group ${group.group} is still computing its shard sizes (${percent}%)`
-        throw new HttpProblem(detail, 503, 'unavailable')
+        throw unavailable(`group ${group.group} is still computing its shard sizes (${percent}%)`)
       }
       marks.push(...found.marks)
       tooLarge.push(...found.tooLarge)
@@ -125,7 +124,6 @@ async function ask<Answer extends Heated | Measured>(
   message: AskHeat | MeasureValues,
 ): Promise<Answer> {
   const answer = await askLeader<Answer>(node, group, message)
-  if (answer === undefined)
-    throw new HttpProblem(`${group.group} currently has no leader`, 503, 'unavailable')
+  if (answer === undefined) throw unavailable(`${group.group} currently has no leader`)
   return answer
 }

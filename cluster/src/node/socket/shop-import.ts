@@ -2,7 +2,7 @@
 import { type Operation, shopKeyspaces } from '@synod/actors'
 import { z } from 'zod'
 import type { Principal } from '../gateway/principal.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { forbidden } from '../gateway/problem.ts'
 
 const amount = z.int().min(0)
 /** The fields from which replicas compute goods and money. */
@@ -30,9 +30,5 @@ export function isShopImport(operations: readonly Operation[], principal: Princi
         isShopValue(one.keyspace, one.value)),
   )
   if (!isImport || principal?.role === 'operator') return isImport
-  throw new HttpProblem(
-    `keyspace ${keyspace} belongs to the shop: importing it needs the operator role`,
-    403,
-    'forbidden',
-  )
+  throw forbidden(`keyspace ${keyspace} belongs to the shop: importing it needs the operator role`)
 }

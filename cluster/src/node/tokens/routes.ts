@@ -19,7 +19,7 @@ import { jsonBody } from '../gateway/body.ts'
 import { parseName } from '../gateway/operations.ts'
 import { parse } from '../gateway/parse.ts'
 import { builtInNames } from '../gateway/principal.ts'
-import { HttpProblem } from '../gateway/problem.ts'
+import { HttpProblem, notFound, refused, unavailable } from '../gateway/problem.ts'
 import { allTokens, generateToken, hasExpired, hashToken, tokenFormat } from '../http/auth/token-verifier.ts'
 import { awaitBootstrap, type VersionView } from '../members/await-bootstrap.ts'
 import { type Asking, askLeader, withDeadline } from '../members/directory.ts'
@@ -152,7 +152,7 @@ export async function createToken(
     const existing = tokens.find(collides)
     if (existing !== undefined) {
       if (hasExpired(existing) || settingsOf(existing) !== settingsOf(record))
-        throw conflict(
+        throw refused(
           `token ${existing.name} already exists with this name or value; revoke it first, or use another`,
         )
       record = existing
@@ -167,7 +167,7 @@ export async function createToken(
     // [TK15] The new token replaces a disabled one, because scripts register their tokens again after a restore.
     const remaining = disabled.filter(other => !collides(other))
     if (tokens.length + remaining.length >= maxTokens)
-      throw conflict(
+      throw refused(
         `a cluster can have at most ${maxTokens} tokens, including expired and disabled ones: revoke one first`,
       )
     return { tokens: [...tokens, record], disabled: remaining }
@@ -192,7 +192,7 @@ export async function revokeToken(name: string, ports: TokenPorts): Promise<Prop
   if ((await ports.tokenFence?.recordRevocations(Math.max(0, deadlineMs - performance.now()))) === false)
     throw unconfirmed('it is not recorded in the backup bucket yet')
   // An unconfirmed revocation may have removed the token, so its absence is reported only once the bucket has recorded that.
-  if (target === undefined) throw new HttpProblem(describeUnknownName(name, all, 'revoke'), 404, 'not-found')
+  if (target === undefined) throw notFound(describeUnknownName(name, all, 'revoke'))
   return propagation
 }
 
@@ -204,8 +204,7 @@ export async function enableTokens(body: unknown, ports: TokenPorts): Promise<En
   const propagation = await changeTokens(ports, performance.now() + changeTimeoutMs, current => {
     const all = allTokens(current)
     const unknown = names?.find(name => !all.some(token => token.name === name))
-    if (unknown !== undefined)
-      throw new HttpProblem(describeUnknownName(unknown, all, 'enable'), 404, 'not-found')
+    if (unknown !== undefined) throw notFound(describeUnknownName(unknown, all, 'enable'))
     if (!current.disabled.some(isSelected)) {
       // An earlier attempt has committed, or lost against a revocation.
       enabled = enabled.filter(({ hash }) => current.tokens.some(token => token.hash === hash))
@@ -271,11 +270,7 @@ async function changeTokens(
         504,
         'outcome-unknown',
       )
-    : new HttpProblem(
-        'the directory has no leader, so no token was changed; see: synod status',
-        503,
-        'unavailable',
-      )
+    : unavailable('the directory has no leader, so no token was changed; see: synod status')
 }
 
 /** The last restore point follows the closure of the fence, so it has every table that was published before. */
@@ -320,8 +315,6 @@ function newest(stored: TokenTable | undefined, { tokens }: TokenPorts): TokenTa
 }
 
 const newSigningKey = (): string => randomBytes(16).toString('hex')
-
-const conflict = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
 
 function settingsOf({ name, hash, role, read, write, createdMs, expiresMs }: TokenRecord): string {
   return JSON.stringify([name, hash, role, read, write, expiresMs && expiresMs - createdMs])
