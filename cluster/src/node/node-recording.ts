@@ -17,12 +17,6 @@ const keeper: ActorType<Keep, KeepNotice, Keep> = {
   describe: () => null,
 }
 
-export interface RecordedNode {
-  readonly node: NodeId
-  readonly folder: string
-  readonly recordValues?: boolean | undefined
-}
-
 export class NodeRecording {
   readonly recordings: Recordings
   /** To be placed on the node. */
@@ -33,7 +27,7 @@ export class NodeRecording {
   }
   #running: RunningNode | undefined
 
-  constructor({ node, folder, recordValues }: RecordedNode) {
+  constructor(node: NodeId, folder: string, recordValues: boolean | undefined) {
     this.recordings = new Recordings({
       node,
       folder,

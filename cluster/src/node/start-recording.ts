@@ -19,11 +19,7 @@ export interface Records {
 
 export function startRecording({ node, recordValues }: NodeConfig, data: OpenData, server: Server): Records {
   const metrics = new NodeMetrics(server)
-  const recording = new NodeRecording({
-    node: nodeId(node),
-    folder: data.folder,
-    recordValues,
-  })
+  const recording = new NodeRecording(nodeId(node), data.folder, recordValues)
   const eventLog = new EventLogWriter(recording.recordings.tape)
   const stop = () => {
     eventLog.stop()

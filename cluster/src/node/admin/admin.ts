@@ -15,8 +15,8 @@ import {
   replicaType,
   type ShardMap,
 } from '@synod/actors'
-import type { Answer, Kernel, LinkStatus, NodeFaults } from '@synod/runtime/host'
-import { type ActorId, actorId, type Json, StateCorrupt } from '@synod/runtime/protocol'
+import type { Answer, Kernel, RunningNode } from '@synod/runtime/host'
+import { type ActorId, actorId, StateCorrupt } from '@synod/runtime/protocol'
 import { type Context, Hono } from 'hono'
 import { readerProblem } from '../../backup/format.ts'
 import type { BackupSource } from '../../backup/source.ts'
@@ -57,17 +57,14 @@ import { type RecordingSource, sendBlocks, sendRecording, switchRecording } from
 import { auditAtSlot, ReplicaAudits } from './replica-audit.ts'
 import { type RunRoutePorts, runRoutes } from './sagas.ts'
 
-export interface AdminNode extends Omit<GatewayNode, 'request' | 'memory' | 'edge'> {
+export interface AdminNode
+  extends Omit<GatewayNode, 'request' | 'memory' | 'edge'>,
+    Pick<RunningNode, 'faults' | 'note' | 'links' | 'turn'> {
   /** Undefined until the node has settled its standing. */
   readonly kernel:
     | Pick<Kernel, 'actors' | 'figures' | 'inspect' | 'state' | 'deadLetters' | 'stats'>
     | undefined
   readonly identity: { readonly incarnation: string; readonly amnesiac: boolean } | undefined
-  readonly faults: NodeFaults | undefined
-  note(name: string, attributes: Readonly<Record<string, Json>>): void
-  links(): readonly LinkStatus[]
-  /** The last committed turn. */
-  turn(): number
 }
 /** A saga of the application in this process that is parked, or has made no progress for a while. */
 export interface StuckSaga {

@@ -1,11 +1,8 @@
 /** Event feeds, as nodes and the launcher serve them: the newest events, or those `after` a sequence number. */
 import type { Context } from 'hono'
-import type { NodeEvent } from '../logging/event-ring.ts'
+import type { EventRing, NodeEvent } from '../logging/event-ring.ts'
 
-export interface EventSource {
-  after(sequence: number, limit: number): readonly NodeEvent[]
-  last(count: number): readonly NodeEvent[]
-}
+export type EventSource = Pick<EventRing, 'after' | 'last'>
 
 const maxEvents = 1000
 

@@ -1,5 +1,5 @@
 /** `/admin/faults`: what is broken in a node. The route is absent unless the node was started with faults. */
-import { type NodeFaultRule, type NodeFaults, slowestDiskMs } from '@synod/runtime/host'
+import { type NodeFaultRule, type NodeFaults, type RunningNode, slowestDiskMs } from '@synod/runtime/host'
 import { type Json, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -60,10 +60,7 @@ export function faultRules(requests: unknown, nowMs: number): readonly NodeFault
   return parse(z.array(ruleSchema), requests).map(rule => ruleOf(rule, nowMs))
 }
 
-export interface FaultyNode {
-  readonly faults: NodeFaults | undefined
-  note(name: string, attributes: Readonly<Record<string, Json>>): void
-}
+export type FaultyNode = Pick<RunningNode, 'faults' | 'note'>
 
 type FaultEnv = { Variables: { faults: NodeFaults } }
 

@@ -9,7 +9,6 @@ import { ClientMemory } from '../backpressure/memory.ts'
 import { type Latencies, outcomeOfAnswer } from '../metrics/latencies.ts'
 import { counter, gauge, type Metric } from '../metrics/metric.ts'
 import type { GatewayNode } from './node.ts'
-import type { RequestRecorder } from './request-recorder.ts'
 
 export interface AdmissionLimits {
   /** How long a request may have to wait, in milliseconds. */
@@ -274,12 +273,8 @@ export class Admission {
   }
 }
 
-interface AdmittingOptions {
-  readonly fence?: GatewayNode['fence']
-  readonly edge: RequestRecorder
-  readonly quorums?: ReadonlySet<string> | undefined
-  readonly capacityErrorFor?: NonNullable<GatewayNode['capacityErrorFor']>
-  readonly unconfirmedMap?: NonNullable<GatewayNode['unconfirmedMap']>
+interface AdmittingOptions
+  extends Pick<GatewayNode, 'fence' | 'edge' | 'quorums' | 'capacityErrorFor' | 'unconfirmedMap'> {
   readonly memory?: ClientMemory
   /** To record how long requests take, by the type of their message. */
   readonly latencies?: Latencies

@@ -24,9 +24,8 @@ export interface PlaceOrder {
   readonly group: string
   readonly members: readonly string[]
 }
-export interface PlacedGroup {
-  readonly group: string
-  readonly members: readonly string[]
+
+export interface PlacedGroup extends PlaceOrder {
   readonly leader: string
 }
 
