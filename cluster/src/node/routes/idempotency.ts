@@ -36,11 +36,10 @@ export async function idempotency(
   c: Context,
   retainMs: number = retentionMs,
 ): Promise<Idempotency | undefined> {
-  const text = c.req.header(name)
-  if (text === undefined) return undefined
-  refuseSeveral(c)
+  const key = idempotencyKey(c)
+  if (key === undefined) return undefined
   return {
-    id: idOf(c.req.header('authorization') ?? '', keyIn(text)),
+    id: idOf(c.req.header('authorization') ?? '', key),
     fingerprint: digest(c.req.method, c.req.path, await c.req.text()),
     retainMs: explicitRetentionMs(retainMs),
   }
