@@ -1,5 +1,5 @@
 /** One-shot transactions (`POST /tx`), and their outcomes (`GET /tx/{id}`). */
-import { isRead, type OperationResult, type Outcome } from '@synod/actors'
+import { isRead } from '@synod/actors'
 import type { Context } from 'hono'
 import { smallBytes } from '../backpressure/byte-budget.ts'
 import { bytesOfResults } from '../backpressure/value-bytes.ts'
@@ -58,8 +58,7 @@ async function run(c: Context, node: TransactingNode, deadlineMs: number): Promi
   const operations = parseTransaction(await jsonBody(c))
   const asked = await guardedTransact(c, node, deadlineMs, operations)
   if (asked.status !== 'answered') return failure(c, asked.status, asked.detail)
-  const { outcome, id, warnings } = asked.result
-  return outcomeResponse(c, node, outcome, id, warnings, operations.every(isRead))
+  return outcomeResponse(c, node, asked.result, operations.every(isRead))
 }
 
 async function lookup(c: Context, node: TransactingNode, deadlineMs: number): Promise<Response> {
@@ -75,7 +74,9 @@ async function lookup(c: Context, node: TransactingNode, deadlineMs: number): Pr
   if (answer.type !== 'transacted') throw new Error(`the session answered a lookup with ${answer.type}`)
   const { outcome } = answer
   // The coordinating group says so, not this node: it was asked, and knows nothing.
-  return outcome.status === 'unavailable' ? notKnown(c, handle) : outcomeResponse(c, node, outcome, handle)
+  return outcome.status === 'unavailable'
+    ? notKnown(c, handle)
+    : outcomeResponse(c, node, { outcome, id: handle })
 }
 
 function notKnown(c: Context, transaction: string): Response {
@@ -88,33 +89,17 @@ function notKnown(c: Context, transaction: string): Response {
 function outcomeResponse(
   c: Context,
   node: TransactingNode,
-  outcome: Outcome,
-  id: string,
-  warnings?: Guarded['warnings'],
+  { outcome, id, warnings }: Guarded,
   isReadOnly = false,
 ): Promise<Response> | Response {
-  switch (outcome.status) {
-    case 'committed':
-      return committed(c, node, outcome.results, id, warnings, isReadOnly)
-    case 'refused': {
-      const { reason, operation, detail } = outcome
-      const status = reason === 'invalid' || reason === 'tooLarge' ? 400 : 409
-      const hint = reason === 'missing' ? '; set `initial` to create it' : ''
-      return problem(c, status, 'refused', detail + hint, { members: { id, reason, operation } })
-    }
-    default:
-      return failure(c, failureOf(outcome), outcome.detail, id)
+  if (outcome.status === 'refused') {
+    const { reason, operation, detail } = outcome
+    const status = reason === 'invalid' || reason === 'tooLarge' ? 400 : 409
+    const hint = reason === 'missing' ? '; set `initial` to create it' : ''
+    return problem(c, status, 'refused', detail + hint, { members: { id, reason, operation } })
   }
-}
-
-function committed(
-  c: Context,
-  node: TransactingNode,
-  results: readonly OperationResult[],
-  id: string,
-  warnings: Guarded['warnings'],
-  isReadOnly: boolean,
-): Promise<Response> | Response {
+  if (outcome.status !== 'committed') return failure(c, failureOf(outcome), outcome.detail, id)
+  const { results } = outcome
   const answer = () => c.json<object>({ id, status: 'committed', results, warnings })
   const bytes = bytesOfResults(results) + (warnings === undefined ? 0 : JSON.stringify(warnings).length)
   if (bytes <= smallBytes) return answer()
