@@ -21,16 +21,16 @@ import {
 export const bulkDeadlineMs = 120_000
 
 type Ask<Request> = Request extends unknown ? Omit<Request, keyof Asking> : never
-type Entry = readonly [
+type Entry<Request = object> = readonly [
   method: Method,
   path: string,
   operationId: string,
   summary: string,
   result: object,
-  request: (path: PathValues) => object,
+  request: (path: PathValues) => Ask<Request>,
 ]
 
-const orders: readonly Entry[] = entries<OrdersRequest>([
+const orders: readonly Entry<OrdersRequest>[] = [
   [
     'POST',
     '/create/{user_id}',
@@ -98,9 +98,9 @@ const orders: readonly Entry[] = entries<OrdersRequest>([
     users: amount(path, 'n_users'),
     price: amount(path, 'item_price'),
   })),
-])
+]
 
-const stock: readonly Entry[] = entries<StockRequest>([
+const stock: readonly Entry<StockRequest>[] = [
   [
     'POST',
     '/item/create/{price}',
@@ -138,9 +138,9 @@ const stock: readonly Entry[] = entries<StockRequest>([
     stock: amount(path, 'starting_stock'),
     price: amount(path, 'item_price'),
   })),
-])
+]
 
-const payment: readonly Entry[] = entries<PaymentRequest>([
+const payment: readonly Entry<PaymentRequest>[] = [
   ['POST', '/create_user', 'createUser', 'Create a user', created.user, () => ({ type: 'create' })],
   [
     'GET',
@@ -206,7 +206,7 @@ const payment: readonly Entry[] = entries<PaymentRequest>([
     users: amount(path, 'n'),
     money: amount(path, 'starting_money'),
   })),
-])
+]
 
 /** A batch has a second path, on which its ids begin with a prefix, so that it replaces nothing of others. */
 function batch<Numbers extends object>(
@@ -227,13 +227,6 @@ function batch<Numbers extends object>(
       request,
     ],
   ] as const
-}
-
-/** Makes the compiler check that each entry creates a request of its service. */
-function entries<Request>(
-  list: readonly (readonly [Method, string, string, string, object, (path: PathValues) => Ask<Request>])[],
-): readonly Entry[] {
-  return list as readonly Entry[]
 }
 
 /** Its request needs nothing but the values in the path. */
