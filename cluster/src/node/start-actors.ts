@@ -258,7 +258,7 @@ export async function startActors(
     log,
     onFatal: error => {
       hasFailed = true
-      events.add(Date.now(), node, 'fails', { why: briefly(error) })
+      events.add(Date.now(), node, 'fails', { why: errorMessage(error).slice(0, 300) })
       onFatal(error)
     },
     ...parts,
@@ -302,10 +302,9 @@ export async function startActors(
     // A node that has failed leaves its store open, which locks the folder.
     if (hasFailed) storage?.close()
   }
-  const timeline = (): RestoredTimeline | undefined => bootstrap.timeline()
   return {
     running,
-    timeline,
+    timeline: () => bootstrap.timeline(),
     records,
     map,
     present,
@@ -344,10 +343,6 @@ function nodesBeside(self: Member, present: MapCache): number {
 
 function kernelLimits({ limits: { mailbox, requests, turnEvents, turnMs } }: NodeConfig) {
   return { mailbox, requests, turnEvents, turnMs }
-}
-
-function briefly(error: unknown): string {
-  return errorMessage(error).slice(0, 300)
 }
 
 /** [PX31, PX32] A follower lags anyway: it learns with the next heartbeat that the last slot is chosen. */

@@ -1,6 +1,6 @@
 /** `/admin/faults`: what is broken in a node. The route is absent unless the node was started with faults. */
 import { type NodeFaultRule, type NodeFaults, type RunningNode, slowestDiskMs } from '@synod/runtime/host'
-import { type Json, type NodeId, nodeId } from '@synod/runtime/protocol'
+import { type Json, nodeId } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
@@ -132,13 +132,9 @@ function ruleOf(request: z.output<typeof ruleSchema>, nowMs: number): NodeFaultR
   const { from, to, messageType, ...rest } = lasting
   return {
     ...rest,
-    ...named('from', from),
-    ...named('to', to),
+    ...(from !== undefined && { from: nodeId(from) }),
+    ...(to !== undefined && { to: nodeId(to) }),
     ...(messageType === undefined ? {} : { messageType }),
     ...end,
   }
-}
-
-function named<Name extends 'from' | 'to'>(name: Name, id: string | undefined): { [N in Name]?: NodeId } {
-  return (id === undefined ? {} : { [name]: nodeId(id) }) as { [N in Name]?: NodeId }
 }

@@ -1,6 +1,6 @@
 /** `GET /admin/requests`: finds requests at the edge of this node, without sending whole recordings. */
 import { setImmediate as nextRound } from 'node:timers/promises'
-import { type Requested, readBlocks } from '@synod/runtime/host'
+import { readBlocks } from '@synod/runtime/host'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { type FoundRequests, RequestFinder, type RequestQuery } from '../../recording/find-requests.ts'
@@ -41,15 +41,11 @@ async function search(recordings: RecordingSource, asked: RequestQuery): Promise
   const finder = new RequestFinder(asked)
   const { fromMs, toMs } = asked
   for (const name of ['kept', 'requests'] as const) {
-    await eachRequest(recordings.read(name, fromMs, toMs), request => finder.see(request))
+    for (const bytes of recordings.read(name, fromMs, toMs)) {
+      for (const block of readBlocks(bytes)) for (const request of block.requests()) finder.see(request)
+      // Lets the node work after each block.
+      await nextRound()
+    }
   }
   return finder.result()
-}
-
-/** Lets the node work after each block. */
-async function eachRequest(blocks: Iterable<Uint8Array>, see: (request: Requested) => void): Promise<void> {
-  for (const bytes of blocks) {
-    for (const block of readBlocks(bytes)) for (const request of block.requests()) see(request)
-    await nextRound()
-  }
 }

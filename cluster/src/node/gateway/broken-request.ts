@@ -9,6 +9,8 @@ export interface Broken {
 
 export const notHttp: Broken = { status: 400, type: 'bad-request', detail: 'the input is not HTTP/1.1' }
 
+const cutOff: Broken = { ...notHttp, detail: 'the request is incomplete: the client closed the connection' }
+
 const known: Readonly<Record<string, Broken>> = {
   HPE_HEADER_OVERFLOW: {
     status: 431,
@@ -30,13 +32,8 @@ const known: Readonly<Record<string, Broken>> = {
     type: 'bad-request',
     detail: 'HTTP/2 is not supported: use HTTP/1.1',
   },
-  HPE_INVALID_EOF_STATE: cutOff(),
-  ECONNRESET: cutOff(),
-}
-
-function cutOff(): Broken {
-  const detail = 'the request is incomplete: the client closed the connection'
-  return { status: 400, type: 'bad-request', detail }
+  HPE_INVALID_EOF_STATE: cutOff,
+  ECONNRESET: cutOff,
 }
 
 /** Returns undefined for any other kind of error. */
