@@ -62,19 +62,7 @@ export async function loadTls(
   read?: TlsFiles,
   isServerOnly = false,
 ): Promise<TlsMaterial> {
-  const material = parseTls(settings, nodeHost, read ?? (await readTlsFiles(settings)), isServerOnly)
-  await checkHandshake(material, 'certFile', material.node)
-  if (material.server !== undefined) await checkHandshake(material, 'serverCertFile', material.server)
-  return material
-}
-
-/** The checks of `loadTls` that need no handshake. Throws `ConfigError`. */
-function parseTls(
-  settings: TlsSettings,
-  nodeHost: string | undefined,
-  files: TlsFiles,
-  isServerOnly: boolean,
-): TlsMaterial {
+  const files = read ?? (await readTlsFiles(settings))
   const trusted = parseCertificates(files.caFile, rejecter(settings, 'caFile'))
   const source = { settings, nodeHost, files, trusted, isServerOnly }
   const parse = (name: CertSetting): Identity => {
@@ -85,11 +73,11 @@ function parseTls(
       return rejecter(settings, name)(`OpenSSL rejects the certificate: ${errorMessage(error)}`)
     }
   }
-  return {
-    ...source,
-    node: parse('certFile'),
-    server: settings.serverCertFile === undefined ? undefined : parse('serverCertFile'),
-  }
+  const node = parse('certFile')
+  const server = settings.serverCertFile === undefined ? undefined : parse('serverCertFile')
+  await checkHandshake(source, 'certFile', node)
+  if (server !== undefined) await checkHandshake(source, 'serverCertFile', server)
+  return { ...source, node, server }
 }
 
 /** For the start of a node. Without mutual TLS, a chain that only its peers would reject is a warning. */
