@@ -27,6 +27,8 @@ const whole = (min: number, max: number) => {
   return z.int({ error }).min(min, { error }).max(max, { error })
 }
 const text = (what: string) => z.string({ error: `must be ${what}` }).min(1, { error: `must be ${what}` })
+const httpUrl = (example: string) =>
+  z.url({ protocol: /^https?$/, error: `must be a URL, for example ${example}` })
 const flag = () => z.boolean({ error: 'must be true or false' })
 const name = z.string({ error: 'must be a name' }).regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, {
   error: "must be 1 to 63 letters, digits, '.', '_' or '-', starting with a letter or digit",
@@ -156,11 +158,9 @@ export const clusterSchema = settings({
     })
     .optional(),
   /** Another store of traces, such as Jaeger. */
-  otlp: z.url({ protocol: /^https?$/, error: 'must be a URL, for example http://127.0.0.1:4318' }).optional(),
+  otlp: httpUrl('http://127.0.0.1:4318').optional(),
   /** The UI of that Jaeger, to which the dashboard's pages link. */
-  jaeger: z
-    .url({ protocol: /^https?$/, error: 'must be a URL, for example http://127.0.0.1:16686' })
-    .optional(),
+  jaeger: httpUrl('http://127.0.0.1:16686').optional(),
   ...shared,
 })
 
@@ -186,9 +186,7 @@ export const nodeSchema = settings({
   acceptedSecretFile: text('the path of a file').optional(),
   tls: tls.optional(),
   logFile: text('the path of a file').optional(),
-  statusPage: z
-    .url({ protocol: /^https?$/, error: 'must be a URL, for example http://10.0.0.1:8000' })
-    .optional(),
+  statusPage: httpUrl('http://10.0.0.1:8000').optional(),
   ...shared,
 })
 
