@@ -54,20 +54,10 @@ export class StatusReporter {
   }
 
   report(): NodeStatusReport {
-    const {
-      cluster,
-      nodes,
-      map,
-      plan: planned,
-      registers,
-      second,
-      lastBackup,
-      clusterVersion,
-      refusal,
-    } = this.#sources
-    const backup = lastBackup()
-    const plan = planned()
-    const full = refusal()
+    const { cluster, nodes, map, registers, second, clusterVersion } = this.#sources
+    const backup = this.#sources.lastBackup()
+    const plan = this.#sources.plan()
+    const full = this.#sources.refusal()
     const links = new Map(this.#node.links().map(link => [String(link.peer), link]))
     const stats = second()
     const slowForMs = this.#forMs('slow', longDelays(stats.node).length > 0)
