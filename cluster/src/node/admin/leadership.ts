@@ -9,6 +9,7 @@ import type { GatewayNode } from '../gateway/node.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem, unavailable } from '../gateway/problem.ts'
 import { outcomeUnknown, requestDeadline, withDeadline } from '../members/directory.ts'
+import { groupNamed } from '../members/place.ts'
 
 const schema = z.strictObject({ group: z.string(), node: z.string() })
 export type LeadershipRequest = z.output<typeof schema>
@@ -72,12 +73,7 @@ export async function transferLeadership(
 }
 
 function memberIn({ group, node }: LeadershipRequest, { groups }: ShardMap): NodeId {
-  const members = groups[group]?.members
-  if (members === undefined) {
-    throw new HttpProblem(
-      `there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`,
-    )
-  }
+  const { members } = groupNamed(groups, group)
   const member = members.find(one => one === node)
   if (member !== undefined) return member
   throw new HttpProblem(

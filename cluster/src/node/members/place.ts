@@ -71,6 +71,12 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
   throw outcomeUnknown(`${order.group} has no leader yet`)
 }
 
+/** Throws `HttpProblem` if there is no such group. */
+export function groupNamed(groups: ShardMap['groups'], group: string): GroupConfig {
+  if (Object.hasOwn(groups, group)) return groups[group] as GroupConfig
+  throw new HttpProblem(`there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`)
+}
+
 /** Undefined if these are the members already. */
 function successor(
   { group, members }: PlaceOrder,
@@ -78,12 +84,7 @@ function successor(
   { clusterVersion, isEverywhere }: MembersPorts,
 ): GroupConfig | undefined {
   const incarnations = clusterVersion.incarnations()
-  const config = Object.hasOwn(groups, group) ? groups[group] : undefined
-  if (config === undefined) {
-    throw new HttpProblem(
-      `there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`,
-    )
-  }
+  const config = groupNamed(groups, group)
   if (phases?.[group] === 'begins') throw refused(`${group} has not started yet`)
   const chosen = [...new Set(members)] as NodeId[]
   const learner = chosen.find(node => nodes?.[node]?.readReplica)
