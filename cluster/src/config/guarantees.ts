@@ -24,8 +24,7 @@ export function guarantees(): GuaranteeRow[] {
     [choice(quorums), quorumGuarantee],
     [`${choice(quorums)}, eventual: true`, eventualGuarantee],
   ] as const
-  const built = [...logs, ...registers]
-  return [...built, ...Object.entries(commonGuarantees)].map(([about, promise]) => ({
+  return [...logs, ...registers, ...Object.entries(commonGuarantees)].map(([about, promise]) => ({
     about,
     promise,
     status: 'built',

@@ -25,13 +25,9 @@ export function parseYaml<Schema extends z.ZodType>(
     throw new ConfigError([`${origin}:${lines.linePos(syntax.pos[0]).line}: not YAML: ${syntax.message}`])
   }
   const value: unknown = document.toJS() ?? {}
-  const lineOf = (path: Path): number | undefined => {
+  const place = (path: Path): string => {
     const offset = offsetOf(document.contents, path)
-    return offset === undefined ? undefined : lines.linePos(offset).line
-  }
-  const place = (path: Path) => {
-    const line = lineOf(path)
-    return line === undefined ? origin : `${origin}:${line}`
+    return offset === undefined ? origin : `${origin}:${lines.linePos(offset).line}`
   }
   return { value: validate(schema, value, place), place }
 }

@@ -10,7 +10,7 @@ import {
 import { type AlignedInterval, alignedInterval, type RunningNode, type StoreSpace } from '@synod/runtime/host'
 import { Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
-import type { CapacityReport, DiskUse, HeapUse } from '../gossip/messages.ts'
+import type { CapacityReport, DiskUse } from '../gossip/messages.ts'
 import { gossipAddress } from '../gossip/responder.ts'
 import type { EventRing } from '../logging/event-ring.ts'
 import type { Log } from '../logging/log.ts'
@@ -206,7 +206,9 @@ export class CapacityMonitor implements GossipSubscriber {
 
   #updateReport(running: Running, figures: readonly Figures[], disk: DiskUse): void {
     const before = this.#own.refuses
-    const decideWith = (addedBytes: number) => decideCapacity(this.#heapUse(addedBytes), disk, before)
+    const last = this.#heap.use()
+    const decideWith = (addedBytes: number) =>
+      decideCapacity({ ...last, usedBytes: last.usedBytes + addedBytes }, disk, before)
     const measured = decideWith(0)
     // [FU1] The estimate can be several times too high, so it only decides when to measure.
     const grownBytes = totalOf(figures, 'quorumBytes') - this.#heap.measuredQuorumBytes
@@ -228,11 +230,6 @@ export class CapacityMonitor implements GossipSubscriber {
     this.report()
     this.#ports.pollPeers()
     this.afterPoll()
-  }
-
-  #heapUse(addedBytes = 0): HeapUse {
-    const measured = this.#heap.use()
-    return { ...measured, usedBytes: measured.usedBytes + addedBytes }
   }
 
   #figures(): readonly Figures[] {

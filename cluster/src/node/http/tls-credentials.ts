@@ -136,13 +136,9 @@ export class TlsCredentials {
 
   /** Counts the connection once, and returns whether the mode permits it. */
   admitPlaintext(socket: Duplex): boolean {
-    if (!this.#plaintextSockets.has(socket)) this.countPlaintext()
+    if (!this.#plaintextSockets.has(socket)) this.#plaintextConnections++
     this.#plaintextSockets.add(socket)
     return this.settings.mode !== 'require'
-  }
-
-  countPlaintext(): void {
-    this.#plaintextConnections++
   }
 
   status(): TlsStatus {

@@ -250,7 +250,7 @@ export function shopDeadlineMs(path: string, deadlineMs: number): number {
 }
 
 export function shopRoutes(node: TransactingNode, deadlineMs: number): readonly ShopRoute[] {
-  const of = (service: string, list: readonly Entry[]) =>
+  return Object.entries(services).flatMap(([service, list]) =>
     list.map(([method, path, operationId, summary, result, request]): ShopRoute => {
       const asked = {
         tag: service,
@@ -273,6 +273,6 @@ export function shopRoutes(node: TransactingNode, deadlineMs: number): readonly 
         },
         handle: c => serveShop(c, node, asked),
       }
-    })
-  return Object.entries(services).flatMap(([service, list]) => of(service, list))
+    }),
+  )
 }
