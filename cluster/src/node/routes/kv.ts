@@ -143,10 +143,8 @@ async function get(c: Context, node: TransactingNode, deadlineMs: number): Promi
   if (asked.status !== 'answered') return readFailure(c, asked)
   const answer = asked.result
   if (answer.type !== 'read') throw new Error(`the session answered a read with ${answer.type}`)
-  if (answer.status !== 'ok')
-    return answer.status === 'refused'
-      ? noKeyspace(c, answer.detail)
-      : failure(c, answer.status, answer.detail)
+  if (answer.status === 'refused') return noKeyspace(c, answer.detail)
+  if (answer.status !== 'ok') return failure(c, answer.status, answer.detail)
   const [found] = answer.values
   const { ageMs, local } = answer
   if (found === undefined || found.version === 0) return missing(c, at, { ageMs, local })
@@ -177,10 +175,8 @@ async function scan(c: Context, node: TransactingNode, deadlineMs: number): Prom
   const answer = asked.result
   if (answer.type !== 'scanned') throw new Error(`the session answered a scan with ${answer.type}`)
   if (answer.status === 'refused' && node.quorums?.has(keyspace)) throw new HttpProblem(answer.detail)
-  if (answer.status !== 'ok')
-    return answer.status === 'refused'
-      ? noKeyspace(c, answer.detail)
-      : failure(c, answer.status, answer.detail)
+  if (answer.status === 'refused') return noKeyspace(c, answer.detail)
+  if (answer.status !== 'ok') return failure(c, answer.status, answer.detail)
   return readResponse(c, node, bytesRead(answer), () =>
     c.json({ entries: answer.entries, more: answer.more, ageMs: answer.ageMs, local: answer.local }),
   )
