@@ -28,14 +28,7 @@ export async function drainCapacityError(
   leaving: NodeId,
   { node, map, ids }: ClusterView,
 ): Promise<string | undefined> {
-  const reports = await reportsOf(node, ids)
-  const usages = reports.map(
-    (report): Usage => ({
-      id: report.id,
-      usedBytes: report.disk.state.usedBytes,
-      freeBytes: capacityOf(report),
-    }),
-  )
+  const usages = await usagesOf(node, ids)
   const all = Object.values(map.groups).map(({ members }) => members)
   const moving = all.filter(members => members.includes(leaving))
   const targets = usages.filter(
@@ -54,13 +47,12 @@ export async function drainCapacityError(
 }
 
 /** Omits nodes that do not respond. */
-async function reportsOf(
-  node: Asking,
-  ids: readonly NodeId[],
-): Promise<(CapacityReport & { readonly id: NodeId })[]> {
+async function usagesOf(node: Asking, ids: readonly NodeId[]): Promise<Usage[]> {
   const requests = ids.map(async id => {
     const response = await node.ask(gossipAddress(id), gossipPoll, timeoutMs)
-    return response.outcome === 'answered' ? [{ id, ...(response.result as CapacityReport) }] : []
+    if (response.outcome !== 'answered') return []
+    const report = response.result as CapacityReport
+    return [{ id, usedBytes: report.disk.state.usedBytes, freeBytes: capacityOf(report) }]
   })
   return (await Promise.all(requests)).flat()
 }
