@@ -2,13 +2,13 @@
 import { hasShop } from '@synod/cli/overview'
 import type { OrderOutcome } from '@synod/cli/workloads'
 import { Link } from '@tanstack/react-router'
-import { type ReactNode, useState } from 'react'
+import type { ReactNode } from 'react'
 import { useWhyNot } from '../feed/access.ts'
 import { useView } from '../feed/index.ts'
 import { placeOrder, useLastOrder } from '../hooks/last-order.ts'
 import { visited } from '../hooks/visited.ts'
 import { Button } from './button.tsx'
-import { useReport } from './report.tsx'
+import { usePendingReport } from './report.tsx'
 
 interface Props {
   readonly kind?: 'plain' | 'main'
@@ -19,20 +19,14 @@ interface Props {
 }
 
 export function OrderButton({ kind = 'plain', link = 'beside', ordered }: Props): ReactNode {
-  const report = useReport()
+  const [report, isBuying] = usePendingReport()
   const why = useWhyNot()
-  const [isBuying, setBuying] = useState(false)
   const last = useLastOrder()
   const { value: overview } = useView('overview')
   const order = async () => {
-    setBuying(true)
-    try {
-      const made = await placeOrder()
-      ordered?.(made)
-      visited('order')
-    } finally {
-      setBuying(false)
-    }
+    const made = await placeOrder()
+    ordered?.(made)
+    visited('order')
   }
   if (overview !== undefined && (overview.recorded !== undefined || !hasShop(overview))) return null
   return (

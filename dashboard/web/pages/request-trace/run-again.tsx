@@ -1,11 +1,11 @@
 /** Repeats a checkout, and kills its coordinator at a crash point. */
 
 import { useRouter } from '@tanstack/react-router'
-import { type ReactNode, useState } from 'react'
+import type { ReactNode } from 'react'
 import type { CrashPoint } from '../../../shared/request-trace/crash-points.ts'
 import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Menu } from '../../components/menu.tsx'
-import { useReport } from '../../components/report.tsx'
+import { usePendingReport } from '../../components/report.tsx'
 import { needsFaults, onlyLooks, useMayAct } from '../../feed/access.ts'
 import { useView } from '../../feed/index.ts'
 import { placeOrder } from '../../hooks/last-order.ts'
@@ -38,30 +38,24 @@ interface RunAgain {
 
 /** Places an order, kills its coordinator, and opens the request trace. */
 export function useOrderAndKill() {
-  const report = useReport()
+  const [report, isRunning] = usePendingReport()
   const router = useRouter()
-  const [isRunning, run] = useState(false)
   const orderAndKill = (leader: { readonly node: string; readonly group: string }, outcome: Outcome) => {
     const { messageType, when } = steps[outcome]
     const { pathname } = router.state.location
     report(async () => {
-      run(true)
-      try {
-        const fault = { kind: 'crash', ...leader, messageType, when, restart: true }
-        const { trace, atMs, outcome: ending } = await placeOrder({ fault })
-        if (ending === 'paid') visited('kill')
-        // A user who has opened another page meanwhile stays there.
-        if (router.state.location.pathname !== pathname) return
-        await router.navigate({
-          to: '/traces/{-$trace}',
-          params: { trace },
-          search: ({ win }) => ({ win, at: Math.round(atMs) }),
-          // The user did not select this time.
-          state: { isOfStory: true },
-        })
-      } finally {
-        run(false)
-      }
+      const fault = { kind: 'crash', ...leader, messageType, when, restart: true }
+      const { trace, atMs, outcome: ending } = await placeOrder({ fault })
+      if (ending === 'paid') visited('kill')
+      // A user who has opened another page meanwhile stays there.
+      if (router.state.location.pathname !== pathname) return
+      await router.navigate({
+        to: '/traces/{-$trace}',
+        params: { trace },
+        search: ({ win }) => ({ win, at: Math.round(atMs) }),
+        // The user did not select this time.
+        state: { isOfStory: true },
+      })
     })
   }
   return { isRunning, orderAndKill }

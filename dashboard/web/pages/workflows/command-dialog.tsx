@@ -1,21 +1,16 @@
 /** The parts of a command that changes runs or a queue: its request, and its dialog. */
 import { AlertDialog } from '@base-ui/react/alert-dialog'
-import { type ComponentProps, type ReactNode, useState } from 'react'
+import type { ComponentProps, ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
-import { useReport } from '../../components/report.tsx'
+import { usePendingReport } from '../../components/report.tsx'
 import { useWhyNot } from '../../feed/access.ts'
 
 export const field = 'mt-1 min-h-[26px] w-full rounded-control border border-edge px-2 py-0.5'
 
 /** Returns the function that sends a request, and the properties that disable buttons meanwhile, and for a viewer. */
 export function useCommands(): [(request: () => Promise<void>) => void, ComponentProps<typeof Button>] {
-  const report = useReport()
+  const [send, isSending] = usePendingReport()
   const title = useWhyNot()
-  const [isSending, setSending] = useState(false)
-  const send = (request: () => Promise<void>): void => {
-    setSending(true)
-    report(() => request().finally(() => setSending(false)))
-  }
   return [send, { disabled: title !== undefined || isSending, title }]
 }
 
