@@ -6,11 +6,11 @@ import { Command } from '../../components/command.tsx'
 import { durationText } from '../../components/numbers.ts'
 import { useReport } from '../../components/report.tsx'
 import { Choice } from '../../components/sentence.tsx'
-import { type Step, Steps } from '../../components/steps.tsx'
 import { useWhyNot } from '../../feed/access.ts'
 import { act, useView } from '../../feed/index.ts'
 import { closeTo, deathsIn } from '../live/takeover/deaths.ts'
 import type { ScenarioView } from './scenario-list.tsx'
+import { type Step, Steps } from './steps.tsx'
 
 interface Props {
   readonly name: string
@@ -30,7 +30,7 @@ export function ScenarioPanel({ name, scenario, why }: Props): ReactNode {
     <section aria-label={title}>
       <h2 className="font-semibold text-figure">{title}</h2>
       <p className="mt-0.5 mb-2 text-ink2">{question}</p>
-      <Steps heads={['expected', 'observed']} steps={stepsOf(scenario)} states={states} />
+      <Steps steps={stepsOf(scenario)} />
       <RunResult run={run} />
       <div className="mt-4 flex flex-wrap items-center gap-2 pb-4">
         {isRunning ? (
@@ -66,14 +66,6 @@ export function ScenarioPanel({ name, scenario, why }: Props): ReactNode {
     </section>
   )
 }
-
-const states = {
-  waiting: 'not started',
-  running: 'running',
-  ok: 'as expected',
-  unexpected: 'not as expected',
-  stopped: 'stopped',
-} as const
 
 function stepsOf({ steps, run }: ScenarioView): readonly Step[] {
   return Object.entries(steps)

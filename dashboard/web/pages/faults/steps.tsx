@@ -1,6 +1,6 @@
-/** What happens step by step: a mark for each, joined by a line, with what came of it, and when. */
+/** The steps of a fault scenario: a mark for each, joined by a line, with what came of it, and when. */
 import type { ReactNode } from 'react'
-import { durationText } from './numbers.ts'
+import { durationText } from '../../components/numbers.ts'
 
 export type StepState = 'waiting' | 'running' | 'ok' | 'unexpected' | 'stopped'
 
@@ -13,15 +13,15 @@ export interface Step {
   readonly afterMs?: number | undefined
 }
 
-interface Props {
-  /** Of the columns with `words` and `seen`. */
-  readonly heads: readonly [string, string]
-  readonly steps: readonly Step[]
-  /** What the marks mean. */
-  readonly states: Readonly<Record<StepState, string>>
+const stateLabels: Readonly<Record<StepState, string>> = {
+  waiting: 'not started',
+  running: 'running',
+  ok: 'as expected',
+  unexpected: 'not as expected',
+  stopped: 'stopped',
 }
 
-export function Steps({ heads: [words, seen], steps, states }: Props): ReactNode {
+export function Steps({ steps }: { readonly steps: readonly Step[] }): ReactNode {
   return (
     <table className="w-full border-collapse">
       <thead>
@@ -29,20 +29,14 @@ export function Steps({ heads: [words, seen], steps, states }: Props): ReactNode
           <th className="w-[30px]">
             <span className="sr-only">State</span>
           </th>
-          <th className="h-7 w-[45%] border-rule2 border-b font-normal">{words}</th>
-          <th className="border-rule2 border-b font-normal">{seen}</th>
+          <th className="h-7 w-[45%] border-rule2 border-b font-normal">expected</th>
+          <th className="border-rule2 border-b font-normal">observed</th>
           <th className="w-14 border-rule2 border-b text-right font-normal">after</th>
         </tr>
       </thead>
       <tbody>
         {steps.map((step, place) => (
-          <Row
-            key={step.id}
-            step={step}
-            means={states[step.state]}
-            isFirst={place === 0}
-            next={steps[place + 1]}
-          />
+          <Row key={step.id} step={step} isFirst={place === 0} next={steps[place + 1]} />
         ))}
       </tbody>
     </table>
@@ -51,12 +45,11 @@ export function Steps({ heads: [words, seen], steps, states }: Props): ReactNode
 
 interface RowProps {
   readonly step: Step
-  readonly means: string
   readonly isFirst: boolean
   readonly next: Step | undefined
 }
 
-function Row({ step: { words, seen, state, afterMs }, means, isFirst, next }: RowProps): ReactNode {
+function Row({ step: { words, seen, state, afterMs }, isFirst, next }: RowProps): ReactNode {
   const look = {
     waiting: 'text-ink3',
     running: 'font-semibold',
@@ -69,7 +62,7 @@ function Row({ step: { words, seen, state, afterMs }, means, isFirst, next }: Ro
       <td className="relative h-11 p-0">
         {!isFirst && <Line className={`top-0 ${state === 'waiting' ? 'border-rule2' : 'border-ink'}`} />}
         {next && <Line className={`bottom-0 ${next.state === 'waiting' ? 'border-rule2' : 'border-ink'}`} />}
-        <Mark state={state} means={means} />
+        <Mark state={state} />
       </td>
       <td className="border-rule border-b py-1 pr-4">{words}</td>
       <td className={`border-rule border-b py-1 pr-4 ${seenLook(state)}`}>{seen}</td>
@@ -90,11 +83,18 @@ function Line({ className }: { readonly className: string }): ReactNode {
   return <span className={`absolute left-[7px] h-1/2 border-l-2 ${className}`} />
 }
 
-function Mark({ state, means }: { readonly state: StepState; readonly means: string }): ReactNode {
+function Mark({ state }: { readonly state: StepState }): ReactNode {
   const ground = { ok: 'fill-ink', unexpected: 'fill-bad' }[state as string] ?? 'fill-paper'
   const ring = { waiting: 'stroke-rule2', running: 'stroke-ink', stopped: 'stroke-ink2' }[state as string]
   return (
-    <svg width="16" height="16" viewBox="0 0 16 16" role="img" aria-label={means} className="relative">
+    <svg
+      width="16"
+      height="16"
+      viewBox="0 0 16 16"
+      role="img"
+      aria-label={stateLabels[state]}
+      className="relative"
+    >
       <circle cx="8" cy="8" r="8" className={ground} />
       {ring !== undefined && (
         <circle
