@@ -9,13 +9,13 @@ import { useReport } from '../../components/report.tsx'
 import { useTimeSelection } from '../../time-selection/selection.ts'
 import { applyRemedy } from '../live/remedies.tsx'
 
-interface Props {
+export interface FaultsProps {
   readonly overview: Overview
-  /** Why nothing can be mended now. */
+  /** Why faults cannot be injected or cleared now. */
   readonly why: string | undefined
 }
 
-export function ActiveFaults({ overview, why }: Props): ReactNode {
+export function ActiveFaults({ overview, why }: FaultsProps): ReactNode {
   const { isLive } = useTimeSelection()
   const report = useReport()
   const lineOf = useCommandLine()

@@ -1,6 +1,6 @@
 /** One sentence that breaks something, and the command that does the same. */
 import { Tabs } from '@base-ui/react/tabs'
-import { faultLine, type Overview } from '@synod/cli/overview'
+import { faultLine } from '@synod/cli/overview'
 import { type ReactNode, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { Command } from '../../components/command.tsx'
@@ -8,6 +8,7 @@ import { inDisplayOrder } from '../../components/display-order.ts'
 import { useReport } from '../../components/report.tsx'
 import { act, useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
+import type { FaultsProps } from './active.tsx'
 import {
   type Draft,
   type FaultDraftKind,
@@ -19,13 +20,7 @@ import {
 } from './draft.ts'
 import { FaultSentence, type Names } from './sentence.tsx'
 
-interface Props {
-  readonly overview: Overview
-  /** Why nothing can be broken now. */
-  readonly why: string | undefined
-}
-
-export function BreakSomething({ overview, why }: Props): ReactNode {
+export function BreakSomething({ overview, why }: FaultsProps): ReactNode {
   const [{ fault }, choose] = useFilters('/faults/{-$story}')
   const isAlone = Object.keys(overview.nodes).length === 1
   const kind = isKind(fault) ? fault : isAlone ? 'kill' : 'delay'
@@ -52,7 +47,7 @@ export function BreakSomething({ overview, why }: Props): ReactNode {
   )
 }
 
-function Order({ kind, overview, why }: Props & { readonly kind: FaultDraftKind }): ReactNode {
+function Order({ kind, overview, why }: FaultsProps & { readonly kind: FaultDraftKind }): ReactNode {
   const report = useReport()
   const { value: messages = {} } = useView('messages')
   const names: Names = {

@@ -56,7 +56,8 @@ export function ScenarioPanel({ name, scenario, why }: Props): ReactNode {
         {why !== undefined && !isRunning && <span className="text-ink2">{why}</span>}
         {seconds !== undefined && why === undefined && (
           <span className="ml-1 text-ink2">
-            with faults for <DurationChoice seconds={seconds} choose={setSeconds} />
+            with faults for{' '}
+            <Choice label="Duration" value={seconds} options={durations} choose={setSeconds} />
           </span>
         )}
         <span className="ml-auto">
@@ -114,20 +115,9 @@ function TimelineLink({ run: { sinceMs, endedMs } }: { readonly run: Run }): Rea
 }
 
 const durations = [
-  [5, '5 s'],
-  [20, '20 s'],
-  [60, '1 min'],
-  [600, '10 min'],
-  [3_600, '1 h'],
-] as const
-
-function DurationChoice({
-  seconds,
-  choose,
-}: {
-  readonly seconds: number
-  readonly choose: (seconds: number) => void
-}) {
-  const options = durations.map(([value, words]) => ({ value: value as number, words }))
-  return <Choice label="Duration" value={seconds} options={options} choose={choose} />
-}
+  { value: 5, words: '5 s' },
+  { value: 20, words: '20 s' },
+  { value: 60, words: '1 min' },
+  { value: 600, words: '10 min' },
+  { value: 3_600, words: '1 h' },
+]

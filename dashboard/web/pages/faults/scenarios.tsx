@@ -7,16 +7,11 @@ import { inDisplayOrder } from '../../components/display-order.ts'
 import { Empty } from '../../components/panel.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
+import type { FaultsProps } from './active.tsx'
 import { ScenarioPanel } from './scenario.tsx'
 import { ScenarioList, type ScenariosView } from './scenario-list.tsx'
 
-interface Props {
-  readonly overview: Overview
-  /** Why faults cannot be injected now. */
-  readonly why: string | undefined
-}
-
-export function Scenarios({ overview, why }: Props): ReactNode {
+export function Scenarios({ overview, why }: FaultsProps): ReactNode {
   const news = useView('stories')
   const { story } = useParams({ strict: false }) as { readonly story?: string }
   return (

@@ -34,11 +34,7 @@ const sentences: Readonly<Record<FaultDraftKind, (props: Props) => ReactNode>> =
       Partition {side(props)} from {other(props)}, {direction(props)} {time(props)}.
     </>
   ),
-  drop: props => (
-    <>
-      Drop {percent(props)} of {messages(props)} {time(props)}.
-    </>
-  ),
+  drop: props => <>Drop {share(props)}.</>,
   delay: props => (
     <>
       Delay {messages(props)} by {typed(props, 'minMs', 'Minimum delay in milliseconds')} to{' '}
@@ -46,16 +42,8 @@ const sentences: Readonly<Record<FaultDraftKind, (props: Props) => ReactNode>> =
       {time(props)}.
     </>
   ),
-  duplicate: props => (
-    <>
-      Duplicate {percent(props)} of {messages(props)} {time(props)}.
-    </>
-  ),
-  reorder: props => (
-    <>
-      Reorder {percent(props)} of {messages(props)} {time(props)}.
-    </>
-  ),
+  duplicate: props => <>Duplicate {share(props)}.</>,
+  reorder: props => <>Reorder {share(props)}.</>,
   crash: props => (
     <>
       Kill {node(props)} {step(props)} {count(props)} {handled(props)} for {group(props)}, and{' '}
@@ -104,22 +92,26 @@ const direction = (props: Props) =>
     { value: 'mute', words: 'outbound only', note: 'it can still receive' },
   ])
 
-const percent = (props: Props) =>
-  choice(
-    props,
-    'percent',
-    'Percentage',
-    [1, 5, 10, 20, 50, 100].map(value => ({ value, words: `${value} %` })),
-  )
+const percents = [1, 5, 10, 20, 50, 100].map(value => ({ value, words: `${value} %` }))
+
+const share = (props: Props) => (
+  <>
+    {choice(props, 'percent', 'Percentage', percents)} of {messages(props)} {time(props)}
+  </>
+)
+
+const messageTypes = ({ messages }: Props) =>
+  Object.entries(messages).map(([value, { about, isHandled }]) => ({
+    value,
+    words: value,
+    note: about,
+    isHandled,
+  }))
 
 /** `accept messages from any node to n3` */
 function messages(props: Props): ReactNode {
   const { nodes, draft } = props
-  const types = Object.entries(props.messages).map(([value, { about }]) => ({
-    value,
-    words: value,
-    note: about,
-  }))
+  const types = messageTypes(props)
   const others = (than: string) => [
     { value: '', words: 'any node' },
     ...nodes.filter(id => id !== than).map(named),
@@ -134,25 +126,15 @@ function messages(props: Props): ReactNode {
 }
 
 const times = [
-  [5, 'for 5 s'],
-  [10, 'for 10 s'],
-  [30, 'for 30 s'],
-  [60, 'for 1 min'],
-  [300, 'for 5 min'],
-  [0, 'until cleared'],
-] as const
+  { value: 5, words: 'for 5 s' },
+  { value: 10, words: 'for 10 s' },
+  { value: 30, words: 'for 30 s' },
+  { value: 60, words: 'for 1 min' },
+  { value: 300, words: 'for 5 min' },
+  { value: 0, words: 'until cleared' },
+]
 
-const time = (props: Props) => (
-  <>
-    ,{' '}
-    {choice(
-      props,
-      'seconds',
-      'Duration',
-      times.map(([value, words]) => ({ value, words })),
-    )}
-  </>
-)
+const time = (props: Props) => <>, {choice(props, 'seconds', 'Duration', times)}</>
 
 const step = (props: Props) =>
   choice(props, 'step', 'Crash point', [
@@ -161,31 +143,19 @@ const step = (props: Props) =>
     { value: 'committed', words: 'after it commits', note: 'no response is sent' },
   ])
 
-const counts = [
-  [1, 'the next'],
-  [2, 'the 2nd'],
-  [3, 'the 3rd'],
-  [5, 'the 5th'],
-  [10, 'the 10th'],
-  [100, 'the 100th'],
-] as const
-
 const count = (props: Props) =>
-  choice(
-    props,
-    'count',
-    'Occurrence',
-    counts.map(([value, words]) => ({ value, words })),
-  )
+  choice(props, 'count', 'Occurrence', [
+    { value: 1, words: 'the next' },
+    { value: 2, words: 'the 2nd' },
+    { value: 3, words: 'the 3rd' },
+    { value: 5, words: 'the 5th' },
+    { value: 10, words: 'the 10th' },
+    { value: 100, words: 'the 100th' },
+  ])
 
 function handled(props: Props): ReactNode {
-  const types = Object.entries(props.messages).filter(([, { isHandled }]) => isHandled)
-  return choice(
-    props,
-    'handled',
-    'Message type',
-    types.map(([value, { about }]) => ({ value, words: value, note: about })),
-  )
+  const types = messageTypes(props).filter(({ isHandled }) => isHandled)
+  return choice(props, 'handled', 'Message type', types)
 }
 
 const group = (props: Props) =>
