@@ -1,14 +1,8 @@
 /** The narrative of a run's steps. It is also the diagram's text alternative. */
-import { capitalized, type Move, nameOf, sentenceOf } from '@synod/cli/lab'
+import { capitalized, nameOf, type Position, sentenceOf } from '@synod/cli/lab'
 import type { ReactNode } from 'react'
 
-interface Props {
-  readonly way: readonly Move<unknown>[]
-  readonly steps: number
-  readonly harm: string | undefined
-}
-
-export function Narrative({ way, steps, harm }: Props): ReactNode {
+export function Narrative({ way, steps, harm }: Position): ReactNode {
   if (way.length === 0) return <p className="text-ink2">Nothing has happened yet. Choose the next event.</p>
   return (
     <ol aria-label="Steps" className="text-ink2">

@@ -1,44 +1,34 @@
 /** When it is over: what the reader broke, what would have saved it, and why it held. */
 import {
-  type Lesson,
   machineText,
   nameOf,
+  type Play,
   type Position,
   type Protocol,
-  type Rescue,
+  rescues,
   stepsText,
 } from '@synod/cli/lab'
-import type { ReactNode } from 'react'
+import { type ReactNode, useMemo } from 'react'
 import { Head } from '../../components/panel.tsx'
+import { goTo, hashOf, type Place } from './address.ts'
 import { Copy } from './copy.tsx'
 import { useFindings } from './findings.ts'
 import { fewest } from './record.ts'
 import { Cross, ResultSign } from './signs.tsx'
 
-interface Props {
-  readonly lesson: Lesson
+/** A run of a protocol, at the step that the URL names. */
+export interface RunProps {
+  readonly place: Extract<Place, { page: 'steps' }>
   readonly protocol: Protocol
-  /** The trouble. */
-  readonly kind: string
+  readonly play: Play
   readonly position: Position
-  readonly rescue: readonly Rescue[]
-  readonly letArrive: (taken: readonly number[]) => void
-  readonly hash: string
-  /** In how few steps the search has broken it. */
-  readonly shortest: number | undefined
 }
 
-export function Results({
-  lesson,
-  protocol,
-  kind,
-  position,
-  rescue,
-  letArrive,
-  hash,
-  shortest,
-}: Props): ReactNode {
-  const { harm } = position
+export function Results({ place, protocol, play, position: { harm } }: RunProps): ReactNode {
+  const { lesson, protocol: name, trouble: kind, taken } = place
+  const shortest = useFindings(lesson).cell(name, kind)?.harm?.steps
+  const rescue = useMemo(() => (harm === undefined ? [] : rescues(play, taken)), [play, harm, taken])
+  const hashAt = (choices: readonly number[]): string => hashOf(lesson, name, kind, choices)
   return (
     <div className="mb-8 flex flex-col gap-7">
       {harm === undefined && shortest !== undefined ? (
@@ -54,7 +44,7 @@ export function Results({
           <p className="pt-2 text-ink">{protocol.why[kind]}</p>
         </section>
       )}
-      <Broken lesson={lesson} kind={kind} shown={protocol} />
+      <Broken {...place} />
       {rescue.length > 0 && lesson.troubles[kind]?.kind !== 'order' && (
         <section>
           <Head title="What would have avoided it" />
@@ -66,7 +56,7 @@ export function Results({
                   <b className="font-semibold text-ink">{nameOf(choice.flight)}</b> from{' '}
                   {machineText(choice.flight.from.split('/')[0] ?? '')}
                 </span>
-                <button type="button" className="ml-auto underline" onClick={() => letArrive(taken)}>
+                <button type="button" className="ml-auto underline" onClick={() => goTo(hashAt(taken), true)}>
                   deliver it
                 </button>
               </p>
@@ -78,20 +68,14 @@ export function Results({
       <section>
         <Head title="Share this run" />
         <p className="pt-2 text-ink2">
-          <Copy text={location.href.split('#')[0] + hash} /> opens at this step.
+          <Copy text={location.href.split('#')[0] + hashAt(taken)} /> opens at this step.
         </p>
       </section>
     </div>
   )
 }
 
-interface BrokenProps {
-  readonly lesson: Lesson
-  readonly kind: string
-  readonly shown: Protocol
-}
-
-function Broken({ lesson, kind, shown }: BrokenProps): ReactNode {
+function Broken({ lesson, protocol: shown, trouble: kind }: RunProps['place']): ReactNode {
   const findings = useFindings(lesson)
   return (
     <section>
@@ -109,7 +93,7 @@ function Broken({ lesson, kind, shown }: BrokenProps): ReactNode {
             const own = fewest(lesson, name, kind)
             const cell = findings.cell(name, kind)
             return (
-              <tr key={name} className={`border-rule border-b ${protocol === shown ? 'font-semibold' : ''}`}>
+              <tr key={name} className={`border-rule border-b ${name === shown ? 'font-semibold' : ''}`}>
                 <th className="py-1.5 text-left font-[inherit]">{protocol.title}</th>
                 <td className="text-right">
                   {own === undefined ? <span className="text-ink2">not yet</span> : <Found steps={own} />}

@@ -2,13 +2,10 @@
 import {
   hasFaults,
   isBrief,
-  type Lesson,
   machineText,
   nameOf as messageName,
   Play,
   type Position,
-  type Protocol,
-  rescues,
   stepOn,
   stepsText,
 } from '@synod/cli/lab'
@@ -16,26 +13,23 @@ import { type ReactNode, useMemo, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { Choice } from '../../components/sentence.tsx'
 import { useKeys } from '../../keys/keys.ts'
-import { goTo, hashOf, type Place } from './address.ts'
+import { goTo, hashOf } from './address.ts'
 import { BriefTable } from './brief-table.tsx'
 import { nameOf } from './choices.tsx'
 import { Code } from './code.tsx'
 import { Diagram } from './diagram/diagram.tsx'
 import { Legend } from './diagram/legend.tsx'
 import { sceneOf } from './diagram/scene.ts'
-import { type Findings, useFindings } from './findings.ts'
+import { useFindings } from './findings.ts'
 import { Knows } from './knows.tsx'
 import { Narrative } from './narrative.tsx'
 import { remember } from './record.ts'
-import { Results } from './results.tsx'
+import { Results, type RunProps } from './results.tsx'
 
-type Props = Extract<Place, { page: 'steps' }>
-
-export function Steps(place: Props): ReactNode {
-  const { lesson, protocol: name, trouble: kind, taken, isOld } = place
+export function Steps(place: RunProps['place']): ReactNode {
+  const { lesson, protocol: name, trouble: kind, taken } = place
   const protocol = lesson.protocols[name]
   const trouble = lesson.troubles[kind]
-  const findings = useFindings(lesson)
   const play = useMemo(
     () => protocol && trouble && new Play(lesson, protocol.type, trouble),
     [lesson, protocol, trouble],
@@ -51,21 +45,14 @@ export function Steps(place: Props): ReactNode {
       </p>
     )
   }
-  return <Stepped {...{ place, protocol, play, position, findings, isOld }} />
+  return <Stepped {...{ place, protocol, play, position }} />
 }
 
-interface SteppedProps {
-  readonly place: Props
-  readonly protocol: Protocol
-  readonly play: Play
-  readonly position: Position
-  readonly findings: Findings
-  readonly isOld: boolean
-}
-
-function Stepped({ place, protocol, play, position, findings, isOld }: SteppedProps): ReactNode {
-  const { lesson, protocol: name, trouble: kind, taken } = place
-  const { way, steps, choices, isOver } = position
+function Stepped(run: RunProps): ReactNode {
+  const { place, protocol, play, position } = run
+  const { lesson, protocol: name, trouble: kind, taken, isOld } = place
+  const { way, choices, isOver } = position
+  const findings = useFindings(lesson)
   const cell = findings.cell(name, kind)
   const harm = cell?.harm
   const story = lesson.troubles[kind]?.story
@@ -99,10 +86,6 @@ function Stepped({ place, protocol, play, position, findings, isOld }: SteppedPr
     { key: 'c', words: 'copy the link', act: () => void navigator.clipboard?.writeText(location.href) },
     { key: 'Escape', words: 'back to the table', act: () => goTo(hashOf(lesson)) },
   ])
-  const rescue = useMemo(
-    () => (position.harm === undefined ? [] : rescues(play, taken)),
-    [play, position, taken],
-  )
   const ends = lesson.machinesOf(protocol.type).map(machine => {
     const step = stepOn(lesson, position.world, protocol.type, machine)
     return step === undefined ? 'crashed' : lesson.endOf(machine, step)
@@ -123,7 +106,7 @@ function Stepped({ place, protocol, play, position, findings, isOld }: SteppedPr
       )}
       <div className="flex flex-wrap items-center gap-x-6 gap-y-2 pt-4">
         <h1 className="text-sentence">
-          {!isGuided && (isOwn || cell?.result !== undefined) && <Lead {...{ position, steps }} />}
+          {!isGuided && (isOwn || cell?.result !== undefined) && <Lead {...position} />}
           <Choice
             label="Protocol"
             value={name}
@@ -152,42 +135,26 @@ function Stepped({ place, protocol, play, position, findings, isOld }: SteppedPr
               Next step <Key name="→" />
             </Button>
           )}
-          {isDone && <Other {...{ lesson, name, kind }} isBroken={position.harm !== undefined} />}
+          {isDone && <Other {...run} />}
         </div>
       </div>
       {story !== undefined && <p className="mt-1 text-ink2">{story}</p>}
       <div className="mt-2 grid grid-cols-1 gap-x-12 min-[1100px]:grid-cols-[minmax(0,804px)_minmax(0,1fr)]">
         <div className="min-w-0">
           <Diagram
-            {...{
-              lesson,
-              scene,
-              whole: isGuided ? whole : undefined,
-              choices,
-              next,
-              take,
-              isOver,
-              ends,
-              steps,
-            }}
-            harm={position.harm}
+            {...position}
+            {...{ lesson, scene, next, take, ends }}
+            whole={isGuided ? whole : undefined}
           />
           <div className="mt-5 grid gap-x-8 gap-y-6 min-[700px]:grid-cols-[minmax(0,1fr)_250px]">
-            <Narrative way={way} steps={steps} harm={position.harm} />
+            <Narrative {...position} />
             {hasFaults(lesson) && protocol.file !== undefined && (
               <Knows lesson={lesson} type={protocol.type} world={position.world} />
             )}
           </div>
         </div>
         <div className="min-w-0 max-[1100px]:mt-8 min-[1100px]:border-rule min-[1100px]:border-l min-[1100px]:pl-6">
-          {isDone && (
-            <Results
-              {...{ lesson, protocol, kind, rescue, position }}
-              letArrive={go}
-              hash={hashOf(lesson, name, kind, taken)}
-              shortest={harm?.steps}
-            />
-          )}
+          {isDone && <Results {...run} />}
           <Code protocol={protocol} move={way.at(-1)} isFolded={isDone} />
           <Legend />
         </div>
@@ -228,20 +195,14 @@ function Stepped({ place, protocol, play, position, findings, isOld }: SteppedPr
               Next step
             </Button>
           )}
-          {isDone && <Other {...{ lesson, name, kind }} isBroken={position.harm !== undefined} />}
+          {isDone && <Other {...run} />}
         </div>
       </div>
     </div>
   )
 }
 
-function Lead({
-  position: { harm, isOver, way },
-  steps,
-}: {
-  readonly position: Position
-  readonly steps: number
-}): ReactNode {
+function Lead({ harm, isOver, way, steps }: Position): ReactNode {
   const hasDied = way.some(({ step }) => step.kind === 'leave')
   const words =
     harm !== undefined
@@ -254,21 +215,14 @@ function Lead({
   return <b className="mr-2 font-semibold text-title">{words}</b>
 }
 
-interface OtherProps {
-  readonly lesson: Lesson
-  readonly name: string
-  readonly kind: string
-  readonly isBroken: boolean
-}
-
 /** Who could not break a protocol tries another trouble, where it breaks; then the next protocol. */
-function Other({ lesson, name, kind, isBroken }: OtherProps): ReactNode {
+function Other({ place: { lesson, protocol: name, trouble: kind }, position }: RunProps): ReactNode {
   const findings = useFindings(lesson)
   const worse = Object.keys(lesson.troubles).find(one => findings.cell(name, one)?.harm !== undefined)
   const names = Object.keys(lesson.protocols)
   const next = names[names.indexOf(name) + 1]
   const [protocol, trouble, words] =
-    !isBroken && worse !== undefined && worse !== kind
+    position.harm === undefined && worse !== undefined && worse !== kind
       ? [name, worse, `And when ${lesson.troubles[worse]?.title}?`]
       : [next, kind, `Next: ${lesson.protocols[next ?? '']?.title}`]
   if (protocol === undefined) return null

@@ -1,5 +1,5 @@
 /** The diagram of a run up to the current step. Messages in flight end at the cursor, where they become choices. */
-import type { Choice, Lesson } from '@synod/cli/lab'
+import type { Lesson, Position } from '@synod/cli/lab'
 import { type ReactNode, useLayoutEffect, useRef } from 'react'
 import { useSize } from '../../../hooks/size.ts'
 import { Cross } from '../../../marks/arrow.tsx'
@@ -12,21 +12,16 @@ const flag = 'top-0 mt-2 whitespace-nowrap px-2.5 py-1 font-semibold text-paper'
 const maxColumnWidth = 60
 const minColumnWidth = 40
 
-interface Props {
+interface Props extends Position {
   readonly lesson: Lesson
   readonly scene: Scene
   /** The run that the reader is following. */
   readonly whole: Scene | undefined
-  readonly choices: readonly Choice[]
   /** The choice that leads to the violation. */
   readonly next: number | undefined
   readonly take: (choice: number) => void
-  readonly harm: string | undefined
-  readonly isOver: boolean
   /** The outcome for each machine, shown when the run is over. */
   readonly ends: readonly string[]
-  /** The number of chosen steps. The consequences of a crash are not numbered. */
-  readonly steps: number
 }
 
 export function Diagram(props: Props): ReactNode {
@@ -145,12 +140,7 @@ export function Diagram(props: Props): ReactNode {
   )
 }
 
-function Outcomes({
-  scene,
-  geometry,
-  ends,
-  harm,
-}: Pick<Props, 'scene' | 'ends' | 'harm'> & { readonly geometry: Geometry }): ReactNode {
+function Outcomes({ scene, geometry, ends, harm }: Props & { readonly geometry: Geometry }): ReactNode {
   return scene.lanes.map(({ machine }, place) => (
     <b
       key={machine}
