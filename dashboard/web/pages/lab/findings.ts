@@ -1,6 +1,7 @@
 /** What the search has found so far. It runs in a worker, once for each lesson. */
 import type { Lesson, Trial, Verdict } from '@synod/cli/lab'
 import { createContext, useContext, useSyncExternalStore } from 'react'
+import { SharedValue } from '../../hooks/shared-value.ts'
 import { search } from './searches.ts'
 
 export interface Cell {
@@ -30,11 +31,6 @@ export interface FoundTrial {
 
 export type Finding = Cell | FoundTrial
 
-export interface Findings {
-  cell(protocol: string, trouble: string): Cell | undefined
-  trial(protocol: string, away: string): Trial | undefined
-}
-
 /** Where the lab is shown: in a dashboard, or as a file alone. */
 export interface Host {
   startWorker(): Worker
@@ -52,7 +48,8 @@ export const HostContext = createContext<Host>({
   command: 'synod',
 })
 
-class Store implements Findings {
+/** Immutable, so that React sees each change. */
+export class Findings {
   readonly #cells = new Map<string, Cell>()
   readonly #trials = new Map<string, Trial>()
 
@@ -65,8 +62,8 @@ class Store implements Findings {
   }
 
   /** The same findings, and one more. */
-  with(finding: Finding): Store {
-    const next = new Store()
+  with(finding: Finding): Findings {
+    const next = new Findings()
     for (const [key, cell] of this.#cells) next.#cells.set(key, cell)
     for (const [key, trial] of this.#trials) next.#trials.set(key, trial)
     if ('trial' in finding) next.#trials.set(`${finding.protocol}/${finding.away}`, finding.trial)
@@ -75,24 +72,19 @@ class Store implements Findings {
   }
 }
 
-const stores = new Map<string, Store>()
-const listeners = new Set<() => void>()
+const none = new Findings()
+const stores = new Map<string, SharedValue<Findings>>()
 let worker: Worker | undefined
 
 export function useFindings({ name }: Lesson): Findings {
   const { startWorker } = useContext(HostContext)
-  return useSyncExternalStore(
-    changed => {
-      listeners.add(changed)
-      return () => listeners.delete(changed)
-    },
-    () => stores.get(name) ?? begin(name, startWorker),
-  )
+  const store = stores.get(name) ?? begin(name, startWorker)
+  return useSyncExternalStore(store.subscribe, store.get) ?? none
 }
 
 /** Lessons are searched in the order in which somebody asks for them. */
-function begin(lesson: string, start: Host['startWorker']): Store {
-  const empty = new Store()
+function begin(lesson: string, start: Host['startWorker']): SharedValue<Findings> {
+  const empty = new SharedValue<Findings>()
   stores.set(lesson, empty)
   try {
     worker ??= listeningTo(start())
@@ -111,8 +103,8 @@ function listeningTo(started: Worker): Worker {
 }
 
 function found(finding: Finding): void {
-  stores.set(finding.lesson, (stores.get(finding.lesson) ?? new Store()).with(finding))
-  for (const changed of listeners) changed()
+  const store = stores.get(finding.lesson)
+  store?.set((store.get() ?? none).with(finding))
 }
 
 /** For each cell of the table. The page stands still meanwhile. */

@@ -1,6 +1,5 @@
 /** A question, and its table: how the machines agree, what may happen, and what comes of it. */
 import {
-  type Costs,
   capitalized,
   costs,
   hasFaults,
@@ -60,8 +59,7 @@ function Question({ lesson, findings }: QuestionProps): ReactNode {
     <section aria-label={statement}>
       <h1 className="pt-4 text-verdict">{statement}</h1>
       <p className="mt-1.5 text-figure text-ink2 font-normal">
-        {typeof story === 'string' ? story : <Parts story={story} />}{' '}
-        {hasFaults(lesson) && 'Machines can crash, and messages can be delayed. '}
+        <Story story={story} /> {hasFaults(lesson) && 'Machines can crash, and messages can be delayed. '}
         {question}
       </p>
       {isBrief(lesson) ? <BriefTable {...{ lesson, findings }} /> : <Table {...{ lesson, findings }} />}
@@ -118,7 +116,9 @@ function Card({ lesson }: { readonly lesson: Lesson }): ReactNode {
   return (
     <section className="border-rule border-l pl-5" aria-label={statement}>
       <h2 className="font-semibold">{statement}</h2>
-      <p className="mt-0.5 text-ink2">{typeof story === 'string' ? story : <Parts story={story} />}</p>
+      <p className="mt-0.5 text-ink2">
+        <Story story={story} />
+      </p>
       <a href={hashOf(lesson)} className="mt-1.5 flex items-baseline gap-2">
         {harm !== undefined && <Cross />}
         <span className="underline">
@@ -132,7 +132,8 @@ function Card({ lesson }: { readonly lesson: Lesson }): ReactNode {
 }
 
 /** Each machine in its colour, with its part. */
-function Parts({ story }: { readonly story: Readonly<Record<string, string>> }): ReactNode {
+function Story({ story }: Pick<Lesson, 'story'>): ReactNode {
+  if (typeof story === 'string') return story
   const all = Object.entries(story)
   return all.map(([name, part], place) => (
     <span key={name}>
@@ -157,16 +158,13 @@ function firstDoor({ protocols, troubles }: Lesson, findings: Findings): Cell | 
   return undefined
 }
 
-interface RowProps {
-  readonly lesson: Lesson
+interface RowProps extends QuestionProps {
   readonly name: string
   readonly protocol: Protocol
-  readonly findings: Findings
   readonly first: Cell | undefined
 }
 
 function Row({ lesson, name, protocol, findings, first }: RowProps): ReactNode {
-  const well = useMemo(() => costs(lesson, protocol.type), [lesson, protocol])
   return (
     <div className={`gap-y-4 border-rule border-b py-4 max-[1000px]:flex max-[1000px]:flex-col ${columns}`}>
       <div className="pr-4">
@@ -177,7 +175,7 @@ function Row({ lesson, name, protocol, findings, first }: RowProps): ReactNode {
           </p>
         ))}
       </div>
-      <Well lesson={lesson} protocol={protocol} costs={well} />
+      <Well lesson={lesson} protocol={protocol} />
       {Object.keys(lesson.troubles).map(trouble => {
         const cell = findings.cell(name, trouble)
         return (
@@ -193,13 +191,8 @@ function Row({ lesson, name, protocol, findings, first }: RowProps): ReactNode {
   )
 }
 
-interface WellProps {
-  readonly lesson: Lesson
-  readonly protocol: Protocol
-  readonly costs: Costs
-}
-
-function Well({ lesson, protocol, costs: { way, messages, diskWrites } }: WellProps): ReactNode {
+function Well({ lesson, protocol }: Pick<RowProps, 'lesson' | 'protocol'>): ReactNode {
+  const { way, messages, diskWrites } = useMemo(() => costs(lesson, protocol.type), [lesson, protocol])
   const scene = sceneOf(lesson, protocol.type, way)
   return (
     <div>
@@ -292,13 +285,7 @@ function Door({ lesson, name, trouble, harm, isFirst }: DoorProps): ReactNode {
   )
 }
 
-interface HeldProps {
-  readonly lesson: Lesson
-  readonly name: string
-  readonly findings: Findings
-}
-
-function Held({ lesson, name, findings }: HeldProps): ReactNode {
+function Held({ lesson, name, findings }: QuestionProps & { readonly name: string }): ReactNode {
   const longest = (protocol: string) => {
     const all = findings.trial(protocol, 'shop')?.purchases.map(({ heldMs = 0 }) => heldMs)
     return all && Math.max(...all) / 1_000
