@@ -6,17 +6,22 @@ import { Menu } from '../../../components/menu.tsx'
 import { digits, durationText } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
 import { useSmoothed } from '../../../hooks/smoothed.ts'
-import { type Bundle, between, moved, type Point, strandWidth } from './geometry.ts'
+import { type Bundle, between, type LineSegment, moved, type Point, strandWidth } from './geometry.ts'
 import { linkItems } from './items.ts'
-import { strandsOf } from './strands.ts'
+import type { Strand } from './strands.ts'
 
-interface Props {
-  readonly overview: Overview
+export interface DrawnLink {
   /** `n1-n2`. */
   readonly name: string
+  readonly link: LinkView
+  readonly strands: readonly Strand[]
   readonly bundle: Bundle
   /** There is no room for figures. */
   readonly isBare: boolean
+}
+
+interface Props extends DrawnLink {
+  readonly overview: Overview
 }
 
 /** Half of the gap in a link that is cut or silent, with words in it or without. */
@@ -27,31 +32,18 @@ export function isBroken({ nodes }: Overview, { cut, silent, between }: LinkView
   return cut !== undefined || silent === true || between.every(id => nodes[id]?.state === 'silent')
 }
 
-function Picture({
-  overview,
-  name,
-  bundle,
-  isBare,
-  isCrossed,
-  isCompact,
-}: Props & { readonly isCrossed: boolean; readonly isCompact: boolean }): ReactNode {
-  const link = overview.links[name]
-  if (link === undefined) return null
-  if (isBroken(overview, link)) {
-    return <Broken link={link} bundle={bundle} halfGap={isBare ? gaps.bare : gaps.words} />
-  }
-  const strands = strandsOf(overview, name)
+export function LinkLines(
+  props: Props & { readonly isCrossed: boolean; readonly isCompact: boolean },
+): ReactNode {
+  const { overview, link, strands, bundle, isCrossed, isCompact } = props
+  if (isBroken(overview, link)) return <Broken {...props} />
   const dash = isCrossed ? '3 4' : undefined
+  const [line] = bundle.lines
   if (strands.length === 0) {
-    const [line] = bundle.lines
-    return (
-      line && (
-        <Line line={line} className={isCompact ? 'stroke-rule' : 'stroke-rule2'} strokeDasharray={dash} />
-      )
-    )
+    const className = isCompact ? 'stroke-rule' : 'stroke-rule2'
+    return line && <Line line={line} className={className} strokeDasharray={dash} />
   }
   if (isCompact) {
-    const [line] = bundle.lines
     const width = Math.max(1.5, strandWidth(link.messagesPerSecond) / 2)
     return line && <Line line={line} className="stroke-ink3" strokeWidth={width} strokeDasharray={dash} />
   }
@@ -73,17 +65,12 @@ function Picture({
 function Line({
   line: [from, to],
   ...rest
-}: React.SVGProps<SVGLineElement> & { readonly line: readonly [Point, Point] }) {
+}: React.SVGProps<SVGLineElement> & { readonly line: LineSegment }) {
   return <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} {...rest} />
 }
 
-interface BrokenProps {
-  readonly link: LinkView
-  readonly bundle: Bundle
-  readonly halfGap: number
-}
-
-function Broken({ link, bundle, halfGap }: BrokenProps): ReactNode {
+function Broken({ link, bundle, isBare }: DrawnLink): ReactNode {
+  const halfGap = isBare ? gaps.bare : gaps.words
   const { lines, middle, along, outward, halfWidth } = bundle
   const bars = { both: [-1, 1], first: [-1], second: [1] }[link.cut ?? 'both']
   return (
@@ -113,10 +100,8 @@ const beside = 10
 /** Beside a steep link, the lower left corner of the map belongs to the buttons. */
 const raisedBy = 36
 
-function Label({ overview, name, bundle, isBare }: Props): ReactNode {
+export function LinkLabel({ overview, link, bundle, isBare }: Props): ReactNode {
   const why = useWhyNoFault(overview.faultsAllowed)
-  const link = overview.links[name]
-  if (link === undefined) return null
   const { middle, along, outward, halfWidth } = bundle
   const hasTrouble = isBroken(overview, link)
   const raised = moved(middle, along, -raisedBy * along.y)
@@ -203,5 +188,3 @@ export function Trouble({ link, atMs }: { readonly link: LinkView; readonly atMs
     </span>
   )
 }
-
-export const Link = { Picture, Label }

@@ -2,6 +2,7 @@
 import { isAside, type LinkView, type Overview } from '@synod/cli/overview'
 import type { OrderOutcome } from '@synod/cli/workloads'
 import { type ReactNode, useRef, useState } from 'react'
+import { inDisplayOrder } from '../../../components/display-order.ts'
 import { useReport } from '../../../components/report.tsx'
 import { useWhyNoFault } from '../../../feed/access.ts'
 import { act } from '../../../feed/index.ts'
@@ -9,7 +10,7 @@ import { useSize } from '../../../hooks/size.ts'
 import { useKeys } from '../../../keys/keys.ts'
 import { partitions } from './cut.ts'
 import { type Bundle, bundle, cross, type Point, places, type Size } from './geometry.ts'
-import { Link } from './link.tsx'
+import { type DrawnLink, LinkLabel, LinkLines } from './link.tsx'
 import { NodeBox, nodeSize } from './node-box.tsx'
 import { strandsOf } from './strands.ts'
 import { Travelling } from './travelling.tsx'
@@ -43,22 +44,19 @@ export function ClusterMap({ overview, isSmall = false, order }: Props): ReactNo
       {...pen.handlers}
     >
       <svg className="absolute inset-0 size-full overflow-visible" aria-hidden="true">
-        {drawn.links.map(({ name, bundle }) => (
-          <Link.Picture
-            key={name}
+        {drawn.links.map(link => (
+          <LinkLines
+            key={link.name}
+            {...link}
             overview={overview}
-            name={name}
-            bundle={bundle}
-            isBare={isSmall || isHidden(bundle, node)}
             isCompact={isSmall}
-            isCrossed={pen.crossed.has(name)}
+            isCrossed={pen.crossed.has(link.name)}
           />
         ))}
         {order !== undefined && (
           <Travelling
             key={order.trace}
             order={order}
-            overview={overview}
             links={drawn.links}
             nodeSize={node}
             words={isSmall ? underMap : below}
@@ -72,14 +70,8 @@ export function ClusterMap({ overview, isSmall = false, order }: Props): ReactNo
           />
         )}
       </svg>
-      {drawn.links.map(({ name, bundle }) => (
-        <Link.Label
-          key={name}
-          overview={overview}
-          name={name}
-          bundle={bundle}
-          isBare={isSmall || isHidden(bundle, node)}
-        />
+      {drawn.links.map(link => (
+        <LinkLabel key={link.name} {...link} overview={overview} />
       ))}
       {drawn.nodes.map(({ id, at }) => (
         <NodeBox key={id} overview={overview} id={id} at={at} size={node} isSmall={isSmall} />
@@ -94,17 +86,11 @@ const below = { transform: 'translate(calc(100% - 280px), calc(100% - 72px))' }
 
 interface Drawn {
   readonly nodes: readonly { readonly id: string; readonly at: Point }[]
-  readonly links: readonly {
-    readonly name: string
-    readonly ends: readonly [string, string]
-    readonly bundle: Bundle
-  }[]
+  readonly links: readonly DrawnLink[]
 }
 
 function drawnOf(overview: Overview, size: Size, node: Size, isSmall: boolean): Drawn {
-  const ids = Object.entries(overview.nodes)
-    .toSorted(([, one], [, other]) => one.place - other.place)
-    .map(([id]) => id)
+  const ids = inDisplayOrder(overview.nodes)
   const middle = { x: size.width / 2, y: size.height / 2 }
   const at = places(ids.length, size, node)
   const placeOf = (id: string) => at[ids.indexOf(id)] ?? middle
@@ -112,16 +98,14 @@ function drawnOf(overview: Overview, size: Size, node: Size, isSmall: boolean): 
     !between.some(id => isAside(overview.nodes[id] ?? { state: 'silent' }))
   const links = Object.entries(overview.links)
     .filter(isWhole)
-    .map(([name, { between }]) => {
-      const strands = isSmall ? 1 : Math.max(1, strandsOf(overview, name).length)
+    .map(([name, link]): DrawnLink => {
+      const [one, other] = link.between
+      const strands = strandsOf(overview, link)
+      const count = isSmall ? 1 : Math.max(1, strands.length)
       // Links between opposite nodes all cross at the centre.
-      const isOpposite =
-        isSmall && 2 * Math.abs(ids.indexOf(between[0]) - ids.indexOf(between[1])) === ids.length
-      return {
-        name,
-        ends: between,
-        bundle: bundle(placeOf(between[0]), placeOf(between[1]), strands, middle, isOpposite ? 0.37 : 0.5),
-      }
+      const isOpposite = isSmall && 2 * Math.abs(ids.indexOf(one) - ids.indexOf(other)) === ids.length
+      const lines = bundle(placeOf(one), placeOf(other), count, middle, isOpposite ? 0.37 : 0.5)
+      return { name, link, strands, bundle: lines, isBare: isSmall || isHidden(lines, node) }
     })
   return { nodes: ids.map(id => ({ id, at: placeOf(id) })), links }
 }
@@ -138,16 +122,11 @@ function usePen({ nodes, links }: Drawn, canCut: boolean) {
   }
   const crossedBy = (points: readonly Point[]) => links.filter(({ bundle }) => isCrossedBy(bundle, points))
   const up = () => {
-    const cut = crossedBy(latest.current).map(({ ends }) => ends)
+    const cut = crossedBy(latest.current).map(({ link }) => link.between)
     draw([])
-    const orders =
-      cut.length === 0
-        ? []
-        : partitions(
-            nodes.map(({ id }) => id),
-            cut,
-          )
-    for (const order of orders) report(() => act('POST', '/api/faults', order))
+    if (cut.length === 0) return
+    const ids = nodes.map(({ id }) => id)
+    for (const order of partitions(ids, cut)) report(() => act('POST', '/api/faults', order))
   }
   useKeys(
     line.length === 0 ? [] : [{ key: 'Escape', words: 'cancel drawing a partition', act: () => draw([]) }],

@@ -2,7 +2,7 @@
  * A group has a strand on a link if its leader is at one end and a member at the other. Keys without a leader have one on
  * each link between their replicas.
  */
-import type { GroupView, Overview } from '@synod/cli/overview'
+import type { GroupView, LinkView, Overview } from '@synod/cli/overview'
 
 export interface Strand {
   readonly group: string
@@ -12,9 +12,7 @@ export interface Strand {
 
 const maxStrands = 6
 
-export function strandsOf({ groups, replicaSets = {}, links }: Overview, name: string): readonly Strand[] {
-  const link = links[name]
-  if (link === undefined) return []
+export function strandsOf({ groups, replicaSets = {} }: Overview, link: LinkView): readonly Strand[] {
   const led = Object.entries(groups).filter(([, group]) => isOn(group, link.between))
   const voted = Object.entries(replicaSets).filter(([, { members }]) =>
     link.between.every(end => members[end] !== undefined),

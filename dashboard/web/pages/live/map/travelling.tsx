@@ -1,35 +1,23 @@
-/**
- * Replays an order on the map, in slow motion: each of its messages travels between two nodes as a dot, while a sentence
- * says what it is for.
- */
-import type { Overview } from '@synod/cli/overview'
 import type { OrderOutcome } from '@synod/cli/workloads'
 import { type CSSProperties, type ReactNode, useLayoutEffect, useRef, useState } from 'react'
 import { lookOf } from '../../../components/groups.tsx'
 import { isCalm } from '../../../components/motion.ts'
 import { durationText } from '../../../components/numbers.ts'
 import { useView } from '../../../feed/index.ts'
-import { type Bundle, type LineSegment, moved, type Point, type Size, visiblePart } from './geometry.ts'
+import { type LineSegment, moved, type Point, type Size, visiblePart } from './geometry.ts'
+import type { DrawnLink } from './link.tsx'
 import { type Replay, type Sentence, slowMotion, type Travel } from './slow-motion.ts'
-import { strandsOf } from './strands.ts'
-
-interface Link {
-  readonly name: string
-  readonly ends: readonly [string, string]
-  readonly bundle: Bundle
-}
 
 interface Props {
   readonly order: OrderOutcome
-  readonly overview: Overview
-  readonly links: readonly Link[]
+  readonly links: readonly DrawnLink[]
   /** Of each node. */
   readonly nodeSize: Size
   /** Where the sentences stand. */
   readonly words: CSSProperties
 }
 
-export function Travelling({ order, overview, links, nodeSize, words }: Props): ReactNode {
+export function Travelling({ order, links, nodeSize, words }: Props): ReactNode {
   const { value: story } = useView('story', { id: order.trace, near: order.atMs })
   const [replay, begin] = useState<Replay>()
   // What is heard of it later would begin the replay anew.
@@ -37,10 +25,11 @@ export function Travelling({ order, overview, links, nodeSize, words }: Props): 
     begin(isCalm() ? nothing : slowMotion(story.messages, story.lines))
   }
   const dots = replay?.travels.map(travel => {
-    const link = links.find(({ ends }) => ends.includes(travel.from) && ends.includes(travel.to))
-    if (link === undefined) return null
-    const { ends, bundle, name } = link
-    const strands = strandsOf(overview, name)
+    const drawn = links.find(
+      ({ link }) => link.between.includes(travel.from) && link.between.includes(travel.to),
+    )
+    if (drawn === undefined) return null
+    const { link, bundle, strands } = drawn
     const place = strands.findIndex(({ group }) => group === travel.group)
     const [one, other] = visiblePart(
       bundle.lines[place] ?? bundle.lines[0] ?? [bundle.middle, bundle.middle],
@@ -50,7 +39,7 @@ export function Travelling({ order, overview, links, nodeSize, words }: Props): 
       <Dot
         key={travel.id}
         travel={travel}
-        path={ends[0] === travel.from ? [one, other] : [other, one]}
+        path={link.between[0] === travel.from ? [one, other] : [other, one]}
         colour={strands[place] === undefined ? 'var(--ink)' : lookOf(strands[place].place).colour}
         label={moved(origin, bundle.outward, -2 * bundle.halfWidth - labelSpace)}
       />
