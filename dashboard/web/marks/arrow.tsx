@@ -45,7 +45,7 @@ export function Cross({ at: { x, y } }: { readonly at: Point }): ReactNode {
   return <path d={`M${x - 4} ${y - 4}l8 8m0-8l-8 8`} stroke="var(--bad)" strokeWidth="2" fill="none" />
 }
 
-function between(from: Point, to: Point, share: number): Point {
+export function between(from: Point, to: Point, share: number): Point {
   return { x: from.x + (to.x - from.x) * share, y: from.y + (to.y - from.y) * share }
 }
 

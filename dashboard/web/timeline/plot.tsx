@@ -1,5 +1,6 @@
 /** The timeline's pointer area: a click selects a time, dragging selects a range, and the wheel zooms and pans. */
 import { type PointerEvent, type ReactNode, useEffect, useRef, useState } from 'react'
+import { timeOfDay } from '../components/numbers.ts'
 import { useWheel, zoomPerPixel } from '../hooks/wheel.ts'
 import { hoverTime } from '../time-selection/hover.ts'
 import { useTimeline } from './context.tsx'
@@ -50,10 +51,8 @@ export function Plot({ height, isOpen, open, children }: Props): ReactNode {
         ref={place}
         role="slider"
         aria-label="Timeline position"
-        aria-valuetext={
-          selection.isLive ? 'now' : new Date(selection.at ?? selection.from ?? 0).toLocaleTimeString('en-GB')
-        }
-        aria-valuenow={selection.at ?? selection.from ?? 0}
+        aria-valuetext={selection.isLive ? 'now' : timeOfDay(selection.query.at ?? 0)}
+        aria-valuenow={selection.query.at ?? 0}
         tabIndex={0}
         className="absolute inset-0 cursor-crosshair touch-none select-none"
         onPointerDown={event => {

@@ -4,6 +4,7 @@ import { termLabel } from '@synod/cluster/recording'
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { lookUp } from '../../app/parameters.ts'
+import { inDisplayOrder } from '../../components/display-order.ts'
 import { Explained } from '../../components/explained.tsx'
 import { lookOf } from '../../components/groups.tsx'
 import { counted } from '../../components/numbers.ts'
@@ -39,9 +40,7 @@ interface Props {
 }
 
 function Chosen({ overview, group, slot }: Props): ReactNode {
-  const names = Object.keys(overview.groups).sort(
-    (one, other) => (overview.groups[one]?.place ?? 0) - (overview.groups[other]?.place ?? 0),
-  )
+  const names = inDisplayOrder(overview.groups)
   const name = group ?? names[0] ?? ''
   const view = lookUp(overview.groups, name)
   const set = lookUp(overview.replicaSets, name)

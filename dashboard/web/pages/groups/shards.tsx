@@ -4,8 +4,9 @@ import type { CSSProperties, ReactNode } from 'react'
 import type { ShardsView } from '../../../server/groups/shards.view.ts'
 import { lookOf } from '../../components/groups.tsx'
 import { hoversGroup } from '../../components/hovered-group.ts'
-import { bytes, digits } from '../../components/numbers.ts'
+import { digits } from '../../components/numbers.ts'
 import { useView } from '../../feed/index.ts'
+import { bytesText } from '../nodes/format.ts'
 
 type Part = ShardsView['shards'][number]
 
@@ -78,8 +79,7 @@ function Shard({ name, parts, chosen, groups }: ShardProps): ReactNode {
   const [to, from] = [first.group, last.source?.group ?? last.group]
   const share = (isIn: (part: Part) => boolean) =>
     `${(100 * sum(parts.filter(isIn), width)) / sum(parts, width)}%`
-  const { value, unit } = bytes(sum(parts, part => part.bytes))
-  const figures = `${value} ${unit}, ${digits(sum(parts, part => part.work))}/s`
+  const figures = `${bytesText(sum(parts, part => part.bytes))}, ${digits(sum(parts, part => part.work))}/s`
   const where = to === from ? to : `${from} → ${to}`
   const fill = (group: string, style: CSSProperties) => (
     <div

@@ -6,6 +6,7 @@ import { durationText } from '../../components/numbers.ts'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useSize } from '../../hooks/size.ts'
+import { Cross } from '../../marks/arrow.tsx'
 import { Axis } from '../../marks/axis.tsx'
 import { type TimeScale, timeScale } from '../../marks/time-scale.ts'
 import { Meanwhile } from './meanwhile.tsx'
@@ -176,9 +177,7 @@ function Line({ line, startMs, scale }: LineProps): ReactNode {
             strokeWidth="2"
           />
         ))}
-        {error !== undefined && (
-          <path d={`M${to - 4} 8.5l8 8m0-8l-8 8`} stroke="var(--bad)" strokeWidth="2" fill="none" />
-        )}
+        {error !== undefined && <Cross at={{ x: to, y: 12.5 }} />}
       </svg>
       {error !== undefined && depth > 0 && (
         <span

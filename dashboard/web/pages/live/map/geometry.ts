@@ -1,7 +1,7 @@
 /** Where the nodes of the map stand, and the strands between them. All lengths in pixels. */
 
 import type { Size } from '../../../hooks/size.ts'
-import type { Point } from '../../../marks/arrow.tsx'
+import { between, type Point } from '../../../marks/arrow.tsx'
 
 export type { Point, Size }
 
@@ -69,10 +69,6 @@ export function bundle(one: Point, other: Point, strands: number, mapMiddle: Poi
 
 export function moved(point: Point, direction: Point, by: number): Point {
   return { x: point.x + direction.x * by, y: point.y + direction.y * by }
-}
-
-export function between(one: Point, other: Point, part: number): Point {
-  return { x: one.x + (other.x - one.x) * part, y: one.y + (other.y - one.y) * part }
 }
 
 /** The part of a line between the edges of the nodes at its ends. `node`: the size of each. */

@@ -1,6 +1,7 @@
 /** Which nodes replicate each group, and which shards the group stores. A compact map has no room for this. */
 import { isDown, type Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
+import { inDisplayOrder } from '../../../components/display-order.ts'
 import { GroupDot } from '../../../components/groups.tsx'
 import { GroupLink, ShardsOf } from '../../nodes/group-cells.tsx'
 import { partsOf } from './node-box.tsx'
@@ -8,9 +9,11 @@ import { partsOf } from './node-box.tsx'
 const roleNames = { leads: 'leader', follows: 'follower', votes: 'voter' } as const
 
 export function Placement({ overview }: { readonly overview: Overview }): ReactNode {
-  const nodes = Object.entries(overview.nodes)
-    .toSorted(([, one], [, other]) => one.place - other.place)
-    .map(([id]) => ({ id, down: isDown(overview, id), parts: partsOf(overview, id) }))
+  const nodes = inDisplayOrder(overview.nodes).map(id => ({
+    id,
+    down: isDown(overview, id),
+    parts: partsOf(overview, id),
+  }))
   return (
     <div className="min-w-0 grow basis-80 overflow-x-auto">
       <table aria-label="Replica placement" className="w-full text-left">
