@@ -16,7 +16,6 @@ import type { PartProps } from './part-props.ts'
 import { Phases } from './phases.tsx'
 import { Work } from './work.tsx'
 
-const pageMargin = 24
 const axisHeight = 40
 const axisY = 29
 /** Axis labels this close to the cursor are hidden. */
@@ -65,12 +64,7 @@ export function Picture({ trace }: { readonly trace: RequestTrace }): ReactNode 
             <Work trace={trace} scale={scale} />
           </div>
           <Cursors trace={trace} scale={scale} />
-          <Wedge
-            fromMs={trace.beganAt}
-            toMs={trace.beganAt + trace.endMs}
-            left={pageMargin + gutter}
-            width={plot}
-          />
+          <Wedge fromMs={trace.beganAt} toMs={trace.beganAt + trace.endMs} width={plot} />
         </>
       )}
     </div>

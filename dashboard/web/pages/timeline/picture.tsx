@@ -28,7 +28,6 @@ interface Props {
   readonly groups: readonly string[]
 }
 
-const pageMargin = 24
 const top = 46
 /** The durations of gaps are written between the last lane and the axis. */
 const gapLabelHeight = 12
@@ -81,7 +80,7 @@ export function Picture({ past, slice, range, groups }: Props): ReactNode {
               {lacking.length > 0 && `The recording of ${lacking.join(' and ')} no longer covers this range.`}
             </p>
           )}
-          <Wedge fromMs={range.fromMs} toMs={range.toMs} left={pageMargin + gutter} width={width} />
+          <Wedge fromMs={range.fromMs} toMs={range.toMs} width={width} />
         </>
       )}
     </div>

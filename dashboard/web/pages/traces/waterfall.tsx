@@ -24,10 +24,7 @@ export function Waterfall({ id, near }: Props): ReactNode {
       <ViewBoundary news={news} reading="Loading the trace" lines={8}>
         {trace => (
           <>
-            <Head trace={trace} />
-            <div className="overflow-x-auto">
-              <Lines trace={trace} />
-            </div>
+            <Trace trace={trace} />
             <Meanwhile fromMs={trace.startMs} toMs={trace.endMs} />
           </>
         )}
@@ -42,14 +39,7 @@ export function RunWaterfall({ id }: Pick<Props, 'id'>): ReactNode {
     <section aria-label="Trace" className="px-6 pt-3 pb-4">
       <h1 className="sr-only">Trace of a run</h1>
       <ViewBoundary news={news} reading="Loading the trace" lines={8}>
-        {trace => (
-          <>
-            <Head trace={trace} />
-            <div className="overflow-x-auto">
-              <Lines trace={trace} />
-            </div>
-          </>
-        )}
+        {trace => <Trace trace={trace} />}
       </ViewBoundary>
     </section>
   )
@@ -58,7 +48,7 @@ export function RunWaterfall({ id }: Pick<Props, 'id'>): ReactNode {
 const likeButton =
   'flex h-[26px] shrink-0 items-center rounded-control border border-edge px-2.5 font-medium hover:border-ink'
 
-function Head({ trace }: { readonly trace: TraceView }): ReactNode {
+function Trace({ trace }: { readonly trace: TraceView }): ReactNode {
   const { title, explanation, missing, isStored, jaeger } = trace
   return (
     <>
@@ -82,6 +72,9 @@ function Head({ trace }: { readonly trace: TraceView }): ReactNode {
         )}
         {isStored && ' The recording has expired, so messages and the critical path are not shown.'}
       </p>
+      <div className="overflow-x-auto">
+        <Lines trace={trace} />
+      </div>
     </>
   )
 }
