@@ -4,7 +4,7 @@ import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
 import { messageText } from '../../../shared/request-trace/message-text.ts'
 import { durationText } from '../../components/numbers.ts'
 import { Arrow } from '../../marks/arrow.tsx'
-import { type Palette, paint } from './paint.ts'
+import { paint, resolvedColours } from './paint.ts'
 import { type ArrowMark, arrowAt, type Scene } from './scene.ts'
 
 interface Props {
@@ -27,7 +27,7 @@ export function Marks({ scene, colourOf, width, height }: Props): ReactNode {
     return () => dark.removeEventListener('change', update)
   }, [])
   // biome-ignore lint/correctness/useExhaustiveDependencies: the colours depend on the scheme
-  const palette = useMemo(() => paletteOf(colourOf), [colourOf, isDark])
+  const palette = useMemo(() => resolvedColours(colourOf), [colourOf, isDark])
   // biome-ignore lint/correctness/useExhaustiveDependencies: the canvas has the size of its place
   useEffect(() => {
     if (canvas.current !== null) paint(canvas.current, scene, palette)
@@ -95,22 +95,4 @@ function Hint({ arrow, within }: { readonly arrow: ArrowMark; readonly within: n
       </div>
     </div>
   )
-}
-
-/** A canvas cannot use CSS variables, so they are resolved through its computed style. That is slow, hence the cache. */
-function paletteOf(colourOf: Props['colourOf']): Palette {
-  const known = new Map<string, string>()
-  const computed = (canvas: HTMLCanvasElement, colour: string) => {
-    const found = known.get(colour)
-    if (found !== undefined) return found
-    canvas.style.color = colour
-    const value = getComputedStyle(canvas).color
-    known.set(colour, value)
-    return value
-  }
-  return canvas => ({
-    of: group => computed(canvas, colourOf(group)),
-    paper: computed(canvas, 'var(--paper)'),
-    bad: computed(canvas, 'var(--bad)'),
-  })
 }

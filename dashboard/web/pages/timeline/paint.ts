@@ -2,15 +2,31 @@
 import { type Point, shapeOf } from '../../marks/arrow.tsx'
 import type { ArrowMark, Scene } from './scene.ts'
 
-/** Returns a resolved colour, because a canvas cannot use CSS variables. */
-export type Colour = (group: string | undefined) => string
-
 export interface Colours {
-  readonly of: Colour
-  readonly paper: string
-  readonly bad: string
+  readonly of: (group: string | undefined) => string
+  /** Takes a CSS colour, such as `var(--paper)`. */
+  readonly resolve: (colour: string) => string
 }
-export type Palette = (canvas: HTMLCanvasElement) => Colours
+
+/** A canvas cannot use CSS variables, so they are resolved through a computed style. That is slow, hence the cache. */
+export function resolvedColours(colourOf: Colours['of']): Colours {
+  const known = new Map<string, string>()
+  const resolve = (colour: string): string => {
+    const value = known.get(colour) ?? computedColour(colour)
+    known.set(colour, value)
+    return value
+  }
+  return { of: group => resolve(colourOf(group)), resolve }
+}
+
+function computedColour(colour: string): string {
+  const probe = document.createElement('span')
+  probe.style.color = colour
+  document.body.append(probe)
+  const { color } = getComputedStyle(probe)
+  probe.remove()
+  return color
+}
 
 /** Above this count, arrows are thin and faint. */
 const crowded = 250
@@ -20,11 +36,11 @@ const solid: readonly number[] = []
 const dashed: readonly number[] = [4, 3]
 const dotted: readonly number[] = [1, 3]
 
-export function paint(canvas: HTMLCanvasElement, scene: Scene, palette: Palette): void {
+export function paint(canvas: HTMLCanvasElement, scene: Scene, colours: Colours): void {
   const context = canvas.getContext('2d')
   if (context === null) return
   clear(canvas, context)
-  paintOn(context, scene, palette(canvas))
+  paintOn(context, scene, colours)
 }
 
 export function paintOn(context: CanvasRenderingContext2D, scene: Scene, colours: Colours): void {
@@ -38,7 +54,7 @@ export function paintOn(context: CanvasRenderingContext2D, scene: Scene, colours
   const isCrowded = scene.arrows.length > crowded
   for (const arrow of scene.arrows) paintArrow(context, arrow, isCrowded, colours)
   context.lineWidth = 2
-  context.strokeStyle = colours.paper
+  context.strokeStyle = colours.resolve('var(--paper)')
   for (const { x, y, group } of scene.diamonds) {
     context.fillStyle = colours.of(group)
     trace(context, [
@@ -67,7 +83,7 @@ function paintArrow(
   context: CanvasRenderingContext2D,
   { from, to, group, message: { kind, lost, arrivedMs } }: ArrowMark,
   isCrowded: boolean,
-  { of, bad }: Colours,
+  { of, resolve }: Colours,
 ): void {
   const hasArrived = arrivedMs !== undefined
   const tip = hasArrived ? to : { x: from.x + 3, y: from.y + (to.y - from.y) * lostShare }
@@ -86,7 +102,7 @@ function paintArrow(
   if (hasArrived) {
     trace(context, [tip, ...shape.corners])
     context.fill()
-  } else if (lost !== undefined) cross(context, tip, bad)
+  } else if (lost !== undefined) cross(context, tip, resolve('var(--bad)'))
   context.globalAlpha = 1
 }
 

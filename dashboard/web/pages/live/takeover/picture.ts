@@ -4,7 +4,7 @@ import { coloursOf } from '../../../components/groups.tsx'
 import { durationText, exactTime } from '../../../components/numbers.ts'
 import { readView } from '../../../feed/index.ts'
 import { outlineIn, placedLanes, scaleFor } from '../../timeline/drawing.ts'
-import { type Colours, paintOn } from '../../timeline/paint.ts'
+import { paintOn, resolvedColours } from '../../timeline/paint.ts'
 import { laneMarksOf, sceneOf } from '../../timeline/scene.ts'
 import { closeTo, type Death } from './deaths.ts'
 
@@ -54,7 +54,8 @@ async function draw({ death, past, words, cost, cluster }: PictureData): Promise
   Object.assign(canvas, { width: size.width * pixels, height: size.height * pixels })
   const context = canvas.getContext('2d')
   if (context === null) throw new Error('this browser does not support canvas drawing')
-  const colour = computedColours()
+  const colours = resolvedColours(coloursOf(past.groups))
+  const colour = colours.resolve
   const { fontFamily } = getComputedStyle(document.body)
   const setFont = (weight: number, px: number): void => {
     context.font = `${weight} ${px}px ${fontFamily}`
@@ -81,7 +82,6 @@ async function draw({ death, past, words, cost, cluster }: PictureData): Promise
   const share = plot.height / placed.height
   const range = { fromMs: from, toMs: to }
   const { xOf } = scaleFor(outlineIn(closeup), [death.fromMs, death.toMs], range, death.fromMs, width / share)
-  const colourOf = coloursOf(past.groups)
   context.textBaseline = 'middle'
   for (const { node, y } of placed.nodes)
     text(node, margin, plot.top + y * share, { px: 24, weight: 600, maxWidth: nodeWidth })
@@ -111,12 +111,7 @@ async function draw({ death, past, words, cost, cluster }: PictureData): Promise
   for (const { node, group, fromMs, toMs = to } of Object.values(past.leads)) {
     const y = placed.ys[`${node} ${group}`]
     if (y === undefined || toMs < from || fromMs > to) continue
-    line(xOf(Math.max(from, fromMs)), xOf(Math.min(to, toMs)), y, 4, colour(colourOf(group)))
-  }
-  const colours: Colours = {
-    of: group => colour(colourOf(group)),
-    paper: colour('var(--paper)'),
-    bad: colour('var(--bad)'),
+    line(xOf(Math.max(from, fromMs)), xOf(Math.min(to, toMs)), y, 4, colours.of(group))
   }
   paintOn(context, sceneOf(laneMarksOf(closeup, placed), xOf, range), colours)
   context.restore()
@@ -137,16 +132,4 @@ async function draw({ death, past, words, cost, cluster }: PictureData): Promise
   const maxX = size.width - margin - context.measureText(took).width
   text(took, Math.min(maxX, Math.max(failedX + 8, marker(death.toMs, '--ink'))), plot.top - 22, label)
   return canvas
-}
-
-/** A canvas knows no variables. */
-function computedColours(): (colour: string) => string {
-  const probe = document.createElement('span')
-  return colour => {
-    probe.style.color = colour
-    document.body.append(probe)
-    const { color } = getComputedStyle(probe)
-    probe.remove()
-    return color
-  }
 }
