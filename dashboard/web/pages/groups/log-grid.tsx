@@ -1,3 +1,4 @@
+import type { GroupView } from '@synod/cli/overview'
 import { termLabel } from '@synod/cluster/recording'
 import { useNavigate } from '@tanstack/react-router'
 import type { KeyboardEvent, ReactNode } from 'react'
@@ -6,10 +7,9 @@ import { lookOf } from '../../components/groups.tsx'
 import { digits } from '../../components/numbers.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
 
-interface Props {
+export interface LogProps {
   readonly group: string
-  readonly members: readonly string[]
-  readonly place: number
+  readonly view: GroupView
   readonly log: LogView
   readonly slot: number | undefined
 }
@@ -22,7 +22,7 @@ const cells: Readonly<Record<Cell, string>> = {
   '.': 'empty',
 }
 
-export function LogGrid({ group, members, place, log, slot }: Props): ReactNode {
+export function LogGrid({ group, view: { members, place }, log, slot }: LogProps): ReactNode {
   const navigate = useNavigate()
   const { first, last, chosen } = log
   const slots = Array.from({ length: last - first + 1 }, (_, index) => first + index)
@@ -218,14 +218,7 @@ function Box({ cell, colour, place }: BoxProps): ReactNode {
   )
 }
 
-interface LegendProps {
-  readonly colour: string
-  readonly row: number
-  readonly chosen: number
-  readonly columns: number
-}
-
-function Legend({ colour, row, chosen, columns }: LegendProps): ReactNode {
+function Legend({ colour, row, chosen, columns }: Omit<RowProps, 'node' | 'replica'>): ReactNode {
   return (
     <div
       className="flex flex-wrap items-center gap-x-5 gap-y-1 text-ink2 text-label"

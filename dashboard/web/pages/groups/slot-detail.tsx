@@ -1,21 +1,19 @@
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
-import type { LogView } from '../../../server/groups/log.view.ts'
 import type { SlotView } from '../../../server/groups/slot.view.ts'
 import { Button } from '../../components/button.tsx'
 import { durationText, exactTime } from '../../components/numbers.ts'
 import { Loading } from '../../components/panel.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
+import type { LogProps } from './log-grid.tsx'
 
-interface Props {
-  readonly group: string
+interface Props extends LogProps {
   readonly slot: number
-  readonly log: LogView
-  readonly members: readonly string[]
 }
 
-export function SlotDetail({ group, slot, log, members }: Props): ReactNode {
+export function SlotDetail(props: Props): ReactNode {
+  const { group, slot } = props
   const news = useView('slot', { group, slot })
   return (
     <section aria-label={`Slot ${slot}`} className="mt-4 min-h-28 border-ink border-t-[1.5px] pt-2.5">
@@ -43,7 +41,7 @@ export function SlotDetail({ group, slot, log, members }: Props): ReactNode {
             <div className="mt-2 grid grid-cols-1 gap-8 min-[900px]:grid-cols-[minmax(0,1fr)_168px_232px]">
               <Commands view={view} />
               <Disks key={slot} group={group} slot={slot} trace={view.request?.trace} />
-              <Why slot={slot} log={log} members={members} />
+              <Why {...props} />
             </div>
           </>
         )}
@@ -131,13 +129,7 @@ function DiskTimes({ group, slot, trace }: DisksProps & { readonly trace: string
   )
 }
 
-interface WhyProps {
-  readonly slot: number
-  readonly log: LogView
-  readonly members: readonly string[]
-}
-
-function Why({ slot, log: { first, chosen, replicas }, members }: WhyProps): ReactNode {
+function Why({ slot, log: { first, chosen, replicas }, view: { members } }: Props): ReactNode {
   const silent = members.filter(node => replicas[node] === undefined)
   const lacking = Object.entries(replicas).filter(([, { cells }]) => cells[slot - first] === 'm')
   const [late] = lacking

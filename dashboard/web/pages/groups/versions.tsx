@@ -65,13 +65,11 @@ function Versions({ overview, name, set }: Props): ReactNode {
   )
 }
 
-interface GridProps {
-  readonly overview: Overview
-  readonly set: ReplicaSetView
-  readonly versions: VersionsView
-}
-
-function Grid({ overview, set, versions: { keys } }: GridProps): ReactNode {
+function Grid({
+  overview,
+  set,
+  versions: { keys },
+}: Omit<Props, 'name'> & { readonly versions: VersionsView }): ReactNode {
   const names = Object.keys(keys).sort()
   const total = Math.max(0, ...Object.values(set.members).map(({ keys: own = 0 }) => own))
   const head = 'h-7 px-1 text-right font-normal'

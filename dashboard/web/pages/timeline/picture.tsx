@@ -5,6 +5,7 @@ import { type ReactNode, useMemo } from 'react'
 import type { PastView } from '../../../server/history/past.view.ts'
 import { coloursOf } from '../../components/groups.tsx'
 import { counted, digits, durationText, exactTime } from '../../components/numbers.ts'
+import type { Column } from '../../components/table.tsx'
 import { useSize } from '../../hooks/size.ts'
 import { Figure, gutter } from '../../marks/figure.tsx'
 import { LaneNames } from '../../marks/lane-names.tsx'
@@ -32,13 +33,11 @@ const top = 46
 /** The durations of gaps are written between the last lane and the axis. */
 const gapLabelHeight = 12
 
-export function Picture({ past, slice, range, groups }: Props): ReactNode {
+export function Picture(props: Props): ReactNode {
+  const { past, slice, range } = props
   const [ref, size] = useSize()
   const width = Math.max(1, size.width - gutter)
-  const { zeroMs, placed, landmarks, scale, xOf, scene, colourOf } = useDrawing(
-    { past, slice, range, groups },
-    width,
-  )
+  const { zeroMs, placed, landmarks, scale, xOf, scene, colourOf } = useDrawing(props, width)
   const height = placed.height + gapLabelHeight
   const { messages, fsyncs, oneIn, leftOut, unsent, errorMs, recorded } = slice
   const written = fsyncs.reduce((sum, { count }) => sum + count, 0)
@@ -137,20 +136,15 @@ function EmptyNotice({ isLong }: { readonly isLong: boolean }): ReactNode {
   )
 }
 
-const columns = [
-  {
-    head: 'sent',
-    cell: ({ sentMs }: SliceMessage) => exactTime(sentMs),
-    by: ({ sentMs }: SliceMessage) => sentMs,
-    className: 'w-28',
-  },
-  { head: 'message', cell: ({ type }: SliceMessage) => type },
-  { head: 'from', cell: ({ from }: SliceMessage) => from },
-  { head: 'to', cell: ({ to }: SliceMessage) => to },
+const columns: readonly Column<SliceMessage>[] = [
+  { head: 'sent', cell: ({ sentMs }) => exactTime(sentMs), by: ({ sentMs }) => sentMs, className: 'w-28' },
+  { head: 'message', cell: ({ type }) => type },
+  { head: 'from', cell: ({ from }) => from },
+  { head: 'to', cell: ({ to }) => to },
   {
     head: 'latency',
-    cell: ({ sentMs, arrivedMs, lost }: SliceMessage) =>
+    cell: ({ sentMs, arrivedMs, lost }) =>
       arrivedMs === undefined ? (lost ?? 'unknown') : durationText(arrivedMs - sentMs),
     align: 'right',
   },
-] as const
+]

@@ -25,9 +25,12 @@ export function nodeSize({ groups, replicaSets = {} }: Overview, isSmall: boolea
   }
 }
 
-interface Props {
+interface NodeProps {
   readonly overview: Overview
   readonly id: string
+}
+
+interface Props extends NodeProps {
   readonly at: Point
   readonly size: Size
   readonly isSmall: boolean
@@ -88,9 +91,7 @@ function othersIn({ nodes }: Overview): number {
 const changes = { joins: 'joining', leaves: 'draining', left: 'removed' } as const
 const slowLabels = { disk: 'slow disk', 'event loop': 'slow loop' } as const
 
-interface ConditionProps {
-  readonly overview: Overview
-  readonly id: string
+interface ConditionProps extends NodeProps {
   /** Shown if nothing is wrong. Default: the request rate. */
   readonly healthy?: ReactNode
 }
@@ -224,7 +225,7 @@ export function partsOf({ nodes, groups, replicaSets = {} }: Overview, id: strin
 
 const compactLines = 2
 
-function LedGroups({ overview, id }: { readonly overview: Overview; readonly id: string }): ReactNode {
+function LedGroups({ overview, id }: NodeProps): ReactNode {
   const all = partsOf(overview, id)
   const led = all.filter(({ role }) => role === 'leads')
   const shown = led.length > compactLines ? led.slice(0, compactLines - 1) : led
@@ -248,7 +249,7 @@ function LedGroups({ overview, id }: { readonly overview: Overview; readonly id:
   )
 }
 
-function Groups({ overview, id }: { readonly overview: Overview; readonly id: string }): ReactNode {
+function Groups({ overview, id }: NodeProps): ReactNode {
   const all = partsOf(overview, id)
   const isCrowded = all.length > maxGroups
   // If not all have room, what the node leads says more than what it follows.
