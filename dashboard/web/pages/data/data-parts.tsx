@@ -33,24 +33,6 @@ export function DataLink({ select, className = link, children }: DataLinkProps):
   )
 }
 
-export function ListItem({
-  select,
-  isSelected,
-  children,
-}: DataLinkProps & { readonly isSelected: boolean }): ReactNode {
-  const look = isSelected ? 'border-ink bg-wash' : 'border-transparent'
-  return (
-    <li className="border-rule border-b">
-      <DataLink
-        select={select}
-        className={`flex justify-between gap-3 border-l-2 px-2 py-1.5 hover:bg-wash ${look}`}
-      >
-        {children}
-      </DataLink>
-    </li>
-  )
-}
-
 /** Isolated, so that right-to-left text cannot reorder its neighbours. */
 export function Literal({
   text,

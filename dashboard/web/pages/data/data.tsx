@@ -6,7 +6,7 @@ import { Empty, Head } from '../../components/panel.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { ListItem, type Selection, type Source, useSelection } from './data-parts.tsx'
+import { DataLink, type Selection, type Source, useSelection } from './data-parts.tsx'
 import { Details } from './details.tsx'
 import { KeyList } from './key-list.tsx'
 
@@ -28,8 +28,8 @@ const Browser = memo(({ hasActors }: { readonly hasActors: boolean }): ReactNode
       className={`wrap-anywhere grid grid-cols-1 gap-x-9 gap-y-6 ${key === undefined ? 'min-[1000px]:grid-cols-[170px_minmax(0,1fr)]' : 'min-[1000px]:grid-cols-[170px_minmax(0,1fr)_minmax(0,1fr)]'}`}
     >
       <div className="space-y-6">
-        {hasActors && <Types source={source} />}
-        <Keyspaces source={source} selectsFirst={!hasActors} />
+        {hasActors && <Types selectsFirst={source === undefined} />}
+        <Keyspaces selectsFirst={source === undefined && !hasActors} />
       </div>
       {source !== undefined && (
         <>
@@ -47,24 +47,39 @@ function sourceOf({ type, keyspace }: Selection): Source | undefined {
 }
 
 interface SourcesProps {
-  readonly source: Source | undefined
+  readonly selectsFirst: boolean
 }
 
 const sourceList = 'max-h-52 overflow-y-auto min-[1000px]:max-h-[50vh]'
 
-function Types({ source }: SourcesProps): ReactNode {
+function SourceItem({ of, name, children }: Source & { readonly children: ReactNode }): ReactNode {
+  const selected = sourceOf(useSelection())
+  const look = selected?.of === of && selected.name === name ? 'border-ink bg-wash' : 'border-transparent'
+  return (
+    <li className="border-rule border-b">
+      <DataLink
+        select={{ [of]: name }}
+        className={`flex justify-between gap-3 border-l-2 px-2 py-1.5 hover:bg-wash ${look}`}
+      >
+        {children}
+      </DataLink>
+    </li>
+  )
+}
+
+function Types({ selectsFirst }: SourcesProps): ReactNode {
   const news = useView('actorTypes')
   const [largest] = news.value?.types.toSorted((one, other) => other.count - one.count) ?? []
-  useDefault('type', source === undefined ? largest?.type : undefined)
+  useDefault('type', selectsFirst ? largest?.type : undefined)
   const { runTypes = [] } = news.value ?? {}
   const item = ({ type, count, isLowerBound }: ValueOf<'actorTypes'>['types'][number]): ReactNode => (
-    <ListItem key={type} select={{ type }} isSelected={source?.of === 'type' && source.name === type}>
+    <SourceItem key={type} of="type" name={type}>
       <span>{type}</span>{' '}
       <span className="shrink-0 text-ink2">
         {digits(count)}
         {isLowerBound && '+'}
       </span>
-    </ListItem>
+    </SourceItem>
   )
   return (
     <>
@@ -93,9 +108,9 @@ function Types({ source }: SourcesProps): ReactNode {
   )
 }
 
-function Keyspaces({ source, selectsFirst }: SourcesProps & { readonly selectsFirst: boolean }): ReactNode {
+function Keyspaces({ selectsFirst }: SourcesProps): ReactNode {
   const news = useView('keyspaces')
-  useDefault('keyspace', source === undefined && selectsFirst ? news.value?.names[0] : undefined)
+  useDefault('keyspace', selectsFirst ? news.value?.names[0] : undefined)
   return (
     <section aria-label="Keyspaces">
       <Head title="Keyspaces" />
@@ -103,13 +118,9 @@ function Keyspaces({ source, selectsFirst }: SourcesProps & { readonly selectsFi
         {({ names }) => (
           <ul className={sourceList}>
             {names.map(keyspace => (
-              <ListItem
-                key={keyspace}
-                select={{ keyspace }}
-                isSelected={source?.of === 'keyspace' && source.name === keyspace}
-              >
+              <SourceItem key={keyspace} of="keyspace" name={keyspace}>
                 {keyspace}
-              </ListItem>
+              </SourceItem>
             ))}
           </ul>
         )}
