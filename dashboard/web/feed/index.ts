@@ -1,17 +1,15 @@
 /** What the server tells, and what a page can do. */
 import { createContext, useCallback, useContext, useSyncExternalStore } from 'react'
 import type { QueryOf, ValueOf, ViewName } from '../../server/views/index.ts'
-import { FeedClient, type Seen } from './feed.ts'
+import type { FeedClient, Seen } from './feed.ts'
 import { noteAction } from './repeats.ts'
 import { addressOf } from './root.ts'
 import { leaveIfSignedOut } from './sign-in.ts'
 
-export { FeedClient }
-
 const Context = createContext<FeedClient | undefined>(undefined)
 export const FeedProvider = Context.Provider
 
-export function useFeed(): FeedClient {
+function useFeed(): FeedClient {
   const feed = useContext(Context)
   if (feed === undefined) throw new Error('this component must be inside a feed provider')
   return feed
@@ -43,7 +41,7 @@ export function useSilence(): number | undefined {
   })
 }
 
-/** Reads a view once. Throws `RefusedRequest`. */
+/** Reads a view once. Throws the server's reason. */
 export async function readView<Name extends ViewName>(
   name: Name,
   query: Partial<QueryOf<Name>>,
@@ -54,10 +52,7 @@ export async function readView<Name extends ViewName>(
   return answerOf(await fetch(addressOf(`/api/views/${name}?${new URLSearchParams(values)}`)))
 }
 
-/** The server's words for a request that it did not carry out. */
-export class RefusedRequest extends Error {}
-
-/** Sends an action: `act('POST', '/api/faults', { kind: 'kill', node: 'n1' })`. Throws `RefusedRequest`. */
+/** Sends an action: `act('POST', '/api/faults', { kind: 'kill', node: 'n1' })`. Throws the server's reason. */
 export async function act<Answer>(method: 'POST' | 'DELETE', path: string, body?: object): Promise<Answer> {
   noteAction()
   const answer = await fetch(addressOf(path), {
@@ -74,7 +69,7 @@ async function answerOf<Answer>(answer: Response): Promise<Answer> {
   leaveIfSignedOut(answer)
   const text = await answer.text()
   if (answer.ok) return (text === '' ? undefined : JSON.parse(text)) as Answer
-  throw new RefusedRequest(detailIn(text) ?? `the server returned HTTP ${answer.status}`)
+  throw new Error(detailIn(text) ?? `the server returned HTTP ${answer.status}`)
 }
 
 function detailIn(text: string): string | undefined {

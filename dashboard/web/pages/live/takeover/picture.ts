@@ -33,7 +33,7 @@ const groupWidth = 88
 const gutter = nodeWidth + groupWidth + 20
 const plot = { top: 210, height: 340 }
 
-/** Downloads it as a PNG. Throws `RefusedRequest` if nobody has recorded the moment. */
+/** Downloads it as a PNG. Throws if nobody has recorded the moment. */
 export async function savePicture(data: PictureData): Promise<void> {
   const canvas = await draw(data)
   const blob = await new Promise<Blob | null>(resolve => canvas.toBlob(resolve, 'image/png'))
