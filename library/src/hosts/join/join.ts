@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs'
 import { detached } from '@synod/cluster/client/tracing.ts'
 import { loadTls } from '@synod/cluster/config/tls-material.ts'
 import { writableFolder } from '@synod/cluster/process/failure.ts'
-import { deferredApp, deferredMethod, isBuilding } from '../../application/build-phase.ts'
+import { deferredApp, isBuilding } from '../../application/build-phase.ts'
 import { checkRunTypes } from '../../application/run-types.ts'
 import { explainBusyStore, lockFolder } from './join-folder.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
@@ -40,7 +40,7 @@ async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
   return {
     ...deferredApp(member),
     ready: Promise.resolve(),
-    backup: deferredMethod(member, 'backup'),
+    backup: async (file, options) => (await member()).backup(file, options),
     async leave(options) {
       checkLeaveOptions(options)
       await (await opening)?.leave(options)

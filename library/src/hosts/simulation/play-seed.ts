@@ -6,7 +6,7 @@ import {
   Simulation,
 } from '@synod/runtime/simulation'
 import type { App } from '../../application/application.ts'
-import { AnyProcess } from './any-process.ts'
+import { anyProcess } from './any-process.ts'
 import { type BackgroundError, BackgroundErrors } from './background-errors.ts'
 import { Caller } from './caller.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from './process.ts'
@@ -73,7 +73,7 @@ export async function playSeed(
         ? processes
         : await within(user, async () => Array.from({ length: clients }, () => connect(immortal)))
     const replicas = processes.flatMap(process => process.replicas)
-    const app = new AnyProcess(used, user, sim.random.fork('processes'), replicas, losesResponse)
+    const app = anyProcess(used, user, sim.random.fork('processes'), replicas, losesResponse)
     const isAlone = nodes.length === 1 && clients === undefined
     const running = isAlone ? storms.runAlone(processes[0] as Process) : storms.run(processes)
     running.catch(user.failed)
@@ -84,7 +84,7 @@ export async function playSeed(
       const run = () => {
         const joined =
           clients === undefined ? { application: process.joinedBy(caller), isUp: true } : connect(caller)
-        const own = new AnyProcess([joined], caller, random, replicas, losesResponse)
+        const own = anyProcess([joined], caller, random, replicas, losesResponse)
         return program(own, number)
       }
       return within(caller, () => Promise.race([run(), caller.ended]))
