@@ -1,14 +1,14 @@
 /** The connections of one `serve` in one process, and the limits that they share (SPEC.md, LQ10 and LQ13). */
 
-import type { Application } from '../application/application.ts'
+import type { Wiring } from '../application/wiring.ts'
 import { encode, type Failure, type ServerMessage, sequenceQuery } from '../browser/protocol.ts'
 import type { Ticket } from '../data/watch/freshness.ts'
 import type { Frame, Peer } from './channel.ts'
 import { EndpointLog } from './endpoint-log.ts'
 import type { Authenticate } from './handshake.ts'
-import { sequenceQueryOf } from './mutations.ts'
+import { type MutationPorts, sequenceQueryOf } from './mutations.ts'
 import type { Api } from './outcomes.ts'
-import { LiveQueries, type QueryListener } from './queries.ts'
+import { LiveQueries, type QueryListener, type QueryPorts } from './queries.ts'
 import { type Result, ResultFrames, type ResultHeader } from './result.ts'
 import { type Handshake, handshakeInterrupted, handshakeTicks, Session, type SessionHost } from './session.ts'
 import { type Telemetry, telemetryOf, type Usage } from './telemetry.ts'
@@ -19,8 +19,10 @@ const maxRevocationBytes = 1 << 20
 
 const revocationBytes = (user: string): number => 100 + 2 * user.length
 
+type EndpointPorts = QueryPorts & MutationPorts & Pick<Wiring, 'log' | 'fence'>
+
 export class Endpoint implements SessionHost, QueryListener {
-  readonly app: Application
+  readonly wiring: EndpointPorts
   readonly api: Api
   readonly authenticate: Authenticate
   readonly log: EndpointLog
@@ -37,11 +39,10 @@ export class Endpoint implements SessionHost, QueryListener {
   readonly #frames = new ResultFrames()
   #isClosed = false
 
-  constructor(app: Application, api: Api, authenticate: Authenticate) {
-    const { wiring } = app
+  constructor(wiring: EndpointPorts, api: Api, authenticate: Authenticate) {
     const { groups, freshness } = wiring
-    this.app = app
-    this.api = { ...api, functions: new Map(api.functions).set(sequenceQuery, sequenceQueryOf(app)) }
+    this.wiring = wiring
+    this.api = { ...api, functions: new Map(api.functions).set(sequenceQuery, sequenceQueryOf(wiring)) }
     this.authenticate = authenticate
     this.log = new EndpointLog(wiring)
     this.validations = new Validations(wiring.store.environment, api.limits.maxBytes / 4)
@@ -81,7 +82,7 @@ export class Endpoint implements SessionHost, QueryListener {
   revoke(user: string): void {
     if (this.#isClosed) return
     if (!this.#revocations.has(user)) this.#revocationBytes += revocationBytes(user)
-    this.#revocations.set(user, { ticket: this.app.wiring.freshness.now(), ticks: 0 })
+    this.#revocations.set(user, { ticket: this.wiring.freshness.now(), ticks: 0 })
     for (const session of this.sessions)
       if (session.caller?.user === user)
         session.close({ code: 'UNAUTHENTICATED', message: 'the server has ended the session' })
@@ -110,7 +111,7 @@ export class Endpoint implements SessionHost, QueryListener {
 
   /** Calls `listener` once a second until the endpoint closes. */
   onTick(listener: () => void): void {
-    if (!this.#isClosed) this.#cleanups.push(this.app.wiring.freshness.monitor([], listener))
+    if (!this.#isClosed) this.#cleanups.push(this.wiring.freshness.monitor([], listener))
   }
 
   onClose(session: Session, failure: Failure | undefined): void {
@@ -152,7 +153,7 @@ export class Endpoint implements SessionHost, QueryListener {
   }
 
   #outage(): Failure | undefined {
-    if (this.#isClosed || this.app.wiring.fence.reason !== undefined) return shuttingDown
+    if (this.#isClosed || this.wiring.fence.reason !== undefined) return shuttingDown
     const isIsolated = this.queries.sources.every(({ probe }) => probe.isStale)
     return isIsolated ? { code: 'UNAVAILABLE', message: 'the server cannot reach its cluster' } : undefined
   }

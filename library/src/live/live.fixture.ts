@@ -111,7 +111,7 @@ export function playLive<Api extends LiveApi>(
       const endpoints: Endpoint[] = []
       const endpoint = (at: number) => {
         endpoints[at] ??= new Endpoint(
-          apps[at] as Application,
+          (apps[at] as Application).wiring,
           { functions: functionsOf(api), limits: limitsOf(limits) },
           authenticate,
         )

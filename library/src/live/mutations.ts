@@ -3,7 +3,7 @@
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import { errorMessage } from '@synod/runtime/protocol'
 import { z } from 'zod'
-import type { Application } from '../application/application.ts'
+import type { Wiring } from '../application/wiring.ts'
 import { encode, type Failure, type MutateRequest } from '../browser/protocol.ts'
 import { decodeOnce, runOnce } from '../data/idempotency/model/once.ts'
 import { mutationKeyInfix, ResultExpired } from '../data/idempotency/model/records.ts'
@@ -15,19 +15,21 @@ import { type AnyFunction, type LiveCaller, query } from './definition.ts'
 import type { EndpointLog } from './endpoint-log.ts'
 import { type Api, functionOf, invoke, RequestError, subjectOf } from './outcomes.ts'
 import type { Lane } from './scheduler.ts'
-import { telemetryOf } from './telemetry.ts'
+import { type TelemetryPorts, telemetryOf } from './telemetry.ts'
 import type { Validations } from './validations.ts'
 
 /** The encoded `Outcome`, or a request to send the mutation again. */
 export type Verdict = string | { readonly isInDoubt: boolean }
 
 /** With the retention of other keys, one busy connection could use up the keys that jobs and `once` need too. */
-export function keyRetentionMs({ wiring }: Application): number {
-  return Math.min(wiring.retention.retentionMs, 3_600_000)
+export function keyRetentionMs({ retention }: Pick<Wiring, 'retention'>): number {
+  return Math.min(retention.retentionMs, 3_600_000)
 }
 
+export type MutationPorts = TelemetryPorts & Pick<Wiring, 'calls' | 'transact' | 'once' | 'retention'>
+
 export interface MutationHost {
-  readonly app: Application
+  readonly wiring: MutationPorts
   readonly api: Api
   readonly log: EndpointLog
   readonly validations: Validations
@@ -46,11 +48,11 @@ function sequenceKey({ user }: LiveCaller, client: string): string {
  * [LQ24] A client subscribes to its sequence number, to remove an optimistic update in the batch that reflects the mutation.
  * The response comes later, so the page would otherwise show the change twice.
  */
-export function sequenceQueryOf({ wiring }: Application): AnyFunction {
+export function sequenceQueryOf({ once }: Pick<Wiring, 'once'>): AnyFunction {
   return query({
     args: z.string().regex(/^[\w-]{8,64}$/),
     run: async (db, caller, client) =>
-      decodeOnce((await db.read(wiring.once, sequenceKey(caller, client))).state)?.result ?? 0,
+      decodeOnce((await db.read(once, sequenceKey(caller, client))).state)?.result ?? 0,
   })
 }
 
@@ -61,7 +63,7 @@ export async function runMutation(
   request: MutateRequest,
   lane: Lane,
 ): Promise<Verdict> {
-  const { app, api, log, validations } = host
+  const { wiring, api, log, validations } = host
   const { name, key, expiresAt, isInDoubt, client, sequence } = request
   const subject = subjectOf(api, 'mutation', name)
   // The key starts with the user, so that `erase` deletes the stored results with the tenant.
@@ -77,7 +79,6 @@ export async function runMutation(
   }
   // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
   const once = async (body: (tx: Drafts) => Promise<string>, named?: FunctionName): Promise<string> => {
-    const { wiring } = app
     const inTime = (tx: Drafts): Promise<string> => {
       if (Date.now() <= expiresAt) return body(tx)
       throw new RequestError('UNAVAILABLE', `${name} arrived too late to be run safely`, {
@@ -85,7 +86,7 @@ export async function runMutation(
       })
     }
     const attempt = wiring.transact(tx =>
-      runOnce(tx, wiring.once, scopedKey, () => inTime(tx), keyRetentionMs(app)),
+      runOnce(tx, wiring.once, scopedKey, () => inTime(tx), keyRetentionMs(wiring)),
     )
     return wiring.calls.run('once', scopedKey, of => attempt(of).catch(error => onError(error, of)), {
       kind: 'transaction',
@@ -104,17 +105,17 @@ export async function runMutation(
       tx.usage,
     )
     if (!isOrdered(api, request)) return running
-    const record = tx.get(app.wiring.once, sequenceKey(caller, client))
+    const record = tx.get(wiring.once, sequenceKey(caller, client))
     // The function runs first, so that a retry reports the same error as the attempt whose response was lost.
     const [outcome, last] = await Promise.all([running, record.read()])
     if (Number(last?.result) > sequence)
       throw new RequestError('UNAVAILABLE', `${name} cannot commit after a later mutation of its client`)
     await record.record(sequence)
-    await record.expireIn(keyRetentionMs(app))
+    await record.expireIn(keyRetentionMs(wiring))
     return outcome
   }
   try {
-    return await telemetryOf(app.wiring).measure(subject, () => once(call, functionOf(api, 'mutation', name)))
+    return await telemetryOf(wiring).measure(subject, () => once(call, functionOf(api, 'mutation', name)))
   } catch (error) {
     const verdict = verdictOf(error, name)
     if (typeof verdict === 'object')

@@ -36,7 +36,7 @@ const queryBytes = 800
 export const subscriberBytes = 300
 const minExpiryMs = 50
 
-type QueryPorts = RunPorts & TelemetryPorts & PassPorts['reads'] & Pick<Wiring, 'stats'>
+export type QueryPorts = RunPorts & TelemetryPorts & PassPorts['reads'] & Pick<Wiring, 'stats'>
 
 export class LiveQueries {
   bytes = 0

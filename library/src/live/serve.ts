@@ -63,7 +63,9 @@ export function serve<Api, Caller extends LiveCaller>(
   const connect = (): { readonly endpoint: Endpoint; readonly link: Link } => {
     if (isClosed) throw usageError('the endpoint is closed')
     const { application: app, link } = host.liveLink()
-    const endpoint = getOrCreate(endpoints, app, () => detached(() => new Endpoint(app, api, authenticate)))
+    const endpoint = getOrCreate(endpoints, app, () =>
+      detached(() => new Endpoint(app.wiring, api, authenticate)),
+    )
     return { endpoint, link }
   }
   const close = (): void => {

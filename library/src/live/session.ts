@@ -28,6 +28,7 @@ import { View, type ViewHost, type ViewOwner } from './view.ts'
 
 /** What the sessions of an endpoint share. */
 export interface SessionHost extends Authenticator, ViewHost, MutationQueueHost {
+  readonly wiring: ViewHost['wiring'] & MutationQueueHost['wiring']
   /** The sessions that must `review` their subscriptions after the next read point. */
   readonly waiting: Set<Session>
   isRevokedSince(user: string, ticket: Ticket): boolean
@@ -61,11 +62,11 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
 
   constructor(host: SessionHost, peer: Peer, handshake: Handshake) {
     this.host = host
-    this.openedAt = host.app.wiring.freshness.now()
+    this.openedAt = host.wiring.freshness.now()
     this.channel = new Channel(
       peer,
       host.api.limits.maxMessagesPerSecond,
-      host.app.wiring.store.environment.unique,
+      host.wiring.store.environment.unique,
     )
     this.#peer = peer
     this.#handshake = handshake
@@ -206,20 +207,20 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
   }
 
   async #greet(handshake: Handshake, { token }: ClientMessage & { type: 'hello' }): Promise<void> {
-    const { app, api } = this.host
+    const { wiring, api } = this.host
     const request = { ...handshake, token }
     const identity = await identify(this.host, request)
     if ('code' in identity) return this.close(identity)
     // `authenticate` may have read this user's session before it was revoked.
     if (this.host.isRevokedSince(identity.caller.user, this.openedAt)) return this.close(handshakeInterrupted)
-    this.#credentials = new Credentials(this, app.wiring.store.environment, request, identity)
+    this.#credentials = new Credentials(this, wiring.store.environment, request, identity)
     this.#send({
       type: 'welcome',
       revision: protocolRevision,
       user: createHash('sha256').update(identity.caller.user).digest('base64url'),
-      atMs: app.wiring.store.environment.nowMs(),
+      atMs: wiring.store.environment.nowMs(),
       // The other half allows for differences between the clocks of the processes.
-      keysExpireAt: Date.now() + keyRetentionMs(app) / 2,
+      keysExpireAt: Date.now() + keyRetentionMs(wiring) / 2,
       maxMessageBytes: api.limits.maxMessageBytes,
       maxSubscriptions: api.limits.maxSubscriptions,
       maxMutations: api.limits.maxMutations,

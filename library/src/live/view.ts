@@ -1,6 +1,6 @@
 /** The subscriptions of one connection. It sends their results in batches that form one snapshot (SPEC.md, LQ8, LQ9 and LQ19). */
 
-import type { Application } from '../application/application.ts'
+import type { Wiring } from '../application/wiring.ts'
 import type { SubscribeRequest } from '../browser/protocol.ts'
 import type { Freshness, Ticket } from '../data/watch/freshness.ts'
 import type { Channel, Frame } from './channel.ts'
@@ -11,7 +11,7 @@ import { headOf, type Result, type ResultHeader } from './result.ts'
 import { behindOthers, neverValid, type Validity } from './validity.ts'
 
 export interface ViewHost {
-  readonly app: Application
+  readonly wiring: Pick<Wiring, 'freshness'>
   readonly queries: LiveQueries
   resultFrame(header: ResultHeader, result: Result): Frame
 }
@@ -83,7 +83,7 @@ class Subscription implements Subscriber {
   }
 
   latest(): Update {
-    const { freshness } = this.#owner.host.app.wiring
+    const { freshness } = this.#owner.host.wiring
     const { currentAt, result, validity } = this.query
     const isLagging = currentAt < this.laggedAt
     if (currentAt >= this.since) {
@@ -222,7 +222,7 @@ export class View {
   }
 
   get #freshness(): Freshness {
-    return this.#owner.host.app.wiring.freshness
+    return this.#owner.host.wiring.freshness
   }
 
   #queueBatch(): void {

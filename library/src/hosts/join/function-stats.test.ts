@@ -164,7 +164,7 @@ test('[FC1, FC3] live queries and mutations are counted by their keys, and unkno
       run: async tx => (await tx.list(Issue, '', { limit: 6 })).slice(0, 3),
     }),
   }
-  const endpoint = new Endpoint(app, { functions: functionsOf(api), limits: limitsOf({}) }, () => ({
+  const endpoint = new Endpoint(app.wiring, { functions: functionsOf(api), limits: limitsOf({}) }, () => ({
     user: 'ann',
   }))
   const client = clientOver<typeof api & { absent: typeof api.pick }>(
