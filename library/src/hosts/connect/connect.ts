@@ -8,6 +8,7 @@ import { flushStandardError, withStandardError } from '@synod/cluster/node/loggi
 import { usageError } from '@synod/runtime/protocol'
 import { type App, Application } from '../../application/application.ts'
 import { startBackgroundWork } from '../../application/build-phase.ts'
+import type { Definitions } from '../../application/definitions.ts'
 import {
   checkLogger,
   type Logger,
@@ -18,6 +19,7 @@ import {
 import { releasableTimers, environment as system } from '../../application/releasable-timers.ts'
 import { checkDefinitions, checkRunTypes } from '../../application/run-types.ts'
 import { runStartupCheck } from '../../application/startup-check.ts'
+import type { Wiring } from '../../application/wiring.ts'
 import type { Actor } from '../../data/model/actors/definition.ts'
 import { AccessDenied } from '../../data/store/access-errors.ts'
 import type { Saga } from '../../runs/journal/definition.ts'
@@ -25,7 +27,7 @@ import { type WorkerOptions, workerSettings } from '../../runs/worker/worker-opt
 import { checkWorker, path } from '../join/join-options.ts'
 import { callReporter } from './call-reports.ts'
 import { MemberPool } from './member-pool.ts'
-import { ClientCalls, clientMetrics, reportCounts } from './metrics.ts'
+import { ClientCalls, type ClientMetricPorts, clientMetrics, reportCounts } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
 import { type ClientCode, type ClientSettings, type OpenClient, shareClient } from './shared-clients.ts'
 import { SocketLink } from './socket-link.ts'
@@ -113,6 +115,8 @@ async function findOrOpen(options: ConnectionOptions): Promise<Connected> {
   return shareClient(settings, options, () => openClient(settings, options))
 }
 
+type ClientWiring = Definitions & ClientMetricPorts & Pick<Wiring, 'definitions' | 'end'>
+
 async function openClient(settings: ClientSettings, code: ClientCode): Promise<OpenClient> {
   const { urls, token, tls, deadlineMs, worker, drainMs, leaseMs } = settings
   let { logger } = code
@@ -161,17 +165,18 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
       started: started.promise,
       checksDefinitions: true,
     })
-    await app.wiring.requireFit(code.actors).catch(async (error: unknown) => {
-      await app.wiring.end()
+    const wiring: ClientWiring = app.wiring
+    await wiring.requireFit(code.actors).catch(async (error: unknown) => {
+      await wiring.end()
       throw error
     })
-    void app.wiring.definitions.passed.then(() => startBackgroundWork(started.resolve))
+    void wiring.definitions.passed.then(() => startBackgroundWork(started.resolve))
     let closing: Promise<void> | undefined
     // The check continues in the background, because a client can connect while the cluster has no quorum.
     const check = async (): Promise<void> => {
-      if (!info.canWrite) return app.wiring.checkDefinitions()
-      await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
-      await app.wiring.reportConstraints()
+      if (!info.canWrite) return wiring.checkDefinitions()
+      await wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
+      await wiring.reportConstraints()
     }
     let checks = 0
     const record = (): Promise<void> => {
@@ -189,7 +194,7 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     const closed = Promise.withResolvers<void>()
     const close = (): Promise<void> => {
       closed.resolve()
-      closing ??= app.wiring
+      closing ??= wiring
         .end()
         .then(() => recorded)
         .then(() => reported)
@@ -197,12 +202,12 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
       return closing
     }
     return {
-      app: Object.assign(app, { close, metrics: () => clientMetrics(app.wiring, pool, calls) }),
+      app: Object.assign(app, { close, metrics: () => clientMetrics(wiring, pool, calls) }),
       closed: closed.promise,
       isUsable: async () =>
         closing === undefined && (await pool.confirm(deadlineMs)) && closing === undefined,
       async add(next) {
-        if (await app.wiring.reload(next.actors, next.runs)) recorded = record()
+        if (await wiring.reload(next.actors, next.runs)) recorded = record()
         logger = next.logger ?? logger
       },
     }

@@ -50,11 +50,9 @@ export async function reportCounts(
   await pool.forGroup(undefined)?.link.request({ ...hello, functions }, reportTimeoutMs)
 }
 
-export function clientMetrics(
-  wiring: WorkerMetricPorts & TelemetryPorts,
-  pool: MemberPool,
-  calls: ClientCalls,
-): string {
+export type ClientMetricPorts = WorkerMetricPorts & TelemetryPorts
+
+export function clientMetrics(wiring: ClientMetricPorts, pool: MemberPool, calls: ClientCalls): string {
   return prometheus([
     gauge('synod_client_connections', 'Open connections to members', pool.connectionCount),
     gauge('synod_client_active_runs', 'Runs that this client works on', wiring.engine.activeCount),

@@ -17,8 +17,9 @@ import type { ActorService } from '@synod/cluster/node/routes/actors.ts'
 import type { Served } from '@synod/cluster/node/serve.ts'
 import { codeOf } from '@synod/cluster/process/failure.ts'
 import { sum } from '@synod/runtime/protocol'
-import type { Application } from '../../application/application.ts'
+import type { App } from '../../application/application.ts'
 import { pendingConstraints } from '../../application/constraint-status.ts'
+import type { Wiring } from '../../application/wiring.ts'
 import { growthOfOperations } from '../../data/budget/commit-growth.ts'
 import { KeyErased } from '../../data/erasure/model/errors.ts'
 import type { Group } from '../../data/groups/groups.ts'
@@ -35,18 +36,21 @@ import { asJson, untag } from '../../data/model/values/tags.ts'
 import { readStoredEntries } from '../../data/queries/entries.ts'
 import type { OpenRun } from '../../data/replica/journal-index.ts'
 import { tryRead } from '../../data/replica/try-read.ts'
-import type { DrainResult } from '../../runs/jobs/queue-control.ts'
 import type { Saga } from '../../runs/journal/definition.ts'
 import { SagaCommandRejected } from '../../runs/journal/errors.ts'
 import { nounOf } from '../../runs/journal/journal.ts'
 import { statusOf } from '../../runs/journal/status.ts'
 import type { SignalOutcome } from '../../runs/journal/waits.ts'
-import { runControl } from '../../runs/worker/control.ts'
+import { type ControlPorts, runControl } from '../../runs/worker/control.ts'
 import { countRuns, listRuns } from '../../runs/worker/run-list.ts'
 import { sendSignal, sendSignalOnce } from '../../runs/worker/signals.ts'
-import { applicationMetrics } from './metrics.ts'
+import { applicationMetrics, type MetricPorts } from './metrics.ts'
 
-export function attachAdmin(calls: Served['calls'], app: Application): void {
+interface AdminApp extends App {
+  readonly wiring: MetricPorts & Pick<Wiring, keyof ControlPorts | 'calls' | 'once' | 'workers'>
+}
+
+export function attachAdmin(calls: Served['calls'], app: AdminApp): void {
   const { groups, remote, points, listPorts } = app.wiring
   const ports = { ...listPorts, remote, points }
   // The polls of a dashboard must not displace the application's own calls from the traces.
@@ -105,7 +109,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         pause: name => withHttpErrors('write', () => app.queues.pause(name)),
         resume: name => withHttpErrors('write', () => app.queues.resume(name)),
         setLimits: (name, limits) => withHttpErrors('write', () => app.queues.setLimits(name, limits)),
-        drain: name => withHttpErrors('write', () => drain(app, name)),
+        drain: name => withHttpErrors('write', () => inBatches('drain', app.queues.drain(name))),
         purge: ({ name, ...options }) =>
           withHttpErrors('write', () => inBatches('purge', app.queues.purge(name, options))),
       },
@@ -114,19 +118,15 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   })
 }
 
-function read<Result>(app: Application, call: (caller: Caller) => Promise<Result>): Promise<Result> {
+function read<Result>(app: AdminApp, call: (caller: Caller) => Promise<Result>): Promise<Result> {
   return withHttpErrors('read', () => app.wiring.calls.unrecorded(call))
 }
 
-async function readStatus({ wiring }: Application, id: RunId): Promise<RunDetails | undefined> {
+async function readStatus({ wiring }: AdminApp, id: RunId): Promise<RunDetails | undefined> {
   const journal = await wiring.calls.unrecorded(() => wiring.journals.readForStatus(id))
   return (
     journal && { ...statusOf(id.type, id.key, journal), ...(nounOf(journal) === 'job' && { isJob: true }) }
   )
-}
-
-function drain(app: Application, name: string): Promise<DrainResult> {
-  return inBatches('drain', app.queues.drain(name))
 }
 
 /** These commands have many transactions, so the definite failure of one does not mean that nothing has changed. */
@@ -146,7 +146,7 @@ function withTags<Body>(body: Body): Body {
   return asJson(body) as Body
 }
 
-function actorService(app: Application): ActorService {
+function actorService(app: AdminApp): ActorService {
   const { listPorts: ports, registry } = app.wiring
   const definitionOf = (type: string): Actor => {
     const actor = registry.actors.get(type)
@@ -185,7 +185,7 @@ function actorService(app: Application): ActorService {
 }
 
 /** The run continues on whichever worker claims it, so this member does not need the code. */
-async function signal(app: Application, body: SignalBody): Promise<SignalOutcome> {
+async function signal(app: AdminApp, body: SignalBody): Promise<SignalOutcome> {
   const { type, key, name, id } = body
   const value = body.tagged ? untag(body.value, 'the value') : body.value
   const { registry, journals: store, once } = app.wiring
@@ -202,7 +202,7 @@ async function signal(app: Application, body: SignalBody): Promise<SignalOutcome
 }
 
 /** Enough to send a signal. The journal matches it to a step of a saga, but has no schemas of a workflow. */
-async function definitionFromJournal(app: Application, { type, key }: RunId): Promise<Saga> {
+async function definitionFromJournal(app: App, { type, key }: RunId): Promise<Saga> {
   const status = await app.sagas.status({ type }, key)
   if (status === undefined) throw new SagaCommandRejected(`the key of run ${type} ${key} has expired`)
   const run = (): Promise<never> => Promise.reject(new Error(`this member has no code for workflow ${type}`))

@@ -23,9 +23,11 @@ import { monotonicMs } from '@synod/runtime/host'
 import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
 import { type App, Application } from '../../application/application.ts'
 import { startBackgroundWork } from '../../application/build-phase.ts'
+import type { Definitions } from '../../application/definitions.ts'
 import { warningsTo, withLogger } from '../../application/logger.ts'
 import { environment, releasableTimers } from '../../application/releasable-timers.ts'
 import { runStartupCheck } from '../../application/startup-check.ts'
+import type { Wiring } from '../../application/wiring.ts'
 import { CallLog } from '../../data/calls/call-log.ts'
 import type { CountsListener } from '../../data/calls/function-stats.ts'
 import { refuseOtherLayout } from '../../data/groups/layout.ts'
@@ -87,6 +89,10 @@ export interface Joined extends App {
   backup(file: string, options?: BackupOptions): Promise<void>
 }
 
+interface MemberApp extends Joined {
+  readonly wiring: Definitions & Pick<Wiring, 'definitions' | 'serve' | 'end'>
+}
+
 const stopReason = 'the application is shutting down'
 const maxCheckWaitMs = 5_000
 const maxFitRetryMs = 1_000
@@ -134,7 +140,7 @@ export class Member {
   #attachments: (() => void)[] = []
   #hosted: HostedNode | undefined
   #rehearsalFolder: string | undefined
-  #app: (Application & Joined) | undefined
+  #app: MemberApp | undefined
   #ending: Promise<void> | undefined
   /** The number of checks that have started. A later one ends the retries of the earlier ones. */
   #checks = 0
@@ -209,9 +215,9 @@ export class Member {
     const started = Promise.withResolvers<void>()
     const joined = Promise.withResolvers<void>()
     const application = this.#createApplication(options, hosted, started.promise)
-    const { wiring } = application
+    const { definitions, registry, checkDefinitions, hasEnded } = application.wiring
     const fenced = Promise.withResolvers<void>()
-    const refusal = this.#findRefusal(application, () => {
+    const refusal = this.#findRefusal({ checkDefinitions, hasEnded }, () => {
       // The check cannot read behind a fence. The program must still start, so that its calls report the reason.
       if (hosted.fence.reason !== undefined && !hosted.fence.isRenewing()) fenced.resolve()
     })
@@ -223,7 +229,7 @@ export class Member {
       throw error
     })
     fenced.promise.then(() => accepted).catch((error: unknown) => this.#onFatal(error))
-    const app: Application & Joined = Object.assign(application, {
+    const app: MemberApp = Object.assign(application, {
       // It has no handler, so a program that ignores a refusal ends with that error.
       ready: Promise.all([hosted.running.whenReady, Promise.race([accepted, fenced.promise])]).then(
         () => undefined,
@@ -245,8 +251,8 @@ export class Member {
     this.#resources.add(() => hosted.flushBackups(stopReason).catch(operationFailed))
     reportFatal = error => this.#onFatal(error)
     void failure.promise.then(({ error }) => reportFatal(error))
-    void wiring.definitions.passed.then(() => {
-      defineIndexes(this.#replicas, [...wiring.registry.actors.values()])
+    void definitions.passed.then(() => {
+      defineIndexes(this.#replicas, [...registry.actors.values()])
       startBackgroundWork(started.resolve)
     })
     joined.resolve()
@@ -256,7 +262,7 @@ export class Member {
 
   /** [SC11] It does not wait until the member is ready, because that may need indexes, which wait for this check. */
   async #findRefusal(
-    { wiring }: Application,
+    wiring: Pick<Wiring, 'checkDefinitions' | 'hasEnded'>,
     onFailure: () => void,
   ): Promise<IncompatibleDefinition | undefined> {
     let refusal: IncompatibleDefinition | undefined
@@ -321,6 +327,7 @@ export class Member {
       warn: this.#warn,
     })
     attachAdmin(calls, app)
+    const { runPause, clockOf, engine } = app.wiring
     const clients = new ClientService({
       ...shared,
       clusterVersion: () => running.writtenVersion,
@@ -329,9 +336,9 @@ export class Member {
       fence,
       onFunctionCounts,
       timeline: hosted.timeline,
-      runPause: () => app.wiring.runPause.id,
+      runPause: () => runPause.id,
       recordCall: (report, principal) => callLog.recordReported(report, principal),
-      clockOf: group => app.wiring.clockOf(group),
+      clockOf,
       idempotency: idempotencyLimits(idempotency),
       reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),
     })
@@ -339,7 +346,7 @@ export class Member {
       // Clients can follow only a writer that has a lease (CN34).
       const hasLease = this.#config.backup?.leaseMs !== undefined
       const withdraw = hasLease ? await clients.announceHandover(environment) : undefined
-      const resume = await app.wiring.engine.suspend()
+      const resume = await engine.suspend()
       return () => {
         withdraw?.()
         resume()

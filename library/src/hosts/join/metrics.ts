@@ -18,12 +18,11 @@ import type { RunCounters } from '../../runs/worker/engine.ts'
 const recentFailureMs = 3_600_000
 
 export type WorkerMetricPorts = Pick<Wiring, 'engine' | 'retention' | 'stats'>
-type MetricPorts = Pick<
-  Wiring,
-  'drops' | 'groups' | 'registry' | 'listPorts' | 'runPause' | 'rewoundAtMs' | 'work'
->
+export type MetricPorts = WorkerMetricPorts &
+  TelemetryPorts &
+  Pick<Wiring, 'drops' | 'groups' | 'registry' | 'listPorts' | 'runPause' | 'rewoundAtMs' | 'work'>
 
-export function applicationMetrics(wiring: MetricPorts & WorkerMetricPorts & TelemetryPorts): Metric[] {
+export function applicationMetrics(wiring: MetricPorts): Metric[] {
   const { drops, engine, retention, groups, work } = wiring
   const local = groups.all.filter(({ isHere }) => isHere)
   const classes = local.flatMap(({ journals, now }) =>
