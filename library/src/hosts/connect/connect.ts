@@ -147,7 +147,6 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     const started = Promise.withResolvers<void>()
     const app = new Application({
       ...clientPorts(pool, info, environment),
-      clusterVersion: () => (pool.latest ?? info).level,
       actors: code.actors,
       runs: code.runs,
       deadlineMs,

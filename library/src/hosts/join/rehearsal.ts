@@ -26,8 +26,8 @@ export function confine(
   if (folder === undefined) return [config, parts]
   const { backup } = config
   const { restore, ...others } = parts
-  if (restore) log('warn', 'restore is ignored, unless synod start has --real-backups', {})
-  if (backup) log('warn', redirectionNotice(backup.folder, folder), {})
+  if (restore) log('warn', 'restore is ignored, unless synod start has --real-backups')
+  if (backup) log('warn', redirectionNotice(backup.folder, folder))
   return [{ ...config, backup: backup && redirected(backup, folder) }, others]
 }
 
@@ -36,10 +36,6 @@ export function confineTarget(folder: string | undefined, target: string, log: L
   if (folder === undefined) return target
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const file = join(folder, `manual.${!isBucket(target) || namesObject(target) ? basename(target) : 'synod'}`)
-  log(
-    'warn',
-    `the backup goes to ${file} instead of ${target}, because this cluster is a test or a drill`,
-    {},
-  )
+  log('warn', `the backup goes to ${file} instead of ${target}, because this cluster is a test or a drill`)
   return file
 }

@@ -63,7 +63,6 @@ export class BackgroundErrors {
           if (journal !== undefined) this.#inspect(row, journal)
         }
       },
-      skipped() {},
       ended() {},
     })
   }

@@ -87,7 +87,6 @@ export class QueueExchange {
           if (journal.workflow !== undefined && this.#queues.size > 0) void this.#compareHeld()
         }
       },
-      skipped: () => undefined,
       ended: () => {
         this.#hasEnded = true
       },

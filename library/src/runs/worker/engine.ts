@@ -439,10 +439,7 @@ export class RunEngine {
     const { drainMs } = this.#settings
     this.#shutdownMs = Math.min(this.#shutdownMs, this.#ports.environment.nowMs() + drainMs)
     this.#wakeWorkers()
-    await this.#waitAtMost(
-      drainMs + shutdown.commitMs,
-      this.#allWorkers().map(({ ended }) => ended),
-    )
+    await this.#waitAtMost(drainMs + shutdown.commitMs, this.#workerEnds())
     return () => {
       if (!this.#isLeaving) this.#shutdownMs = Number.POSITIVE_INFINITY
     }
@@ -455,10 +452,7 @@ export class RunEngine {
     if (drainMs <= defaultDrainMs) return undefined
     this.#shutdownMs = this.#ports.environment.nowMs() + drainMs
     this.#wakeWorkers()
-    return this.#waitAtMost(
-      drainMs - defaultDrainMs,
-      this.#allWorkers().map(({ ended }) => ended),
-    )
+    return this.#waitAtMost(drainMs - defaultDrainMs, this.#workerEnds())
   }
 
   /** [SG10] How long running calls may continue after the first second of `leave`. */
@@ -468,13 +462,12 @@ export class RunEngine {
 
   /** [SG10] Gives running calls time to return, then aborts them, and finally abandons them. */
   async leave(): Promise<void> {
-    const workers = (): Promise<void>[] => this.#allWorkers().map(({ ended }) => ended)
-    await this.#waitAtMost(shutdown.finishMs, [...workers(), ...this.outcomes.pending])
+    await this.#waitAtMost(shutdown.finishMs, [...this.#workerEnds(), ...this.outcomes.pending])
     this.outcomes.close()
     const callsMs = this.leavingCallsMs
     this.#shutdownMs = this.#ports.environment.nowMs() + callsMs
     this.#wakeWorkers()
-    await this.#waitAtMost(callsMs + shutdown.commitMs, workers())
+    await this.#waitAtMost(callsMs + shutdown.commitMs, this.#workerEnds())
     this.#hasStopped = true
     this.#wakeWorkers()
   }
@@ -483,6 +476,10 @@ export class RunEngine {
   #allWorkers(): WorkerEntry[] {
     for (const leased of this.#chunks) leased.handOverAll()
     return [...this.#workers.values()]
+  }
+
+  #workerEnds(): Promise<void>[] {
+    return this.#allWorkers().map(({ ended }) => ended)
   }
 
   #wakeWorkers(): void {

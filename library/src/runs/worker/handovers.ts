@@ -41,7 +41,6 @@ export function followActiveRuns({ changeStream }: Group, { leads, check }: Hand
       // This runs within a turn of the node, which must only schedule work.
       if (rows.length > 0) queueMicrotask(() => rows.forEach(examine))
     },
-    skipped: () => undefined,
     ended: () => undefined,
   })
 }

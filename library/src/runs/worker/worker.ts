@@ -238,7 +238,7 @@ export class Worker {
     const pools = this.#poolsFor(client.journal)
     this.#releaseExcept(pools)
     while (!this.#acquire(pools) || !client.isLeaseFresh) {
-      await this.#wait(fence, never)
+      await this.client.waitRenewing(fence, never)
       if (!client.holds(fence)) return
     }
     if (lacksArgs(client.journal)) {
@@ -416,7 +416,7 @@ export class Worker {
   }
 
   async #commitLater(outcome: Buffer, pool: Pool, fence: Fence): Promise<void> {
-    while (!this.#acquire([pool])) await this.#wait(fence, never)
+    while (!this.#acquire([pool])) await this.client.waitRenewing(fence, never)
     return this.client.commit(this.#eventsFor(fromBuffer(outcome), fence))
   }
 
@@ -473,12 +473,8 @@ export class Worker {
 
   async #underLease(fence: Fence, work: Invocation, untilMs = never): Promise<void> {
     while (work.end === undefined && this.#ports.environment.nowMs() < untilMs)
-      await this.#wait(fence, untilMs)
+      await this.client.waitRenewing(fence, untilMs)
     if (work.end !== undefined && 'error' in work.end) throw work.end.error
-  }
-
-  #wait(fence: Fence, untilMs: number): Promise<void> {
-    return this.client.waitRenewing(fence, untilMs)
   }
 
   #poolsFor(journal: Journal): Requirement[] {
