@@ -74,7 +74,7 @@ import type { ApplicationPorts } from './ports.ts'
 import { type Wiring, wire } from './wiring.ts'
 
 export class Application {
-  /** Inspects, cancels and retries the sagas of all processes. */
+  /** Inspects, cancels and retries the runs of all processes. */
   readonly sagas: SagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */
   readonly queues: QueueControl
@@ -147,10 +147,10 @@ export class Application {
   ): Promise<Result>
   /**
    * Runs a saga, and resolves to the results of its steps, whichever process completes it. The same key again returns the
-   * same outcome until it expires, by default 7 days after the saga has completed, or 30 after it has failed.
+   * same outcome until it expires, by default 7 days after the run has completed, or 30 after it has failed.
    *
-   * Throws `Undone` if the saga failed, `SagaParked` if it needs an operator, `ResultExpired` if it completed but its
-   * large results were dropped, and `IndefiniteError` if this process stops waiting while the saga continues.
+   * Throws `Undone` if the run failed, `SagaParked` if it needs an operator, `ResultExpired` if it completed but its
+   * large results were dropped, and `IndefiniteError` if this process stops waiting while the run continues.
    */
   run<Of extends Steps>(
     saga: Saga<Of> & NotAnActor & ReadableResult<Of>,
@@ -258,10 +258,10 @@ export class Application {
   }
 
   /**
-   * Erases a tenant. `erase('acme/')` deletes the actors, timers, collections, sagas and stored results whose key is
+   * Erases a tenant. `erase('acme/')` deletes the actors, timers, collections, runs and stored results whose key is
    * `acme` or starts with `acme/`. It works in batches, so stop the tenant's requests first.
    *
-   * Throws `ErasureBlocked` if the tenant has unfinished sagas, and `ErasureIncomplete` if it was interrupted. An
+   * Throws `ErasureBlocked` if the tenant has unfinished runs, and `ErasureIncomplete` if it was interrupted. An
    * interrupted erasure resumes automatically, and the call is safe to repeat.
    */
   erase(prefix: string, options?: EraseOptions): Promise<EraseResult> {

@@ -1,4 +1,4 @@
-/** Starts and dispatches background work: due timers, resumed sagas and erasures, and garbage collection. */
+/** Starts and dispatches background work: due timers, resumed runs and erasures, and garbage collection. */
 
 import { currentContext } from '@synod/cluster/client/async-context.ts'
 import { detached, inSpan } from '@synod/cluster/client/tracing.ts'
@@ -53,7 +53,7 @@ export interface BackgroundPorts
   readonly erasure: Omit<ErasurePorts, 'call'>
   /** [AP141] Receives the timer failures that the application's code has caused. */
   readonly onTimerError?: ((type: string, key: string, failure: TimerFailure) => void) | undefined
-  /** Whether this process runs saga steps. */
+  /** Whether this process executes the steps of runs. */
   readonly isWorker: boolean
 }
 
@@ -171,7 +171,7 @@ export class BackgroundWork {
     engine.outcomes.interrupt(reason)
   }
 
-  /** [SG41, SG42, QU1] Finds workers and slots for the sagas that have no timer. Call the result about once a second. */
+  /** [SG41, SG42, QU1] Finds workers and slots for the runs that have no timer. Call the result about once a second. */
   #dispatch(group: Group, leads: () => boolean): () => void {
     const { store, groups, queues, budget, runPause, log } = this.#ports
     const { environment } = store
@@ -346,7 +346,7 @@ export class BackgroundWork {
     if (!runsHere && group.replica.leads && needsCode()) this.#memberWorkers.invite(group, type)
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
     if (runsHere || !hasClient) return await this.#fire(row, unattended)
-    // The other timers of a saga need no application code. Its wake timer would park it while the clients are busy.
+    // The other timers of a run need no application code. Its wake timer would park it while the clients are busy.
     const needsNoCode =
       group.journals.isJournal(row, stored) &&
       dueTimers(stored, group.now).some(name => name !== timerNames.wake)

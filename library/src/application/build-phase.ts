@@ -12,7 +12,7 @@ export function isBuilding(): boolean {
   return NEXT_PHASE === 'phase-production-build'
 }
 
-/** Calls `start`, which enables timers and the resumption of sagas, unless this process is part of a build. */
+/** Calls `start`, which enables timers and the resumption of runs, unless this process is part of a build. */
 export function startBackgroundWork(start: () => void): void {
   if (isBuilding()) {
     warnOnce(

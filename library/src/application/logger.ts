@@ -10,9 +10,9 @@ import { messageOf } from '../runs/journal/errors.ts'
 export interface Logger {
   /** Receives routine events, such as startup and elections. */
   info(message: string, fields: Record<string, unknown>): unknown
-  /** Receives warnings, such as a failed saga step. */
+  /** Receives warnings, such as a failed step of a run. */
   warn(message: string, fields: Record<string, unknown>): unknown
-  /** Receives errors, such as a parked saga. */
+  /** Receives errors, such as a parked run. */
   error(message: string, fields: Record<string, unknown>): unknown
 }
 

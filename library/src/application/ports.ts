@@ -41,7 +41,7 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly waits?: (() => string | undefined) | undefined
   /** Whether it fires the timers of the groups that its node leads; by default it does. */
   readonly mayLead?: boolean | undefined
-  /** Whether it runs saga steps; by default it does. */
+  /** Whether it executes the steps of runs; by default it does. */
   readonly worker?: boolean | undefined
   /** [WK1] A simulation has none, and neither announces its workers nor reports missing ones. */
   readonly process?: WorkerProcess | undefined
@@ -53,7 +53,7 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly runPause?: (() => string | undefined) | undefined
   /** [CF11] On a member, the time of the latest restore that may have lost writes. */
   readonly rewoundAtMs?: (() => number | undefined) | undefined
-  /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
+  /** Timers fire and runs resume only after this. Their code may use variables that are set once `join` has resolved. */
   readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
   readonly capacityError?: CapacityCheck | undefined

@@ -45,8 +45,8 @@ export interface ConnectionOptions extends WorkerOptions {
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly runs?: readonly Saga<any>[] | undefined
   /**
-   * Whether this process runs the steps of its sagas, and the timers that the members do not define. With `false`, it
-   * only starts and awaits sagas. Default: true, unless the token is read-only.
+   * Whether this process executes the steps of its runs, and fires the timers that the members do not define. With `false`, it
+   * only starts and awaits runs. Default: true, unless the token is read-only.
    */
   readonly worker?: boolean | undefined
   /** The CA certificates to trust for `https:` URLs, in PEM format. Default: the CAs that Node.js trusts. */
@@ -57,7 +57,7 @@ export interface ConnectionOptions extends WorkerOptions {
   readonly key?: string | Uint8Array | undefined
   /** The timeout of `connect`, and of each call with its retries. Default: 10,000; maximum: 600,000. */
   readonly deadlineMs?: number | undefined
-  /** Receives warnings and errors, such as failed saga steps. Default: they go to standard error. */
+  /** Receives warnings and errors, such as failed steps of runs. Default: they go to standard error. */
   readonly logger?: Logger | PinoLogger | undefined
   /** With `false`, this call gets a client of its own, which no other `connect` returns or closes. Default: true. */
   readonly shared?: boolean | undefined
@@ -68,7 +68,7 @@ export interface Connected extends App {
   /** Returns the metrics of this process's calls and workers, in the Prometheus text format. It sends no request. */
   metrics(): string
   /**
-   * Waits for calls in progress, rejects new ones with `Unavailable`, ends subscriptions, hands unfinished sagas over to
+   * Waits for calls in progress, rejects new ones with `Unavailable`, ends subscriptions, hands unfinished runs over to
    * other processes, and closes the connections. It ends the client for all modules that share it.
    */
   close(): Promise<void>

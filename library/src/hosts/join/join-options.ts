@@ -37,8 +37,8 @@ export interface JoinOptions extends WorkerOptions {
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly runs?: readonly Saga<any>[] | undefined
   /**
-   * Whether this process runs the steps of its sagas. With `false`, it only starts and awaits them, and other members or
-   * the clients of `connect` run them. Default: true.
+   * Whether this process executes the steps of its runs. With `false`, it only starts and awaits them, and other members or
+   * the clients of `connect` execute them. Default: true.
    */
   readonly worker?: boolean | undefined
   /**

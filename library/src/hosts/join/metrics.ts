@@ -1,4 +1,4 @@
-/** The metrics of an application's sagas, queues and idempotency keys (docs/reference/metrics.md). */
+/** The metrics of an application's runs, queues and idempotency keys (docs/reference/metrics.md). */
 
 import { unfinishedStates } from '@synod/cluster/node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '@synod/cluster/node/metrics/metric.ts'
@@ -29,7 +29,7 @@ export function applicationMetrics(wiring: MetricPorts): Metric[] {
     journals.classes().map(one => ({ ...one, stuck: journals.stuckCount(one, now().earliestMs) })),
   )
   const byType = Map.groupBy(classes, ({ type }) => type)
-  // A type that was removed from the code may still have sagas.
+  // A type that was removed from the code may still have runs.
   const types = local.every(({ journals }) => journals.isReady)
     ? [...new Set([...engine.counters.keys(), ...byType.keys()])]
     : []
@@ -51,12 +51,12 @@ export function applicationMetrics(wiring: MetricPorts): Metric[] {
   return [
     gauge(
       'synod_sagas',
-      'Unfinished sagas',
+      'Unfinished runs',
       unfinishedStates.flatMap(state => count(one => (one.state === state ? one.count : 0), { state })),
     ),
     gauge(
       'synod_sagas_stuck',
-      'Sagas with a parked step, or without progress for a minute',
+      'Runs with a parked step, or without progress for a minute',
       count(({ stuck }) => stuck),
     ),
     gauge(
@@ -82,7 +82,7 @@ export function applicationMetrics(wiring: MetricPorts): Metric[] {
     wiring.listPorts.omissions.metric,
     gauge(
       'synod_app_idempotency_keys',
-      'Stored keys of sagas and once calls',
+      'Stored keys of runs and once calls',
       perGroup(group => group.keyCount),
     ),
     gauge(
@@ -118,9 +118,9 @@ export function workerMetrics({ engine, retention, stats }: WorkerMetricPorts): 
   const events = (name: keyof RunCounters): Sample[] =>
     Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
   return [
-    counter('synod_sagas_completed_total', 'Sagas that completed', events('completed')),
-    counter('synod_sagas_failed_total', 'Sagas that failed or were cancelled', events('failed')),
-    counter('synod_sagas_parked_total', 'Times that a saga was parked', events('parked')),
+    counter('synod_sagas_completed_total', 'Runs that completed', events('completed')),
+    counter('synod_sagas_failed_total', 'Runs that failed or were cancelled', events('failed')),
+    counter('synod_sagas_parked_total', 'Times that a run was parked', events('parked')),
     counter(
       'synod_sagas_failed_attempts_total',
       'Failed attempts of steps and compensations',

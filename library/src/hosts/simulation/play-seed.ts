@@ -52,7 +52,7 @@ export async function playSeed(
       new BackgroundErrors(options.runs ?? [], faults, error => onBackgroundError(error, user.failed))
     const { clients } = options
     const ofMembers = clients === undefined ? options : { ...options, worker: false }
-    // The steps of sagas see the world of the program, too.
+    // The steps of runs see the world of the program, too.
     const processes = await within(user, async () =>
       sim.nodes.map(
         node =>

@@ -88,7 +88,7 @@ export class Process {
   readonly replicas: readonly Replica[]
   /** Of which it is a member, with the directory. */
   readonly groups: readonly string[]
-  /** The pending timeouts of its applications, such as those of saga steps. */
+  /** The pending timeouts of its applications, such as those of steps. */
   readonly #timeouts = new Set<{ readonly atMs: number; readonly durationMs: number }>()
   readonly #sim: Simulation
   readonly #ports: ProcessPorts

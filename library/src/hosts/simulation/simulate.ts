@@ -39,7 +39,7 @@ export interface SimulateOptions {
   /** The replication factor, as in `join`. The simulated cluster then has `replicas + 2` processes. */
   readonly replicas?: number
   /**
-   * The number of clients, as from `connect`. They make all calls and run all saga steps, and their connections can
+   * The number of clients, as from `connect`. They make all calls and execute all steps, and their connections can
    * break. Each of `callers` is then a further client. Default: none; the members do this work.
    */
   readonly clients?: number
@@ -87,7 +87,7 @@ export function simulate<Result>(
  * and disk, clock and network faults. Calls may throw `Unavailable` and `IndefiniteError`, as in production. The
  * faults are then cleared, and `afterwards` receives the result of `program` to check invariants.
  *
- * Saga workers may pause beyond their lease, and steps may be slow, so a mock service can receive late requests.
+ * Workers may pause beyond their lease, and steps may be slow, so a mock service can receive late requests.
  *
  * In both functions, the simulation controls `Date`, `Math.random`, `crypto.randomUUID` and timers. A seed therefore
  * reproduces its run, and waits use virtual time.

@@ -84,7 +84,7 @@ export class StepFaults {
 export class PausableCode implements Mortal {
   readonly #faults: StepFaults
   readonly #life: Mortal
-  /** The calls of the program whose deadline is running. That of `run` ends when its saga has started. */
+  /** The calls of the program whose deadline is running. That of `app.run` ends when its run has started. */
   readonly #calls = new Set<{ readonly name: string; readonly key: string }>()
   #pause: Promise<void> | undefined
 
@@ -133,7 +133,7 @@ export class PausableCode implements Mortal {
 
   async #inject({ kind, durationMs }: Fault): Promise<void> {
     if (kind === 'slow') return this.#faults.sleep(durationMs)
-    // A pause would make these calls miss their deadline, which tests nothing about sagas.
+    // A pause would make these calls miss their deadline, which tests nothing about runs.
     if (this.#calls.size > 0) return
     this.#pause = this.#faults.sleep(durationMs)
     await this.#pause

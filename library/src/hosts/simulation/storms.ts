@@ -141,7 +141,7 @@ export class Storms {
   }
 }
 
-/** [SG20] A storm at every renewal of its lease would never let a long step finish, and would park its saga (SG8). */
+/** [SG20] A storm at every renewal of its lease would never let a long step finish, and would park its run (SG8). */
 function hasLongStep(processes: readonly Process[], idleMs: number): boolean {
   if (idleMs > runLimits.leaseMs) return false
   const sagas = processes.flatMap(({ application }) => application.wiring.openRuns())

@@ -34,7 +34,7 @@ type Call = (args: never, key: string, context: StepContext) => unknown
 
 /** The third parameter of a `call`. */
 export interface StepContext {
-  /** Aborted at the step's timeout, at the saga's deadline, by `cancel`, at shutdown, and when the lease is lost. */
+  /** Aborted at the step's timeout, at the run's deadline, by `cancel`, at shutdown, and when the lease is lost. */
   readonly signal: AbortSignal
   /** The number of this attempt, starting at 1. */
   readonly attempt: number
@@ -59,7 +59,7 @@ export interface Backoff {
 export interface StepOptions {
   /** Aborts the signal of a `call` after this time. Default: 10 minutes, doubled after each timeout, and counted from a job's latest `progress`. */
   readonly timeoutMs?: number | undefined
-  /** After this many attempts, a `call` fails the saga, and an `undo` parks it. Default: unlimited, but 20 for a job, which also accepts `Infinity`. */
+  /** After this many attempts, a `call` fails the run, and an `undo` parks it. Default: unlimited, but 20 for a job, which also accepts `Infinity`. */
   readonly maxAttempts?: number | undefined
   /** The delay between attempts. */
   readonly backoff?: Backoff | undefined
@@ -242,14 +242,14 @@ export interface RunOptions {
   readonly delayMs?: number | undefined
   /** The wall-clock date of the first step, instead of `delayMs`. `tx.reschedule` moves it. Default: none. */
   readonly at?: Date | number | undefined
-  /** A deadline, counted from this call. A saga that misses it fails and is compensated. Default: none. */
+  /** A deadline, counted from this call. A run that misses it fails and is compensated. Default: none. */
   readonly withinMs?: number | undefined
 }
 /** The options of `tx.reschedule`. */
 export interface RescheduleOptions {
   /** The new date. */
   readonly at: Date | number
-  /** The step whose date moves. Default: the start date if the saga was given one, or else its only step with `at`. */
+  /** The step whose date moves. Default: the start date if the run was given one, or else its only step with `at`. */
   readonly step?: string | undefined
 }
 /** The last parameters of `run`: the arguments (optional if no step needs any), and `RunOptions`. */

@@ -7,19 +7,19 @@ import { milliseconds } from '@synod/runtime/protocol'
 import type { StoredError } from '../workflows/model/state.ts'
 
 /**
- * Throw it from a `call` that did not happen and never will, for any attempt with its key. The saga then compensates the
- * earlier steps. From a compensation, it parks the saga.
+ * Throw it from a `call` that did not happen and never will, for any attempt with its key. The run then compensates the
+ * earlier steps. From a compensation, it parks the run.
  */
 export class Impossible extends SynodError {
   static override readonly code: string = 'SYNOD_IMPOSSIBLE'
   override readonly name = 'Impossible'
 }
 
-/** The saga failed. Its steps are compensated, except for `pendingSteps`. `message` is that of the original error, and `cause` has its stack. */
+/** The run failed. Its steps are compensated, except for `pendingSteps`. `message` is that of the original error, and `cause` has its stack. */
 export class Undone extends SynodError {
   static override readonly code: string = 'SYNOD_UNDONE'
   override readonly name = 'Undone'
-  /** The step that failed, or that was next when the saga timed out or was cancelled. */
+  /** The step that failed, or that was next when the run timed out or was cancelled. */
   readonly step: string
   /** The steps whose compensation is still in progress, or parked. */
   readonly pendingSteps: readonly string[]
@@ -31,7 +31,7 @@ export class Undone extends SynodError {
   }
 }
 
-/** The saga is parked. It completes if an operator retries it successfully, and is compensated if it is cancelled. */
+/** The run is parked. It completes if an operator retries it successfully, and is compensated if it is cancelled. */
 export class SagaParked extends IndefiniteError {
   static override readonly code: string = 'SYNOD_SAGA_PARKED'
 
@@ -42,13 +42,13 @@ export class SagaParked extends IndefiniteError {
   }
 }
 
-/** Code read the result of a step that this saga did not run, or whose result could not be stored. */
+/** Code read the result of a step that this run did not execute, or whose result could not be stored. */
 export class ResultUnavailable extends SynodError {
   static override readonly code: string = 'SYNOD_RESULT_UNAVAILABLE'
   override readonly name = 'ResultUnavailable'
 }
 
-/** The saga does not exist, or the command does not apply in its state. No changes were applied. */
+/** The run does not exist, or the command does not apply in its state. No changes were applied. */
 export class SagaCommandRejected extends DefiniteError {
   static override readonly code: string = 'SYNOD_SAGA_COMMAND_REJECTED'
   override readonly name = 'SagaCommandRejected'

@@ -11,7 +11,7 @@ import type { Journal, Signal } from './journal.ts'
 import type { JournalHead } from './journal-head.ts'
 
 export interface StoredJournal extends Journal {
-  /** Distinguishes sagas that use the same key after its retention. Empty if the journal was stored without one (SG17). */
+  /** Distinguishes runs that use the same key after its retention. Empty if the journal was stored without one (SG17). */
   readonly id: string
   /** Orders the copies that a process gets from commits and from its replica. */
   revision: number
@@ -19,7 +19,7 @@ export interface StoredJournal extends Journal {
   progressMs?: number | undefined
   /** Replaces the arguments once they and the results have expired (IK3). */
   argsDigest?: string | undefined
-  /** [OT5] The span that started the saga, until the saga has finished. */
+  /** [OT5] The span that started the run, until the run has finished. */
   trace?: StoredTrace | undefined
   /** Replaces `trace` in a finished workflow or a failed saga. */
   traceId?: string | undefined
@@ -36,7 +36,7 @@ export interface StoredJournal extends Journal {
 export interface StoredTrace {
   readonly traceparent: string
   readonly tracestate?: string
-  /** [OT10] The number of sagas above this one in the trace. */
+  /** [OT10] The number of runs above this one in the trace. */
   readonly depth?: number
 }
 
@@ -80,12 +80,12 @@ export function isJournalState(state: object): boolean {
   return isEncodedJournal(state) || '$saga' in state || '$signals' in state || isFlatJournal(state)
 }
 
-/** [SG24] Until its saga starts, the state of a row with signals is `{ $signals }`. */
+/** [SG24] Until its run starts, the state of a row with signals is `{ $signals }`. */
 export function bufferedSignals(state: object): readonly Signal[] | undefined {
   return (state as { readonly $signals?: readonly Signal[] }).$signals
 }
 
-/** Undefined if no saga has started. The result shares parts with `state`. */
+/** Undefined if no run has started. The result shares parts with `state`. */
 export function decodeJournal(state: object): StoredJournal | undefined {
   const journal = isFlatJournal(state) ? decodeFlatJournal(state) : journalIn(state)
   return journal && upgradeWorkflow(upgradeJournal(journal))

@@ -17,9 +17,9 @@ export const runLimits = {
   maxAbandoned: 8,
   /** After this many, compensating changes run separately, because one of them may be the cause. */
   maxRollbackInterruptions: 3,
-  /** [SG5] How long a saga waits for a process that defines its step, and how often it checks again. */
+  /** [SG5] How long a run waits for a process that defines its step, and how often it checks again. */
   definitionWaitMs: 60_000,
-  /** [SG24] Per saga. */
+  /** [SG24] Per run. */
   maxSignals: 16,
   maxSignalBytes: 32_768,
   maxProgressBytes: 1_024,
@@ -76,7 +76,7 @@ export interface StepRecord extends StepSpec {
   result?: Json | undefined
   /** [SG13] Why the result was not stored. `result` is then its JSON form, if it has one, for the compensation only. */
   resultError?: string | undefined
-  /** The saga does not pass a step with `resultError` and `undo` until an operator confirms that (SG13). */
+  /** The run does not pass a step with `resultError` and `undo` until an operator confirms that (SG13). */
   isUnconfirmed?: true | undefined
   failures?: number | undefined
   undoFailures?: number | undefined
@@ -111,14 +111,14 @@ export interface StepRecord extends StepSpec {
   isUndoQueued?: true | undefined
   /** [SG45] How many earlier idempotency keys the step has used up. */
   generation?: number | undefined
-  /** [SG47] Of the results that preceded it before a restart. The saga does not pass the step while this is set. */
+  /** [SG47] Of the results that preceded it before a restart. The run does not pass the step while this is set. */
   inputDigest?: string | undefined
   /** The start and the end of the latest attempts, in Unix milliseconds. For monitoring only. */
   times?: readonly number[] | undefined
   undoTimes?: readonly number[] | undefined
 }
 
-/** Why a saga failed. */
+/** Why a run failed. */
 export interface SagaFailure {
   /** The step that failed, or that was next. */
   readonly step: string
@@ -189,11 +189,11 @@ export interface Journal {
   /** [SG45] How often the run has been restarted. */
   restarts?: number | undefined
   withinMs?: number | undefined
-  /** [SG44] Of the error that failed the saga, or else of the latest failed attempt. */
+  /** [SG44] Of the error that failed the run, or else of the latest failed attempt. */
   stack?: string | undefined
   /** [SG23] In order of arrival. */
   signals?: readonly Signal[] | undefined
-  /** [SG27] The start date in Unix milliseconds; null once the saga no longer waits for it. */
+  /** [SG27] The start date in Unix milliseconds; null once the run no longer waits for it. */
   startAtMs?: number | null | undefined
   /** What its calls have committed through `context.transaction` or `once` (SG50). */
   transactions?: readonly RecordedTransaction[] | undefined
@@ -216,18 +216,18 @@ export interface Journal {
   /** [SG1] The fencing token. */
   attempt: number
   lease: Lease | null
-  /** A worker may claim the saga. With a lease, this means that the lease has expired. */
+  /** A worker may claim the run. With a lease, this means that the lease has expired. */
   isDue: boolean
   failure: SagaFailure | null
   /** [SG14] How many more workers may try to deliver the report; 0 if there is nothing to report. */
   reportAttemptsLeft: number
-  /** [SG33] A process that started or claimed the saga has `onFailure`. */
+  /** [SG33] A process that started or claimed the run has `onFailure`. */
   hasOnFailure?: true | undefined
   /** [SG33] The pending report was logged and counted, but not passed to `onFailure`. */
   isReportDeferred?: true | undefined
 }
 
-/** The state of a saga. `completed` and `compensated` are final. */
+/** The state of a run. `completed` and `compensated` are final. */
 export type SagaState = 'running' | 'waiting' | 'compensating' | 'parked' | 'completed' | 'compensated'
 
 /** The next step, or after a failure all steps that still need compensation, the last one first. */
@@ -243,7 +243,7 @@ export function outstanding({ steps, failure, workflow }: Journal): StepRecord[]
   return next === undefined ? [] : [next]
 }
 
-/** Whether a saga that has not failed continues after this step. */
+/** Whether a run that has not failed continues after this step. */
 export function isPassed({ state }: StepRecord): boolean {
   return state === 'done' || state === 'omitted' || state === 'timedOut'
 }
@@ -321,7 +321,7 @@ export function isFinished(journal: Journal): boolean {
   return isTerminal(journal) && journal.reportAttemptsLeft === 0 && !owesNotice(journal)
 }
 
-/** [SG14] Whether the saga has failed, or has a parked step. */
+/** [SG14] Whether the run has failed, or has a parked step. */
 export function hasIncident({ failure, steps }: Journal): boolean {
   return failure !== null || steps.some(({ parked }) => parked !== undefined)
 }
@@ -387,7 +387,7 @@ export function isSafeToRepeat({ crashes, failures = 0, maxAttempts }: StepRecor
   return crashes === undefined && (maxAttempts === undefined || failures + 1 < maxAttempts)
 }
 
-/** Undefined if the saga is finished, parked, or waiting for a retry, a signal or a date. */
+/** Undefined if the run is finished, parked, or waiting for a retry, a signal or a date. */
 export function nextTask(journal: Journal): Task | undefined {
   const rollback = pendingRollback(journal).filter(isRunnable)
   if (rollback.length > 0) return { type: 'compensate', steps: rollback.map(({ name }) => name) }

@@ -20,7 +20,7 @@ import { enqueue, fail, park } from './step-transitions.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
 import { advanceWaits } from './waits.ts'
 
-/** Continues outside a task. If that completes the saga, a worker must still count it, which the report task does. */
+/** Continues outside a task. If that completes the run, a worker must still count it, which the report task does. */
 export function resume(journal: Journal, out: RunEffects): true {
   passSteps(journal, out)
   if (journal.failure === null && isTerminal(journal)) journal.reportAttemptsLeft ||= 1

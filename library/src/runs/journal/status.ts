@@ -25,33 +25,33 @@ import { unconfirmedStep } from './restart.ts'
 
 export type { StepStatus }
 
-/** The progress of a saga. */
+/** The progress of a run. */
 export interface SagaStatus {
-  /** The name of the saga type. */
+  /** The name of its type. */
   readonly type: string
   /** The key that was passed to `run`. */
   readonly key: string
-  /** `completed` and `compensated` are final. A `parked` saga waits for `retry`, `cancel` or `skip`. */
+  /** `completed` and `compensated` are final. A `parked` run waits for `retry`, `cancel` or `skip`. */
   readonly state: SagaState
   /** More specific than `state`: it shows whether the run is delayed, retrying or failed. */
   readonly phase?: RunPhase
-  /** What the saga waits for, like `charge: connection refused`. Missing in a final state, unless `onFailure` is still due. */
+  /** What the run waits for, like `charge: connection refused`. Missing in a final state, unless `onFailure` is still due. */
   readonly waitingFor?: string
   /** While a step is parked: whether a restart changed its input, which `skip` confirms. */
   readonly needsConfirmation?: boolean
   /** Present from the cancellation of a workflow until its `finally` blocks have ended. `cancel` with `force` abandons them. */
   readonly isCleaningUp?: true
-  /** The start date in Unix milliseconds, while the saga waits for it. */
+  /** The start date in Unix milliseconds, while the run waits for it. */
   readonly at?: number
   /** The values of stored signals that no step has used, by signal name. */
   readonly unusedSignals?: Readonly<Record<string, Json>>
-  /** Present if the saga has failed. */
+  /** Present if the run has failed. */
   readonly failure?: SagaFailure
   /** The arguments. Missing once the arguments and results have expired. */
   readonly args?: Json
   /** The steps, in execution order. A workflow has `run` with its result, then its compensations and open operations. */
   readonly steps: readonly StepStatus[]
-  /** The stack and the causes of the error that failed the saga, or else of its latest failed attempt. */
+  /** The stack and the causes of the error that failed the run, or else of its latest failed attempt. */
   readonly stack?: string
   /** In Unix milliseconds. Missing if the journal does not record it. */
   readonly startedAt?: number
@@ -184,7 +184,7 @@ export function stalledMs(journal: StoredJournal, wakeAtMs: number | undefined, 
   return Math.max(0, nowMs - ((since === 'wake' ? wakeAtMs : since) ?? nowMs))
 }
 
-/** `wake`: since its timer was due. Undefined if the saga is not expected to make progress. */
+/** `wake`: since its timer was due. Undefined if the run is not expected to make progress. */
 export function stalledSince(journal: StoredJournal): number | 'wake' | undefined {
   if (isTerminal(journal) || runState(journal) === 'waiting') return undefined
   const isDelayed = journal.attempt === 0 && !journal.isDue

@@ -46,7 +46,7 @@ export function restoredSpan(stored: StoredTrace): CallSpan {
 }
 
 export interface StepOrigin {
-  /** The context of the call that started the saga, with its baggage. Only the first worker has it. */
+  /** The context of the call that started the run, with its baggage. Only the first worker has it. */
   readonly context?: Context | undefined
   /** Whether that call waits for the run. */
   readonly isAwaited?: boolean | undefined

@@ -5,11 +5,11 @@ import { type Journal, needsEvaluation, outstanding, type Signal, type StepRecor
 /**
  * The result of `tx.signal`. Only the first two store the signal.
  *
- * - `accepted`: the saga has it, and uses it when it reaches the step.
- * - `buffered`: no saga has this key. The signal is kept for the retention period, in case one starts.
+ * - `accepted`: the run has it, and uses it when it reaches the step.
+ * - `buffered`: no run has this key. The signal is kept for the retention period, in case one starts.
  * - `duplicate`: the same value was accepted or buffered earlier.
  * - `conflict`: a different value was accepted or buffered earlier.
- * - `late`: the wait has timed out, or the saga has failed or was cancelled.
+ * - `late`: the wait has timed out, or the run has failed or was cancelled.
  * - `unexpected`: the saga omitted the step, or started without it.
  */
 export type SignalOutcome = 'accepted' | 'buffered' | 'duplicate' | 'conflict' | 'late' | 'unexpected'
@@ -74,7 +74,7 @@ function consumeSignal(journal: Journal, step: StepRecord): boolean {
   return true
 }
 
-/** [SG25] For a saga that has just failed. */
+/** [SG25] For a run that has just failed. */
 export function closeWaits(journal: Journal): void {
   if (journal.startAtMs !== undefined) journal.startAtMs = null
   for (const step of journal.steps.filter(isOpen)) {

@@ -209,7 +209,7 @@ export class ConcurrencyLimiter {
 
   #mayStart(slots: Slots, bytes: number, overcommits = false): boolean {
     if (slots.holders.size >= slots.size) return false
-    // A step leaves as much memory as it uses, and can always run one saga, so a step that hangs blocks no other.
+    // A step leaves as much memory as it uses, and can always serve one run, so a step that hangs blocks no other.
     if (bytes === 0 || slots.semaphore.weight === 0 || this.#fits(slots, bytes) || overcommits) return true
     this.#overcommit.request()
     return false

@@ -22,7 +22,7 @@ import type { JournalStore, RunName } from './journal-store.ts'
 import { listRuns, type RunList, type RunListOptions, type RunListPorts, type TimeRange } from './run-list.ts'
 import type { RunPause } from './run-pause.ts'
 
-/** A saga definition, or `{ type: 'orders' }`. */
+/** The definition of a job, saga or workflow, or `{ type: 'orders' }`. */
 interface SagaType {
   readonly type: string
 }
@@ -81,9 +81,9 @@ export interface CheckResult {
 
 /** Commands resolve to the new status once they are durable. They throw `SagaCommandRejected` if they do not apply. */
 export interface SagaControl {
-  /** Resolves to the status of a saga, or to undefined if its key is unknown or has expired. */
+  /** Resolves to the status of a run, or to undefined if its key is unknown or has expired. */
   status(saga: SagaType, key: string): Promise<SagaStatus | undefined>
-  /** Fails a saga that has not completed, and compensates its steps. Does nothing if it has already failed. */
+  /** Fails a run that has not completed, and compensates its steps. Does nothing if it has already failed. */
   cancel(saga: SagaType, key: string, reason?: string, options?: CancelOptions): Promise<SagaStatus>
   /** Runs the steps that are parked or waiting for a retry now. Parked steps get all their attempts again. */
   retry(saga: SagaType, key: string): Promise<SagaStatus>

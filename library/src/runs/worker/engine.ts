@@ -62,7 +62,7 @@ export interface RunEnginePorts extends WorkerOptions {
   readonly runPause: Pick<RunPause, 'isActive'>
   /** In a client: whether its member has announced a handover. */
   readonly expectsHandover?: (() => boolean) | undefined
-  /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
+  /** Whether this process runs steps. Otherwise it only starts runs, and applies their deadlines. */
   readonly isWorker?: boolean | undefined
   /** Undefined if the application creates no spans. */
   readonly spanAttributes: Attributes | undefined
@@ -110,7 +110,7 @@ interface WorkerEntry {
 /** What the workers of this process have seen since it started. */
 export type RunCounters = Record<'completed' | 'failed' | 'parked' | 'failedAttempt', number>
 
-/** [SG10] For sagas to finish, as part of `drainMs`; after that, for the last outcomes to commit. */
+/** [SG10] For runs to finish, as part of `drainMs`; after that, for the last outcomes to commit. */
 const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
 
 /** It covers the restore of the successor, and the time until clients can reach it (CN35). */
@@ -128,7 +128,7 @@ export class RunEngine {
   readonly #quarantine: Quarantine
   readonly overdueLeases: OverdueLeases
   readonly #settings: Record<keyof WorkerOptions, number>
-  /** By row. One worker per saga, so that a process never takes over its own running call. */
+  /** By row. One worker per run, so that a process never takes over its own running call. */
   readonly #workers = new Map<string, WorkerEntry>()
   /** The leases whose jobs run without a worker. */
   readonly #chunks = new Set<LeasedChunk>()

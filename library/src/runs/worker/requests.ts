@@ -1,4 +1,4 @@
-/** Starts, signals and reschedules sagas, and passes those that need a worker to the engine. */
+/** Starts, signals and reschedules runs, and passes those that need a worker to the engine. */
 
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
@@ -79,7 +79,7 @@ export class RunRequests implements RunCommands {
     this.#chunks = new ChunkStarts({ ...ports, prepare })
   }
 
-  /** Starts a saga, or finds the one with this key, and resolves to the results of its steps. */
+  /** Starts a run, or finds the one with this key, and resolves to its result. */
   async run(
     caller: Caller,
     requested: Saga,
