@@ -33,7 +33,7 @@ export class Client {
   readonly #hasConstantToken: boolean
   readonly #stopListening: (() => void) | undefined
   #user: string | undefined
-  /** What another tab has reported before this one had an identity to compare it with. */
+  /** What another tab has reported during a handshake of this one, which may have older credentials. */
   #otherIdentity: string | undefined
   /** The error of every query while the client is closed or refused. */
   #refusal: Failure | undefined
@@ -96,7 +96,7 @@ export class Client {
     if (this.#refusal === closed) throw new LiveError(closed)
     this.#connection.resume()
     const mayMissSignIn = this.verifyUser === undefined && !this.#hasConstantToken
-    return this.#mutations.add(name, args, mayMissSignIn ? this.#tabs?.focusPeriod() : undefined, update)
+    return this.#mutations.add(name, args, mayMissSignIn ? this.#tabs : undefined, update)
   }
 
   /** Without `isReported`, the other tabs learn only the outcome of the handshake. */
@@ -117,13 +117,16 @@ export class Client {
 
   /** [LQ61] The user stays until the next `welcome`, because this page still calls mutations for that user. */
   #onOtherTab(message: string): void {
+    // A handshake continues if it may have the same outcome, because mutations wait for it.
+    const mayAgree = message !== credentialsChanged && message === (this.identity.state() ?? message)
+    this.#otherIdentity = mayAgree && this.#connection.welcome === undefined ? message : undefined
+    if (!mayAgree) this.#repeatHandshake(message === credentialsChanged)
+  }
+
+  #repeatHandshake(haveCredentialsChanged: boolean): void {
     const { isStarted } = this.#connection
-    const identity = this.identity.state()
-    // The first handshake continues, because it may have the same outcome, and mutations wait for it.
-    this.#otherIdentity = identity === undefined && message !== credentialsChanged ? message : undefined
-    if (message === (identity ?? this.#otherIdentity)) return
     this.#connection.stop()
-    if (message === credentialsChanged) {
+    if (haveCredentialsChanged) {
       this.#mutations.onReconnect()
       this.#forgetResults()
     }
@@ -134,8 +137,8 @@ export class Client {
   #onIdentified(identity: string): void {
     if (this.identity.state() === undefined) this.#tabs?.post(identity)
     this.identity.set(identity)
-    const other = this.#otherIdentity
-    if (other !== undefined) queueMicrotask(() => this.#onOtherTab(other))
+    if (identity !== (this.#otherIdentity ?? identity)) queueMicrotask(() => this.#repeatHandshake(false))
+    this.#otherIdentity = undefined
   }
 
   #forgetUser(): void {

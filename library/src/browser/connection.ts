@@ -27,7 +27,7 @@ export interface Transport {
 }
 
 export interface ConnectionListener {
-  /** A socket is about to open, with the current credentials. */
+  /** A socket is about to open, with the current credentials. The immediate retry of a rejected token is no new attempt. */
   onAttempt(): void
   onMessage(message: ServerMessage, text: string): void
   /** `refusal` is set if the server has refused a fresh token, or the client itself. */
@@ -44,7 +44,7 @@ interface Attempt {
 }
 
 const staleMs = 5_000
-const silenceMs = 8_000
+export const silenceMs = 8_000
 const checkMs = 500
 /** Otherwise each keystroke of an autosaved text would open a connection during an outage. */
 const minAttemptIntervalMs = 1_000
@@ -106,6 +106,11 @@ export class Connection {
   /** Only while it is authenticated. The estimate can be early, but not late. */
   get keysExpireAt(): number {
     return (this.welcome as Welcome).keysExpireAt + performance.now() - this.#welcomedMs
+  }
+
+  /** An attempt has failed for another reason than its credentials, and the next one has not started. */
+  get isInBackoff(): boolean {
+    return this.isStarted && this.#attempt === undefined && this.error?.code !== 'UNAUTHENTICATED'
   }
 
   /** Connects on first use. */
@@ -218,7 +223,7 @@ export class Connection {
     this.#timer = timer
   }
 
-  async #open(isForNewToken = false): Promise<void> {
+  async #open(isForNewToken = false, isImmediate = false): Promise<void> {
     const attempt: Attempt = { isForNewToken }
     const isCurrent = (): boolean => this.#attempt === attempt
     const watch = (): void => {
@@ -233,7 +238,7 @@ export class Connection {
       const token = await this.#fetchToken(this.#forceRefresh)
       if (!isCurrent()) return
       attempt.token = token
-      this.#listener.onAttempt()
+      if (!isImmediate) this.#listener.onAttempt()
       // The handshake gets its full timeout, however long the token has taken.
       this.#currentMs = this.nowMs()
       attempt.socket = this.#transport.open(
@@ -297,7 +302,7 @@ export class Connection {
     const delayMs = backoffMs(++this.#failures)
     this.error = error
     this.#disconnect(refusal)
-    this.#timer = setTimeout(() => this.#open(), isImmediate ? 0 : delayMs)
+    this.#timer = setTimeout(() => this.#open(false, isImmediate), isImmediate ? 0 : delayMs)
   }
 }
 

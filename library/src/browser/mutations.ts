@@ -1,8 +1,9 @@
 /** The open mutations of a client, in the order of their calls (../live/SPEC.md, LQ6 and LQ23). */
-import { backoffMs, type Connection } from './connection.ts'
+import { backoffMs, type Connection, silenceMs } from './connection.ts'
 import type { OptimisticUpdate } from './extensions.ts'
 import type { Failure, MutateRequest, Outcome, Welcome } from './protocol.ts'
 import type { Subscriptions } from './subscriptions.ts'
+import type { Tabs } from './tabs.ts'
 import { LiveError } from './types.ts'
 
 interface Mutation extends Pick<MutateRequest, 'key' | 'name' | 'args' | 'sequence'> {
@@ -14,8 +15,8 @@ interface Mutation extends Pick<MutateRequest, 'key' | 'name' | 'args' | 'sequen
   user: string | undefined
   /** Of the tab, at the time of the call. Undefined if a sign-in in another tab cannot go unnoticed. */
   readonly focusPeriod: number | undefined
-  /** Whether a connection or an attempt has ended since the call. */
-  wasDisconnected?: true
+  /** Whether a connection or an attempt has ended since the call, or a tab with the focus has called it during a backoff. */
+  wasDisconnected: boolean
   expiresAt: number
   phase: 'queued' | 'sent' | 'backoff'
   isInDoubt: boolean
@@ -56,13 +57,15 @@ export class Mutations {
   add(
     name: string,
     args: string,
-    focusPeriod: number | undefined,
+    tabs: Tabs | undefined,
     update: OptimisticUpdate | undefined,
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const [key, sequence] = [randomKey(), ++this.#sequence]
       const calledMs = this.#connection.nowMs()
       const dueMs = calledMs + this.#timeoutMs
+      const focusPeriod = tabs?.focusPeriod()
+      const hasFocus = focusPeriod === tabs?.focusPeriod()
       const onDue = (atMs: number): void => {
         if (mutation.dueMs === atMs) this.#abandon(mutation, this.#connection.timeoutOf(name))
         else timer = setTimeout(onDue, mutation.dueMs - this.#connection.nowMs(), mutation.dueMs)
@@ -75,6 +78,7 @@ export class Mutations {
         sequence,
         user: this.user,
         focusPeriod,
+        wasDisconnected: hasFocus && this.#connection.isInBackoff,
         isOrdered: update !== undefined,
         calledMs,
         dueMs,
@@ -131,8 +135,10 @@ export class Mutations {
   /** [LQ61] The user may have signed in elsewhere, so this attempt would no longer show who has called. */
   onAttempt(current: number | undefined): void {
     for (const mutation of this.#open.values()) {
-      const { user, wasDisconnected, focusPeriod = current } = mutation
-      if (user === undefined && wasDisconnected && focusPeriod !== current) this.#abandon(mutation, leftTab)
+      const { user, wasDisconnected, calledMs, focusPeriod = current } = mutation
+      // A slow token function or a frozen page can delay even the first attempt.
+      const hasWaited = wasDisconnected || this.#connection.nowMs() - calledMs > silenceMs
+      if (user === undefined && hasWaited && focusPeriod !== current) this.#abandon(mutation, leftTab)
     }
   }
 

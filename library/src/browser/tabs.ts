@@ -12,7 +12,9 @@ export interface Tabs {
   focusPeriod(): number
 }
 
-const page = globalThis as Partial<EventTarget> & { readonly document?: { hasFocus(): boolean } }
+const page = globalThis as Partial<EventTarget> & { readonly document?: { hasFocus?(): boolean } }
+/** A page can return from the back/forward cache, or from behind another app, without a `blur`. */
+const leaveEvents = ['blur', 'pagehide', 'visibilitychange']
 /** One for the page, so that its own clients do not receive its messages. A server has no `location`, and no tabs. */
 let channel: InstanceType<typeof BroadcastChannel> | undefined
 let period = 0
@@ -28,7 +30,9 @@ export const tabs: Tabs = {
     return () => channel?.removeEventListener('message', onMessage)
   },
   focusPeriod() {
-    page.addEventListener?.('blur', endPeriod)
-    return page.document?.hasFocus() === false ? endPeriod() : period
+    for (const name of leaveEvents) page.addEventListener?.(name, endPeriod)
+    // A web worker has the cookies of the tabs, but never the focus.
+    const isWorker = 'WorkerGlobalScope' in globalThis && Reflect.get(globalThis, 'location')
+    return isWorker || page.document?.hasFocus?.() === false ? endPeriod() : period
   },
 }

@@ -287,6 +287,89 @@ test.each([
 
 test.each([
   ['ann', 1],
+  ['', 'UNAUTHENTICATED'],
+])(
+  '[LQ61] a background tab refreshes a rejected token for its first mutation, and gets "%s": %s',
+  (fresh, outcome) =>
+    playLive(
+      auction,
+      async ({ connect }) => {
+        let period = 0
+        const tab = { ...browser()(), focusPeriod: () => ++period }
+        const [client] = connect(0, { token: ({ forceRefresh }) => (forceRefresh ? fresh : ' expired') }, tab)
+        expect(await client.raise('a').catch(({ code }) => code)).toBe(outcome)
+      },
+      { authenticate },
+    ),
+)
+
+test.each([
+  ['kept', 1],
+  ['lost', 'UNAVAILABLE'],
+])(
+  '[LQ6, LQ61] a first mutation is called during a backoff, and the focus is %s before the next attempt: %s',
+  (focus, outcome) =>
+    playLive(
+      auction,
+      async ({ connect }) => {
+        let [cookie, period] = ['ann', 0]
+        const tab = { ...browser()(), focusPeriod: () => period }
+        const [client, network] = connect(0, { token: () => cookie }, tab)
+        network.carry = async () => false
+        observe(client.whoami)
+        while (connectionOf(client).state().error === undefined) await sleep(1)
+        const call = client.raise('a').catch(({ code }) => code)
+        if (focus === 'lost') [cookie, period] = ['bob', 1]
+        network.carry = async () => true
+        expect(await call).toBe(outcome)
+      },
+      { authenticate },
+    ),
+)
+
+test('[LQ6, LQ61] a first attempt that starts long after the call does not send the mutation of a tab that the user has left', () =>
+  playLive(
+    auction,
+    async ({ connect }) => {
+      let [cookie, period] = ['ann', 0]
+      const tab = { ...browser()(), focusPeriod: () => period }
+      const [client] = connect(0, { token: () => sleep(14_000).then(() => cookie) }, tab)
+      observe(client.whoami)
+      // The second attempt has started, and allows the token function 16 s.
+      await sleep(10_000)
+      const call = client.raise('a').catch(({ code }) => code)
+      period++
+      await sleep(10_000)
+      cookie = 'bob'
+      expect(await call).toBe('UNAVAILABLE')
+    },
+    { authenticate },
+  ))
+
+test('[LQ61] a tab follows a return to its user during its handshake as another one', () =>
+  playLive(
+    auction,
+    async ({ connect }) => {
+      let cookie = 'ann'
+      const newTab = browser()
+      const open = () => connect(0, { token: () => cookie }, newTab())
+      const [client, network] = open()
+      const user = observe(client.whoami)
+      await sleep(100)
+      network.carry = () => sleep(1_000).then(() => true)
+      for (const next of ['bob', 'ann']) {
+        cookie = next
+        observe(open()[0].whoami)
+        await sleep(200)
+      }
+      await sleep(9_000)
+      expect(user.data()).toBe('ann')
+    },
+    { authenticate },
+  ))
+
+test.each([
+  ['ann', 1],
   ['bob', 'UNAUTHENTICATED'],
 ])('[LQ6, LQ61] with followSession, the first mutation of ann meets the cookie of %s: %s', (next, outcome) =>
   playLive(
