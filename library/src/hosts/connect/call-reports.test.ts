@@ -34,5 +34,6 @@ test("[FN6] a member's sample has the longest call of a client, unless no caller
   await call(5_000, 'background')
   await call(9_000, 'openEnded')
   await call(1_200)
+  await calls.run('once', 'key', async () => (nowMs += 7_000), undefined, undefined, 'job mails')
   expect([latencies.clientWaitLately(), latencies.clientWaitLately()]).toEqual([1_700, 0])
 })
