@@ -118,10 +118,7 @@ export const app: CommandDefinition = {
       async (type, index, options) => (await constraints()).dropConstraint(type, index, options),
     )
     const feeds = () => import('./app-feeds.ts')
-    const feed = command
-      .command('feed')
-      .description('list, reload and drop feeds')
-      .helpOption('-h, --help', 'show this help')
+    const feed = command.command('feed').description('list, reload and drop feeds')
     clusterSubcommand(feed, 'list', 'list the feeds, with their backlogs and errors').action(async options =>
       (await feeds()).listFeeds(options),
     )

@@ -3,7 +3,6 @@
 import type { ShardMap } from '@synod/actors'
 import { keyspacesOf, settingsOf } from '@synod/cluster/config/stored-layout.ts'
 import type { KeyspaceEnd, KeyspaceNow, KeyspaceOrder } from '@synod/cluster/node/keyspaces/keyspaces.ts'
-import type { Command } from 'commander'
 import { askAny, orderAny } from '../admin-client/ask-nodes.ts'
 import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import type { CommandDefinition } from '../program/command.ts'
@@ -25,23 +24,17 @@ export const keyspace: CommandDefinition = {
     'keyspace remove carts --with-data',
   ],
   define(command) {
-    part(command, 'add <name>', 'create a keyspace on existing replication groups', add).option(
-      '--groups <keyspace>',
-      'keyspace whose groups to share; keys with the same first segment are colocated',
-    )
-    part(command, 'list', 'list keyspaces and their replication settings', list)
-    part(command, 'remove <name>', 'remove an empty keyspace', remove).option(
-      '--with-data',
-      'remove the keyspace even if it has rows, and delete them',
-    )
+    clusterSubcommand(command, 'add <name>', 'create a keyspace on existing replication groups')
+      .option(
+        '--groups <keyspace>',
+        'keyspace whose groups to share; keys with the same first segment are colocated',
+      )
+      .action(add)
+    clusterSubcommand(command, 'list', 'list keyspaces and their replication settings').action(list)
+    clusterSubcommand(command, 'remove <name>', 'remove an empty keyspace')
+      .option('--with-data', 'remove the keyspace even if it has rows, and delete them')
+      .action(remove)
   },
-}
-
-type Action = (name: string, options: Options) => Promise<void>
-
-function part(command: Command, usage: string, summary: string, action: Action): Command {
-  const own = clusterSubcommand(command, usage, summary)
-  return own.action(() => action(String(own.processedArgs[0]), own.opts<Options>()))
 }
 
 const pathOf = (name: string) => `/keyspaces/${encodeURIComponent(name)}`
@@ -53,7 +46,7 @@ async function add(name: string, { groups, json, ...where }: Options): Promise<v
   else print(`keyspace ${name} is ready, on the replication groups of ${now.groups}`)
 }
 
-async function list(_name: string, { json, ...where }: Options): Promise<void> {
+async function list({ json, ...where }: Options): Promise<void> {
   const map = await askAny<ShardMap>(await findCluster(where), '/map')
   const rows = keyspacesOf(map).map(name => ({ name, ...settingsOf(map, name) }))
   printRows(rows, json, [

@@ -37,44 +37,33 @@ export const kv: CommandDefinition = {
     'kv get 0/count --keyspace stock',
   ],
   define(command) {
-    add(command, 'get <key>', 'print the value and version of a key', get).option(...maxAgeOption)
-    rawWriteOptions(
-      add(command, 'put <key> <json>', 'write a JSON value; other input is stored as text', put),
-    )
-    rawWriteOptions(add(command, 'delete <key>', 'delete a key', remove))
-    rawWriteOptions(
-      add(
-        command,
-        'cas <key> <expected> <json>',
-        'write only if the key has the expected value (null: only if it does not exist)',
-        cas,
-      ),
-    )
-    add(command, 'scan', 'list keys in order', scan)
+    const add = (usage: string, summary: string): Command =>
+      whereOptions(command.command(usage).description(summary))
+        .option('--keyspace <name>', 'keyspace to use', 'kv')
+        .option('--json', 'print JSON')
+    const addWrite = (usage: string, summary: string): Command => rawWriteOptions(add(usage, summary))
+    add('get <key>', 'print the value and version of a key')
+      .option(...maxAgeOption)
+      .action(get)
+    addWrite('put <key> <json>', 'write a JSON value; other input is stored as text').action(put)
+    addWrite('delete <key>', 'delete a key').action(remove)
+    addWrite(
+      'cas <key> <expected> <json>',
+      'write only if the key has the expected value (null: only if it does not exist)',
+    ).action(cas)
+    add('scan', 'list keys in order')
       .option('--prefix <text>', 'only keys with this prefix', '')
       .option('--after <key>', 'continue after this key')
       .option('--limit <n>', 'maximum number of keys', wholeNumber, 100)
       .option(...maxAgeOption)
+      .action(scan)
   },
-}
-
-type Action<Own extends Options> = (args: readonly string[], options: Own) => Promise<void>
-
-function add<Own extends Options>(
-  command: Command,
-  usage: string,
-  summary: string,
-  action: Action<Own>,
-): Command {
-  const own = command.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-  whereOptions(own).option('--keyspace <name>', 'keyspace to use', 'kv').option('--json', 'print JSON')
-  return own.action(() => action(own.processedArgs as string[], own.opts<Own>()))
 }
 
 /** The limit of the nodes (gateway/operations.ts). */
 const maxKeyCharacters = 512
 
-function pathOf({ keyspace }: Options, key = ''): string {
+function pathOf({ keyspace }: Options, key: string): string {
   if (key.length < 1 || key.length > maxKeyCharacters) {
     throw new Failure(`a key must have 1 to ${maxKeyCharacters} characters`, exitCode.usage)
   }
@@ -89,7 +78,7 @@ interface Versioned {
   readonly version: number
 }
 
-async function get([key]: readonly string[], options: ReadOptions): Promise<void> {
+async function get(key: string, options: ReadOptions): Promise<void> {
   const path = pathOf(options, key) + (options.maxAgeMs === undefined ? '' : `?maxAgeMs=${options.maxAgeMs}`)
   const { body } = await callAny(await findCluster(options, { isDataOnly: true }), path)
   const { value, version } = body as Versioned
@@ -102,7 +91,7 @@ function ageText(body: unknown, { maxAgeMs }: ReadOptions, separator: string): s
   return maxAgeMs === undefined || ageMs === undefined ? '' : `${separator}age ${ageMs} ms`
 }
 
-async function put([key = '', text = '']: readonly string[], options: Options): Promise<void> {
+async function put(key: string, text: string, options: Options): Promise<void> {
   requireUtf8Argument(key, 'key')
   const value = await jsonOf(text)
   if (value === null)
@@ -117,7 +106,7 @@ async function put([key = '', text = '']: readonly string[], options: Options): 
   else print(`written, version ${(body as Versioned).version}`)
 }
 
-async function remove([key]: readonly string[], options: Options): Promise<void> {
+async function remove(key: string, options: Options): Promise<void> {
   const path = pathOf(options, key)
   const found = await findCluster(options, { isDataOnly: true })
   const body = await sendRawWrite(found, path, { method: 'DELETE' }, options)
@@ -125,7 +114,7 @@ async function remove([key]: readonly string[], options: Options): Promise<void>
   else print('deleted')
 }
 
-async function cas([key = '', expected = '', text = '']: readonly string[], options: Options): Promise<void> {
+async function cas(key: string, expected: string, text: string, options: Options): Promise<void> {
   requireUtf8Argument(key, 'key')
   const body = { expect: await jsonOf(expected), value: await jsonOf(text) }
   const path = pathOf(options, key)
@@ -147,7 +136,7 @@ interface ScanOptions extends ReadOptions {
   readonly limit: number
 }
 
-async function scan(_args: readonly string[], options: ScanOptions): Promise<void> {
+async function scan(options: ScanOptions): Promise<void> {
   const query = new URLSearchParams({ prefix: options.prefix, limit: String(options.limit) })
   if (options.after !== undefined) query.set('after', options.after)
   if (options.maxAgeMs !== undefined) query.set('maxAgeMs', String(options.maxAgeMs))

@@ -20,12 +20,8 @@ type Options = WhereOptions & { readonly json?: true }
 export const order: CommandDefinition = {
   examples: ['order demo', 'order demo --json'],
   define(command) {
-    const demo = command
-      .command('demo')
-      .description('create a user, two items and an order, then check out')
-      .helpOption('-h, --help', 'show this help')
-    whereOptions(demo).option('--json', 'print the final state as JSON')
-    demo.action((options: Options) => act(options))
+    const demo = command.command('demo').description('create a user, two items and an order, then check out')
+    whereOptions(demo).option('--json', 'print the final state as JSON').action(act)
   },
 }
 

@@ -43,41 +43,21 @@ export const queue: CommandDefinition = {
     'queue purge mail --phase completed,failed --confirm --url 3001/_synod',
   ],
   define(command) {
-    subcommand(command, 'list', 'show the backlog, limits and state of each queue', printQueues)
-    subcommand(
-      command,
-      'workers',
-      'show which process runs which types, and when it was last seen',
-      printWorkers,
-    )
-    subcommand(
-      command,
-      'pause <name>',
-      'give no further slots; steps that have one continue',
-      async (options, name) => {
-        await commandQueue(await findCluster(options), 'pause', { name })
-        report(options, { name, isPaused: true }, `paused queue ${name}; steps that have a slot continue`)
-      },
-    )
-    subcommand(
-      command,
-      'resume <name>',
-      'end a pause, including one that RetryAfter requested',
-      async (options, name) => {
-        await commandQueue(await findCluster(options), 'resume', { name })
-        report(options, { name, isPaused: false }, `resumed queue ${name}`)
-      },
-    )
-    subcommand(command, 'limit <name>', 'override limits of the code, and keep other overrides', limit)
+    const add = (usage: string, summary: string): Command => clusterSubcommand(command, usage, summary)
+    add('list', 'show the backlog, limits and state of each queue').action(printQueues)
+    add('workers', 'show which process runs which types, and when it was last seen').action(printWorkers)
+    add('pause <name>', 'give no further slots; steps that have one continue').action(pause)
+    add('resume <name>', 'end a pause, including one that RetryAfter requested').action(resume)
+    add('limit <name>', 'override limits of the code, and keep other overrides')
       .option('--concurrency <n>', 'steps that run at once', positive)
       .option('--per-key <n>', 'steps in progress with the same queue key', positive)
       .option('--rate <count/period>', 'attempts per period, such as 100/1m or 5/200ms', parseRate)
       .option('--reset', 'remove all overrides')
-    subcommand(command, 'drain <name>', 'cancel the runs that wait for a slot', drain).option(
-      '--confirm',
-      'required; without it, the command only reports the backlog',
-    )
-    subcommand(command, 'purge <name>', 'delete the runs of a queue, also while storage is full', purge)
+      .action(limit)
+    add('drain <name>', 'cancel the runs that wait for a slot')
+      .option('--confirm', 'required; without it, the command only reports the backlog')
+      .action(drain)
+    add('purge <name>', 'delete the runs of a queue, also while storage is full')
       .option(
         '--phase <phases>',
         `a comma-separated list of ${purgePhases.join(', ')} (default: the first three)`,
@@ -85,17 +65,8 @@ export const queue: CommandDefinition = {
       )
       .option('--type <type>', 'only runs of this type')
       .option('--confirm', 'required; without it, the command only reports the backlog')
+      .action(purge)
   },
-}
-
-function subcommand(
-  parent: Command,
-  usage: string,
-  summary: string,
-  action: (options: Options, name: string) => Promise<void>,
-): Command {
-  const command = clusterSubcommand(parent, usage, summary)
-  return command.action(() => action(command.opts<Options>(), command.processedArgs[0]))
 }
 
 function report({ json }: QueryCommandOptions, result: object, text: string): void {
@@ -123,7 +94,17 @@ function parsePhases(text: string, earlier: PurgeBody['phases'] = []): PurgeBody
   return [...earlier, ...phases]
 }
 
-async function limit(options: Options, name: string): Promise<void> {
+async function pause(name: string, options: Options): Promise<void> {
+  await commandQueue(await findCluster(options), 'pause', { name })
+  report(options, { name, isPaused: true }, `paused queue ${name}; steps that have a slot continue`)
+}
+
+async function resume(name: string, options: Options): Promise<void> {
+  await commandQueue(await findCluster(options), 'resume', { name })
+  report(options, { name, isPaused: false }, `resumed queue ${name}`)
+}
+
+async function limit(name: string, options: Options): Promise<void> {
   const { concurrency, rate, perKey, reset = false } = options
   if (reset === ((concurrency ?? rate ?? perKey) !== undefined))
     throw new Failure('give either --reset, or any of --concurrency, --per-key and --rate', exitCode.usage)
@@ -135,7 +116,7 @@ async function limit(options: Options, name: string): Promise<void> {
   report(options, { name, limits }, `queue ${name}: ${text}`)
 }
 
-async function drain(options: Options, name: string): Promise<void> {
+async function drain(name: string, options: Options): Promise<void> {
   const found = await findCluster(options)
   if (options.confirm !== true) {
     const { depth } = (await readQueue(found, name)).queue
@@ -152,7 +133,7 @@ async function drain(options: Options, name: string): Promise<void> {
   report(options, { name, cancelled }, `drained queue ${name}: ${cancelled} cancelled`)
 }
 
-async function purge(options: Options, name: string): Promise<void> {
+async function purge(name: string, options: Options): Promise<void> {
   const { phase: phases, type, confirm, json } = options
   const found = await findCluster(options)
   if (confirm !== true) {

@@ -39,7 +39,6 @@ export const token: CommandDefinition = {
     const show = command
       .command('show', { isDefault: true })
       .description('print the built-in viewer or operator token (default)')
-      .helpOption('-h, --help', 'show this help')
     tokenOptions(show).action((options: TokenOptions) => {
       const admin = tokenFor(options)
       print(options.role === 'operator' ? admin : viewerToken(admin))

@@ -49,6 +49,5 @@ export function queryCommand<Options extends QueryCommandOptions, Result>(
 
 /** Adds a subcommand with the connection options and `--json`. */
 export function clusterSubcommand(parent: Command, usage: string, summary: string): Command {
-  const command = parent.command(usage).description(summary).helpOption('-h, --help', 'show this help')
-  return whereOptions(command).option('--json', 'print JSON')
+  return whereOptions(parent.command(usage).description(summary)).option('--json', 'print JSON')
 }
