@@ -4,41 +4,24 @@ import type { LeadershipRequest, LeadershipResult } from '@synod/cluster/node/ad
 import { Failure } from '@synod/cluster/process/failure.ts'
 import { termLabel } from '@synod/cluster/recording/event-log/term-label.ts'
 import { nodeNamed, stoppedNodes } from '../admin-client/ask-nodes.ts'
-import {
-  answerOf,
-  findCluster,
-  request,
-  type WhereOptions,
-  whereOptions,
-} from '../admin-client/find-cluster.ts'
-import type { CommandDefinition } from '../program/command.ts'
-import { print, printJson } from '../program/output.ts'
+import { answerOf, request } from '../admin-client/find-cluster.ts'
+import { queryCommand } from '../program/query-command.ts'
 
-export const lead: CommandDefinition = {
+export const lead = queryCommand<object, LeadershipResult>({
   examples: ['lead orders.0 n2', 'lead directory n1 --json'],
-  define(command) {
+  define: command =>
     command
       .argument('<group>', 'replication group, as listed by `groups`')
-      .argument('<node>', 'new leader; it keeps the leadership until it fails')
-    whereOptions(command)
-      .option('--json', 'print JSON')
-      .action((group: string, node: string, options: WhereOptions & { readonly json?: true }) =>
-        move({ group, node }, options),
-      )
+      .argument('<node>', 'new leader; it keeps the leadership until it fails'),
+  async fetch(found, _options, [group = '', node = '']) {
+    const { id, url } = nodeNamed(found, node)
+    const state = (await stoppedNodes(found)).get(id)
+    if (state !== undefined) throw new Failure(`${id} is ${state} and cannot lead`)
+    const path = `${url}/admin/leads`
+    const body: LeadershipRequest = { group, node }
+    const answer = await request(path, { method: 'POST', body, token: found.token })
+    return (await answerOf(answer, path)) as LeadershipResult
   },
-}
-
-async function move(
-  order: LeadershipRequest,
-  options: WhereOptions & { readonly json?: true },
-): Promise<void> {
-  const found = await findCluster(options)
-  const { id, url } = nodeNamed(found, order.node)
-  const state = (await stoppedNodes(found)).get(id)
-  if (state !== undefined) throw new Failure(`${id} is ${state} and cannot lead`)
-  const path = `${url}/admin/leads`
-  const answer = await request(path, { method: 'POST', body: order, token: found.token })
-  const { group, node, ballot } = (await answerOf(answer, path)) as LeadershipResult
-  if (options.json === true) printJson({ group, node, ballot })
-  else print(`${node} leads ${group}, ${termLabel(ballot)}`)
-}
+  json: ({ group, node, ballot }) => ({ group, node, ballot }),
+  show: ({ group, node, ballot }) => `${node} leads ${group}, ${termLabel(ballot)}`,
+})
