@@ -7,20 +7,17 @@ import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import { uniqueIndexesOf } from '@synod/library/data/model/indexes/markers.ts'
 import type { ConstraintControl, Enforcement } from '@synod/library/data/transactions/constraint-control.ts'
 import { scanLimits } from '@synod/library/data/transactions/duplicate-scan.ts'
-import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
+import { findCluster } from '../admin-client/find-cluster.ts'
 import { print, printable, printJson, table } from '../program/output.ts'
+import type { QueryCommandOptions } from '../program/query-command.ts'
 import { loadActorModule } from './actor-module.ts'
 import { connectCommand } from './app-client.ts'
-
-export interface ConstraintOptions extends WhereOptions {
-  readonly json?: true
-}
 
 /** Of one step. The first page of a check waits for the index to be built. */
 const deadlineMs = 60_000
 
 async function withConstraints<Result>(
-  options: ConstraintOptions,
+  options: QueryCommandOptions,
   actors: readonly Actor[],
   use: (constraints: ConstraintControl) => Promise<Result>,
 ): Promise<Result> {
@@ -32,7 +29,7 @@ async function withConstraints<Result>(
   }
 }
 
-export async function listConstraints(options: ConstraintOptions): Promise<void> {
+export async function listConstraints(options: QueryCommandOptions): Promise<void> {
   const constraints = await withConstraints(options, [], control => control.list())
   if (options.json) return printJson({ constraints })
   if (constraints.length === 0) return print('no unique constraints')
@@ -49,7 +46,7 @@ export async function listConstraints(options: ConstraintOptions): Promise<void>
 export async function enforceConstraints(
   type: string,
   index: string | undefined,
-  options: ConstraintOptions & { readonly module: string },
+  options: QueryCommandOptions & { readonly module: string },
 ): Promise<void> {
   const { actor } = await loadActorModule(options.module, type)
   const declared = uniqueIndexesOf(actor)
@@ -78,7 +75,11 @@ function enforcementLines({ type, index, state, duplicates }: Enforcement): stri
   ]
 }
 
-export async function dropConstraint(type: string, index: string, options: ConstraintOptions): Promise<void> {
+export async function dropConstraint(
+  type: string,
+  index: string,
+  options: QueryCommandOptions,
+): Promise<void> {
   const dropped = await withConstraints(options, [], control => control.drop({ type }, index))
   if (options.json) printJson({ type, index, dropped })
   else print(printable(dropped ? `${type} ${index}: dropped` : `${type} has no constraint ${index}`))

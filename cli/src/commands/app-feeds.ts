@@ -3,16 +3,13 @@
 import { SynodError } from '@synod/cluster/client/errors.ts'
 import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import type { FeedControl, FeedStatus } from '@synod/library/data/feeds/control.ts'
-import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
+import { findCluster } from '../admin-client/find-cluster.ts'
 import { print, printable, printJson, table } from '../program/output.ts'
+import type { QueryCommandOptions } from '../program/query-command.ts'
 import { connectCommand } from './app-client.ts'
 
-export interface FeedOptions extends WhereOptions {
-  readonly json?: true
-}
-
 async function withFeeds<Result>(
-  options: FeedOptions,
+  options: QueryCommandOptions,
   use: (feeds: FeedControl) => Promise<Result>,
 ): Promise<Result> {
   try {
@@ -25,7 +22,7 @@ async function withFeeds<Result>(
   }
 }
 
-export async function listFeeds(options: FeedOptions): Promise<void> {
+export async function listFeeds(options: QueryCommandOptions): Promise<void> {
   const feeds = await withFeeds(options, control => control.list())
   if (options.json) return printJson({ feeds })
   if (feeds.length === 0) return print('no feeds')
@@ -47,7 +44,7 @@ function stateOf({ type, error, isLoading, backlog }: FeedStatus): string {
   return backlog > 0 ? 'behind' : 'current'
 }
 
-export async function reloadFeed(name: string, options: FeedOptions): Promise<void> {
+export async function reloadFeed(name: string, options: QueryCommandOptions): Promise<void> {
   const { version } = await withFeeds(options, control => control.reload(name))
   if (options.json) return printJson({ name, version })
   print(
@@ -55,7 +52,7 @@ export async function reloadFeed(name: string, options: FeedOptions): Promise<vo
   )
 }
 
-export async function dropFeed(name: string, options: FeedOptions): Promise<void> {
+export async function dropFeed(name: string, options: QueryCommandOptions): Promise<void> {
   const dropped = await withFeeds(options, control => control.drop(name))
   if (options.json) printJson({ name, dropped })
   else print(dropped ? `${name}: dropped` : `there is no feed ${name}`)

@@ -15,22 +15,18 @@ import {
   listEntries,
   readActor,
 } from '../admin-client/actors.ts'
-import { type FoundCluster, findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
+import { type FoundCluster, findCluster } from '../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../admin-client/sagas.ts'
 import { actorListText, actorText, entriesText, typesText } from '../format/actor-lines.ts'
 import { within } from '../program/arguments.ts'
 import type { CommandDefinition } from '../program/command.ts'
 import { print, printError, printJson, shellWord } from '../program/output.ts'
-import { clusterSubcommand } from '../program/query-command.ts'
+import { clusterSubcommand, type QueryCommandOptions } from '../program/query-command.ts'
 import { findByIndex } from './app-find.ts'
 import { addMigrationCommands } from './app-migration.ts'
 import { jsonOf } from './kv.ts'
 
-interface Options extends WhereOptions {
-  readonly json?: true
-}
-
-interface ReadOptions extends Options {
+interface ReadOptions extends QueryCommandOptions {
   readonly prefix?: string
   readonly collection?: string
   readonly state?: true
@@ -39,7 +35,7 @@ interface ReadOptions extends Options {
   readonly reverse?: true
 }
 
-interface CallOptions extends Options {
+interface CallOptions extends QueryCommandOptions {
   readonly module?: string
   readonly tagged?: true
   readonly idempotencyKey?: string
@@ -136,11 +132,11 @@ function headerValue(text: string): string {
   throw new InvalidArgumentError('It must have 1 to 255 printable ASCII characters.')
 }
 
-function find(options: Options): Promise<FoundCluster> {
+function find(options: QueryCommandOptions): Promise<FoundCluster> {
   return findCluster(options, { isDataOnly: true })
 }
 
-function show<Result>({ json }: Options, result: Result, text: (result: Result) => string): void {
+function show<Result>({ json }: QueryCommandOptions, result: Result, text: (result: Result) => string): void {
   if (json) printJson(result)
   else print(text(result))
 }

@@ -121,18 +121,16 @@ const flag = (name: string) => `--${name.replace(/[A-Z]/g, letter => `-${letter.
 
 const ofSearch = ['depth', 'states'] as const
 const ofSuites = [
-  ...([
-    'suite',
-    'seeds',
-    'from',
-    'jobs',
-    'seed',
-    'without',
-    'clients',
-    'trace',
-    'record',
-    'details',
-  ] as const),
+  'suite',
+  'seeds',
+  'from',
+  'jobs',
+  'seed',
+  'without',
+  'clients',
+  'trace',
+  'record',
+  'details',
   'searchPlanted',
 ] as const
 /** A single seed is one history, so there is nothing to run side by side. */

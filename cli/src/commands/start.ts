@@ -46,33 +46,26 @@ import {
   timelineHelp,
   usualData,
 } from '../admin-client/paths.ts'
-import { appOf } from '../program/app-options.ts'
+import { type AppFlags, appOf } from '../program/app-options.ts'
 import { moment, wholeNumber, within, withToken } from '../program/arguments.ts'
 import { outliveReader } from '../program/closed-pipe.ts'
 import type { CommandDefinition } from '../program/command.ts'
 import { colour, print, printError, printJson } from '../program/output.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../program/tls-options.ts'
 
-interface Options extends TlsOptions {
-  readonly app?: string
-  readonly servicePort?: number
+interface Options extends TlsOptions, AppFlags {
   readonly tls?: boolean
   readonly nodes?: number
-  readonly port?: number
   readonly host?: string
   readonly tokenFile?: string
   readonly otlpPort?: number
   readonly data?: string
-  readonly config?: string
   readonly faults?: true
   readonly restart: boolean
   readonly dashboard: boolean
   readonly otlp?: string
   readonly jaeger?: string
-  readonly fresh?: true
   readonly begin?: true
-  readonly realBackups?: true
-  readonly restore?: string
   readonly drill?: true
   readonly at?: number
   readonly timeline?: string

@@ -78,24 +78,8 @@ interface Seen {
   readonly tls: readonly string[]
 }
 
-/** Reported by the nodes, with or without a launcher. */
-type ReportedByNodes =
-  | 'verdict'
-  | 'health'
-  | 'progress'
-  | 'groups'
-  | 'replicaSets'
-  | 'readReplicas'
-  | 'fullness'
-  | 'sagas'
-  | 'areRunsPaused'
-  | 'constraints'
-  | 'backup'
-  | 'disagreements'
-  | 'clocks'
-  | 'secret'
-  | 'unauthorized'
-  | 'tls'
+/** Reported by the launcher, if there is one. */
+type Processes = Pick<Seen, 'cluster' | 'data' | 'faults' | 'dashboard' | 'nodes'>
 
 export const status = queryCommand<QueryCommandOptions & { readonly check?: true }, Seen>({
   examples: ['status', 'status --json', 'status --check', 'status --url http://127.0.0.1:8001'],
@@ -325,7 +309,7 @@ function orNone(
   return capacity === undefined ? null : say(capacity)
 }
 
-async function fromLauncher(found: FoundCluster, url: string): Promise<Omit<Seen, ReportedByNodes>> {
+async function fromLauncher(found: FoundCluster, url: string): Promise<Processes> {
   const view = (await getJson(`${url}/api/cluster`, found.token)) as ClusterView
   const faults = view.faultsAllowed ? view.faults.map(fault => fault.text) : null
   return { cluster: view.cluster, data: view.data, faults, dashboard: troubleOf(view), nodes: view.nodes }
@@ -358,7 +342,7 @@ interface NodeStatusAnswer {
 }
 
 /** For a cluster without a launcher, whose nodes run on separate machines. */
-async function fromNodes(found: FoundCluster): Promise<Omit<Seen, ReportedByNodes>> {
+async function fromNodes(found: FoundCluster): Promise<Processes> {
   const responses = await askAll<NodeStatusAnswer>(found, '/status')
   const nodes = responses.map(one => {
     const { id, url } = one

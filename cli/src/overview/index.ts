@@ -12,12 +12,6 @@ export { faultLine } from './fault-line.ts'
 export { blocks } from './faults.ts'
 export { isSlow } from './health/slow.ts'
 export { isAside, isDown, takesPart } from './majority.ts'
-export type {
-  ChecksView,
-  HealthInput,
-  HealthStatus,
-  Remedy,
-} from './overview.ts'
 export * from './overview.ts'
 export { linesAfterMs, linesBeforeMs, mapValues, orderOfRecorded, overviewAt } from './past.ts'
 export { readReplicaText } from './read-replicas.ts'
