@@ -8,7 +8,7 @@ import { uniqueIndexesOf } from '@synod/library/data/model/indexes/markers.ts'
 import type { ConstraintControl, Enforcement } from '@synod/library/data/transactions/constraint-control.ts'
 import { scanLimits } from '@synod/library/data/transactions/duplicate-scan.ts'
 import { findCluster } from '../admin-client/find-cluster.ts'
-import { print, printable, printJson, table } from '../program/output.ts'
+import { print, printable, printJson, printResult, table } from '../program/output.ts'
 import type { QueryCommandOptions } from '../program/query-command.ts'
 import { loadActorModule } from './actor-module.ts'
 import { connectCommand } from './app-client.ts'
@@ -58,8 +58,7 @@ export async function enforceConstraints(
     for (const name of index === undefined ? declared : [index])
       constraints.push(await control.enforce(actor, name as never))
   })
-  if (options.json) printJson({ constraints })
-  else print(constraints.flatMap(enforcementLines).map(printable).join('\n'))
+  printResult(options, { constraints }, constraints.flatMap(enforcementLines).map(printable).join('\n'))
   if (constraints.some(({ state }) => state === 'pending'))
     throw new Failure('duplicates exist: change or delete those actors, and run the command again')
 }

@@ -4,7 +4,7 @@ import { SynodError } from '@synod/cluster/client/errors.ts'
 import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import type { FeedControl, FeedStatus } from '@synod/library/data/feeds/control.ts'
 import { findCluster } from '../admin-client/find-cluster.ts'
-import { print, printable, printJson, table } from '../program/output.ts'
+import { print, printable, printJson, printResult, table } from '../program/output.ts'
 import type { QueryCommandOptions } from '../program/query-command.ts'
 import { connectCommand } from './app-client.ts'
 
@@ -54,6 +54,5 @@ export async function reloadFeed(name: string, options: QueryCommandOptions): Pr
 
 export async function dropFeed(name: string, options: QueryCommandOptions): Promise<void> {
   const dropped = await withFeeds(options, control => control.drop(name))
-  if (options.json) printJson({ name, dropped })
-  else print(dropped ? `${name}: dropped` : `there is no feed ${name}`)
+  printResult(options, { name, dropped }, dropped ? `${name}: dropped` : `there is no feed ${name}`)
 }

@@ -6,7 +6,7 @@ import { requireUtf8Argument } from '@synod/cluster/process/text-input.ts'
 import { findActors } from '../admin-client/actors.ts'
 import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import { matchesText } from '../format/actor-lines.ts'
-import { print, printable, printJson } from '../program/output.ts'
+import { printable, printResult } from '../program/output.ts'
 
 interface Options extends WhereOptions, Pick<IndexQuery, 'after' | 'limit' | 'reverse'> {
   readonly json?: true
@@ -24,8 +24,7 @@ export async function findByIndex(
   const { after, limit, reverse } = options
   const found = await findCluster(options, { isDataOnly: true })
   const page = await findActors(found, { type, index, value, after, limit, reverse })
-  if (options.json) printJson(page)
-  else print(matchesText(page))
+  printResult(options, page, matchesText(page))
   const { unreadable } = page
   if (unreadable.length === 0) return
   // The exit code keeps a script from taking the output for the whole result.

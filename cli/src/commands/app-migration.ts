@@ -8,7 +8,7 @@ import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import { within } from '../program/arguments.ts'
-import { endProgress, print, printable, printError, printJson, progress } from '../program/output.ts'
+import { endProgress, printable, printError, printResult, progress } from '../program/output.ts'
 import type { CommandClient } from './app-client.ts'
 import { checkLines, migrationLines, problemTitles } from './app-migration-lines.ts'
 
@@ -54,7 +54,7 @@ async function check(types: readonly string[], options: Options): Promise<void> 
   const result = await withClient(options, [], 'the check did not finish', (app, common) =>
     app.check({ ...common, actors, runs }),
   )
-  show(options, result, checkLines(result))
+  printResult(options, result, checkLines(result).map(printable).join('\n'))
   requireNoProblem(
     result.problems.filter(({ kind }) => !options.ignore?.includes(kind)),
     'do not deploy this code yet',
@@ -73,7 +73,7 @@ async function migrate(types: readonly string[], options: Options): Promise<void
   const result = await withClient(options, actors, outcome, (app, common) =>
     app.migrate({ ...common, force: options.force, actorsPerSecond: options.rate }),
   )
-  show(options, result, migrationLines(result, actors, new Date()))
+  printResult(options, result, migrationLines(result, actors, new Date()).map(printable).join('\n'))
   requireNoProblem(result.problems, 'the migration is incomplete: correct them, and run the command again')
 }
 
@@ -103,11 +103,6 @@ function onProgress({ phase, done, total, waitingFor }: DataProgress): void {
   else if (phase === 'runs') progress('replaying open workflows')
   else if (phase === 'enforcing') progress('enforcing unique constraints')
   else progress(`${phase}: ${done} of ${counted(Math.max(done, total), 'actor')}`)
-}
-
-function show({ json }: Options, result: object, lines: readonly string[]): void {
-  if (json) printJson(result)
-  else print(lines.map(printable).join('\n'))
 }
 
 function requireNoProblem(problems: readonly DataProblem[], advice: string): void {

@@ -5,7 +5,7 @@ import { findCluster, type WhereOptions, whereOptions } from '../admin-client/fi
 import { followPlan, tellingSteps } from '../admin-client/follow-plan.ts'
 import { howToStart, joinNode, whenCaughtUp } from '../admin-client/join-node.ts'
 import type { CommandDefinition } from '../program/command.ts'
-import { print, printJson } from '../program/output.ts'
+import { print, printResult } from '../program/output.ts'
 
 interface Options extends WhereOptions {
   readonly readReplica?: true
@@ -36,6 +36,5 @@ async function act(options: Options): Promise<void> {
   say(`${id} has joined${isReadReplica ? ' as a read replica' : ''}: ${url}`)
   if (isReadReplica) await whenCaughtUp(found, id)
   else await followPlan(found, tellingSteps(say))
-  if (options.json === true) printJson({ id, url })
-  else print(isReadReplica ? `${id} has caught up` : 'replica placement is complete')
+  printResult(options, { id, url }, isReadReplica ? `${id} has caught up` : 'replica placement is complete')
 }

@@ -6,7 +6,7 @@ import type { KeyspaceEnd, KeyspaceNow, KeyspaceOrder } from '@synod/cluster/nod
 import { askAny, orderAny } from '../admin-client/ask-nodes.ts'
 import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import type { CommandDefinition } from '../program/command.ts'
-import { print, printJson, printRows } from '../program/output.ts'
+import { printResult, printRows } from '../program/output.ts'
 import { clusterSubcommand } from '../program/query-command.ts'
 
 interface Options extends WhereOptions {
@@ -42,8 +42,7 @@ const pathOf = (name: string) => `/keyspaces/${encodeURIComponent(name)}`
 async function add(name: string, { groups, json, ...where }: Options): Promise<void> {
   const order: KeyspaceOrder = groups === undefined ? {} : { groups }
   const now = await orderAny<KeyspaceNow>(await findCluster(where), pathOf(name), order, 'PUT')
-  if (json === true) printJson(now)
-  else print(`keyspace ${name} is ready, on the replication groups of ${now.groups}`)
+  printResult({ json }, now, `keyspace ${name} is ready, on the replication groups of ${now.groups}`)
 }
 
 async function list({ json, ...where }: Options): Promise<void> {
@@ -67,6 +66,5 @@ async function remove(name: string, { withData, json, ...where }: Options): Prom
   const effect = `some rows of ${name} have been deleted: repeat the command to finish`
   let end = await orderAny<KeyspaceEnd>(found, path, undefined, 'DELETE')
   while (!end.isGone) end = await orderAny<KeyspaceEnd>(found, path, undefined, 'DELETE', undefined, effect)
-  if (json === true) printJson(end)
-  else print(`keyspace ${name} removed`)
+  printResult({ json }, end, `keyspace ${name} removed`)
 }

@@ -8,7 +8,7 @@ import { callAny } from '../admin-client/call-node.ts'
 import { findCluster, sameCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
 import { wholeNumber, within } from '../program/arguments.ts'
 import type { CommandDefinition } from '../program/command.ts'
-import { print, printJson, shellWord, table } from '../program/output.ts'
+import { print, printJson, printResult, shellWord, table } from '../program/output.ts'
 import { type RawWriteOptions, rawWriteOptions, sendRawWrite } from '../program/raw-write.ts'
 
 interface Options extends WhereOptions, RawWriteOptions {
@@ -82,8 +82,7 @@ async function get(key: string, options: ReadOptions): Promise<void> {
   const path = pathOf(options, key) + (options.maxAgeMs === undefined ? '' : `?maxAgeMs=${options.maxAgeMs}`)
   const { body } = await callAny(await findCluster(options, { isDataOnly: true }), path)
   const { value, version } = body as Versioned
-  if (options.json === true) printJson(body)
-  else print(`${JSON.stringify(value)}  (version ${version}${ageText(body, options, ', ')})`)
+  printResult(options, body, `${JSON.stringify(value)}  (version ${version}${ageText(body, options, ', ')})`)
 }
 
 function ageText(body: unknown, { maxAgeMs }: ReadOptions, separator: string): string {
@@ -102,16 +101,14 @@ async function put(key: string, text: string, options: Options): Promise<void> {
   const path = pathOf(options, key)
   const found = await findCluster(options, { isDataOnly: true })
   const body = await sendRawWrite(found, path, { method: 'PUT', body: value }, options)
-  if (options.json === true) printJson(body)
-  else print(`written, version ${(body as Versioned).version}`)
+  printResult(options, body, `written, version ${(body as Versioned).version}`)
 }
 
 async function remove(key: string, options: Options): Promise<void> {
   const path = pathOf(options, key)
   const found = await findCluster(options, { isDataOnly: true })
   const body = await sendRawWrite(found, path, { method: 'DELETE' }, options)
-  if (options.json === true) printJson(body)
-  else print('deleted')
+  printResult(options, body, 'deleted')
 }
 
 async function cas(key: string, expected: string, text: string, options: Options): Promise<void> {

@@ -18,7 +18,7 @@ import { listWorkers } from '../admin-client/workers.ts'
 import { limitsText, queueTable } from '../format/saga-lines.ts'
 import { past, within } from '../program/arguments.ts'
 import type { CommandDefinition } from '../program/command.ts'
-import { print, printable, printJson, table } from '../program/output.ts'
+import { print, printable, printResult, table } from '../program/output.ts'
 import { clusterSubcommand, type QueryCommandOptions } from '../program/query-command.ts'
 
 interface Options extends QueryCommandOptions, Pick<QueueLimits, 'concurrency' | 'rate'> {
@@ -69,14 +69,9 @@ export const queue: CommandDefinition = {
   },
 }
 
-function report({ json }: QueryCommandOptions, result: object, text: string): void {
-  if (json === true) printJson(result)
-  else print(text)
-}
-
 export async function printQueues(options: QueryCommandOptions): Promise<void> {
   const result = await listQueues(await findCluster(options))
-  report(options, result, result.queues.length === 0 ? 'no queues found' : queueTable(result.queues))
+  printResult(options, result, result.queues.length === 0 ? 'no queues found' : queueTable(result.queues))
 }
 
 function parseRate(text: string): QueueLimits['rate'] {
@@ -96,12 +91,12 @@ function parsePhases(text: string, earlier: PurgeBody['phases'] = []): PurgeBody
 
 async function pause(name: string, options: Options): Promise<void> {
   await commandQueue(await findCluster(options), 'pause', { name })
-  report(options, { name, isPaused: true }, `paused queue ${name}; steps that have a slot continue`)
+  printResult(options, { name, isPaused: true }, `paused queue ${name}; steps that have a slot continue`)
 }
 
 async function resume(name: string, options: Options): Promise<void> {
   await commandQueue(await findCluster(options), 'resume', { name })
-  report(options, { name, isPaused: false }, `resumed queue ${name}`)
+  printResult(options, { name, isPaused: false }, `resumed queue ${name}`)
 }
 
 async function limit(name: string, options: Options): Promise<void> {
@@ -113,7 +108,7 @@ async function limit(name: string, options: Options): Promise<void> {
     : { concurrency, rate, ...(perKey !== undefined && { perKey: { concurrency: perKey } }) }
   await commandQueue(await findCluster(options), 'limit', { name, limits })
   const text = limits === null ? 'the limits of the code apply again' : limitsText(limits, limits)
-  report(options, { name, limits }, `queue ${name}: ${text}`)
+  printResult(options, { name, limits }, `queue ${name}: ${text}`)
 }
 
 async function drain(name: string, options: Options): Promise<void> {
@@ -130,7 +125,7 @@ async function drain(name: string, options: Options): Promise<void> {
     print(`${status.node} is draining queue ${name}, and continues if you interrupt this command`)
   while (status.cancelled === undefined) status = await pollQueueDrain(found, status)
   const { cancelled } = status
-  report(options, { name, cancelled }, `drained queue ${name}: ${cancelled} cancelled`)
+  printResult(options, { name, cancelled }, `drained queue ${name}: ${cancelled} cancelled`)
 }
 
 async function purge(name: string, options: Options): Promise<void> {
@@ -148,7 +143,7 @@ async function purge(name: string, options: Options): Promise<void> {
     if (json !== true) print(`${node} is purging queue ${name}, and continues if you interrupt this command`)
   })
   const rest = skipped === 0 ? '' : `, ${skipped} skipped; saga delete reports why a run cannot be deleted`
-  report(options, { name, deleted, skipped }, `purged queue ${name}: ${deleted} deleted${rest}`)
+  printResult(options, { name, deleted, skipped }, `purged queue ${name}: ${deleted} deleted${rest}`)
 }
 
 async function printWorkers(options: QueryCommandOptions): Promise<void> {
@@ -159,5 +154,5 @@ async function printWorkers(options: QueryCommandOptions): Promise<void> {
     { title: 'last seen', right: true, value: ({ silentMs }) => `${duration(silentMs)} ago` },
     { title: 'types', value: worker => printable(workerTypes(worker)) },
   ])
-  report(options, result, text)
+  printResult(options, result, text)
 }

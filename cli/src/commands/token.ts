@@ -15,7 +15,7 @@ import { InvalidArgumentError, Option } from 'commander'
 import { answered, askAll, askAny, orderAny } from '../admin-client/ask-nodes.ts'
 import { type FoundCluster, findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import type { CommandDefinition } from '../program/command.ts'
-import { print, printError, printJson, table } from '../program/output.ts'
+import { print, printError, printJson, printResult, table } from '../program/output.ts'
 import { clusterSubcommand } from '../program/query-command.ts'
 import { type TokenOptions, tokenFor, tokenOptions } from './link.ts'
 
@@ -175,8 +175,7 @@ async function enable(names: readonly string[], { all, json, ...where }: Options
 
 async function revoke(name: string, { json, ...where }: Options): Promise<void> {
   const result = await orderAny<Propagation>(await findQuorum(where), pathOf(name), undefined, 'DELETE')
-  if (json === true) printJson(result)
-  else print(`token ${name} revoked`)
+  printResult({ json }, result, `token ${name} revoked`)
   warnOfPending(result, 'still accept this token')
 }
 

@@ -91,6 +91,16 @@ export function printJson(value: unknown): void {
   print(printable(String(JSON.stringify(value))))
 }
 
+/** Prints `text`, or `result` for `--json`. */
+export function printResult(
+  { json }: { readonly json?: true | undefined },
+  result: unknown,
+  text: string,
+): void {
+  if (json) printJson(result)
+  else print(text)
+}
+
 /** Prints a table, or JSON for `--json`. */
 export function printRows<Row>(
   rows: readonly Row[],
