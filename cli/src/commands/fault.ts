@@ -43,7 +43,7 @@ export const fault: CommandDefinition = {
       ([sides = ''], { oneWay, seconds }) => ({
         kind: 'partition',
         sides: sidesOf(sides),
-        ...(oneWay === true ? { oneWay } : {}),
+        oneWay,
         ...lasting(seconds),
       }),
     )
@@ -81,27 +81,21 @@ const processFaults = [
 ] as const
 
 function addMessageFaults(command: Command): void {
-  const drop = add<MessageOptions>(command, 'drop', 'drop messages', (_args, options) => ({
-    kind: 'drop',
-    ...messageOf(options),
-  }))
+  const plain = (kind: 'drop' | 'duplicate' | 'reorder'): Command =>
+    add<MessageOptions>(command, kind, `${kind} messages`, (_args, options) => ({
+      kind,
+      ...messageOf(options),
+    }))
+  const drop = plain('drop')
   const delay = add<MessageOptions>(command, 'delay', 'delay messages', ([ms], options) => ({
     kind: 'delay',
     delayMs: Number(ms),
-    ...(options.jitter === undefined ? {} : { jitterMs: options.jitter }),
+    jitterMs: options.jitter,
     ...messageOf(options),
   }))
     .argument('<ms>', 'delay in milliseconds', within(0, maxMs))
     .option('--jitter <ms>', 'maximum additional random delay', within(0, maxMs))
-  const duplicate = add<MessageOptions>(command, 'duplicate', 'duplicate messages', (_args, options) => ({
-    kind: 'duplicate',
-    ...messageOf(options),
-  }))
-  const reorder = add<MessageOptions>(command, 'reorder', 'reorder messages', (_args, options) => ({
-    kind: 'reorder',
-    ...messageOf(options),
-  }))
-  for (const one of [drop, delay, duplicate, reorder]) {
+  for (const one of [drop, delay, plain('duplicate'), plain('reorder')]) {
     one
       .option('--from <node>', 'only messages from this node')
       .option('--to <node>', 'only messages to this node')
@@ -121,8 +115,8 @@ function addSlowDisk(command: Command): void {
       kind: 'slow-disk',
       node,
       delayMs: Number(ms),
-      ...(jitter === undefined ? {} : { jitterMs: jitter }),
-      ...(seed === undefined ? {} : { seed }),
+      jitterMs: jitter,
+      seed,
       ...lasting(seconds),
     }),
   )
@@ -148,15 +142,7 @@ function addCrash(command: Command): void {
     'kill a node at a crash point; it stays down until `fault restart`',
     ([node = ''], { at, count, when, group, restart }) => {
       mustFit('--at', at, handledTypeNames)
-      return {
-        kind: 'crash',
-        node,
-        messageType: at,
-        ...(count === undefined ? {} : { count }),
-        ...(when === undefined ? {} : { when }),
-        ...(group === undefined ? {} : { group }),
-        ...(restart === undefined ? {} : { restart }),
-      }
+      return { kind: 'crash', node, messageType: at, count, when, group, restart }
     },
   )
     .requiredOption('--at <type>', `message type that triggers the crash: ${handledTypeNames.join(', ')}`)
@@ -203,12 +189,5 @@ function mustFit(option: string, type: string, valid: readonly string[]): void {
 
 function messageOf({ from, to, type, probability, seconds, seed }: MessageOptions) {
   if (type !== undefined) mustFit('--type', type, messageTypeNames)
-  return {
-    ...(from === undefined ? {} : { from }),
-    ...(to === undefined ? {} : { to }),
-    ...(type === undefined ? {} : { messageType: type }),
-    ...(probability === undefined ? {} : { probability }),
-    ...(seed === undefined ? {} : { seed }),
-    ...lasting(seconds),
-  }
+  return { from, to, messageType: type, probability, seed, ...lasting(seconds) }
 }
