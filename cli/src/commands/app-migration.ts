@@ -37,7 +37,7 @@ export function addMigrationCommands(add: (usage: string, summary: string) => Co
     'migrate [types...]',
     'rewrite old actors, which rules out a rollback, and enforce unique constraints',
   )
-    .option('--rate <n>', 'rewrite at most this many actors per second', within(1, Number.MAX_SAFE_INTEGER))
+    .option('--rate <n>', 'rewrite at most this many actors per second', within(1))
     .option('--force', 'proceed although a member has other code, or does not respond')
     .action(migrate)
 }

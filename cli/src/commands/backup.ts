@@ -10,6 +10,7 @@ import { duration } from '@synod/cluster/text/format.ts'
 import { fetchBackup } from '../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
 import { backupLocation, identityFile, identityHelp } from '../admin-client/paths.ts'
+import { repeated } from '../program/arguments.ts'
 import type { CommandDefinition } from '../program/command.ts'
 import { interruptible, isStdout, writeToStdout } from '../program/data-output.ts'
 import { print, printError, printJson } from '../program/output.ts'
@@ -66,10 +67,6 @@ export const backup: CommandDefinition = {
       .option('--json', 'print JSON')
       .action(act)
   },
-}
-
-function repeated(value: string, earlier: readonly string[] = []): readonly string[] {
-  return [...earlier, value]
 }
 
 /** The cluster name that `join` uses. */

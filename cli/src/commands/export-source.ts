@@ -9,7 +9,7 @@ import type { Command } from 'commander'
 import { fetchBackup } from '../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
 import { atHelp, backupLocation, identityFile, identityHelp } from '../admin-client/paths.ts'
-import { moment } from '../program/arguments.ts'
+import { moment, nameList } from '../program/arguments.ts'
 
 export interface SourceOptions extends WhereOptions {
   readonly keyspace?: readonly string[]
@@ -22,11 +22,7 @@ export interface SourceOptions extends WhereOptions {
 
 export function sourceOptions(command: Command): Command {
   return whereOptions(command)
-    .option(
-      '--keyspace <names>',
-      'export only these keyspaces (comma-separated or repeated)',
-      (names: string, earlier: string[] = []) => [...earlier, ...names.split(',')],
-    )
+    .option('--keyspace <names>', 'export only these keyspaces (comma-separated or repeated)', nameList)
     .option('--at <time>', atHelp, moment)
     .option('--identity <file>', identityHelp, identityFile)
     .option('--timeline <name>', 'the timeline or cluster, if the folder has several (see backup --list)')

@@ -146,11 +146,7 @@ function addCrash(command: Command): void {
     },
   )
     .requiredOption('--at <type>', `message type that triggers the crash: ${handledTypeNames.join(', ')}`)
-    .option(
-      '--count <n>',
-      'crash at the nth matching message (default: 1)',
-      within(1, Number.MAX_SAFE_INTEGER),
-    )
+    .option('--count <n>', 'crash at the nth matching message (default: 1)', within(1))
     .addOption(
       new Option(
         '--when <step>',

@@ -19,7 +19,7 @@ import { Staging } from '../import/staging.ts'
 import { type ColumnType, columnTypes } from '../import/table/values.ts'
 import { dateUnits, dstChoices } from '../import/times.ts'
 import type { UniqueValues } from '../import/unique-values.ts'
-import { past, within } from '../program/arguments.ts'
+import { nameList, past, within } from '../program/arguments.ts'
 import type { CommandDefinition } from '../program/command.ts'
 import { endProgress, print, printable, printError, printJson, progress } from '../program/output.ts'
 import { loadActorModule, loadDefinitions } from './actor-module.ts'
@@ -175,10 +175,6 @@ export const importData: CommandDefinition = {
       .option('--json', 'print JSON')
       .action(act)
   },
-}
-
-function nameList(names: string, earlier: readonly string[] = []): readonly string[] {
-  return [...earlier, ...names.split(',')]
 }
 
 function encodingName(label: string): string {

@@ -20,11 +20,7 @@ interface ReadOptions extends Options {
   readonly maxAgeMs?: number
 }
 
-const maxAgeOption = [
-  '--max-age-ms <ms>',
-  'follower read: accept data up to this old',
-  within(0, Number.MAX_SAFE_INTEGER),
-] as const
+const maxAgeOption = ['--max-age-ms <ms>', 'follower read: accept data up to this old', within(0)] as const
 
 export const kv: CommandDefinition = {
   examples: [

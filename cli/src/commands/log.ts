@@ -22,8 +22,8 @@ export const log = queryCommand<Options, GroupLog>({
   define: command =>
     command
       .argument('<group>', 'replication group, as listed by `groups`')
-      .option('--from <slot>', 'first slot', within(1, Number.MAX_SAFE_INTEGER))
-      .option('--to <slot>', 'last slot', within(1, Number.MAX_SAFE_INTEGER))
+      .option('--from <slot>', 'first slot', within(1))
+      .option('--to <slot>', 'last slot', within(1))
       .option('--limit <n>', 'number of most recent slots to show (default: 20)', within(1, maxSlots))
       .option('--node <node>', 'read from the replica on this node'),
   async fetch(found, { from, to, limit, node }, [group = '']) {

@@ -29,7 +29,7 @@ interface Options extends QueryCommandOptions, Pick<QueueLimits, 'concurrency' |
   readonly type?: string
 }
 
-const positive = within(1, Number.MAX_SAFE_INTEGER)
+const positive = within(1)
 
 export const queue: CommandDefinition = {
   examples: [

@@ -31,14 +31,13 @@ import {
   signalRun,
 } from '../admin-client/sagas.ts'
 import { detailLines, runTable, stackText, stepTable, unfinishedTable } from '../format/saga-lines.ts'
-import { timeOrAge, within } from '../program/arguments.ts'
+import { repeated, timeOrAge, within } from '../program/arguments.ts'
 import type { CommandDefinition } from '../program/command.ts'
 import { print, printable, printJson, shellWord } from '../program/output.ts'
 import { clusterSubcommand, type QueryCommandOptions } from '../program/query-command.ts'
 import { rejectTags } from './app.ts'
 import { printQueues } from './queue.ts'
 
-const append = (step: string, earlier: readonly string[] = []): string[] => [...earlier, step]
 const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'] as const
 
 interface Options
@@ -126,7 +125,7 @@ export const saga: CommandDefinition = {
       .option(
         '--from <index>',
         'first operation of the history, from 0 (default: the latest ones)',
-        within(0, Number.MAX_SAFE_INTEGER),
+        within(0),
       )
       .option(
         '--limit <n>',
@@ -144,13 +143,13 @@ export const saga: CommandDefinition = {
           .option('--reason <text>', 'recorded as the cause of the failure')
           .option('--force', 'do not wait for the finally blocks of a workflow')
       if (name === 'skip')
-        own.option('--step <name>', 'only this one, also while it waits for a retry (repeatable)', append)
+        own.option('--step <name>', 'only this one, also while it waits for a retry (repeatable)', repeated)
     }
     subcommand(command, 'restart <type> [key]', summaries.restart, restart)
       .option(
         '--from <step>',
         'also repeat this step, whose result was wrong; a name, or an ID such as poll#3 (repeatable)',
-        append,
+        repeated,
       )
       .option(
         '--since <time>',

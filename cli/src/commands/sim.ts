@@ -39,7 +39,7 @@ export const searched: readonly string[] = [
   'saga-restart',
 ]
 
-const atLeast0 = within(0, Number.MAX_SAFE_INTEGER)
+const atLeast0 = within(0)
 
 interface Options {
   readonly suite?: string

@@ -14,6 +14,7 @@ import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { InvalidArgumentError, Option } from 'commander'
 import { answered, askAll, askAny, orderAny } from '../admin-client/ask-nodes.ts'
 import { type FoundCluster, findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
+import { unitMs } from '../program/arguments.ts'
 import type { CommandDefinition } from '../program/command.ts'
 import { print, printError, printJson, printResult, table } from '../program/output.ts'
 import { clusterSubcommand } from '../program/query-command.ts'
@@ -67,8 +68,6 @@ export const token: CommandDefinition = {
 function names(text: string, earlier: string[] = []): string[] {
   return [...new Set([...earlier, ...text.split(',').map(name => name.trim())])]
 }
-
-const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 function lifetime(text: string): number {
   const [, count, unit = ''] = /^([1-9]\d*)([smhd])$/.exec(text) ?? []

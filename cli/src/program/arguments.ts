@@ -11,13 +11,23 @@ export function wholeNumber(text: string): number {
   return value
 }
 
-export function within(min: number, max: number): (text: string) => number {
+export function within(min: number, max = Number.MAX_SAFE_INTEGER): (text: string) => number {
   return text => {
     const value = wholeNumber(text)
     if (value >= min && value <= max) return value
     const bounds = max === Number.MAX_SAFE_INTEGER ? `${min} or more` : `from ${min} to ${max}`
     throw new InvalidArgumentError(`It must be ${bounds}.`)
   }
+}
+
+/** For an option that can be repeated. */
+export function repeated(value: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, value]
+}
+
+/** For an option that can be repeated, and takes comma-separated names. */
+export function nameList(names: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, ...names.split(',')]
 }
 
 export function fraction(text: string): number {
@@ -28,13 +38,13 @@ export function fraction(text: string): number {
   return value
 }
 
-const units: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+export const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 /** `30s`, `5m`, `2h` or `1d`, in milliseconds. */
 export function past(text: string): number {
   const [, count, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text) ?? []
   if (count === undefined) throw new InvalidArgumentError('It must be a duration such as 30s, 5m or 2h.')
-  return Number(count) * (units[unit] ?? 0)
+  return Number(count) * (unitMs[unit] ?? 0)
 }
 
 /** In Unix milliseconds. */
