@@ -1,8 +1,18 @@
 /** All or none: a purchase changes three machines. */
 import { paxosDecides, threePhase, twoPhase } from '@synod/actors/lab'
-import { type AnyActorType, address, assert } from '@synod/runtime/protocol'
+import { type AnyActorType, assert } from '@synod/runtime/protocol'
 import type { SearchModel, World } from '@synod/runtime/search'
-import { actorOn, calm, type Lesson, type Phase, stepOn, type Trouble } from './lesson.ts'
+import {
+  actorOn,
+  calm,
+  crashStop,
+  customerNamed,
+  delays,
+  type Lesson,
+  type Phase,
+  stepOn,
+  type Trouble,
+} from './lesson.ts'
 import { overTime } from './over-time.ts'
 import { customer, machines, placeOn } from './purchase.ts'
 
@@ -75,20 +85,8 @@ export const commit: Lesson = {
     },
   },
   troubles: {
-    dies: {
-      title: 'a machine crashes',
-      term: 'crash-stop failure',
-      kind: 'dies',
-      timeOuts: [0],
-      fine: 'atomic and non-blocking',
-    },
-    late: {
-      title: 'messages are delayed',
-      term: 'asynchronous network',
-      kind: 'late',
-      timeOuts: [1, 4],
-      fine: 'atomic',
-    },
+    dies: { ...crashStop, timeOuts: [0], fine: 'atomic and non-blocking' },
+    late: { ...delays, timeOuts: [1, 4], fine: 'atomic' },
   },
   stories: { 'coordinator-dies': 'Kill the coordinator', 'leader-cut-off': 'Isolate the leader' },
   example: 'library/examples/lab-commit.ts',
@@ -129,11 +127,7 @@ function modelOf(type: AnyActorType, trouble?: Trouble, isWilling = true): Searc
       actors: [placeOn(node, type, 'purchase', !isWilling && node === 'bank')],
     })),
     inputs: [
-      {
-        from: address(customer, 'customer', ''),
-        to: actorOn(commit, type, machines[0]),
-        message: { type: 'buy' },
-      },
+      { from: customerNamed(customer), to: actorOn(commit, type, machines[0]), message: { type: 'buy' } },
     ],
     ghost: { paid: false, cancelled: false },
     remember(ghost, { after }) {

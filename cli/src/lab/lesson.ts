@@ -43,6 +43,10 @@ export const calm = {
   goals: {},
 } satisfies Partial<SearchModel<unknown>>
 
+/** The failure models that several lessons share. */
+export const crashStop = { title: 'a machine crashes', term: 'crash-stop failure', kind: 'dies' } as const
+export const delays = { title: 'messages are delayed', term: 'asynchronous network', kind: 'late' } as const
+
 /** With so many troubles, a table has room for ✕ and ✓ only. */
 export function isBrief({ troubles }: Lesson): boolean {
   return Object.keys(troubles).length > 2
@@ -56,6 +60,11 @@ export function hasFaults({ troubles }: Lesson): boolean {
 /** The actor on a machine. */
 export function actorOn(lesson: Lesson, type: AnyActorType, machine: string): Address {
   return address(nodeId(machine), type.type, lesson.actorOf?.(type, machine) ?? machine)
+}
+
+/** The sender of a request from outside the model. */
+export function customerNamed(name: string): Address {
+  return address(nodeId(name), 'customer', '')
 }
 
 /** How far a machine is, as its protocol describes it. Undefined if it is gone. */

@@ -1,11 +1,10 @@
 /** Two payments need the same two accounts: who waits for whom, and who gives way. */
 import { inOrder, olderWins, waiting } from '@synod/actors/lab'
-import { type Address, type AnyActorType, address, assert, nodeId, nodeOf } from '@synod/runtime/protocol'
+import { type Address, type AnyActorType, assert, nodeOf } from '@synod/runtime/protocol'
 import type { SearchModel } from '@synod/runtime/search'
-import { actorOn, calm, type Lesson, stepOn, type Trouble } from './lesson.ts'
+import { actorOn, calm, customerNamed, type Lesson, stepOn, type Trouble } from './lesson.ts'
 
 const machines = ['first', 'second'] as const
-const customer = (name: string) => address(nodeId(name), 'customer', '')
 
 const common = { kind: 'order', timeOuts: [0], fine: 'no deadlock' } as const
 const file = 'locks/accounts.ts'
@@ -79,9 +78,9 @@ function modelOf(type: AnyActorType, trouble?: Trouble): SearchModel<null> {
       { node: nodeOf(second), actors: [{ type, name: 'second', config: { other: first } }] },
     ],
     inputs: [
-      { from: customer('Ann'), to: first, message: ann },
+      { from: customerNamed('Ann'), to: first, message: ann },
       // When all goes well, nobody else pays.
-      ...(trouble === undefined ? [] : [{ from: customer('Bob'), to: second, message: bob }]),
+      ...(trouble === undefined ? [] : [{ from: customerNamed('Bob'), to: second, message: bob }]),
     ],
     // Who gets a lock, or must give it back, knows it at once.
     isPrompt: ({ message }) => ['locked', 'give way'].includes((message as { readonly type: string }).type),

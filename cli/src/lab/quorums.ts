@@ -1,8 +1,8 @@
 /** Three copies of a price: how many must have a change, and how many are asked. */
 import { allAndOne, majorities, oneEach } from '@synod/actors/lab'
-import { type AnyActorType, address, assert, nodeId } from '@synod/runtime/protocol'
+import { type AnyActorType, assert, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, Seen, World } from '@synod/runtime/search'
-import { actorOn, calm, type Lesson, type Trouble } from './lesson.ts'
+import { actorOn, calm, crashStop, customerNamed, delays, type Lesson, type Trouble } from './lesson.ts'
 import { nameOf } from './step-text.ts'
 
 const machines = ['first', 'second', 'third'] as const
@@ -55,20 +55,8 @@ export const quorums: Lesson = {
     },
   },
   troubles: {
-    dies: {
-      title: 'a machine crashes',
-      term: 'crash-stop failure',
-      kind: 'dies',
-      timeOuts: [0],
-      fine: 'available, no stale read',
-    },
-    late: {
-      title: 'messages are delayed',
-      term: 'asynchronous network',
-      kind: 'late',
-      timeOuts: [0],
-      fine: 'no stale read',
-    },
+    dies: { ...crashStop, timeOuts: [0], fine: 'available, no stale read' },
+    late: { ...delays, timeOuts: [0], fine: 'no stale read' },
   },
   stories: { 'three-sell-two': 'Oversell without transactions' },
   machinesOf: () => machines,
@@ -96,15 +84,11 @@ function modelOf(type: AnyActorType, trouble?: Trouble): SearchModel<Observed> {
     }),
     inputs: [
       {
-        from: address(nodeId('Ann'), 'customer', ''),
+        from: customerNamed('Ann'),
         to: actorOn(quorums, type, 'first'),
         message: { type: 'set', value: 12 },
       },
-      {
-        from: address(nodeId('Bob'), 'customer', ''),
-        to: actorOn(quorums, type, 'second'),
-        message: { type: 'look' },
-      },
+      { from: customerNamed('Bob'), to: actorOn(quorums, type, 'second'), message: { type: 'look' } },
     ],
     ghost: { isConfirmed: false, isLate: false },
     remember,

@@ -6,9 +6,9 @@ import {
   opening,
   synchronousReplication,
 } from '@synod/actors/lab'
-import { type AnyActorType, address, assert, nodeId } from '@synod/runtime/protocol'
+import { type AnyActorType, assert, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, Seen, World } from '@synod/runtime/search'
-import { actorOn, calm, type Lesson, type Trouble } from './lesson.ts'
+import { actorOn, calm, crashStop, customerNamed, delays, type Lesson, type Trouble } from './lesson.ts'
 
 const customers = [
   { name: 'Ann', amount: 100, at: 'first' },
@@ -85,20 +85,8 @@ export const replication: Lesson = {
     },
   },
   troubles: {
-    dies: {
-      title: 'a machine crashes',
-      term: 'crash-stop failure',
-      kind: 'dies',
-      timeOuts: [0],
-      fine: 'available, no lost write',
-    },
-    late: {
-      title: 'messages are delayed',
-      term: 'asynchronous network',
-      kind: 'late',
-      timeOuts: [1, 3],
-      fine: 'no overdraft',
-    },
+    dies: { ...crashStop, timeOuts: [0], fine: 'available, no lost write' },
+    late: { ...delays, timeOuts: [1, 3], fine: 'no overdraft' },
   },
   stories: { 'leader-dies': 'Kill the leader', 'leader-cut-off': 'Isolate the leader' },
   actorOf: () => 'account',
@@ -142,7 +130,7 @@ function modelOf(machines: readonly string[], type: AnyActorType, trouble?: Trou
       return { node: nodeId(machine), actors: [{ type, name: 'account', config: { others } }] }
     }),
     inputs: customers.map(({ name, amount, at }) => ({
-      from: address(nodeId(name), 'customer', ''),
+      from: customerNamed(name),
       to: actorOn(replication, type, at),
       message: { type: 'take', who: name, amount },
     })),

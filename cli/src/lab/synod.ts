@@ -3,7 +3,7 @@ import { list, ownCommit, ownLog, purchase } from '@synod/actors/lab'
 import { type AnyActorType, assert } from '@synod/runtime/protocol'
 import type { SearchModel, World } from '@synod/runtime/search'
 import { commit } from './commit.ts'
-import { calm, type Lesson, stepOn } from './lesson.ts'
+import { calm, delays, type Lesson, stepOn } from './lesson.ts'
 
 const members = ['first', 'second', 'third'] as const
 const isLog = (type: AnyActorType) => type.type === ownLog.type
@@ -33,13 +33,7 @@ export const synod: Lesson = {
     },
   },
   troubles: {
-    late: {
-      title: 'messages are delayed',
-      term: 'asynchronous network',
-      kind: 'late',
-      timeOuts: [2],
-      fine: 'no conflicting decisions',
-    },
+    late: { ...delays, timeOuts: [2], fine: 'no conflicting decisions' },
   },
   stories: { 'coordinator-dies': 'Kill the coordinator', 'leader-cut-off': 'Isolate the leader' },
   actorOf: (type, machine) => (isLog(type) ? 'list' : machine),
