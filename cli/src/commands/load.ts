@@ -147,17 +147,17 @@ async function act(name: string, options: Options): Promise<void> {
     const prepared = new AbortController()
     const stuck = whenStuck(found, prepared.signal).then(() => stopped(stop.signal))
     await Promise.race([
-      Promise.race([workload.prepare(), stuck]).catch(error => cannotPrepare(error, options)),
+      Promise.race([workload.prepare?.(), stuck]).catch(error => cannotPrepare(error, options)),
       stopped(stop.signal),
     ]).finally(() => prepared.abort())
+    const pace = { users, seconds, rate }
     const totals = await drive(
       workload,
-      { users, seconds, rate },
+      pace,
       stretch => (follow === true ? printJson(stretch) : say(stretchLine(stretch, workload.unit))),
       stop.signal,
     )
-    const findings = await workload.finish().catch(cannotSay)
-    const pace = { users, seconds, rate }
+    const findings = (await workload.finish?.().catch(cannotSay)) ?? []
     tell(
       reportOf({ workload: name, unit: workload.unit, nodes: nodes.length, pace }, totals, findings),
       options,

@@ -7,7 +7,7 @@ import { drive } from '../workloads/drive.ts'
 import { below, runName } from '../workloads/kv-clients.ts'
 import { detailOf } from '../workloads/order-something.ts'
 import { ShopUser } from '../workloads/shop-user.ts'
-import type { Workload, WorkloadStep } from '../workloads/workload.ts'
+import type { WorkloadStep } from '../workloads/workload.ts'
 import { Unexpected } from './scenario.ts'
 
 const items = 10
@@ -20,8 +20,7 @@ const maxSeconds = 86_400
 const rateOverMs = 1_000
 const retryMs = 100
 
-export class Shoppers implements Workload {
-  readonly unit = 'checkouts'
+export class Shoppers {
   readonly #prefix = `story-${runName()}-`
   readonly #users: readonly ShopUser[]
   readonly #undecided: string[] = []
@@ -91,10 +90,6 @@ export class Shoppers implements Workload {
     const money = credits.reduce((sum, { credit }) => sum + supply - credit, 0)
     const units = stocks.reduce((sum, { stock }) => sum + supply - stock, 0)
     return checkTotals(this.#paid, units, money)
-  }
-
-  finish(): Promise<readonly never[]> {
-    return Promise.resolve([])
   }
 
   close(): void {

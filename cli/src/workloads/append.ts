@@ -2,7 +2,6 @@
  * Transactions that append to lists and read them whole. They give a history for the serializability checker (Elle).
  */
 import type { Operation } from '@synod/cluster/client'
-import type { Finding } from '../verify/finding.ts'
 import { below, failedStep, historyOutcome, KvClients, keyspace, runName } from './kv-clients.ts'
 import type { Setup, Workload, WorkloadStep } from './workload.ts'
 
@@ -24,16 +23,8 @@ export class Append implements Workload {
     this.#lists = Array.from({ length: setup.keys }, () => ({ generation: 0, appends: 0 }))
   }
 
-  prepare(): Promise<void> {
-    return Promise.resolve()
-  }
-
   step(user: number): Promise<WorkloadStep> | undefined {
     return this.#setup.history?.full === true ? undefined : this.#run(user)
-  }
-
-  finish(): Promise<readonly Finding[]> {
-    return Promise.resolve([])
   }
 
   close(): void {

@@ -1,6 +1,5 @@
 /** Get, put and compare-and-swap on a few registers. They give a history for the linearizability checker. */
 import type { Client } from '@synod/cluster/client'
-import type { Finding } from '../verify/finding.ts'
 import { below, failedStep, historyOutcome, KvClients, keyspace, runName } from './kv-clients.ts'
 import type { Setup, Workload, WorkloadStep } from './workload.ts'
 
@@ -24,17 +23,9 @@ export class Register implements Workload {
     this.#seen = Array.from({ length: setup.keys }, () => 0)
   }
 
-  prepare(): Promise<void> {
-    return Promise.resolve()
-  }
-
   step(user: number): Promise<WorkloadStep> | undefined {
     if (this.#setup.history?.full === true) return undefined
     return this.#run(user, below(this.#setup.keys))
-  }
-
-  finish(): Promise<readonly Finding[]> {
-    return Promise.resolve([])
   }
 
   close(): void {

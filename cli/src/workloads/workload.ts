@@ -20,11 +20,11 @@ export interface WorkloadStep {
 export interface Workload {
   /** The result of a step that is `ok`, for example `newly paid orders`. */
   readonly unit: string
-  prepare(): Promise<void>
+  prepare?(): Promise<void>
   /** Runs one step of one user. Returns undefined if there is nothing left to do. Never rejects. */
   step(user: number): Promise<WorkloadStep> | undefined
   /** The findings when all users have ended. */
-  finish(): Promise<readonly Finding[]>
+  finish?(): Promise<readonly Finding[]>
   close(): void
 }
 
