@@ -17,6 +17,7 @@ import {
 } from '@synod/library/data/model/actors/row-encoding.ts'
 import { valuesEqual } from '@synod/library/data/model/values/value.ts'
 import { isMessage } from '@synod/library/data/timers/model/timers.ts'
+import { getOrCreate } from '@synod/runtime/lookup'
 import type { Json } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { emptyReading, readRow } from '../verify/shop-data.ts'
@@ -259,9 +260,7 @@ export class ExportRows {
   /** Returns the counter names of the type. */
   #noteType(type: string, version: number): Set<string> {
     this.stateVersions.set(type, Math.max(version, this.stateVersions.get(type) ?? 1))
-    const names = this.#staging.counterNames.get(type) ?? new Set<string>()
-    this.#staging.counterNames.set(type, names)
-    return names
+    return getOrCreate(this.#staging.counterNames, type, () => new Set())
   }
 
   #merge(part: ImportRecord): void {

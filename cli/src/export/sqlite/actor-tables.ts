@@ -16,6 +16,7 @@ import { isFields, isRow, migratedState, type Row, stateOf } from '@synod/librar
 import { decodeRow, stateVersionOf } from '@synod/library/data/model/actors/row-encoding.ts'
 import { decodeRecord } from '@synod/library/data/model/values/tags.ts'
 import { errorMessage } from '@synod/runtime/errors'
+import { getOrCreate } from '@synod/runtime/lookup'
 import type { Table } from './table.ts'
 import type { Tables } from './tables.ts'
 import { type Fields, fieldsOf } from './values.ts'
@@ -173,12 +174,10 @@ export class ActorTables {
   }
 
   #collection(field: string): CollectionTable {
-    const collection = this.#collections.get(field) ?? {
+    return getOrCreate(this.#collections, field, () => ({
       table: this.#tables.create(`${this.#source.type}_${field}`, 'collection'),
       missing: 0,
-    }
-    this.#collections.set(field, collection)
-    return collection
+    }))
   }
 
   #unreadable(key: string, problem: string, value: unknown): void {

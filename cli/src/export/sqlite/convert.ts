@@ -14,6 +14,7 @@ import { type InitialStateRecord, initialStateKey } from '@synod/library/data/mo
 import { keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
 import { loadVersions } from '@synod/library/data/model/actors/recorded-defaults.ts'
 import { decodeRecord } from '@synod/library/data/model/values/tags.ts'
+import { getOrCreate } from '@synod/runtime/lookup'
 import type { Database } from 'better-sqlite3'
 import { recordedDefaults } from '../defaults.ts'
 import {
@@ -147,8 +148,6 @@ class Converter {
   }
 
   #keyspace(name: string): Table {
-    const table = this.#keyspaces.get(name) ?? this.#tables.create(name, 'keyspace')
-    this.#keyspaces.set(name, table)
-    return table
+    return getOrCreate(this.#keyspaces, name, () => this.#tables.create(name, 'keyspace'))
   }
 }

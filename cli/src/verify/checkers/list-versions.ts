@@ -3,6 +3,8 @@
  * once. So the longest read of a key holds every version, and each read names the transactions that it saw (Elle, §4:
  * traceability and recoverability).
  */
+
+import { getOrCreate } from '@synod/runtime/lookup'
 import type { ListTransaction } from './history.ts'
 
 export type Element = number | string
@@ -73,12 +75,7 @@ export function listVersions(history: readonly ListTransaction[]): ListVersions 
 }
 
 function keyOf(keys: Map<string, Building>, key: string): Building {
-  let building = keys.get(key)
-  if (!building) {
-    building = { order: [], longestReader: -1, writers: new Map(), reads: [] }
-    keys.set(key, building)
-  }
-  return building
+  return getOrCreate(keys, key, () => ({ order: [], longestReader: -1, writers: new Map(), reads: [] }))
 }
 
 function collectAppends(
