@@ -23,7 +23,7 @@ import type { HealthStatus, Overview } from '../overview/overview.ts'
 import { type ReadReplicaLags, readReplicaLags, readReplicaText } from '../overview/read-replicas.ts'
 import { clocksApart } from '../program/clocks.ts'
 import { checkCode, type Health, healthOf } from '../program/health-check.ts'
-import { printable, state, table } from '../program/output.ts'
+import { type Column, printable, state, table } from '../program/output.ts'
 import { type QueryCommandOptions, queryCommand } from '../program/query-command.ts'
 import { replicaSetLines } from '../program/replica-sets.ts'
 
@@ -97,19 +97,20 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       askAll<StatusAnswer>(found, '/status'),
       found.launcher === undefined ? fromNodes(found) : fromLauncher(found, found.launcher),
     ])
-    const verdict = violation ?? withParkedRuns(overview, statuses)
+    const answers = answered(statuses).map(({ answer }) => answer)
+    const verdict = violation ?? withParkedRuns(overview, answers)
     const { progress = null, groups, replicaSets } = overview
     const led = Object.values(groups).filter(({ leader }) => leader !== undefined).length
     const fullness = Object.fromEntries(
       answered(statuses).flatMap(({ id, answer }) => (answer.fullness ? [[id, answer.fullness]] : [])),
     )
-    const constraints = pendingConstraints(statuses, sameCluster(options))
+    const constraints = pendingConstraints(answers, sameCluster(options))
     const waiting = Object.entries(overview.nodes).flatMap(([id, { state, detail, isFenced }]) =>
       state === 'starting' && detail && !isFenced ? [`${id}: ${detail}`] : [],
     )
     return {
       verdict,
-      health: healthOf({ ...overview, verdict }, answered(statuses).length),
+      health: healthOf({ ...overview, verdict }, answers.length),
       progress,
       ...top,
       // The launcher and `/status` report only whether the process has started its actors.
@@ -118,11 +119,8 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       groups: { total: Object.keys(groups).length, led },
       ...(replicaSets && { replicaSets: replicaSetLines(overview) }),
       fullness,
-      sagas: stuckSagas(
-        answered(statuses).map(({ answer }) => answer),
-        sameCluster(options),
-      ),
-      ...(answered(statuses).some(({ answer }) => answer.areRunsPaused) && { areRunsPaused: true }),
+      sagas: stuckSagas(answers, sameCluster(options)),
+      ...(answers.some(answer => answer.areRunsPaused) && { areRunsPaused: true }),
       ...(constraints.length > 0 && { constraints }),
       backup: lastBackup(overview),
       ...(overview.canRollBack && { canRollBack: true }),
@@ -141,23 +139,19 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
     const { verdict, cluster, data, faults, dashboard, nodes, fullness } = seen
     const allowed =
       faults === null ? 'off' : faults.length === 0 ? 'enabled, none injected' : faults.join('; ')
+    const capacityColumn = (title: string, text: (capacity: CapacityStatus) => string): Column<NodeLine> => ({
+      title,
+      right: true,
+      value: ({ id }) => fullness[id] && text(fullness[id]),
+    })
     const body = table(nodes, [
       { title: 'node', value: node => node.id },
       { title: 'url', value: node => node.url },
       { title: 'pid', value: node => node.pid },
       { title: 'restarts', right: true, value: node => node.restarts },
-      { title: 'heap', right: true, value: node => orNone(fullness[node.id], ({ heap }) => ofLimit(heap)) },
-      {
-        title: 'data',
-        right: true,
-        value: node =>
-          orNone(fullness[node.id], ({ disk, heap }) => `${inMb((disk.state ?? heap).usedBytes)} MB`),
-      },
-      {
-        title: 'disk free',
-        right: true,
-        value: node => orNone(fullness[node.id], ({ disk }) => `${inMb(disk.freeBytes)} MB`),
-      },
+      capacityColumn('heap', ({ heap }) => ofLimit(heap)),
+      capacityColumn('data', ({ disk, heap }) => `${inMb((disk.state ?? heap).usedBytes)} MB`),
+      capacityColumn('disk free', ({ disk }) => `${inMb(disk.freeBytes)} MB`),
       { title: 'state', value: node => state(node.state) + (node.detail === '' ? '' : ` (${node.detail})`) },
     ])
     const head = [
@@ -245,12 +239,9 @@ interface StatusAnswer {
   readonly pendingConstraints?: readonly GuardedConstraint[]
 }
 
-function pendingConstraints(
-  statuses: readonly NodeAnswer<StatusAnswer>[],
-  where: readonly string[],
-): string[] {
-  const lines = answered(statuses)
-    .flatMap(({ answer }) => answer.pendingConstraints ?? [])
+function pendingConstraints(answers: readonly StatusAnswer[], where: readonly string[]): string[] {
+  const lines = answers
+    .flatMap(answer => answer.pendingConstraints ?? [])
     .map(({ type, index, rejectsOtherWriters }) => {
       const command = clusterLine('app', 'enforce', type, index, '--module', 'FILE', ...where)
       const others = rejectsOtherWriters ? 'are rejected' : 'can create duplicates'
@@ -260,10 +251,8 @@ function pendingConstraints(
 }
 
 /** The health rules run at intervals, and the headline must not contradict the sagas listed below it. */
-function withParkedRuns(overview: Overview, statuses: readonly NodeAnswer<StatusAnswer>[]): HealthStatus {
-  const parked = answered(statuses)
-    .flatMap(({ answer }) => answer.stuck ?? [])
-    .filter(({ isParked }) => isParked === true)
+function withParkedRuns(overview: Overview, answers: readonly StatusAnswer[]): HealthStatus {
+  const parked = answers.flatMap(answer => answer.stuck ?? []).filter(({ isParked }) => isParked === true)
   if (parked.length === 0) return overview.verdict
   const subjects = [...new Set(parked.flatMap(({ saga }) => saga.split(' ', 1)))]
   return healthStatusOf({ ...overview, alerts: { SagaParked: { nodes: [], subjects }, ...overview.alerts } })
@@ -300,13 +289,6 @@ function lastBackup({ backup }: Overview): string | null {
   if (atMs === undefined) return `${failed}none yet`
   // The times of moments are rounded up.
   return `${failed}${duration(Math.max(0, Date.now() - atMs))} old, on ${node}: ${file}`
-}
-
-function orNone(
-  capacity: CapacityStatus | undefined,
-  say: (capacity: CapacityStatus) => string,
-): string | null {
-  return capacity === undefined ? null : say(capacity)
 }
 
 async function fromLauncher(found: FoundCluster, url: string): Promise<Processes> {
@@ -350,8 +332,8 @@ async function fromNodes(found: FoundCluster): Promise<Processes> {
     const { pid, ready } = one.answer
     return { id, url, pid, restarts: null, state: ready ? 'ready' : 'joining', detail: '' }
   })
-  const known = responses.flatMap(one => ('answer' in one ? [one.answer.cluster] : []))
-  return { cluster: known[0] ?? 'unknown', data: null, faults: faultsOf(responses), dashboard: null, nodes }
+  const cluster = answered(responses)[0]?.answer.cluster ?? 'unknown'
+  return { cluster, data: null, faults: faultsOf(responses), dashboard: null, nodes }
 }
 
 /** Nodes know only the message rules. Only a launcher knows the other faults. */
