@@ -3,11 +3,12 @@ import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import type { Failure } from '@synod/cluster/process/failure.ts'
 import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import { isFields } from '@synod/library/data/model/actors/row.ts'
 import type { Saga } from '@synod/library/runs/journal/definition.ts'
 import { errorMessage } from '@synod/runtime/errors'
+import { usageError } from '../program/command.ts'
 
 export interface Definitions {
   readonly actors: readonly Actor[]
@@ -81,7 +82,7 @@ async function importSource(file: string): Promise<object> {
 }
 
 function failure(file: string, problem: string): Failure {
-  return new Failure(`--module ${file} ${problem}`, exitCode.usage)
+  return usageError(`--module ${file} ${problem}`)
 }
 
 function definitionsIn(value: unknown, depth: number): (Actor | Saga)[] {

@@ -2,9 +2,9 @@
 
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
 import type { ActorRow } from '@synod/cluster/node/admin/purposes.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import type { ActorSummary } from '@synod/runtime/host'
 import { answered, askAll, type NodeAnswer, nodeNamed, problems } from '../admin-client/ask-nodes.ts'
+import { usageError } from '../program/command.ts'
 import { table } from '../program/output.ts'
 import { type QueryCommandOptions, queryCommand } from '../program/query-command.ts'
 
@@ -48,5 +48,5 @@ export function refuseUnknownType(type: string, all: readonly ActorSummary[]): v
   const known = [...new Set(all.map(actor => actor.type))]
   if (known.includes(type)) return
   const problem = `there are no actors of type ${JSON.stringify(type)}`
-  throw new Failure(`${problem}; ${suggestion(type, known)}`, exitCode.usage)
+  throw usageError(`${problem}; ${suggestion(type, known)}`)
 }

@@ -2,12 +2,13 @@
 
 import { SynodError } from '@synod/cluster/client/errors.ts'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import { uniqueIndexesOf } from '@synod/library/data/model/indexes/markers.ts'
 import type { ConstraintControl, Enforcement } from '@synod/library/data/transactions/constraint-control.ts'
 import { scanLimits } from '@synod/library/data/transactions/duplicate-scan.ts'
 import { findCluster } from '../admin-client/find-cluster.ts'
+import { usageError } from '../program/command.ts'
 import { print, printable, printJson, printResult, table } from '../program/output.ts'
 import type { QueryCommandOptions } from '../program/query-command.ts'
 import { loadActorModule } from './actor-module.ts'
@@ -50,9 +51,9 @@ export async function enforceConstraints(
 ): Promise<void> {
   const { actor } = await loadActorModule(options.module, type)
   const declared = uniqueIndexesOf(actor)
-  if (declared.length === 0) throw new Failure(`${type} has no unique index`, exitCode.usage)
+  if (declared.length === 0) throw usageError(`${type} has no unique index`)
   if (index !== undefined && !declared.includes(index))
-    throw new Failure(`${type} has no unique index ${index}; ${suggestion(index, declared)}`, exitCode.usage)
+    throw usageError(`${type} has no unique index ${index}; ${suggestion(index, declared)}`)
   const constraints: Enforcement[] = []
   await withConstraints(options, [actor], async control => {
     for (const name of index === undefined ? declared : [index])

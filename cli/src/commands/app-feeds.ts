@@ -1,9 +1,10 @@
 /** `synod app feed list`, `reload` and `drop` (library/src/data/feeds/SPEC.md). */
 
 import { SynodError } from '@synod/cluster/client/errors.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import type { FeedControl, FeedStatus } from '@synod/library/data/feeds/control.ts'
 import { findCluster } from '../admin-client/find-cluster.ts'
+import { usageError } from '../program/command.ts'
 import { print, printable, printJson, printResult, table } from '../program/output.ts'
 import type { QueryCommandOptions } from '../program/query-command.ts'
 import { connectCommand } from './app-client.ts'
@@ -16,8 +17,7 @@ async function withFeeds<Result>(
     const app = await connectCommand(await findCluster(options, { isDataOnly: true }), { actors: [] })
     return await use(app.feeds).finally(app.close)
   } catch (error) {
-    if (Object(error).code === 'SYNOD_USAGE')
-      throw new Failure(printable((error as Error).message), exitCode.usage)
+    if (Object(error).code === 'SYNOD_USAGE') throw usageError(printable((error as Error).message))
     throw error instanceof SynodError ? new Failure(printable(error.message)) : error
   }
 }

@@ -8,6 +8,7 @@ import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import { within } from '../program/arguments.ts'
+import { usageError } from '../program/command.ts'
 import { endProgress, printable, printError, printResult, progress } from '../program/output.ts'
 import type { CommandClient } from './app-client.ts'
 import { checkLines, migrationLines, problemTitles } from './app-migration-lines.ts'
@@ -64,7 +65,7 @@ async function check(types: readonly string[], options: Options): Promise<void> 
 async function migrate(types: readonly string[], options: Options): Promise<void> {
   const { loadDefinitions } = await import('./actor-module.ts')
   const { actors } = await loadDefinitions(options.module, types)
-  if (actors.length === 0) throw new Failure('there is no actor type to migrate', exitCode.usage)
+  if (actors.length === 0) throw usageError('there is no actor type to migrate')
   printError(
     'note: older code cannot read an actor with a higher version or a converted array, also after a rollback',
   )

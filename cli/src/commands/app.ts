@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
 import { type ActorDetails, type CallResult, pageLimits } from '@synod/cluster/node/routes/actor-messages.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import { readStandardInput, requireUtf8Argument } from '@synod/cluster/process/text-input.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { type Command, InvalidArgumentError, Option } from 'commander'
@@ -19,7 +19,7 @@ import { type FoundCluster, findCluster } from '../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../admin-client/sagas.ts'
 import { actorListText, actorText, entriesText, typesText } from '../format/actor-lines.ts'
 import { within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printError, printJson, shellWord } from '../program/output.ts'
 import { clusterSubcommand, type QueryCommandOptions } from '../program/query-command.ts'
 import { findByIndex } from './app-find.ts'
@@ -143,7 +143,7 @@ function show<Result>({ json }: QueryCommandOptions, result: Result, text: (resu
 
 function rejectPaging(options: ReadOptions, requirement: string): void {
   const given = (['prefix', 'after', 'limit', 'reverse'] as const).find(name => options[name] !== undefined)
-  if (given !== undefined) throw new Failure(`--${given} requires ${requirement}`, exitCode.usage)
+  if (given !== undefined) throw usageError(`--${given} requires ${requirement}`)
 }
 
 async function list(type: string | undefined, options: ReadOptions): Promise<void> {
@@ -181,7 +181,7 @@ const tags = () => import('@synod/library/data/model/values/tags.ts')
 export async function rejectTags(value: unknown): Promise<void> {
   const remedy = 'add --tagged, and write $$date for a key that is no tag'
   if ((await tags()).hasTagKeys(value))
-    throw new Failure(`the value has a tag such as {"$date":"…"}: ${remedy}`, exitCode.usage)
+    throw usageError(`the value has a tag such as {"$date":"…"}: ${remedy}`)
 }
 
 /** The output always has the tagged form, so that its reader need not know how the row is stored. */

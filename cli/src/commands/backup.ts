@@ -11,7 +11,7 @@ import { fetchBackup } from '../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
 import { backupLocation, identityFile, identityHelp } from '../admin-client/paths.ts'
 import { repeated } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { interruptible, isStdout, writeToStdout } from '../program/data-output.ts'
 import { print, printError, printJson } from '../program/output.ts'
 
@@ -87,9 +87,9 @@ interface Target {
 async function act(name: string, timeline: string | undefined, options: Options): Promise<void> {
   if (timeline !== undefined || options.to !== undefined) return promoteTimeline(name, timeline, options)
   if (options.list === true) return list(backupLocation(name), options)
-  if (options.timeline !== undefined) throw new Failure('--timeline requires --list', exitCode.usage)
+  if (options.timeline !== undefined) throw usageError('--timeline requires --list')
   if (options.identity !== undefined)
-    throw new Failure('--identity requires --list; to encrypt a backup, use --recipient', exitCode.usage)
+    throw usageError('--identity requires --list; to encrypt a backup, use --recipient')
   const target = await targetOf(name, await encryptionOf(options))
   const {
     url: file = target.file,
@@ -133,11 +133,11 @@ async function encryptionOf({
   encryption,
 }: Options): Promise<EncryptionOptions> {
   if (recipient.length + recipientsFile.length === 0) return encryption ? {} : { encryption: false }
-  if (!encryption) throw new Failure('use either recipients or --no-encryption', exitCode.usage)
+  if (!encryption) throw usageError('use either recipients or --no-encryption')
   const { checkRecipients, readKeyFile } = await import('@synod/cluster/backup/encryption.ts')
   const recipients = [...recipient, ...(await Promise.all(recipientsFile.map(readKeyFile)))]
   const problem = encryptionProblem({ recipients })
-  if (problem !== undefined) throw new Failure(`the backup ${problem}; nothing was written`, exitCode.usage)
+  if (problem !== undefined) throw usageError(`the backup ${problem}; nothing was written`)
   await checkRecipients(recipientsOf({ recipients }))
   return { encryption: { recipients } }
 }
@@ -188,7 +188,7 @@ async function targetOf(name: string, options: EncryptionOptions): Promise<Targe
   const { isStream, writeBackup } = await import('@synod/cluster/backup/file.ts')
   if (isStdout(name)) {
     if (process.stdout.isTTY) {
-      throw new Failure('standard output is a terminal: redirect it, or name a file', exitCode.usage)
+      throw usageError('standard output is a terminal: redirect it, or name a file')
     }
     const write: Target['write'] = pieces => sendBackup(pieces, writeToStdout, options)
     return { file: 'standard output', isStream: true, write, report: printError }
@@ -207,7 +207,7 @@ async function promoteTimeline(
   { to, json }: Options,
 ): Promise<void> {
   if (word !== 'promote' || selector === undefined || to === undefined || !isBucket(to))
-    throw new Failure('give one file, or: backup promote TIMELINE --to s3://bucket/prefix', exitCode.usage)
+    throw usageError('give one file, or: backup promote TIMELINE --to s3://bucket/prefix')
   const { promote } = await import('@synod/cluster/backup/head/promote.ts')
   const prefix = backupLocation(to)
   const promotion = await promote(prefix, selector, warning => printError(`warning: ${warning}`))

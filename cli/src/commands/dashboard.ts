@@ -9,14 +9,13 @@ import { dashboardFiles } from '@synod/cluster/launcher/data/dashboard-files.ts'
 import { dashboardFolder } from '@synod/cluster/launcher/data/data-folder.ts'
 import { tryPort } from '@synod/cluster/launcher/port.ts'
 import { checkListenAddress } from '@synod/cluster/node/http/auth/listen-check.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { logToStderr } from '@synod/cluster/text/printable.ts'
 import type { Command } from 'commander'
 import { localServer, serverUrl, urlOf } from '../admin-client/find-cluster.ts'
 import { localApplicationUrls } from '../admin-client/local-application.ts'
 import { tlsServerNameOption } from '../admin-client/tls-server-name.ts'
 import { within, withToken } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import {
   chooseDataFolder,
   createOwnSecret,
@@ -99,9 +98,8 @@ async function act(options: Options, remedy: string): Promise<void> {
 
 function requireLocalNode(nodes: DashboardSettings['nodes']): void {
   if (nodes.some(({ url }) => localServer(url) !== undefined)) return
-  throw new Failure(
+  throw usageError(
     `you run no node on this machine at ${nodes.map(({ url }) => url).join(', ')}. Start it first, or pass the cluster secret with --secret-file.`,
-    exitCode.usage,
   )
 }
 

@@ -1,6 +1,6 @@
 /** `cluster events`: the story of the cluster, from the tapes of its nodes and of the launcher. */
 
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import { type ClusterEvent, clusterEvents } from '@synod/cluster/recording/event-log/events.ts'
 import { eventLogNotes } from '@synod/cluster/recording/event-log/notes.ts'
 import type { Block } from '@synod/runtime/host'
@@ -13,7 +13,7 @@ import {
   whereOptions,
 } from '../admin-client/find-cluster.ts'
 import { past, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { colour, print, printable, printJson, timeOfDay } from '../program/output.ts'
 
 interface Options extends WhereOptions {
@@ -67,7 +67,7 @@ async function act(options: Options): Promise<void> {
 
 /** Also of a simulation: it notes lives and faults as a launcher does. */
 async function showFile(file: string, options: Options): Promise<void> {
-  if (options.follow === true) throw new Failure('--follow cannot be used with --file', exitCode.usage)
+  if (options.follow === true) throw usageError('--follow cannot be used with --file')
   const { savedBlocks } = await import('../admin-client/recorded-file.ts')
   const events = clusterEvents(eventLogNotes(savedBlocks(file)))
   const fromMs = options.last === undefined ? 0 : (events.at(-1)?.atMs ?? 0) - options.last

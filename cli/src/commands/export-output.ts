@@ -1,6 +1,7 @@
 /** Writes an export to standard output, a pipe or a file. */
 import { resolve } from 'node:path'
-import { exitCode, Failure, systemProblem } from '@synod/cluster/process/failure.ts'
+import { Failure, systemProblem } from '@synod/cluster/process/failure.ts'
+import { usageError } from '../program/command.ts'
 import { interruptible, isStdout, writeToStdout } from '../program/data-output.ts'
 
 type Send<Piece, Result> = (
@@ -28,7 +29,7 @@ export async function writeExport<Piece, Result>(
 export async function protectBackup(file: string): Promise<void> {
   const { isBackupFile } = await import('@synod/cluster/backup/file.ts')
   if (await isBackupFile(file))
-    throw new Failure(`${file} is a backup, and was not replaced: choose another --output`, exitCode.usage)
+    throw usageError(`${file} is a backup, and was not replaced: choose another --output`)
 }
 
 /** Returns any other error unchanged. */

@@ -4,12 +4,12 @@ import { resolve } from 'node:path'
 import type { GroupStates } from '@synod/cluster/backup/group-states.ts'
 import type { Scratch } from '@synod/cluster/backup/scratch.ts'
 import { isBucket } from '@synod/cluster/config/backup.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import type { Command } from 'commander'
 import { fetchBackup } from '../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
 import { atHelp, backupLocation, identityFile, identityHelp } from '../admin-client/paths.ts'
 import { moment, nameList } from '../program/arguments.ts'
+import { usageError } from '../program/command.ts'
 
 export interface SourceOptions extends WhereOptions {
   readonly keyspace?: readonly string[]
@@ -38,13 +38,13 @@ export function checkSource(
 ): void {
   if (backup === undefined) {
     if (at === undefined && timeline === undefined) return
-    throw new Failure('--at and --timeline require a backup file or folder', exitCode.usage)
+    throw usageError('--at and --timeline require a backup file or folder')
   }
   if (url !== undefined || data !== undefined) {
-    throw new Failure(`export either a backup (${backup}) or a cluster, not both; ${hint}`, exitCode.usage)
+    throw usageError(`export either a backup (${backup}) or a cluster, not both; ${hint}`)
   }
   if (backup !== '-' && !isBucket(backupLocation(backup)) && !existsSync(backup)) {
-    throw new Failure(`there is no backup ${resolve(backup)}; ${hint}`, exitCode.usage)
+    throw usageError(`there is no backup ${resolve(backup)}; ${hint}`)
   }
 }
 

@@ -1,10 +1,9 @@
 /** `synod export`: a consistent snapshot as NDJSON or SQLite, from a running cluster or a backup. */
 import { resolve } from 'node:path'
 import { formatTimestamp } from '@synod/cluster/backup/time-format.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { Option } from 'commander'
 import type { ExportLine, ExportSummary } from '../export/ndjson.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { isStdout } from '../program/data-output.ts'
 import { print, printError } from '../program/output.ts'
 import { explainSystemError, writeExport } from './export-output.ts'
@@ -62,7 +61,7 @@ async function exportNdjson(
   options: SourceOptions,
 ): Promise<ExportSummary> {
   if (options.module !== undefined || options.skipUnreadable)
-    throw new Failure('--module and --skip-unreadable require --format sqlite', exitCode.usage)
+    throw usageError('--module and --skip-unreadable require --format sqlite')
   const { writeLines } = await import('../export/ndjson.ts')
   return writeExport(output, readLines(backup, options), writeLines)
 }
@@ -88,7 +87,7 @@ async function exportSqlite(
   options: SourceOptions,
 ): Promise<ExportSummary> {
   if (isStdout(output) && process.stdout.isTTY)
-    throw new Failure('a SQLite file cannot be shown on a terminal: add --output', exitCode.usage)
+    throw usageError('a SQLite file cannot be shown on a terminal: add --output')
   const { createCopy } = await import('./sql-copy.ts')
   const { copy, summary } = await createCopy(backup, options, output)
   copy.close()

@@ -3,10 +3,10 @@
 import type { FaultOrderInput } from '@synod/cluster/launcher/faults/fault-requests.ts'
 import type { ActiveFault } from '@synod/cluster/launcher/faults/faults.ts'
 import { effectRequestTimeoutMs } from '@synod/cluster/launcher/faults/timeout.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import type { Command } from 'commander'
 import { nodeNamed } from '../admin-client/ask-nodes.ts'
 import { answerOf, findCluster, request, type WhereOptions } from '../admin-client/find-cluster.ts'
+import { usageError } from '../program/command.ts'
 import { print, printJson } from '../program/output.ts'
 import { clusterSubcommand } from '../program/query-command.ts'
 
@@ -48,9 +48,8 @@ async function call(
   const found = await findCluster(options)
   const { launcher, token } = found
   if (launcher === undefined) {
-    throw new Failure(
+    throw usageError(
       'fault injection requires the launcher: use its data folder, or --url with the base port',
-      exitCode.usage,
     )
   }
   for (const node of body === undefined ? [] : nodesIn(body)) nodeNamed(found, node)

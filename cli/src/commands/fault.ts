@@ -1,11 +1,10 @@
 /** `cluster fault`: deliberately breaks a cluster that was started with `--faults`. */
 
 import { handledTypeNames, messageTypeNames, unfitType } from '@synod/cluster/node/admin/message-type.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import type { CrashStep } from '@synod/runtime/host'
 import { type Command, Option } from 'commander'
 import { fraction, wholeNumber, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { addFault as add, addOther, noWaitOption, type Options } from './fault-command.ts'
 
 interface MessageOptions extends Options {
@@ -165,11 +164,11 @@ function sidesOf(text: string): string[][] {
   const sides = text.split('|').map(side => side.split(',').map(node => node.trim()))
   const named = sides.flat()
   if (sides.length < 2 || named.includes('')) {
-    throw new Failure(`${text} is not a partition; write it as 'n1,n2|n3'`, exitCode.usage)
+    throw usageError(`${text} is not a partition; write it as 'n1,n2|n3'`)
   }
   const twice = named.find((node, at) => named.indexOf(node) < at)
   if (twice !== undefined) {
-    throw new Failure(`${text} names ${twice} twice: a node can be on one side only`, exitCode.usage)
+    throw usageError(`${text} names ${twice} twice: a node can be on one side only`)
   }
   return sides
 }
@@ -180,7 +179,7 @@ function lasting(seconds: number | undefined): { durationMs?: number } {
 
 function mustFit(option: string, type: string, valid: readonly string[]): void {
   const problem = unfitType(type, valid)
-  if (problem !== undefined) throw new Failure(`${option}: ${problem}`, exitCode.usage)
+  if (problem !== undefined) throw usageError(`${option}: ${problem}`)
 }
 
 function messageOf({ from, to, type, probability, seconds, seed }: MessageOptions) {

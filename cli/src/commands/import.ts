@@ -1,7 +1,7 @@
 /** `synod import`: loads an export, JSON or a table into a running cluster or application. */
 import { createReadStream, readFileSync, statSync } from 'node:fs'
 import { SynodError } from '@synod/cluster/client/errors.ts'
-import { codeOf, exitCode, Failure, systemProblem } from '@synod/cluster/process/failure.ts'
+import { codeOf, Failure, systemProblem } from '@synod/cluster/process/failure.ts'
 import { decodeText } from '@synod/cluster/process/text-input.ts'
 import { counted } from '@synod/cluster/text/format.ts'
 import type { Actor } from '@synod/library/data/model/actors/definition.ts'
@@ -20,7 +20,7 @@ import { type ColumnType, columnTypes } from '../import/table/values.ts'
 import { dateUnits, dstChoices } from '../import/times.ts'
 import type { UniqueValues } from '../import/unique-values.ts'
 import { nameList, past, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { endProgress, print, printable, printError, printJson, progress } from '../program/output.ts'
 import { loadActorModule, loadDefinitions } from './actor-module.ts'
 import type { CommandClient } from './app-client.ts'
@@ -228,7 +228,7 @@ async function act(file: string, options: Options): Promise<void> {
   let client: CommandClient | undefined
   let effect = (): string => 'nothing was written'
   try {
-    if (file !== '-' && statSync(file).isDirectory()) throw new Failure(`${file} is a folder`, exitCode.usage)
+    if (file !== '-' && statSync(file).isDirectory()) throw usageError(`${file} is a folder`)
     const settings = await stageOptions(options)
     const found = await findCluster(options, { isDataOnly: true })
     const nodes = await clientNodes(found.nodes, found.token)
@@ -300,10 +300,7 @@ function readTenants(file: string): Set<string> {
     .map(line => line.trim().replace(/\/$/, ''))
   const invalid = tenants.findIndex(tenant => tenant.includes('/'))
   if (invalid >= 0)
-    throw new Failure(
-      `${file}, line ${invalid + 1}: a tenant is the part of a key before the first slash`,
-      exitCode.usage,
-    )
+    throw usageError(`${file}, line ${invalid + 1}: a tenant is the part of a key before the first slash`)
   return new Set(tenants.filter(tenant => tenant !== ''))
 }
 

@@ -1,10 +1,11 @@
 /** `cluster inspect`: one actor's view of itself, its timers and its rows. */
 
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import type { ActorSummary } from '@synod/runtime/host'
 import { askOne, refuseUnknownGroup } from '../admin-client/ask-nodes.ts'
 import type { FoundCluster } from '../admin-client/find-cluster.ts'
+import { usageError } from '../program/command.ts'
 import { queryCommand } from '../program/query-command.ts'
 import { refuseUnknownType } from './actors.ts'
 
@@ -14,7 +15,7 @@ export const inspect = queryCommand<object, unknown>({
   async fetch(found, _options, [actor = '']) {
     const [node, type, ...name] = actor.split('/')
     if (node === undefined || type === undefined || name.length === 0) {
-      throw new Failure(`${actor} is not node/type/name, for example n2/acceptor/stock.0`, exitCode.usage)
+      throw usageError(`${actor} is not node/type/name, for example n2/acceptor/stock.0`)
     }
     const path = `/inspect/${encodeURIComponent(type)}/${encodeURIComponent(name.join('/'))}`
     try {
@@ -43,5 +44,5 @@ async function refuseUnknown(found: FoundCluster, { node, type, name }: Named): 
   const names = all.flatMap(actor => (actor.type === type ? [actor.id.slice(type.length + 1)] : []))
   if (names.includes(name)) return
   const problem = `${node} has no ${type} called ${JSON.stringify(name)}`
-  throw new Failure(`${problem}; ${suggestion(name, names)}`, exitCode.usage)
+  throw usageError(`${problem}; ${suggestion(name, names)}`)
 }

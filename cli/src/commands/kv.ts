@@ -1,13 +1,13 @@
 /** `cluster kv`: reads and writes keys. */
 
 import { clusterLine } from '@synod/cluster/config/command.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { exitCode } from '@synod/cluster/process/failure.ts'
 import { jsonArgument, requireUtf8Argument } from '@synod/cluster/process/text-input.ts'
 import type { Command } from 'commander'
 import { callAny } from '../admin-client/call-node.ts'
 import { findCluster, sameCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
 import { wholeNumber, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printJson, printResult, shellWord, table } from '../program/output.ts'
 import { type RawWriteOptions, rawWriteOptions, sendRawWrite } from '../program/raw-write.ts'
 
@@ -61,10 +61,10 @@ const maxKeyCharacters = 512
 
 function pathOf({ keyspace }: Options, key: string): string {
   if (key.length < 1 || key.length > maxKeyCharacters) {
-    throw new Failure(`a key must have 1 to ${maxKeyCharacters} characters`, exitCode.usage)
+    throw usageError(`a key must have 1 to ${maxKeyCharacters} characters`)
   }
   if (key === '.' || key === '..') {
-    throw new Failure(`a URL cannot hold the key "${key}": use POST /tx, or another key`, exitCode.usage)
+    throw usageError(`a URL cannot hold the key "${key}": use POST /tx, or another key`)
   }
   return `/kv/${encodeURIComponent(keyspace)}/${encodeURIComponent(key)}`
 }
@@ -90,9 +90,8 @@ async function put(key: string, text: string, options: Options): Promise<void> {
   requireUtf8Argument(key, 'key')
   const value = await jsonOf(text)
   if (value === null)
-    throw new Failure(
+    throw usageError(
       `a key cannot hold null; to remove it: ${clusterLine('kv', 'delete', key, ...sameCluster(options))}`,
-      exitCode.usage,
     )
   const path = pathOf(options, key)
   const found = await findCluster(options, { isDataOnly: true })
@@ -169,12 +168,12 @@ export async function jsonOf(argument: string): Promise<unknown> {
   } catch {
     if (/^\s*[^\s[{"]/.test(text)) return text
     const shown = text.trim() === '' ? 'an empty argument' : text
-    throw new Failure(`${shown} is not JSON; quote it for the shell: '{"a":1}', or '"text"'`, exitCode.usage)
+    throw usageError(`${shown} is not JSON; quote it for the shell: '{"a":1}', or '"text"'`)
   }
   // Loaded here, because reading needs none of it.
   const { unfitText } = await import('@synod/cluster/node/gateway/plain-json.ts')
   const why = unfitText('value', text, value)
-  if (why !== undefined) throw new Failure(`${brief(text)}: ${why}`, exitCode.usage)
+  if (why !== undefined) throw usageError(`${brief(text)}: ${why}`)
   return value
 }
 

@@ -4,7 +4,6 @@ import { closeSync, constants, copyFileSync, openSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { clusterLine } from '@synod/cluster/config/command.ts'
-import { suggestion } from '@synod/cluster/config/suggestions.ts'
 import { codeOf, exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { errorMessage } from '@synod/runtime/errors'
 import type { Lesson, Protocol } from '../lab/lesson.ts'
@@ -13,7 +12,7 @@ import { ownProtocol, whyUnfit } from '../lab/own-protocol.ts'
 import { sentenceOf, stepsText } from '../lab/step-text.ts'
 import { columnsOf, type Row, rowOf } from '../lab/table.ts'
 import { type Harm, passes, Unfit } from '../lab/verdict.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, unknownName, usageError } from '../program/command.ts'
 import { colour, endProgress, print, printJson, printRows, progress, table } from '../program/output.ts'
 import { packageRoot } from '../program/pack.ts'
 
@@ -58,17 +57,16 @@ async function act(name: string | undefined, protocol: string | undefined, optio
   }
   if (name === undefined) {
     if (options.protocol !== undefined)
-      throw new Failure('--protocol requires a lesson, for example: lab commit', exitCode.usage)
-    if (options.init !== undefined)
-      throw new Failure('--init requires a lesson, for example: lab commit', exitCode.usage)
+      throw usageError('--protocol requires a lesson, for example: lab commit')
+    if (options.init !== undefined) throw usageError('--init requires a lesson, for example: lab commit')
     list(options)
     return
   }
   const lesson = lessons.find(one => one.name === name)
-  if (lesson === undefined) throw unknown('lesson', name, lessonNames)
+  if (lesson === undefined) throw unknownName('lesson', name, lessonNames)
   if (options.init !== undefined) {
     if ((protocol ?? options.protocol) !== undefined)
-      throw new Failure('specify either --init or a protocol to check, not both', exitCode.usage)
+      throw usageError('specify either --init or a protocol to check, not both')
     writeStarter(lesson, options.init)
     return
   }
@@ -86,9 +84,9 @@ async function act(name: string | undefined, protocol: string | undefined, optio
 }
 
 function writeStarter({ name, example }: Lesson, file: string): void {
-  if (example === undefined) throw new Failure(`the lesson ${name} does not support --init`, exitCode.usage)
+  if (example === undefined) throw usageError(`the lesson ${name} does not support --init`)
   if (!/\.m?ts$/.test(file))
-    throw new Failure('the starter is TypeScript: choose a name that ends in .ts or .mts', exitCode.usage)
+    throw usageError('the starter is TypeScript: choose a name that ends in .ts or .mts')
   try {
     copyFileSync(resolve(packageRoot, example), file, constants.COPYFILE_EXCL)
   } catch (error) {
@@ -119,10 +117,6 @@ function judged(lesson: Lesson, key: string, protocol: Protocol, { protocol: fil
 
 const lessonNames = lessons.map(one => one.name)
 
-function unknown(what: string, name: string, known: readonly string[]): Failure {
-  return new Failure(`unknown ${what} ${JSON.stringify(name)}; ${suggestion(name, known)}`, exitCode.usage)
-}
-
 function list({ json }: Options): void {
   const all = lessons.map(({ name, statement, question, protocols }) => {
     return { name, question: `${statement} ${question}`, protocols: Object.keys(protocols) }
@@ -141,15 +135,13 @@ async function protocolsOf(
   { protocol: file }: Options,
 ): Promise<Readonly<Record<string, Protocol>>> {
   if (file !== undefined) {
-    if (name !== undefined)
-      throw new Failure(`specify either ${name} or --protocol, not both`, exitCode.usage)
-    if (example === undefined)
-      throw new Failure(`the lesson ${lesson} does not support --protocol`, exitCode.usage)
+    if (name !== undefined) throw usageError(`specify either ${name} or --protocol, not both`)
+    if (example === undefined) throw usageError(`the lesson ${lesson} does not support --protocol`)
     return { own: await ownProtocol(file) }
   }
   if (name === undefined) return protocols
   const protocol = protocols[name]
-  if (protocol === undefined) throw unknown('protocol', name, Object.keys(protocols))
+  if (protocol === undefined) throw unknownName('protocol', name, Object.keys(protocols))
   return { [name]: protocol }
 }
 

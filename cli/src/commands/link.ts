@@ -14,11 +14,11 @@ import {
   roles,
   sessionLifetimeMs,
 } from '@synod/cluster/node/http/auth/signed-sessions.ts'
-import { codeOf, exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { codeOf, Failure } from '@synod/cluster/process/failure.ts'
 import { type Command, Option } from 'commander'
 import { dataFolder, serverUrl, tokenOf, urlOf } from '../admin-client/find-cluster.ts'
 import { dataHelp } from '../admin-client/paths.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printError } from '../program/output.ts'
 
 export interface TokenOptions {
@@ -92,9 +92,8 @@ function settingsIn(data: string): DashboardSettings {
     return JSON.parse(readFileSync(dashboardFile(data), 'utf8')) as DashboardSettings
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
-    throw new Failure(
+    throw usageError(
       `${data} has no dashboard; start a cluster with: ${clusterLine('start', '--data', data)}, or name a server with --url`,
-      exitCode.usage,
     )
   }
 }

@@ -3,7 +3,6 @@ import { resolve } from 'node:path'
 import { DefiniteError, IndefiniteError } from '@synod/cluster/client'
 import { clusterLine } from '@synod/cluster/config/command.ts'
 import { isLoopback } from '@synod/cluster/config/endpoint.ts'
-import { suggestion } from '@synod/cluster/config/suggestions.ts'
 import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { parent } from '@synod/cluster/process/parent.ts'
 import { errorMessage } from '@synod/runtime/errors'
@@ -17,7 +16,7 @@ import {
 } from '../admin-client/find-cluster.ts'
 import { clientNodes, type NodeAt } from '../admin-client/node-routes.ts'
 import { fraction, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, unknownName, usageError } from '../program/command.ts'
 import { endProgress, print, printJson, progress } from '../program/output.ts'
 import { whenStuck } from '../program/stuck.ts'
 import { type Finding, worst } from '../verify/finding.ts'
@@ -95,17 +94,13 @@ export const load: CommandDefinition = {
 function requireLocal(nodes: readonly NodeAt[]): void {
   const remote = nodes.find(({ url }) => !isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, '')))
   if (remote === undefined) return
-  throw new Failure(
-    `load requires a local cluster, and ${remote.url} is not a loopback address`,
-    exitCode.usage,
-  )
+  throw usageError(`load requires a local cluster, and ${remote.url} is not a loopback address`)
 }
 
 function rejectApplication(nodes: readonly NodeAt[]): void {
   if (!nodes.some(({ url }) => url.endsWith('/_synod'))) return
-  throw new Failure(
+  throw usageError(
     'the workloads of load need the example shop, and this cluster runs an application; send requests to its own routes instead',
-    exitCode.usage,
   )
 }
 
@@ -197,17 +192,12 @@ function cannotSay(error: unknown): readonly Finding[] {
 
 function kindOf(name: string, options: Options): WorkloadKind {
   const kind = workloads[name]
-  if (kind === undefined) {
-    throw new Failure(
-      `unknown workload ${JSON.stringify(name)}; ${suggestion(name, Object.keys(workloads))}`,
-      exitCode.usage,
-    )
-  }
+  if (kind === undefined) throw unknownName('workload', name, Object.keys(workloads))
   if (options.history !== undefined && !kind.history) {
-    throw new Failure(`${name} records no history; register and append do`, exitCode.usage)
+    throw usageError(`${name} records no history; register and append do`)
   }
   const idle = idleOption(name, options)
-  if (idle !== undefined) throw new Failure(idle, exitCode.usage)
+  if (idle !== undefined) throw usageError(idle)
   return kind
 }
 

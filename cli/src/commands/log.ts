@@ -4,6 +4,7 @@ import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { answered, askAll, askOne, nodeNamed, refuseUnknownGroup } from '../admin-client/ask-nodes.ts'
 import type { FoundCluster } from '../admin-client/find-cluster.ts'
 import { within } from '../program/arguments.ts'
+import { usageError } from '../program/command.ts'
 import { colour } from '../program/output.ts'
 import { type QueryCommandOptions, queryCommand } from '../program/query-command.ts'
 
@@ -28,7 +29,7 @@ export const log = queryCommand<Options, GroupLog>({
       .option('--node <node>', 'read from the replica on this node'),
   async fetch(found, { from, to, limit, node }, [group = '']) {
     if (from !== undefined && to !== undefined && from > to)
-      throw new Failure(`--from ${from} is after --to ${to}`, exitCode.usage)
+      throw usageError(`--from ${from} is after --to ${to}`)
     if (node !== undefined) nodeNamed(found, node)
     const query = new URLSearchParams()
     for (const [name, value] of Object.entries({ from, to, limit }))

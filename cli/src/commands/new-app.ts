@@ -12,10 +12,10 @@ import {
 } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { isInstalled, quoted } from '@synod/cluster/config/command.ts'
-import { exitCode, Failure, tryWritableFolder } from '@synod/cluster/process/failure.ts'
+import { tryWritableFolder } from '@synod/cluster/process/failure.ts'
 import { isSystemEntry } from '@synod/runtime/private-files'
 import { Option } from 'commander'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print } from '../program/output.ts'
 import { pack, packageRoot } from '../program/pack.ts'
 
@@ -103,9 +103,9 @@ export const newApp: CommandDefinition = {
 function write(folder: string, example: string): void {
   const why = tryWritableFolder(folder, 0o777)
   if (why !== undefined)
-    throw new Failure(`cannot create a project in ${folder}: ${why}; choose another folder`, exitCode.usage)
+    throw usageError(`cannot create a project in ${folder}: ${why}; choose another folder`)
   if (!readdirSync(folder).every(name => name === '.git' || isSystemEntry(name))) {
-    throw new Failure(`${folder} is not empty: name a new folder`, exitCode.usage)
+    throw usageError(`${folder} is not empty: name a new folder`)
   }
   renameSync(isInstalled ? pack(packageRoot, folder) : buildIn(folder), join(folder, 'synod.tgz'))
   for (const file of common) copyFileSync(join(examples, 'new-app', file), join(folder, file))

@@ -1,7 +1,6 @@
 /** `cluster node`: one node of a cluster whose members may be on several machines. */
 
 import { runNode } from '@synod/cluster/node/process.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import {
   atHelp,
   beginHelp,
@@ -14,7 +13,7 @@ import {
 } from '../admin-client/paths.ts'
 import { moment } from '../program/arguments.ts'
 import { outliveReader } from '../program/closed-pipe.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 
 interface Options {
   readonly config: string
@@ -45,8 +44,7 @@ export const node: CommandDefinition = {
       .action(async ({ config, begin, restore, at, timeline, identity, drill, alwaysRestore }: Options) => {
         outliveReader()
         const source = restored(restore, at?.ms, timeline, identity, { isDrill: drill, atText: at?.text })
-        if (alwaysRestore && source === undefined)
-          throw new Failure('--always-restore requires --restore', exitCode.usage)
+        if (alwaysRestore && source === undefined) throw usageError('--always-restore requires --restore')
         await runNode(config, process.cwd(), {
           begin,
           restore: source && { ...source, isRepeated: alwaysRestore },

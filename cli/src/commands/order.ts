@@ -1,7 +1,6 @@
 /** `cluster order demo`: sells something, step by step, and shows that everything changed together. */
 
 import { clusterLine } from '@synod/cluster/config/command.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { duration } from '@synod/cluster/text/format.ts'
 import { callAny } from '../admin-client/call-node.ts'
 import {
@@ -11,7 +10,7 @@ import {
   type WhereOptions,
   whereOptions,
 } from '../admin-client/find-cluster.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { colour, print, printJson } from '../program/output.ts'
 import { orderSomething, type Post } from '../workloads/order-something.ts'
 
@@ -52,9 +51,8 @@ interface Shop {
 async function stepper(options: Options): Promise<Shop> {
   const found: FoundCluster = await findCluster(options, { isDataOnly: true })
   if (found.nodes.some(({ url }) => url.endsWith('/_synod')))
-    throw new Failure(
+    throw usageError(
       `order demo needs the example shop, and this cluster runs an application; call its actors with: ${clusterLine('app', 'call', '--help')}`,
-      exitCode.usage,
     )
   return {
     async post(what, path, headers = {}) {

@@ -2,7 +2,6 @@
 
 import { type PurgeBody, purgePhases, type QueueLimits } from '@synod/cluster/node/admin/saga-messages.ts'
 import { workerName, workerTypes } from '@synod/cluster/node/admin/worker-messages.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { duration } from '@synod/cluster/text/format.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { findCluster } from '../admin-client/find-cluster.ts'
@@ -17,7 +16,7 @@ import {
 import { listWorkers } from '../admin-client/workers.ts'
 import { limitsText, queueTable } from '../format/saga-lines.ts'
 import { past, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printable, printResult, table } from '../program/output.ts'
 import { clusterSubcommand, type QueryCommandOptions } from '../program/query-command.ts'
 
@@ -102,7 +101,7 @@ async function resume(name: string, options: Options): Promise<void> {
 async function limit(name: string, options: Options): Promise<void> {
   const { concurrency, rate, perKey, reset = false } = options
   if (reset === ((concurrency ?? rate ?? perKey) !== undefined))
-    throw new Failure('give either --reset, or any of --concurrency, --per-key and --rate', exitCode.usage)
+    throw usageError('give either --reset, or any of --concurrency, --per-key and --rate')
   const limits = reset
     ? null
     : { concurrency, rate, ...(perKey !== undefined && { perKey: { concurrency: perKey } }) }
@@ -115,9 +114,8 @@ async function drain(name: string, options: Options): Promise<void> {
   const found = await findCluster(options)
   if (options.confirm !== true) {
     const { depth } = (await readQueue(found, name)).queue
-    throw new Failure(
+    throw usageError(
       `queue ${name} has a depth of ${depth}. To cancel the waiting runs, add --confirm; no changes were applied`,
-      exitCode.usage,
     )
   }
   let status = await startQueueDrain(found, name)
@@ -134,9 +132,8 @@ async function purge(name: string, options: Options): Promise<void> {
   if (confirm !== true) {
     const { depth } = (await readQueue(found, name)).queue
     const runs = `${phases?.join(', ') ?? 'queued, delayed and retrying'} runs`
-    throw new Failure(
+    throw usageError(
       `queue ${name} has a depth of ${depth}. To delete its ${runs} permanently, add --confirm; no changes were applied`,
-      exitCode.usage,
     )
   }
   const { deleted, skipped = 0 } = await purgeQueue(found, { name, phases, type }, node => {

@@ -1,8 +1,8 @@
 /** `cluster quorum`: measures which votes for reads and writes suit a workload, and says why. */
 import { writeFileSync } from 'node:fs'
-import { exitCode, Failure, writableFile } from '@synod/cluster/process/failure.ts'
+import { writableFile } from '@synod/cluster/process/failure.ts'
 import { fraction, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { onEnd } from '../program/on-end.ts'
 import { type Column, colour, endProgress, print, printJson, progress, table } from '../program/output.ts'
 import {
@@ -55,7 +55,7 @@ export const quorum: CommandDefinition = {
 
 async function act(options: Options): Promise<void> {
   const { nodes, reads, users, seconds, port, json } = options
-  if (nodes === 4) throw new Failure('--nodes must be 3 or 5', exitCode.usage)
+  if (nodes === 4) throw usageError('--nodes must be 3 or 5')
   const file = options.save === undefined ? undefined : writableFile(options.save)
   const stop = new AbortController()
   const forget = onEnd(() => stop.abort())

@@ -1,6 +1,5 @@
 /** `cluster record`: saves the recordings of all nodes in one file, for a bug report or for later. */
 import { resolve } from 'node:path'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { duration } from '@synod/cluster/text/format.ts'
 import { Option } from 'commander'
 import {
@@ -11,7 +10,7 @@ import {
 } from '../admin-client/find-cluster.ts'
 import { warnMissing } from '../format/request.ts'
 import { past } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printJson, timeOfDay } from '../program/output.ts'
 
 interface Options extends WhereOptions {
@@ -40,10 +39,7 @@ export const record: CommandDefinition = {
 
 async function act(file: string, options: Options): Promise<void> {
   if (options.anonymous && options.withValues) {
-    throw new Failure(
-      '--with-values cannot be used with --anonymous: it would reveal the keys',
-      exitCode.usage,
-    )
+    throw usageError('--with-values cannot be used with --anonymous: it would reveal the keys')
   }
   const found = await findCluster(options)
   const { saveRecording } = await import('../admin-client/save-recording.ts')

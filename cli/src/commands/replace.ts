@@ -4,7 +4,7 @@ import { type ShardMap, votesFor } from '@synod/actors'
 import { clusterLine } from '@synod/cluster/config/command.ts'
 import type { ClusterView } from '@synod/cluster/launcher/http.ts'
 import type { NodeOrder } from '@synod/cluster/node/members/nodes.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import { listed } from '@synod/cluster/text/format.ts'
 import type { NodeId } from '@synod/runtime/protocol'
 import { askAny, nodeNamed, orderAny } from '../admin-client/ask-nodes.ts'
@@ -20,7 +20,7 @@ import {
 import { tellingSteps } from '../admin-client/follow-plan.ts'
 import { howToStart, joinNode, joinsWithin, whenCaughtUp, whenOpen } from '../admin-client/join-node.ts'
 import { within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printError, printJson } from '../program/output.ts'
 
 interface Options extends WhereOptions {
@@ -86,7 +86,7 @@ async function launched(found: FoundCluster, map: ShardMap, old: string, options
   if (launcher !== undefined)
     return (await joinNode({ ...found, launcher }, new Set(), joinedAsReadReplica(map, old))).id
   const line = clusterLine('replace', old, 'NAME', ...sameCluster(options))
-  throw new Failure(`a multi-machine cluster requires the name of the new node: ${line}`, exitCode.usage)
+  throw usageError(`a multi-machine cluster requires the name of the new node: ${line}`)
 }
 
 /** A node that somebody starts, or has started. */
@@ -100,9 +100,9 @@ async function awaited(
   const entry = map.nodes?.[id as NodeId]
   const hasGroup = Object.values(map.groups).some(({ members }) => members.includes(id as NodeId))
   if (id === old || (entry === undefined && hasGroup))
-    throw new Failure(`${id} is already a member: choose another name`, exitCode.usage)
+    throw usageError(`${id} is already a member: choose another name`)
   if (found.launcher !== undefined && entry === undefined)
-    throw new Failure(`a local cluster names new nodes automatically: omit ${id}`, exitCode.usage)
+    throw usageError(`a local cluster names new nodes automatically: omit ${id}`)
   if (!(await joinsWithin(found, id, 0))) {
     printError(`${howToStart(found, id, joinedAsReadReplica(map, old))}\nwaiting for ${id} …`)
     if (!(await joinsWithin(found, id, options.wait * 1_000)))

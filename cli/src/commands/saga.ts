@@ -32,7 +32,7 @@ import {
 } from '../admin-client/sagas.ts'
 import { detailLines, runTable, stackText, stepTable, unfinishedTable } from '../format/saga-lines.ts'
 import { repeated, timeOrAge, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printable, printJson, shellWord } from '../program/output.ts'
 import { clusterSubcommand, type QueryCommandOptions } from '../program/query-command.ts'
 import { rejectTags } from './app.ts'
@@ -200,10 +200,7 @@ async function list(options: Options): Promise<void> {
   if (unfinished === state && (since ?? until ?? after ?? prefix) === undefined)
     return listUnfinished(options, unfinished)
   if (state === 'stuck')
-    throw new Failure(
-      '--state stuck cannot be used with --prefix, --since, --until or --after',
-      exitCode.usage,
-    )
+    throw usageError('--state stuck cannot be used with --prefix, --since, --until or --after')
   checkRange(options)
   const query = { type, state: state === 'all' ? undefined : state, since, until, after, limit, prefix }
   const page = await listRuns(await findCluster(options), query)
@@ -215,7 +212,7 @@ async function list(options: Options): Promise<void> {
 
 function checkRange({ since, until }: Options): void {
   if (since !== undefined && until !== undefined && since >= until)
-    throw new Failure('--since must be earlier than --until', exitCode.usage)
+    throw usageError('--since must be earlier than --until')
 }
 
 async function listUnfinished(
@@ -240,11 +237,11 @@ async function restart(
 ): Promise<void> {
   const hasRange = (options.since ?? options.until) !== undefined
   if (hasRange === (key !== undefined))
-    throw new Failure('give either a key, or a time range with --since or --until', exitCode.usage)
+    throw usageError('give either a key, or a time range with --since or --until')
   if (hasRange && options.from !== undefined)
-    throw new Failure('--from requires a key instead of a time range', exitCode.usage)
+    throw usageError('--from requires a key instead of a time range')
   if (hasRange) return restartRange(options, id.type)
-  if (options.dryRun) throw new Failure('--dry-run requires a time range instead of a key', exitCode.usage)
+  if (options.dryRun) throw usageError('--dry-run requires a time range instead of a key')
   show(await commandRun(await findCluster(options), 'restart', { ...id, from: options.from }), options)
 }
 
@@ -310,10 +307,7 @@ function parseValue(text: string): Json {
   try {
     return JSON.parse(text) as Json
   } catch {
-    throw new Failure(
-      `the value is not JSON: for a string, write ${shellWord(JSON.stringify(text))}`,
-      exitCode.usage,
-    )
+    throw usageError(`the value is not JSON: for a string, write ${shellWord(JSON.stringify(text))}`)
   }
 }
 

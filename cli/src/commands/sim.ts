@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
 import { exitCode, Failure, writableFile } from '@synod/cluster/process/failure.ts'
 import { within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 
 const suites = fileURLToPath(new URL('../../../test/simulation/run.ts', import.meta.url))
 const models = fileURLToPath(new URL('../../../test/simulation/search.ts', import.meta.url))
@@ -140,22 +140,23 @@ const ofBatch = ['seeds', 'from', 'jobs'] as const
 function refuse(options: Options): void {
   const { search, suite, seed, trace, record } = options
   const given = (names: readonly (keyof Options)[]) => names.find(name => options[name] !== undefined)
-  const wrong = (problem: string) => new Failure(problem, exitCode.usage)
   if (search !== undefined) {
     if (!searched.includes(search)) {
-      throw wrong(`--search: there is no model ${JSON.stringify(search)}; ${suggestion(search, searched)}`)
+      throw usageError(
+        `--search: there is no model ${JSON.stringify(search)}; ${suggestion(search, searched)}`,
+      )
     }
     const idle = given(ofSuites)
-    if (idle !== undefined) throw wrong(`${flag(idle)} has no effect with --search`)
+    if (idle !== undefined) throw usageError(`${flag(idle)} has no effect with --search`)
     return
   }
   const lonely = given(ofSearch)
-  if (lonely !== undefined) throw wrong(`${flag(lonely)} requires --search`)
-  if (trace !== undefined && seed === undefined) throw wrong('--trace requires --seed')
-  if (record !== undefined && seed === undefined) throw wrong('--record requires --seed')
+  if (lonely !== undefined) throw usageError(`${flag(lonely)} requires --search`)
+  if (trace !== undefined && seed === undefined) throw usageError('--trace requires --seed')
+  if (record !== undefined && seed === undefined) throw usageError('--record requires --seed')
   if (seed === undefined) return
-  if (suite === undefined) throw wrong('--seed requires --suite, for example --suite paxos')
+  if (suite === undefined) throw usageError('--seed requires --suite, for example --suite paxos')
   const idle = given(ofBatch)
   if (idle !== undefined)
-    throw wrong(`${flag(idle)} has no effect with --seed, which runs a single simulation`)
+    throw usageError(`${flag(idle)} has no effect with --seed, which runs a single simulation`)
 }

@@ -3,10 +3,10 @@ import { accessSync, constants, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { isStream } from '@synod/cluster/backup/file.ts'
 import { Scratch } from '@synod/cluster/backup/scratch.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import type { ExportSummary } from '../export/ndjson.ts'
 import { convert } from '../export/sqlite/convert.ts'
 import { type Copy, explainCopyError, TemporaryCopy } from '../export/sqlite/copy.ts'
+import { usageError } from '../program/command.ts'
 import { isStdout } from '../program/data-output.ts'
 import { loadDefinitions } from './actor-module.ts'
 import { explainSystemError, protectBackup, writeExport } from './export-output.ts'
@@ -57,15 +57,14 @@ async function checkOutput(file: string): Promise<void> {
   await protectBackup(file)
   accessSync(dirname(file), constants.W_OK)
   if (statSync(file, { throwIfNoEntry: false })?.isDirectory())
-    throw new Failure(`${file} is a folder: name a file`, exitCode.usage)
+    throw usageError(`${file} is a folder: name a file`)
   // SQLite would apply these changes to the new file, and corrupt it.
   const journal = [`${file}-wal`, `${file}-journal`].find(
     path => statSync(path, { throwIfNoEntry: false })?.size,
   )
   if (journal !== undefined) {
-    throw new Failure(
+    throw usageError(
       `${file} was not replaced, because ${journal} has changes to it: close the program that uses it, or choose another file`,
-      exitCode.usage,
     )
   }
 }

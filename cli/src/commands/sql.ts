@@ -2,13 +2,12 @@
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { formatTimestamp } from '@synod/cluster/backup/time-format.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { counted, duration } from '@synod/cluster/text/format.ts'
 import { printableLines } from '@synod/cluster/text/printable.ts'
 import { type Command, Option } from 'commander'
 import { Copy, fileKind } from '../export/sqlite/copy.ts'
 import { type ResultFormat, resultChunks, resultFormats } from '../export/sqlite/result-formats.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { isStdout, writeToStdout } from '../program/data-output.ts'
 import { printError } from '../program/output.ts'
 import { checkSource, type SourceOptions, sourceOptions } from './export-source.ts'
@@ -52,7 +51,7 @@ async function act(
   options: Options,
   command: Command,
 ): Promise<void> {
-  if (statement.trim() === '') throw new Failure('the statement is empty', exitCode.usage)
+  if (statement.trim() === '') throw usageError('the statement is empty')
   const isSaved = source !== undefined && source !== '-' && fileKind(source) !== 'other'
   const copy = isSaved ? openSaved(source, command) : await createNew(source, options)
   try {
@@ -72,16 +71,15 @@ async function act(
 
 function openSaved(file: string, command: Command): Copy {
   if (fileKind(file) !== 'export')
-    throw new Failure(`${resolve(file)} is a SQLite database, but not an export of Synod`, exitCode.usage)
+    throw usageError(`${resolve(file)} is a SQLite database, but not an export of Synod`)
   const ignored = command.options.find(
     option =>
       !['format', 'json'].includes(option.name()) &&
       command.getOptionValue(option.attributeName()) !== undefined,
   )
   if (ignored !== undefined) {
-    throw new Failure(
+    throw usageError(
       `${ignored.long} applies only to a new copy: omit it, or replace this copy with --keep ${file}`,
-      exitCode.usage,
     )
   }
   return Copy.open(file)
@@ -91,10 +89,7 @@ async function createNew(backup: string | undefined, options: Options): Promise<
   const { keep } = options
   checkSource(backup, options, 'put the statement in quotes, and use --keep to save a copy')
   if (keep !== undefined && !canReplace(keep))
-    throw new Failure(
-      `${keep} is not an earlier copy, and was not replaced: choose another --keep`,
-      exitCode.usage,
-    )
+    throw usageError(`${keep} is not an earlier copy, and was not replaced: choose another --keep`)
   const { createCopy } = await import('./sql-copy.ts')
   return (await createCopy(backup, options, keep)).copy
 }

@@ -1,12 +1,11 @@
 /** `cluster story`: breaks something on purpose, and shows step by step what was expected and what was seen. */
 
-import { suggestion } from '@synod/cluster/config/suggestions.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { exitCode } from '@synod/cluster/process/failure.ts'
 import { duration } from '@synod/cluster/text/format.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
 import { clientNodes } from '../admin-client/node-routes.ts'
 import { within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, unknownName, usageError } from '../program/command.ts'
 import { onEnd } from '../program/on-end.ts'
 import { colour, endProgress, print, printJson, printRows, progress } from '../program/output.ts'
 import { describeScenario, scenarios } from '../scenarios/catalog.ts'
@@ -51,12 +50,10 @@ function list({ json }: Options): void {
 
 function storyNamed(name: string, { seconds }: Options): Scenario {
   const found = scenarios.find(one => one.name === name)
-  if (found === undefined) {
-    const known = scenarios.map(one => one.name)
-    throw new Failure(`unknown scenario ${JSON.stringify(name)}; ${suggestion(name, known)}`, exitCode.usage)
-  }
+  const known = scenarios.map(one => one.name)
+  if (found === undefined) throw unknownName('scenario', name, known)
   if (seconds === undefined || found.seconds !== undefined) return found
-  throw new Failure(`--seconds has no effect with ${name}, which has a fixed length`, exitCode.usage)
+  throw usageError(`--seconds has no effect with ${name}, which has a fixed length`)
 }
 
 const codes: Readonly<Record<Result, number>> = {

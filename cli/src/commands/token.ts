@@ -10,12 +10,11 @@ import type {
   TokenList,
   TokenRequest,
 } from '@synod/cluster/node/tokens/routes.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { InvalidArgumentError, Option } from 'commander'
 import { answered, askAll, askAny, orderAny } from '../admin-client/ask-nodes.ts'
 import { type FoundCluster, findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import { unitMs } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printError, printJson, printResult, table } from '../program/output.ts'
 import { clusterSubcommand } from '../program/query-command.ts'
 import { type TokenOptions, tokenFor, tokenOptions } from './link.ts'
@@ -93,7 +92,7 @@ async function create(
   { role, read, write, expires, fromFile, json, ...where }: Options,
 ): Promise<void> {
   if ((role ?? read ?? write) === undefined)
-    throw new Failure('specify the permissions with --read, --write or --role', exitCode.usage)
+    throw usageError('specify the permissions with --read, --write or --role')
   const token = fromFile === undefined ? generateToken() : await tokenIn(fromFile)
   const request: TokenRequest = { role, read, write, ttlMs: expires, hash: hashToken(token) }
   const created = await orderAny<TokenInfo & Propagation>(
@@ -111,9 +110,8 @@ async function tokenIn(file: string): Promise<string> {
   const { readToken } = await import('@synod/cluster/config/config.ts')
   const token = readToken(resolve(file), '--from-file')
   if (tokenFormat.test(token)) return token
-  throw new Failure(
+  throw usageError(
     `${file} must contain "synod_" and 32 to 200 random letters or digits: echo "synod_$(openssl rand -hex 32)"`,
-    exitCode.usage,
   )
 }
 
@@ -156,8 +154,7 @@ function expiryNote({ isExpired, expiresSoon }: TokenInfo): string {
 }
 
 async function enable(names: readonly string[], { all, json, ...where }: Options): Promise<void> {
-  if (all ? names.length > 0 : names.length === 0)
-    throw new Failure('specify either token names or --all', exitCode.usage)
+  if (all ? names.length > 0 : names.length === 0) throw usageError('specify either token names or --all')
   const result = await orderAny<EnabledTokens>(
     await findQuorum(where),
     '/tokens/enable',

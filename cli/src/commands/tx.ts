@@ -1,11 +1,10 @@
 /** `cluster tx`: one transaction, all or nothing. */
 import type { Operation } from '@synod/actors'
 import { unfitText } from '@synod/cluster/node/gateway/plain-json.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { jsonArgument, readStandardInput } from '@synod/cluster/process/text-input.ts'
 import { errorMessage } from '@synod/runtime/errors'
 import { findCluster, type WhereOptions, whereOptions } from '../admin-client/find-cluster.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printable, printJson } from '../program/output.ts'
 import { type RawWriteOptions, rawWriteOptions, sendRawWrite } from '../program/raw-write.ts'
 
@@ -58,16 +57,13 @@ function requestOf(text: string): TxRequest {
   ) {
     return value as TxRequest
   }
-  throw new Failure(
-    'operations must be a JSON list, for example \'[{"op":"get","keyspace":"kv","key":"a"}]\'',
-    exitCode.usage,
-  )
+  throw usageError('operations must be a JSON list, for example \'[{"op":"get","keyspace":"kv","key":"a"}]\'')
 }
 
 function parse(text: string): unknown {
   const value = parsed(text)
   const why = unfitText('operations', text, value)
-  if (why !== undefined) throw new Failure(why, exitCode.usage)
+  if (why !== undefined) throw usageError(why)
   return value
 }
 
@@ -75,9 +71,8 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw new Failure(
+    throw usageError(
       `the operations are not JSON: ${errorMessage(error)}; the input has ${text.length} characters`,
-      exitCode.usage,
     )
   }
 }

@@ -1,10 +1,11 @@
 /** `cluster txns`: transactions in progress, waiting or in doubt, as the leaders of the groups know them. */
 
 import type { GroupRow } from '@synod/cluster/node/admin/admin.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import { duration } from '@synod/cluster/text/format.ts'
 import { answered, askAll, problems, refuseUnknownGroup } from '../admin-client/ask-nodes.ts'
 import { type GroupTransactions, transactionsOf } from '../admin-client/transactions.ts'
+import { usageError } from '../program/command.ts'
 import { colour, printable } from '../program/output.ts'
 import { queryCommand } from '../program/query-command.ts'
 import { summarize } from './groups.ts'
@@ -15,8 +16,7 @@ export const txns = queryCommand<object, readonly GroupTransactions[]>({
   async fetch(found, _options, [group]) {
     const responses = await askAll<readonly GroupRow[]>(found, '/groups')
     if (answered(responses).length === 0) throw new Failure(problems(responses).trimEnd())
-    if (group === 'directory')
-      throw new Failure('the directory group does not run transactions', exitCode.usage)
+    if (group === 'directory') throw usageError('the directory group does not run transactions')
     const wanted = summarize(responses).filter(
       one => one.group === (group ?? one.group) && one.group !== 'directory',
     )

@@ -4,7 +4,7 @@ import { clusterLine } from '@synod/cluster/config/command.ts'
 import { release } from '@synod/cluster/config/release.ts'
 import type { VersionRequest } from '@synod/cluster/node/admin/cluster-version.ts'
 import type { VersionStatus } from '@synod/cluster/node/status/node-status.ts'
-import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { Failure } from '@synod/cluster/process/failure.ts'
 import {
   type NodeRelease,
   unknownRelease,
@@ -20,7 +20,7 @@ import {
   type WhereOptions,
   whereOptions,
 } from '../admin-client/find-cluster.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { print, printJson, table } from '../program/output.ts'
 
 interface Options extends WhereOptions {
@@ -81,10 +81,7 @@ async function restart(found: FoundCluster, options: Options): Promise<void> {
   const problem = whyNoRollingUpgrade(await releasesOf(found), await versionsOf(found))
   if (problem !== undefined) throw new Failure(problem)
   if (options.url !== undefined) {
-    throw new Failure(
-      `--restart requires the data folder of a local cluster; otherwise, ${manualRestart}`,
-      exitCode.usage,
-    )
+    throw usageError(`--restart requires the data folder of a local cluster; otherwise, ${manualRestart}`)
   }
   const { rollingRestart } = await import('../admin-client/rolling-restart.ts')
   await rollingRestart(found, dataFolder(options), line => options.json === true || print(line))

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import { formatTimestamp } from '@synod/cluster/backup/time-format.ts'
 import type { NodeStatusReport } from '@synod/cluster/node/status/node-status.ts'
-import { codeOf, exitCode, Failure } from '@synod/cluster/process/failure.ts'
+import { codeOf, exitCode } from '@synod/cluster/process/failure.ts'
 import { duration } from '@synod/cluster/text/format.ts'
 import { askAll } from '../admin-client/ask-nodes.ts'
 import {
@@ -16,7 +16,7 @@ import {
 import { atHelp, backupLocation, identityFile, identityHelp } from '../admin-client/paths.ts'
 import { factsOf } from '../admin-client/request-failure.ts'
 import { moment, within } from '../program/arguments.ts'
-import type { CommandDefinition } from '../program/command.ts'
+import { type CommandDefinition, usageError } from '../program/command.ts'
 import { colour, errorColour, print, printable, printError, printJson } from '../program/output.ts'
 import { type CheckVerdict, type Finding, worst } from '../verify/finding.ts'
 import { mismatchRemedy, recordComparison, type Send } from '../verify/mismatch.ts'
@@ -70,9 +70,9 @@ async function act(backup: string | undefined, options: Options): Promise<void> 
 
 function judged(backup: string | undefined, options: Options): Promise<Judged> {
   if (backup !== undefined) return ofBackup(backup === '-' ? backup : backupLocation(backup), options)
-  if (options.timeline !== undefined) throw new Failure('--timeline requires a backup folder', exitCode.usage)
-  if (options.identity !== undefined) throw new Failure('--identity requires a backup', exitCode.usage)
-  if (options.at !== undefined) throw new Failure('--at requires a backup folder', exitCode.usage)
+  if (options.timeline !== undefined) throw usageError('--timeline requires a backup folder')
+  if (options.identity !== undefined) throw usageError('--identity requires a backup')
+  if (options.at !== undefined) throw usageError('--at requires a backup folder')
   return options.history === undefined ? data(options) : ofHistory(resolve(options.history))
 }
 
@@ -175,9 +175,9 @@ async function ofHistory(file: string): Promise<Judged> {
   try {
     return { findings: [verifyHistory(file)], tookMs: performance.now() - began }
   } catch (error) {
-    if (error instanceof BadHistory) throw new Failure(`${file}: ${error.message}`, exitCode.usage)
-    if (codeOf(error) === 'ENOENT') throw new Failure(`there is no file ${file}`, exitCode.usage)
-    if (codeOf(error) === 'EISDIR') throw new Failure(`${file}: it is a folder`, exitCode.usage)
+    if (error instanceof BadHistory) throw usageError(`${file}: ${error.message}`)
+    if (codeOf(error) === 'ENOENT') throw usageError(`there is no file ${file}`)
+    if (codeOf(error) === 'EISDIR') throw usageError(`${file}: it is a folder`)
     throw error
   }
 }

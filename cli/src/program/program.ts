@@ -10,7 +10,7 @@ import { exitCode, Failure, systemProblem } from '@synod/cluster/process/failure
 import { printableLines } from '@synod/cluster/text/printable.ts'
 import { Command, CommanderError, Help, InvalidArgumentError, Option } from 'commander'
 import { chapters, commands } from '../commands/index.ts'
-import type { CommandDefinition } from './command.ts'
+import { type CommandDefinition, usageError } from './command.ts'
 import { printError } from './output.ts'
 import { packageRoot } from './pack.ts'
 
@@ -54,9 +54,8 @@ export async function program(argv: readonly string[]): Promise<Command> {
   root.argument('[command]').action((name: string | undefined) => {
     if (name === undefined) root.outputHelp()
     else if (name === 'help') helpWith(root)
-    else if (name.startsWith('-'))
-      throw new Failure(`${name} must follow a command; ${right}`, exitCode.usage)
-    else throw new Failure(`unknown command ${JSON.stringify(name)}; ${commandHint(name)}`, exitCode.usage)
+    else if (name.startsWith('-')) throw usageError(`${name} must follow a command; ${right}`)
+    else throw usageError(`unknown command ${JSON.stringify(name)}; ${commandHint(name)}`)
   })
   root.allowExcessArguments().allowUnknownOption()
   return root
@@ -74,7 +73,7 @@ function helpWith(root: Command): void {
   const [, name] = root.args
   const command = root.commands.find(one => one.name() === name)
   if (name !== undefined && command === undefined)
-    throw new Failure(`unknown command ${JSON.stringify(name)}; ${commandHint(name)}`, exitCode.usage)
+    throw usageError(`unknown command ${JSON.stringify(name)}; ${commandHint(name)}`)
   ;(command ?? root).outputHelp()
 }
 
@@ -125,7 +124,7 @@ function rejectVariables(command: Command): void {
     location.test(argument.name()) ? [[`the ${argument.name()}`, command.processedArgs[at]]] : [],
   )
   const found = findVariable(process.cwd(), Object.fromEntries([...options, ...operands]))
-  if (found !== undefined) throw new Failure(`${found.keys[0]} ${found.problem}`, exitCode.usage)
+  if (found !== undefined) throw usageError(`${found.keys[0]} ${found.problem}`)
 }
 
 /** After a missing argument, prints the usage with all arguments. */
@@ -154,7 +153,7 @@ function askForCommand(command: Command): void {
           : `${parent} has no subcommand ${JSON.stringify(name)}`
       const right =
         name === undefined || name.startsWith('-') ? `known: ${names.join(', ')}` : hint(name, names)
-      throw new Failure(`${wrong}; ${right} (${clusterCommand} ${parent} --help)`, exitCode.usage)
+      throw usageError(`${wrong}; ${right} (${clusterCommand} ${parent} --help)`)
     })
 }
 
