@@ -34,19 +34,15 @@ export function dataOption(data: string): string[] {
   return data === usualData(process.cwd()) ? [] : ['--data', data]
 }
 
-/** For the help of `--restore`. */
 export const restoreHelp =
   'restore a new cluster from a backup file, a folder of backups or s3://bucket/prefix'
 
-/** For the help of `--at`. */
 export const atHelp =
   'restore point for point-in-time recovery, such as 10:01 or "2026-12-24 10:01" (default: the latest)'
 
-/** For the help of `--timeline`. */
 export const drillHelp = 'with --restore: take no scheduled backups, so that production is not affected'
 export const timelineHelp = 'the timeline to restore, if the folder has several (see backup --list)'
 
-/** For the help of `--identity`. */
 export const identityHelp = 'age identity file with the private key for encrypted backups'
 
 /** The absolute path of `--identity`. */
@@ -83,8 +79,6 @@ export function restored(
   throw new Failure(`${flag} requires --restore with a backup folder`, exitCode.usage)
 }
 
-/** For the help of `--begin`. */
 export const beginHelp = 'bootstrap a new cluster with a majority of its nodes, without waiting for the rest'
 
-/** For the help of `--data`. */
 export const dataHelp = `data folder, relative to the current folder (default: .synod here, or in the nearest project folder above)`

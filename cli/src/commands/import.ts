@@ -25,26 +25,10 @@ import { endProgress, print, printable, printError, printJson, progress } from '
 import { loadActorModule, loadDefinitions } from './actor-module.ts'
 import type { CommandClient } from './app-client.ts'
 
-interface Options
-  extends WhereOptions,
-    Pick<
-      StageOptions,
-      | 'type'
-      | 'key'
-      | 'value'
-      | 'format'
-      | 'encoding'
-      | 'delimiter'
-      | 'header'
-      | 'dates'
-      | 'bigints'
-      | 'tagged'
-      | 'timeZone'
-      | 'onDst'
-      | 'numericDates'
-      | 'onDuplicate'
-      | 'skipInvalid'
-    > {
+/** The settings whose options have another name or form. */
+type Derived = 'keyspaces' | 'columns' | 'nullText' | 'sourceUptimeMs' | 'decimal' | 'excludedTenants'
+
+interface Options extends WhereOptions, Omit<StageOptions, Derived | 'actor' | 'shape'> {
   readonly keyspace?: readonly string[]
   readonly null?: string
   readonly module?: string

@@ -89,11 +89,9 @@ export const listTransaction: z.ZodType<ListTransaction> = z.object({
 /** A line that violates the format of histories. */
 export class BadHistory extends Error {
   override readonly name = 'BadHistory'
-  readonly line: number
 
   constructor(line: number, problem: string) {
     super(`line ${line}: ${problem}`)
-    this.line = line
   }
 }
 
