@@ -74,20 +74,18 @@ function findDifferences(views: readonly GroupView[]): Finding | undefined {
 function findDifference(view: GroupView): Finding | undefined {
   const { group, audits } = view
   for (const [left, right] of pairs(audits)) {
+    const differ = (text: string, evidenceOf: (audit: MemberAudit) => unknown): Finding => ({
+      check,
+      verdict: 'violated',
+      detail: `group ${group} on ${left.node} and ${right.node}: ${text}`,
+      evidence: { group, [left.node]: evidenceOf(left), [right.node]: evidenceOf(right) },
+    })
     const slot = firstDifferentSlot(left, right)
-    if (slot !== undefined) {
-      return differ(
-        group,
-        left,
-        right,
-        `their logs differ at slot ${slot}`,
-        digestAt(left, slot),
-        digestAt(right, slot),
-      )
-    }
+    if (slot !== undefined)
+      return differ(`their logs differ at slot ${slot}`, audit => digestsOf(audit).get(slot))
     if (left.applied === right.applied && areDifferent(left.stateHash, right.stateHash)) {
       const text = `their states differ after the same slot ${left.applied} (${variantsText(view, left.applied)})`
-      return differ(group, left, right, text, stateOf(left), stateOf(right))
+      return differ(text, stateOf)
     }
   }
   return undefined
@@ -105,28 +103,8 @@ function areDifferent(left: string | null, right: string | null): boolean {
   return left !== null && right !== null && left !== right
 }
 
-function differ(
-  group: string,
-  left: MemberAudit,
-  right: MemberAudit,
-  text: string,
-  leftShows: unknown,
-  rightShows: unknown,
-): Finding {
-  return {
-    check,
-    verdict: 'violated',
-    detail: `group ${group} on ${left.node} and ${right.node}: ${text}`,
-    evidence: { group, [left.node]: leftShows, [right.node]: rightShows },
-  }
-}
-
 function stateOf({ applied, stateHash, size, audit }: MemberAudit) {
   return { applied, stateHash, size, audit }
-}
-
-function digestAt(audit: MemberAudit, slot: number): number | undefined {
-  return slot === audit.applied ? audit.digest : new Map(audit.digests).get(slot)
 }
 
 function digestsOf({ applied, digest, digests }: MemberAudit): Map<number, number> {
