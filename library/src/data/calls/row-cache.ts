@@ -54,8 +54,6 @@ export class RowCache {
         changed: ({ changes, point }) => {
           for (const { row } of changes) this.#onReplicated(row, point)
         },
-        skipped: () => undefined,
-        ended: () => undefined,
       })
     }
   }

@@ -49,8 +49,7 @@ export class FeedDispatcher {
     if (names.length === 0) {
       this.#unfollow?.()
       this.#unfollow = undefined
-    } else
-      this.#unfollow ??= changeStream.follow({ changed: () => this.#queueLook(), ended: () => undefined })
+    } else this.#unfollow ??= changeStream.follow({ changed: () => this.#queueLook() })
     for (const name of names) if (!this.#starting.has(name) && lacksJob(replica, name)) void this.#start(name)
   }
 

@@ -69,7 +69,6 @@ export class ReadyWork {
         for (const { row, kept } of changes) this.#onChange(row, kept)
       },
       skipped: () => this.#lent.clear(),
-      ended: () => undefined,
     })
   }
 

@@ -41,7 +41,7 @@ export interface Follower {
   /** Commits up to this point may have been skipped. */
   skipped?(point: number): void
   /** The application leaves the cluster. */
-  ended(): void
+  ended?(): void
 }
 
 /** How much is remembered for subscriptions that begin at an earlier point, and how much waits for a slow reader. */
@@ -138,14 +138,14 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
 
   /** Returns the function that ends it. */
   follow(follower: Follower): () => void {
-    if (this.#hasEnded) follower.ended()
+    if (this.#hasEnded) follower.ended?.()
     this.#followers.add(follower)
     return () => this.#followers.delete(follower)
   }
 
   end(): void {
     this.#hasEnded = true
-    for (const follower of this.#followers) follower.ended()
+    for (const follower of this.#followers) follower.ended?.()
   }
 
   /** The commits after a place, or undefined if they are not remembered, or if the place is of other data. */

@@ -58,7 +58,6 @@ export class JournalIndex {
         for (const [row, listeners] of this.#chunkListeners)
           for (const listener of listeners) listener(changeStream.stored(row)?.row)
       },
-      ended: () => undefined,
     })
   }
 

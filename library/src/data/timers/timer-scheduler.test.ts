@@ -67,7 +67,7 @@ async function drive(
   for (const [row, kept] of rows) world.put(row, kept)
   const sleep = async (ms: number) => {
     world.nowMs += ms
-    if (step(world)) world.follower?.ended()
+    if (step(world)) world.follower?.ended?.()
   }
   await new TimerScheduler({
     changeStream: world as unknown as ChangeStream,

@@ -85,7 +85,6 @@ export class Tail {
         // The replica is in the middle of a command.
         this.#context.runInAsyncScope(() => queueMicrotask(() => this.refresh()))
       },
-      ended: () => undefined,
     })
     const { has } = rangeOf(range)
     const run: Run = { range, has, unfollow, isAttached: false, isPolling: false, isCatchingUp: false }

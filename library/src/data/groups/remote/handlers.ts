@@ -280,8 +280,7 @@ function awaitChange(changeStream: ChangeStream, range: Range, timeout: Promise<
         else point = Math.max(point, commit.point)
       },
       skipped: end,
-      // A process that is being decommissioned remains a member for a while.
-      ended: () => undefined,
+      // It ignores `ended`, because a process that is being decommissioned remains a member for a while.
     })
     void timeout.then(end)
   })
