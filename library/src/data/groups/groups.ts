@@ -1,6 +1,7 @@
 /** The replication groups of the actors. With the option `replicas`, a process queries those that it lacks (remote/). */
+
 import { placement } from '@synod/actors'
-import { keyspace } from '../model/actors/keys.ts'
+import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { firstDue, type Row } from '../model/actors/row.ts'
 import type { Caller, ClusterTime, Environment } from '../model/environment.ts'
 import type { ChangeStream } from '../replica/change-stream.ts'
@@ -157,6 +158,11 @@ export class Groups {
     if (all.length === 1) return all[0]
     const at = placement(row)
     return all.find(({ replica }) => replica.shards.some(({ from, to }) => at >= from && at < to)) as Group
+  }
+
+  /** The groups of the actors of a type with this key or key prefix. The prefix `''` needs all of them. */
+  ofKeys(type: string, prefix: string): readonly Group[] {
+    return prefix === '' ? this.all : [this.of(rowKey(type, prefix))]
   }
 }
 

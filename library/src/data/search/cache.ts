@@ -13,7 +13,7 @@ import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import { getOrCreate } from '@synod/runtime/protocol'
 import type { TimeSlicer } from '../budget/time-slices.ts'
 import type { Group } from '../groups/groups.ts'
-import { actorIn, rowKey } from '../model/actors/keys.ts'
+import { actorIn } from '../model/actors/keys.ts'
 import type { Listing } from '../model/reads.ts'
 import { count } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
@@ -48,7 +48,6 @@ interface Entry {
 
 export class SearchCache implements Ranker {
   bytes = 0
-  readonly #reads: SourcePorts
   readonly #lists: ListPorts
   readonly #slicer: TimeSlicer
   readonly #sources: SourceSet
@@ -63,7 +62,6 @@ export class SearchCache implements Ranker {
   #hasEnded = false
 
   constructor(reads: SourcePorts, lists: ListPorts, slicer: TimeSlicer) {
-    this.#reads = reads
     this.#lists = lists
     this.#slicer = slicer
     this.#sources = new SourceSet(reads, {
@@ -155,8 +153,8 @@ export class SearchCache implements Ranker {
   }
 
   #sourcesOf({ actor, prefix }: SearchScope): readonly Source[] {
-    const own = prefix === '' ? undefined : this.#reads.groups.of(rowKey(actor.type, prefix))
-    return this.#sources.all.filter(({ group }) => own === undefined || group === own)
+    const own = this.#lists.groups.ofKeys(actor.type, prefix)
+    return this.#sources.all.filter(({ group }) => own.includes(group))
   }
 
   #onCommit({ changes }: Commit): void {

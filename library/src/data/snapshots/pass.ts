@@ -219,9 +219,9 @@ export class Pass implements Reader {
     usage: CallUsage | undefined,
     mayBeShort: boolean,
   ): Promise<PositionedPage> {
-    const { store } = this.#ports.reads
+    const { store, groups } = this.#ports.reads
     const { actor, index, interval } = query
-    const needed = this.#groupsOf(query)
+    const needed = groups.ofKeys(actor.type, query.prefix)
     const range = { actor, index, interval, isCounted: false }
     this.#ranges.push(range)
     const read: OffsetPorts['read'] = async (rest, size, skip) => {
@@ -258,7 +258,7 @@ export class Pass implements Reader {
   async count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number> {
     const { actor, index, interval } = query
     const { smallCounts } = this.#cache
-    const needed = this.#groupsOf(query)
+    const needed = this.#ports.reads.groups.ofKeys(actor.type, query.prefix)
     const key = JSON.stringify([actor.type, index, interval])
     const readsRows = smallCounts.has(key) && (needed.length > 1 || !needed[0]?.isHere)
     this.#addBytes(pageOverheadBytes)
@@ -308,18 +308,13 @@ export class Pass implements Reader {
         () => false,
         true,
       )
-    await Promise.all(this.#groupsOf(request.scope).map(follow))
+    await Promise.all(reads.groups.ofKeys(actor.type, prefix).map(follow))
     try {
       const ranking = await reads.searches.rank(request, reads.store.environment.nowMs() + readTimeoutMs)
       return this.#isOver ? await never() : ranking
     } catch (error) {
       return this.#fail(error)
     }
-  }
-
-  #groupsOf({ actor, prefix }: Pick<Query, 'actor' | 'prefix'>): readonly Group[] {
-    const { groups } = this.#ports.reads
-    return prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
   }
 
   async #select(group: Group, query: Query, limit: number, skip: Skip | undefined): Promise<Selection> {

@@ -80,7 +80,7 @@ export class RangeReader {
   ): Promise<Page> {
     const { store, groups } = this.#ports.lists
     const read = await this.#begin(query)
-    const needed = this.#groupsOf(query)
+    const needed = groups.ofKeys(query.actor.type, query.prefix)
     const select: OffsetPorts['read'] = (rest, size, skip) =>
       Promise.all(
         needed.map(async group => {
@@ -158,13 +158,12 @@ export class RangeReader {
 
   async count(query: Query, own: readonly OwnChange[], aggregation?: Aggregation): Promise<number> {
     const read = await this.#begin(query)
+    const needed = this.#ports.lists.groups.ofKeys(query.actor.type, query.prefix)
     aggregation?.useOwnWrites(own)
     const stored = await count(
       query,
       (rest, limit, skip) =>
-        Promise.all(
-          this.#groupsOf(query).map(group => this.#select(read, group, { query: rest, limit, skip })),
-        ),
+        Promise.all(needed.map(group => this.#select(read, group, { query: rest, limit, skip }))),
       this.caller.usage,
       aggregation,
     )
@@ -236,11 +235,6 @@ export class RangeReader {
     throw rangeError(
       `a transaction can make ${transactionLimits.ranges} queries, including one for each new value in a unique index: use several transactions`,
     )
-  }
-
-  #groupsOf({ actor, prefix }: Query): readonly Group[] {
-    const { groups } = this.#ports.lists
-    return prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
   }
 
   async #select(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {

@@ -5,7 +5,6 @@ import { changesSince, seekRequest } from '../groups/pages.ts'
 import type { RangeName } from '../groups/range.ts'
 import type { Received } from '../groups/remote/client.ts'
 import type { QueryOf, QueryResponses } from '../groups/remote/protocol.ts'
-import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { cursorOf, type LogPosition, placesOf } from '../replica/cursor.ts'
 import type { Entry } from '../replica/seek.ts'
@@ -40,11 +39,10 @@ export class Merge {
   #hasLostChanges = false
 
   constructor(ports: MergePorts, range: RangeName, backlog: Backlog) {
-    const { groups } = ports
     this.#ports = ports
     this.#range = range
     this.#backlog = backlog
-    this.groups = range.keys === '' ? groups.all : [groups.of(rowKey(range.type, range.keys))]
+    this.groups = ports.groups.ofKeys(range.type, range.keys)
   }
 
   get groupCount(): number {
