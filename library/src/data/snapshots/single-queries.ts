@@ -1,5 +1,6 @@
 /** [SN5] Runs the functions of `app.query`. They share one stream of changes from each group, which ends when none has run for a second. */
 
+import type { CallResult } from '@synod/cluster/client/bodies.ts'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
@@ -28,7 +29,6 @@ export interface ValidatedReads {
 }
 
 type Body<Result> = (db: Database & Searchable) => Result | PromiseLike<Result>
-type Outcome<Result> = { readonly value: Result } | { readonly error: unknown }
 
 interface Run {
   pass: Pass
@@ -120,21 +120,12 @@ export class SingleQueries {
   }
 
   /** Resolves to an error if the reads have not formed a snapshot. */
-  async #attempt<Result>(run: Run, body: Body<Result>, since: Ticket): Promise<Outcome<Result> | Error> {
-    const { cluster, slicer } = this.#ports
+  async #attempt<Result>(run: Run, body: Body<Result>, since: Ticket): Promise<CallResult<Result> | Error> {
     for (let count = 0; count < maxPasses; count++) {
       const { pass, usage, expired } = run
       if (count > 0 && usage) usage.retries += 1
-      const pace = new Pace(slicer)
-      const called = asBody(
-        cluster,
-        pace,
-        async () => body(databaseOf(pass, this.#ports, pace, usage)),
-        true,
-      ).then(
-        value => ({ value }),
-        (error: unknown) => ({ error }),
-      )
+      const pace = new Pace(this.#ports.slicer)
+      const called = this.#call(body, databaseOf(pass, this.#ports, pace, usage), pace)
       const outcome = await Promise.race([called, expired])
       pass.close()
       pace.close(0)
@@ -162,22 +153,21 @@ export class SingleQueries {
     { expired }: Run,
     body: Body<Result>,
     caller: Caller,
-  ): Promise<Outcome<Result> | undefined> {
-    const { cluster, slicer, validatedReads } = this.#ports
+  ): Promise<CallResult<Result> | undefined> {
+    const { slicer, validatedReads } = this.#ports
     const pace = new Pace(slicer)
     const reads = validatedReads(pace, caller)
-    const called = asBody(
-      cluster,
-      pace,
-      async () => body(reads.database as Database & Searchable),
-      true,
-    ).then(
-      value => ({ value }),
-      (error: unknown) => ({ error }),
-    )
+    const called = this.#call(body, reads.database as Database & Searchable, pace)
     const outcome = await Promise.race([called, expired])
     pace.close(0)
     return outcome !== undefined && (await reads.areValid()) ? outcome : undefined
+  }
+
+  #call<Result>(body: Body<Result>, db: Database & Searchable, pace: Pace): Promise<CallResult<Result>> {
+    return asBody(this.#ports.cluster, pace, async () => body(db), true).then(
+      value => ({ value }),
+      (error: unknown) => ({ error }),
+    )
   }
 
   /** The largest query always continues, so that one of them finishes. */
