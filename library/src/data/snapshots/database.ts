@@ -176,42 +176,34 @@ export function databaseOf(
     return withDefaults(scope.actor, () => search(ports, scope, text, options))
   }
 
-  async function paced(result: Promise<unknown>): Promise<unknown> {
-    try {
-      return await result
-    } finally {
-      const pause = pacing.pause()
-      if (pause !== undefined) await pause
-    }
+  function paced(read: Promise<unknown>): Promise<never> {
+    const result = pauseAfter(read, pacing)
+    // A read can fail while the function awaits another one. The function gets the error when it awaits this one.
+    result.catch(() => undefined)
+    return result as Promise<never>
   }
 
   return {
     now: reader.startedAtMs,
-    read: (actor, key) => handled(paced(read(registry.prefer(actor), key))),
+    read: (actor, key) => paced(read(registry.prefer(actor), key)),
     list: (actor, prefix, options) =>
-      handled(paced(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options))),
-    find: (actor, index, value, options) =>
-      handled(
-        paced(
-          select(
-            'find',
-            paging => findQuery(registry.require(actor), index, value, paging, lists.clusterVersion()),
-            options,
-          ),
-        ),
-      ),
+      paced(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options)),
+    find(actor, index, value, options) {
+      const queryFor = (paging: Options): Query =>
+        findQuery(registry.require(actor), index, value, paging, lists.clusterVersion())
+      return paced(select('find', queryFor, options))
+    },
     entries: (actor, key, field, options = {}) =>
-      handled(paced(withDefaults(registry.prefer(actor), own => entries(own, key, field, options)))),
-    count: (actor: Actor, scope: string = '', ...match: unknown[]) =>
-      handled(paced(count(actor, scope, match))),
-    aggregate: (actor, index, match, options) => handled(paced(aggregate(actor, index, match, options))),
+      paced(withDefaults(registry.prefer(actor), own => entries(own, key, field, options))),
+    count: (actor: Actor, scope: string = '', ...match: unknown[]) => paced(count(actor, scope, match)),
+    aggregate: (actor, index, match, options) => paced(aggregate(actor, index, match, options)),
     exists(actor, key) {
       addRowsRead(usage, 1)
-      return handled(paced(exists(store, registry.prefer(actor), key, caller)))
+      return paced(exists(store, registry.prefer(actor), key, caller))
     },
-    runStatus: (type, key) => handled(paced(readRunStatus(rows, type, key))),
-    emitted: (type, key) => handled(paced(readEmitted(lists.store, rows, type, key))),
-    search: (...args) => handled(paced(searchIn(...args))),
+    runStatus: (type, key) => paced(readRunStatus(rows, type, key)),
+    emitted: (type, key) => paced(readEmitted(lists.store, rows, type, key)),
+    search: (...args) => paced(searchIn(...args)),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))
         throw usageError('expiresAt needs a date, or a time in Unix milliseconds')
@@ -220,8 +212,11 @@ export function databaseOf(
   }
 }
 
-/** A read can fail while the function awaits another one. The function gets the error when it awaits this one. */
-function handled(read: Promise<unknown>): Promise<never> {
-  read.catch(() => undefined)
-  return read as Promise<never>
+async function pauseAfter(read: Promise<unknown>, pacing: Pacing): Promise<unknown> {
+  try {
+    return await read
+  } finally {
+    const pause = pacing.pause()
+    if (pause !== undefined) await pause
+  }
 }
