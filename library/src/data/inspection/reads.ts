@@ -15,13 +15,13 @@ import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { encodeRow } from '../model/actors/row-encoding.ts'
 import type { Caller } from '../model/environment.ts'
-import { type TargetPorts, targetsOf } from '../queries/stored-rows.ts'
+import type { TargetPorts } from '../queries/stored-rows.ts'
 import type { TypeCount } from '../replica/indexes.ts'
 import { seekRuns } from './run-search.ts'
 import { isApplicationType, summarize } from './summary.ts'
 
 export async function countTypes(ports: TargetPorts, caller: Caller): Promise<TypeList> {
-  const targets = await targetsOf(ports, '', caller)
+  const targets = await ports.readPoints.targets({ prefix: '' }, caller)
   const responses = await Promise.all(
     targets.map(({ group, point }) => ports.members.ask(group, { type: 'types', point }, caller)),
   )

@@ -2,7 +2,7 @@
 import { mergePages } from '@synod/actors'
 import { type ActorQuery, pageLimits } from '@synod/cluster/node/routes/actor-messages.ts'
 import type { Json } from '@synod/runtime/protocol'
-import { GroupReader, type PointTarget } from '../groups/pages.ts'
+import { GroupReader } from '../groups/pages.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
@@ -21,7 +21,8 @@ export async function seekRows(
 ): Promise<ReturnType<typeof mergePages>> {
   const { type, prefix = '', after, limit = pageLimits.default } = query
   checkType(type)
-  const targets = await targetsOf(ports, prefix.includes('/') ? rowKey(type, prefix) : '', caller)
+  const scope = { prefix: prefix.includes('/') ? rowKey(type, prefix) : '' }
+  const targets = await ports.readPoints.targets(scope, caller)
   const seek = {
     from: after !== undefined && after >= prefix ? after + (includesAfter ? '' : '\0') : prefix,
     // Members take an upper bound for the end of a prefix with a final slash.
@@ -49,12 +50,4 @@ export async function seekRows(
 /** [SC5] An actor that has only counters counts too. */
 export async function hasRows(ports: TargetPorts, type: string, caller: Caller): Promise<boolean> {
   return (await seekRows(ports, { type, limit: 1 }, caller)).entries.length > 0
-}
-
-export function targetsOf(
-  ports: TargetPorts,
-  prefix: string,
-  caller: Caller,
-): Promise<readonly PointTarget[]> {
-  return ports.readPoints.targets({ prefix }, caller)
 }
