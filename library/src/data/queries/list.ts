@@ -109,20 +109,6 @@ async function run<State extends object>(
   options: ListOptionsWith<boolean>,
   caller: Caller,
 ): Promise<Listing<State>> {
-  const page = await readPage<State>(ports, query, options, caller)
-  addRowsRead(caller.usage, page.length)
-  ports.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
-  if (options.counters === true)
-    await addCounters(ports.store, query.actor, page, ageBoundOf(options), caller)
-  return page
-}
-
-async function readPage<State extends object>(
-  ports: ListPorts,
-  query: Query,
-  options: ListOptions,
-  caller: Caller,
-): Promise<Listing<State>> {
   checkListOptions(options)
   const { limit = longestList + 1 } = options
   const bound = ageBoundOf(options)
@@ -137,7 +123,11 @@ async function readPage<State extends object>(
     { environment: ports.store.environment, read },
     { query, limit, offset: options.offset ?? 0, canSkip, dueAt: caller.dueAt, usage: caller.usage },
   )
-  return pageOf(query, merged, limit, bound && ageMs)
+  const page = pageOf<State>(query, merged, limit, bound && ageMs)
+  addRowsRead(caller.usage, page.length)
+  ports.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
+  if (options.counters === true) await addCounters(ports.store, query.actor, page, bound, caller)
+  return page
 }
 
 /** [OQ40] With `until`, the page ends where the following one starts. */
