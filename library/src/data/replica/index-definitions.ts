@@ -14,7 +14,10 @@ import { keyOf, positionsIn } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { coversType, rowIndex } from '../model/indexes/row-index.ts'
 import { fieldIndexName, pureFieldIndex, versionIndex } from './field-indexes.ts'
-import { systemIndexes } from './system-indexes.ts'
+import { messageIndex } from './message-index.ts'
+import { runIndex } from './run-entries.ts'
+import { scheduleIndex } from './schedule-index.ts'
+import { timerIndexes } from './timer-index.ts'
 
 /** Its positions are `<type>/<key>`, and it has a counter for each type. */
 export const keyIndex = rowIndex({
@@ -86,6 +89,9 @@ export function storedNameOf(actor: Actor, index: string): string {
     : storedName(actor.type, index, isMultiEntry)
 }
 
+/** Every replica of an application maintains these. */
+const builtInIndexes = [keyIndex, counterIndex, ...timerIndexes, runIndex, scheduleIndex, messageIndex]
+
 interface DefinedType {
   readonly actor: Actor
   /** [SC9] The defaults with which its field indexes were defined. */
@@ -104,7 +110,7 @@ export class IndexDefinitions {
     if (this.#all !== undefined) return this.#all
     const defined = [...this.#recorded.values(), ...this.#types.values()].flatMap(({ own }) => own)
     const distinct = new Map(defined.map(index => [index.name, index]))
-    this.#all = [keyIndex, counterIndex, ...systemIndexes, ...distinct.values()]
+    this.#all = [...builtInIndexes, ...distinct.values()]
     return this.#all
   }
 
