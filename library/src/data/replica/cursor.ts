@@ -39,11 +39,6 @@ export function placesOf(after: unknown, groups: number): ReadonlyMap<string, Lo
   return places
 }
 
-/** Where there is one group. Undefined: it is no place. */
-export function placeOf(after: unknown): LogPosition | undefined {
-  return placesOf(after, 1).get(firstGroup)
-}
-
 /** [AP106] The cursor within a snapshot that has delivered the keys below `nextKey`. */
 export function partialCursor(cursor: string, nextKey: string): string {
   const text = `${cursor.replaceAll(':', '_')}~${Buffer.from(nextKey).toString('base64url')}`
