@@ -102,17 +102,12 @@ class Checker {
     this.#scanner = scanner
     this.#actors = byType(actors)
     this.#runs = byType(runs)
-    this.#duplicates = new DuplicateSearch(actors, scanner, ports.lists.store, this.#problems)
-    this.#entries = new EntryCheck(scanner, ports.lists.store, this.#problems)
+    this.#duplicates = new DuplicateSearch(actors, scanner, this.#problems)
+    this.#entries = new EntryCheck(scanner, this.#problems)
   }
 
   async run(): Promise<DataCheck> {
-    const constraints = await checkConstraints(
-      this.#actors.values(),
-      this.#scanner,
-      this.#ports.lists.store,
-      this.#problems,
-    )
+    const constraints = await checkConstraints(this.#actors.values(), this.#scanner, this.#problems)
     for (const actor of this.#actors.values()) await this.#startType(actor, constraints)
     await this.#scanner.pass(
       'checking',
@@ -151,7 +146,7 @@ class Checker {
     if (types.length === 0) return []
     const members = await this.#scanner.call(caller => memberDefinitions(lists, caller))
     for (const [type] of types)
-      await compareIndexes(this.#actors.get(type) as Actor, members, lists, this.#scanner, this.#problems)
+      await compareIndexes(this.#actors.get(type) as Actor, members, this.#scanner, this.#problems)
     await lists.store.environment.sleep(Math.max(...types.map(([, one]) => one.delayMs)))
     const effects: DeploymentEffects[] = []
     for (const [type, one] of types) {

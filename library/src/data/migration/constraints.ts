@@ -3,19 +3,17 @@ import { constraintKeys, entriesOfRecord } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { describeMissing, missingConstraints, type StoredConstraint } from '../model/indexes/constraints.ts'
-import type { Store } from '../store/store.ts'
 import type { Problems } from './problems.ts'
 import type { Scanner } from './scanner.ts'
 
 /** Resolves to all recorded constraints. */
 export async function checkConstraints(
   actors: Iterable<Actor>,
-  scanner: Scanner,
-  store: Store,
+  { call, lists }: Scanner,
   problems: Problems,
 ): Promise<readonly StoredConstraint[]> {
-  const [found] = await scanner.call(caller =>
-    store.readRows([{ keyspace, key: constraintKeys[0] as string }], caller),
+  const [found] = await call(caller =>
+    lists.store.readRows([{ keyspace, key: constraintKeys[0] as string }], caller),
   )
   const entries = entriesOfRecord<StoredConstraint>(found?.value)
   for (const actor of actors) {

@@ -11,7 +11,6 @@ import type { Row } from '../model/actors/row.ts'
 import { hasNull } from '../model/indexes/encoding.ts'
 import { keyOf, positionsIn } from '../model/indexes/index-values.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
-import type { Store } from '../store/store.ts'
 import { scanLimits } from '../transactions/duplicate-scan.ts'
 import { maxExamples, type Problems } from './problems.ts'
 import type { ScannedRow, Scanner } from './scanner.ts'
@@ -39,17 +38,15 @@ export class DuplicateSearch {
   readonly #indexes: readonly UniqueIndex[]
   readonly #byType: ReadonlyMap<string, readonly UniqueIndex[]>
   readonly #scanner: Scanner
-  readonly #store: Store
   readonly #problems: Problems
   #hashes = new HashRange(0)
 
-  constructor(actors: readonly Actor[], scanner: Scanner, store: Store, problems: Problems) {
+  constructor(actors: readonly Actor[], scanner: Scanner, problems: Problems) {
     this.#indexes = actors
       .flatMap(actor => uniqueIndexesOf(actor).map(name => ({ actor, name })))
       .map((index, number) => ({ ...index, number }))
     this.#byType = Map.groupBy(this.#indexes, ({ actor }) => actor.type)
     this.#scanner = scanner
-    this.#store = store
     this.#problems = problems
   }
 
@@ -120,7 +117,7 @@ export class DuplicateSearch {
 
   async #stillHolding(index: UniqueIndex, value: string, rows: readonly string[]): Promise<string[]> {
     const keys = rows.map(key => ({ keyspace, key }))
-    const found = await this.#scanner.call(caller => this.#store.read(keys, caller))
+    const found = await this.#scanner.call(caller => this.#scanner.lists.store.read(keys, caller))
     return rows
       .filter((key, at) => valuesOf(index, { key, ...(found[at] as Found) }).includes(value))
       .map(keyOf)

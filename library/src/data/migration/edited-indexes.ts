@@ -6,7 +6,6 @@ import { type IndexedRow, indexId, type QueryResponses } from '../groups/remote/
 import type { Actor } from '../model/actors/definition.ts'
 import { declaredId } from '../model/indexes/identity.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
-import type { ListPorts } from '../queries/sources.ts'
 import { indexDefinitionOf } from '../replica/index-definitions.ts'
 import type { NamedIndex } from '../replica/indexes.ts'
 import type { MemberDefinitions } from './members.ts'
@@ -18,7 +17,6 @@ const pageRows = 1_000
 export async function compareIndexes(
   actor: Actor,
   members: MemberDefinitions,
-  lists: ListPorts,
   scanner: Scanner,
   problems: Problems,
 ): Promise<void> {
@@ -32,8 +30,8 @@ export async function compareIndexes(
       ? `change indexIds.${index}`
       : `set indexVersions: { ${index}: ${(indexVersions?.[index] ?? 1) + 1} }`
     const message = `the index gives other values than its stored entries, but declares no change: ${remedy}`
-    for (const group of lists.groups.all)
-      for await (const row of indexedRows({ actor, index }, group, lists, scanner))
+    for (const group of scanner.lists.groups.all)
+      for await (const row of indexedRows({ actor, index }, group, scanner))
         if (differsFrom({ actor, index }, row))
           problems.add({ kind: 'index', type, name: index }, [keyOf(row.row)], message)
   }
@@ -43,9 +41,9 @@ export async function compareIndexes(
 async function* indexedRows(
   { actor, index }: NamedIndex,
   group: Group,
-  { members, readPoints }: ListPorts,
   scanner: Scanner,
 ): AsyncGenerator<IndexedRow> {
+  const { members, readPoints } = scanner.lists
   const { barrier } = readPoints.barriers({ prefix: '' }).find(one => one.group === group) as BarrierTarget
   const request = {
     barrier,

@@ -8,7 +8,6 @@ import type { Row } from '../model/actors/row.ts'
 import { checked } from '../model/actors/schema.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { copyValue } from '../model/values/value.ts'
-import type { Store } from '../store/store.ts'
 import type { Problems } from './problems.ts'
 import type { Scanner } from './scanner.ts'
 
@@ -17,14 +16,12 @@ const maxActorsPerRead = 32
 
 export class EntryCheck {
   readonly #scanner: Scanner
-  readonly #store: Store
   readonly #problems: Problems
   /** By the row of their actor: the stored rows with invalid entries. */
   readonly #suspects = new Map<string, { readonly name: EntryName; readonly violations: string[] }[]>()
 
-  constructor(scanner: Scanner, store: Store, problems: Problems) {
+  constructor(scanner: Scanner, problems: Problems) {
     this.#scanner = scanner
-    this.#store = store
     this.#problems = problems
   }
 
@@ -53,7 +50,8 @@ export class EntryCheck {
   }
 
   async #headsOf(key: string): Promise<Heads | undefined> {
-    const [found] = await this.#scanner.call(caller => this.#store.readRows([{ keyspace, key }], caller))
+    const { call, lists } = this.#scanner
+    const [found] = await call(caller => lists.store.readRows([{ keyspace, key }], caller))
     return (found?.value as Row | null | undefined)?.collections
   }
 

@@ -25,7 +25,6 @@ import { inBackground, isDataError, type ScannedRow, type Scanner } from './scan
 export interface RewriterPorts {
   readonly lists: ListPorts
   readonly record: ConstraintRecord
-  /** The cluster version. */
 }
 
 /** `superseded`: the row was current or gone when it was read again. A write with an unknown outcome can be the cause. */

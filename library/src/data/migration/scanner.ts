@@ -9,6 +9,7 @@ import {
 } from '@synod/cluster/client/errors.ts'
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import { milliseconds } from '@synod/runtime/protocol'
+import { isStorageFull } from '../budget/storage-pause.ts'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -59,6 +60,7 @@ const backoffMs = { first: 50, max: 5_000 } as const
 export class Scanner {
   /** The actors that the current pass has read. Its visitor counts them. */
   done = 0
+  readonly lists: ScannerPorts['lists']
   readonly #ports: ScannerPorts
   readonly #options: DataScanOptions
   readonly #timeoutMs: number
@@ -68,6 +70,7 @@ export class Scanner {
   #isClosed = false
 
   constructor(ports: ScannerPorts, options: DataScanOptions, phase: DataProgress['phase']) {
+    this.lists = ports.lists
     this.#ports = ports
     this.#options = options
     this.#timeoutMs = milliseconds('timeoutMs', options.timeoutMs ?? defaultTimeoutMs, { min: 0 })
@@ -80,7 +83,7 @@ export class Scanner {
     try {
       for (const actor of actors)
         if (actor.earlierDefaults?.isLoaded === false)
-          await this.call(async caller => loadDefaults(this.#ports.lists.store, actor, caller))
+          await this.call(async caller => loadDefaults(this.lists.store, actor, caller))
       if (this.#options.onProgress !== undefined)
         for (const actor of actors) this.#total += await this.#count(actor)
       return await work()
@@ -94,7 +97,7 @@ export class Scanner {
     return count(listQuery(actor, '', {}), (query, limit, skip) =>
       this.call(async caller => {
         const request = { query, limit, skip, bound: undefined, caller }
-        return (await select(this.#ports.lists, request)).selections
+        return (await select(this.lists, request)).selections
       }),
     )
   }
@@ -111,7 +114,7 @@ export class Scanner {
     afterPage?: () => Promise<void>,
   ): Promise<void> {
     const read = (after?: string) =>
-      inBackground(this.call(caller => this.#ports.lists.store.scan('', after, caller)))
+      inBackground(this.call(caller => this.lists.store.scan('', after, caller)))
     this.done = 0
     this.enter(phase)
     for (let next: ReturnType<typeof read> | undefined = read(); next !== undefined; ) {
@@ -137,7 +140,7 @@ export class Scanner {
     this.retry(() => this.#ports.call(step))
 
   async retry<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    const { environment } = this.#ports.lists.store
+    const { environment } = this.lists.store
     let dueAt: number | undefined
     for (let pauseMs: number = backoffMs.first; ; pauseMs = Math.min(2 * pauseMs, backoffMs.max)) {
       this.#options.signal?.throwIfAborted()
@@ -164,11 +167,7 @@ export class Scanner {
 }
 
 function isTransient(error: unknown): error is Error {
-  return (
-    error instanceof Unavailable ||
-    error instanceof IndefiniteError ||
-    (error instanceof Refused && error.isStorageFull === true)
-  )
+  return error instanceof Unavailable || error instanceof IndefiniteError || isStorageFull(error)
 }
 
 /** Whether the rows of a request have caused its error, so that requests for other rows can still succeed. */
