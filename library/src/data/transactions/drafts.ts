@@ -147,7 +147,7 @@ export class Drafts implements Transaction {
     try {
       this.#requireOpen()
       const draft = await this.#draftOf(actor, key)
-      this.#queries?.onRun(draft)
+      this.#queries?.own.onRun(draft)
       return backlogs.run(draft, method, caller.spans?.[0])
     } finally {
       // The pause follows the method, so methods still run in the order of their calls.
@@ -382,7 +382,7 @@ export class Drafts implements Transaction {
 
   /** The error of a query that has timed out. */
   get failure(): Error | undefined {
-    return this.#queries?.failure
+    return this.#queries?.reader.failure
   }
 
   close(): void {
@@ -443,7 +443,7 @@ export class Drafts implements Transaction {
     const { key: row } = rows[0] as OnKey
     const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
     const mayBeStale = canGuess && !needsLeaderRead(actor)
-    const queried = rows.length === 1 ? this.#queries?.known(row) : undefined
+    const queried = rows.length === 1 ? this.#queries?.reader.known(row) : undefined
     const guessed = queried ?? (canGuess ? guess?.(row, mayBeStale) : undefined)
     const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows, mayBeStale))) : [guessed]
     const reserved = isReserved ? undefined : reserve(row, found[0])
@@ -464,7 +464,7 @@ export class Drafts implements Transaction {
 
   #onOpened(draft: Draft): Draft {
     this.#opened.push(draft)
-    this.#queries?.onRun(draft)
+    this.#queries?.own.onRun(draft)
     return draft
   }
 

@@ -1,6 +1,5 @@
 /** The queries of one attempt, and the checks that they add to its commit. */
 import type { Operation } from '@synod/actors'
-import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import type { Pace } from '../budget/time-slices.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -20,10 +19,10 @@ export interface QueryPorts extends RangeReaderPorts, Pick<TransactionReaderPort
 
 export class TransactionQueries {
   readonly database: Database
+  readonly own = new OwnWrites()
+  readonly reader: TransactionReader
   readonly #ports: QueryPorts
-  readonly #own = new OwnWrites()
   readonly #ranges: RangeReader
-  readonly #reader: TransactionReader
   /** [VD5] The empty ranges that only a commit with writes checks, by type, index and value. */
   readonly #emptyTakes = new Map<string, RangeReader>()
 
@@ -31,21 +30,9 @@ export class TransactionQueries {
     const { read, requireOpen, pace } = ports
     this.#ports = ports
     this.#ranges = new RangeReader(ports)
-    this.#reader = new TransactionReader({ read, requireOpen, ranges: this.#ranges, own: this.#own })
-    this.database = databaseOf(this.#reader, ports, pace, ports.caller.usage)
-    for (const draft of opened) this.onRun(draft)
-  }
-
-  get failure(): Error | undefined {
-    return this.#reader.failure
-  }
-
-  onRun(draft: Draft): void {
-    this.#own.onRun(draft)
-  }
-
-  known(row: string): Found | undefined {
-    return this.#reader.known(row)
+    this.reader = new TransactionReader({ read, requireOpen, ranges: this.#ranges, own: this.own })
+    this.database = databaseOf(this.reader, ports, pace, ports.caller.usage)
+    for (const draft of opened) this.own.onRun(draft)
   }
 
   /**
@@ -61,7 +48,7 @@ export class TransactionQueries {
     // The check of the earlier read covers this one.
     if (isForWrites && this.#emptyTakes.has(id)) return undefined
     const ranges = new RangeReader(this.#ports)
-    const { items } = await ranges.page(query, rows.size + 1, 0, this.#own.within(query), true)
+    const { items } = await ranges.page(query, rows.size + 1, 0, this.own.within(query), true)
     const match = items.find(({ row }) => !rows.has(row))?.row
     if (match !== undefined) return match
     if (isForWrites) this.#emptyTakes.set(id, ranges)
@@ -76,7 +63,7 @@ export class TransactionQueries {
   }
 
   duplicatesAmong(entries: readonly UniqueEntry[]): Promise<UniqueEntry[]> {
-    return duplicatesAmong(this.#ranges, this.#own, entries)
+    return duplicatesAmong(this.#ranges, this.own, entries)
   }
 
   async requireUnique(entries: readonly UniqueEntry[]): Promise<void> {
@@ -97,7 +84,7 @@ export class TransactionQueries {
     const checked = new Set(
       operations.flatMap(one => ('version' in one ? [`${one.version} ${one.key}`] : [])),
     )
-    const rows = this.#reader.rowChecks.filter(({ version, key }) => !checked.has(`${version} ${key}`))
+    const rows = this.reader.rowChecks.filter(({ version, key }) => !checked.has(`${version} ${key}`))
     return [...this.#ranges.checks, ...rows, ...operations]
   }
 }
