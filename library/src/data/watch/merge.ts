@@ -45,10 +45,7 @@ export class Merge {
     this.groups = ports.groups.ofKeys(range.type, range.keys)
   }
 
-  get groupCount(): number {
-    return this.groups.length
-  }
-
+  /** The index in `groups`. */
   groupOf(row: string): number {
     return this.groups.indexOf(this.#ports.groups.of(row))
   }

@@ -15,6 +15,7 @@ import {
   keysWithPrefix,
   type Seek,
 } from '../replica/seek.ts'
+import type { Merge } from './merge.ts'
 
 export interface Part {
   readonly changes: readonly Change[]
@@ -42,17 +43,17 @@ export class Snapshot {
   /** Since the last part. */
   #readBytes = 0
   #changedBytes = 0
-  readonly #groupOf: (row: string) => number
+  readonly #merge: Merge
 
   /** `nextKey` resumes an earlier snapshot. */
-  constructor(name: RangeName, groups: GroupNumbers, hasRows: boolean, nextKey?: string) {
-    this.batchBytes = hasRows ? Math.min(batchBytes, maxSnapshotBytes() / groups.groupCount) : 0
+  constructor(name: RangeName, merge: Merge, hasRows: boolean, nextKey?: string) {
+    this.batchBytes = hasRows ? Math.min(batchBytes, maxSnapshotBytes() / merge.groups.length) : 0
     this.#interval = keysWithPrefix(name.keys)
     this.#isOne = rangeOf(name).isOne
-    this.#groupOf = row => groups.groupOf(row)
+    this.#merge = merge
     this.#isFirst = nextKey === undefined
     this.#nextKey = nextKey ?? name.keys
-    for (let at = 0; at < groups.groupCount; at++) this.#unread.set(at, this.#nextKey)
+    for (let at = 0; at < merge.groups.length; at++) this.#unread.set(at, this.#nextKey)
   }
 
   /** All remaining rows of a group. */
@@ -87,7 +88,7 @@ export class Snapshot {
     if (this.batchBytes === 0) return true
     for (const change of changes) {
       const key = keyOf(change.row)
-      const unread = this.#unread.get(this.#groupOf(change.row))
+      const unread = this.#unread.get(this.#merge.groupOf(change.row))
       if (unread !== undefined && key >= unread) continue
       this.#remove(key)
       if (!holdsActor(change.kept) && key >= this.#nextKey && !this.#isOne) continue
@@ -124,10 +125,4 @@ export class Snapshot {
   #lowest(): [at: number, key: string] | undefined {
     return [...this.#unread].sort(([, a], [, b]) => (a < b ? -1 : 1))[0]
   }
-}
-
-/** The groups of a subscription, numbered from 0. */
-export interface GroupNumbers {
-  readonly groupCount: number
-  groupOf(row: string): number
 }
