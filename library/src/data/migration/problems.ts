@@ -1,5 +1,7 @@
 /** [MG2] The problems that `check` and `migrate` report, grouped by their kind and subject. */
+
 import { errorMessage } from '@synod/runtime/errors'
+import { getOrCreate } from '@synod/runtime/protocol'
 
 /** What is wrong. docs/reference/migrations.md describes each kind. Later releases may add kinds. */
 export type DataProblemKind =
@@ -69,8 +71,6 @@ export class Problems {
 
   #tallyOf(subject: Subject): Tally {
     const id = `${subject.kind} ${subject.type} ${subject.name ?? ''}`
-    const tally = this.#tallies.get(id) ?? { ...subject, count: 0, examples: [] }
-    this.#tallies.set(id, tally)
-    return tally
+    return getOrCreate(this.#tallies, id, () => ({ ...subject, count: 0, examples: [] }))
   }
 }

@@ -2,7 +2,7 @@
 
 import { sizeOf, transactionLimits } from '@synod/actors'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
-import { type Json, StorageError } from '@synod/runtime/protocol'
+import { getOrCreate, type Json, StorageError } from '@synod/runtime/protocol'
 import {
   collectionLimits,
   entryKey,
@@ -368,9 +368,7 @@ function page(group: Group, { of, after, limit, scan }: QueryOf<'page'>): QueryR
 const definitionIds = new WeakMap<Actor, string>()
 
 function definitionIdOf(actor: Actor, { environment }: HandlerPorts): string {
-  const id = definitionIds.get(actor) ?? environment.unique()
-  definitionIds.set(actor, id)
-  return id
+  return getOrCreate(definitionIds, actor, () => environment.unique())
 }
 
 /** [OQ16] Undefined if the identity determines the entries, so that the caller has nothing to compare. */

@@ -2,7 +2,9 @@
  * [OQ16] The indexes for which this process has found other values than other code with the same identity. They belong to the
  * copy of a definition that one process uses (SC3).
  */
+
 import { hash32 } from '@synod/actors'
+import { getOrCreate } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 
 interface Difference {
@@ -20,10 +22,8 @@ export function differenceOf(actor: Actor, name: string): Readonly<Difference> |
 
 /** `unique` returns a string that no other process has. */
 export function noteDifference(actor: Actor, name: string, unique: () => string): Difference {
-  const byName = differences.get(actor) ?? new Map<string, Difference>()
-  const difference = byName.get(name) ?? { labelId: hash32(unique()) || 1, isFromMembers: false }
-  differences.set(actor, byName.set(name, difference))
-  return difference
+  const byName = getOrCreate(differences, actor, () => new Map())
+  return getOrCreate(byName, name, () => ({ labelId: hash32(unique()) || 1, isFromMembers: false }))
 }
 
 /** Notes the result of a comparison with the index of a member. */

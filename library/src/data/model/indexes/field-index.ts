@@ -1,6 +1,7 @@
 /** [FI1 to FI7] An index that is declared by its fields, together with what its definition says about those fields. */
+
 import { hash32 } from '@synod/actors'
-import { usageError } from '@synod/runtime/protocol'
+import { getOrCreate, usageError } from '@synod/runtime/protocol'
 import { collectionsOf } from '../../collections/model/fields.ts'
 import type { Actor } from '../actors/definition.ts'
 import { DefaultsCache, type Fields } from '../actors/earlier-defaults.ts'
@@ -44,7 +45,7 @@ function resolve(actor: Actor, name: string, fields: readonly string[]): Resolve
     throw usageError(
       `the index ${name} of ${actor.type} names the counter ${counter[0]}, which cannot be indexed`,
     )
-  const computed = [...stepsOf(actor).flatMap(({ from, to }) => [...from, ...to]), ...collectionsOf(actor)]
+  const computed = [...fieldsOfSteps(stepsOf(actor)), ...collectionsOf(actor)]
   const { recorded = {} } = actor.earlierDefaults ?? {}
   const defaults = paths.map(path => {
     if (Object.hasOwn(recorded, path[0])) return copyValue(valueAt(recorded, path))
@@ -72,13 +73,11 @@ const sampleDelayMs = 2
 
 /** Two evaluations, far enough apart that `new Date()` differs. It blocks, because a replica defines its indexes synchronously. */
 function initialStatesOf(actor: Actor): InitialStates {
-  const known = initialStates.get(actor.definition)
-  if (known !== undefined) return known
-  const first = firstState(actor)
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, sampleDelayMs)
-  const both = [first, firstState(actor)] as const
-  initialStates.set(actor.definition, both)
-  return both
+  return getOrCreate(initialStates, actor.definition, () => {
+    const first = firstState(actor)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, sampleDelayMs)
+    return [first, firstState(actor)] as const
+  })
 }
 
 /** Whether the entries of this row come from its stored fields. Those of a newer row always do, because no step converts it. */
