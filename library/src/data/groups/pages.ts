@@ -6,7 +6,7 @@ import { assert, type NodeId } from '@synod/runtime/protocol'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { NamedIndex } from '../replica/indexes.ts'
-import type { Group, Points } from './groups.ts'
+import type { Group } from './groups.ts'
 import type { RangeName } from './range.ts'
 import type { Received, RemoteClient } from './remote/client.ts'
 import type { Served } from './remote/index-comparisons.ts'
@@ -155,18 +155,5 @@ export class GroupReader {
     }
     this.#member = response.member
     return response
-  }
-}
-
-/** Scans the groups one after another. A row that changes meanwhile is repeated. */
-export async function* pagesIn(
-  members: RemoteClient,
-  points: Points,
-  request: ScanRequest,
-  caller: Caller,
-): AsyncGenerator<readonly Change[], void, undefined> {
-  for (const [group, point] of points) {
-    const reader = new GroupReader(members, { group, point }, { type: request.of, keys: '' }, caller)
-    for await (const { rows } of reader.scan(request)) yield rows
   }
 }

@@ -3,7 +3,7 @@
 import { Unavailable } from '@synod/cluster/client/errors.ts'
 import type { Found, PrefetchedRows } from '@synod/cluster/client/optimistic-retry.ts'
 import type { Group, Groups, Points } from '../groups/groups.ts'
-import { pagesIn } from '../groups/pages.ts'
+import { GroupReader } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexName, type QueryOf, type QueryResponses } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -219,7 +219,8 @@ export class Taking {
       response.status === 'none' ? 'values_differ' : response.mismatch,
     )
     const all = { of: actor.type, after: undefined, limit: rowsOnPage, scan }
-    for await (const page of pagesIn(remoteClient, new Map([[group, point]]), all, caller)) {
+    const reader = new GroupReader(remoteClient, { group, point }, { type: actor.type, keys: '' }, caller)
+    for await (const { rows: page } of reader.scan(all)) {
       for (const { kept } of page)
         if (holdsActor(kept) && isRow(kept)) search.versions.add(stateVersionOf(kept))
       const fitting = page.filter(
