@@ -15,20 +15,13 @@ const maxAgeMs = 120_000
 /** Of one transaction on one node. */
 const maxPerTransaction = 50
 
-interface Changed {
-  readonly transaction: string
-  readonly key: string
-  /** Null: there was none. Undefined: not known. */
-  readonly before: Json | undefined
-  readonly after: Json | undefined
-}
-
 export class Changes {
   // Separate lists, so that a change allocates nothing.
   readonly #at: number[] = []
   readonly #actors: Address[] = []
   readonly #transactions: string[] = []
   readonly #keys: string[] = []
+  /** Null: there was none. Undefined: not known. */
   readonly #before: (Json | undefined)[] = []
   readonly #after: (Json | undefined)[] = []
   #next = 0
@@ -80,26 +73,18 @@ export class Changes {
       for (const number of numbers) left.set(`${session}:${number}`, maxPerTransaction)
     }
     for (const index of this.#since(fromMs)) {
-      const { transaction, key, before, after } = this.#changed(index)
+      const transaction = this.#transactions[index] ?? ''
       const room = left.get(transaction) ?? 0
       if (room === 0) continue
       left.set(transaction, room - 1)
+      const [before, after] = [this.#before[index], this.#after[index]]
       const attributes = {
         transaction,
-        key,
+        key: this.#keys[index] ?? '',
         ...(before !== undefined && { before }),
         ...(after !== undefined && { after }),
       }
       writeNote(target, 0, this.#at[index] ?? 0, this.#actors[index] ?? '', 'changed', attributes)
-    }
-  }
-
-  #changed(index: number): Changed {
-    return {
-      transaction: this.#transactions[index] ?? '',
-      key: this.#keys[index] ?? '',
-      before: this.#before[index],
-      after: this.#after[index],
     }
   }
 
