@@ -2,8 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { EventLog, readEventLog } from './event-log.ts'
+import { EventLog } from './event-log.ts'
 import { readBlocks } from './format/reader.ts'
+import { readRecording } from './recordings.ts'
 
 function names(blocks: Iterable<Uint8Array>): string[] {
   const all = Buffer.concat([...blocks])
@@ -37,12 +38,12 @@ test('notes of several lives follow each other, also for a reader of the file', 
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'tape.rec')
   for (const process of ['first', 'second']) {
-    const tape = new EventLog(path, 'launcher', () => ({ node: 'n1', process }))
+    const tape = new EventLog(path, 'node', () => ({ node: 'n1', process }))
     for (const name of ['a', 'b']) tape.note('n1', name, {})
     expect(names(tape.read(0, Date.now() + 1))).toContain(`${process} b`)
     tape.close()
   }
   const all = ['first a', 'first b', 'second a', 'second b']
-  expect(names(readEventLog(path, 'launcher', 0, Date.now() + 1))).toEqual(all)
-  expect(names(readEventLog(path, 'launcher', 0, 1))).toEqual([])
+  expect(names(readRecording(folder, 'tape', 0, Date.now() + 1))).toEqual(all)
+  expect(names(readRecording(folder, 'tape', 0, 1))).toEqual([])
 })

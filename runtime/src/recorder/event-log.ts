@@ -6,19 +6,16 @@ import { BlockWriter } from './format/block-writer.ts'
 import { writeNote } from './note.ts'
 import { RingFile } from './ring-file.ts'
 
-/** In a node's data folder. */
-export const eventLogFile = 'tape.rec'
-
 const blockBytes = 64 << 10
 /** 8 MB for a node. The launcher logs little, but uses a new block at each start. */
 const blocks = { node: 128, launcher: 32 } as const
-export type EventLogKind = keyof typeof blocks
+export const nodeEventLogSize = { blockBytes, blocks: blocks.node }
 
 export class EventLog {
   readonly #file: RingFile
   readonly #block: BlockWriter
 
-  constructor(path: string, kind: EventLogKind, about: () => Readonly<Record<string, unknown>>) {
+  constructor(path: string, kind: keyof typeof blocks, about: () => Readonly<Record<string, unknown>>) {
     this.#file = new RingFile(path, blockBytes, blocks[kind])
     this.#block = new BlockWriter({
       words: blockBytes / 4,
@@ -47,22 +44,5 @@ export class EventLog {
 
   close(): void {
     this.#file.close()
-  }
-}
-
-/** Reads the file of a process that may have exited. */
-export function* readEventLog(
-  path: string,
-  kind: EventLogKind,
-  fromMs: number,
-  toMs: number,
-  after?: Position,
-): Iterable<Uint8Array> {
-  const file = RingFile.openForReading(path, blockBytes, blocks[kind])
-  if (file === undefined) return
-  try {
-    yield* excerpt(file, fromMs, toMs, after)
-  } finally {
-    file.close()
   }
 }

@@ -9,7 +9,7 @@ import { monotonicMs, PreciseClock, wallMs } from '../node/clock.ts'
 import { Changes } from './changes.ts'
 import { archiveCrashTail } from './crash-tail.ts'
 import { type EdgeRequest, writeRequest } from './edge-request.ts'
-import { EventLog, eventLogFile, readEventLog } from './event-log.ts'
+import { EventLog, nodeEventLogSize } from './event-log.ts'
 import { excerpt, type Position } from './excerpt.ts'
 import { BlockWriter } from './format/block-writer.ts'
 import { writeNote } from './note.ts'
@@ -88,7 +88,7 @@ export class Recordings {
       values: open('values'),
     }
     this.files = { detail, requests, kept, values }
-    this.tape = new EventLog(join(folder, eventLogFile), 'node', about)
+    this.tape = new EventLog(join(folder, 'tape.rec'), 'node', about)
     const hasDied = archiveCrashTail(detail, kept)
     this.#detail = begin(detail)
     this.recorder = new Recorder(this.#detail, subjects, monotonicMs, write => queueMicrotask(write))
@@ -213,11 +213,7 @@ export function* readRecording(
   toMs: number,
   after?: Position,
 ): Iterable<Uint8Array> {
-  if (name === 'tape') {
-    yield* readEventLog(join(folder, eventLogFile), 'node', fromMs, toMs, after)
-    return
-  }
-  const { blockBytes, blocks } = sizes[name]
+  const { blockBytes, blocks } = name === 'tape' ? nodeEventLogSize : sizes[name]
   const file = RingFile.openForReading(join(folder, `${name}.rec`), blockBytes, blocks)
   if (file === undefined) return
   try {
