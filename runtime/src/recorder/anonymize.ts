@@ -23,7 +23,7 @@ export function anonymizeBlock(bytes: Uint8Array, names: Anonymizer): Uint8Array
   const target = emptyCopy(source, reader, block.beganMs)
   const subject = new SubjectWriter(target)
   const requests = reader.requests()[Symbol.iterator]()
-  const notes = notesOf(source)[Symbol.iterator]()
+  const notes = reader.notes()[Symbol.iterator]()
   block.each(Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, record => {
     const atMs = block.timeOf(record)
     if (record.kind === kinds.request) copyRequest(target, subject, requests.next().value, atMs, names)
@@ -46,10 +46,6 @@ function emptyCopy(source: Uint8Array, { about, sequence }: BlockReader, beganMs
   })
   copy.words[header.version] = new DataView(source.buffer).getInt32(header.version * 4, true)
   return copy
-}
-
-function* notesOf(source: Uint8Array): Iterable<Noted> {
-  for (const entry of new BlockReader(source).entries()) if (entry.kind === 'note') yield entry
 }
 
 function copyNote(target: BlockWriter, note: Noted | undefined, atMs: number, names: Anonymizer): void {
