@@ -5,9 +5,8 @@ import { EventLog, readBlocks } from '@synod/runtime/host'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { clusterCommand } from '../config/command.ts'
 import { unfitType } from '../node/admin/message-type.ts'
-import type { NodeEvent } from '../node/logging/event-ring.ts'
+import { EventRing, type NodeEvent } from '../node/logging/event-ring.ts'
 import { Faults } from './faults/faults.ts'
-import { LauncherEvents } from './feed.ts'
 import { type ClusterView, launcherApp } from './http.ts'
 import type { NodeProcess } from './node-process.ts'
 
@@ -25,13 +24,13 @@ const view: ClusterView & { readonly data: string } = {
 const nodes = [{ spec: { id: 'n1' }, state: 'ready', resume: () => false } as unknown as NodeProcess]
 const nothing = () => Promise.resolve()
 const unused = () => Promise.reject(new Error('unused'))
-const allowed = (feed = new LauncherEvents()) =>
+const allowed = (events = new EventRing()) =>
   new Faults(nodes, ['orders.0'], { add: nothing, remove: nothing, replace: nothing }, (name, attributes) =>
-    feed.note('fault', name, attributes),
+    events.add(Date.now(), 'fault', name, attributes),
   )
 
 function appWith(faults: Faults | undefined) {
-  const app = launcherApp({ view: () => view, join: unused, faults, feed: new LauncherEvents() })
+  const app = launcherApp({ view: () => view, join: unused, faults, events: new EventRing() })
   return async (path: string, init?: RequestInit) => {
     const response = await app.request(path, init)
     return { status: response.status, body: (await response.json()) as { type: string; detail: string } }
@@ -75,8 +74,8 @@ describe("the launcher's API", () => {
   })
 
   test('reports every fault in its feed, but no refused one', async () => {
-    const feed = new LauncherEvents()
-    const app = launcherApp({ view: () => view, join: unused, faults: allowed(feed), feed })
+    const feed = new EventRing()
+    const app = launcherApp({ view: () => view, join: unused, faults: allowed(feed), events: feed })
     await app.request('/api/faults', post({ kind: 'drop', to: 'n1', durationMs: 10_000 }))
     await app.request('/api/faults', post({ kind: 'resume', node: 'n1' }))
     await app.request('/api/faults', { method: 'DELETE' })
@@ -113,19 +112,23 @@ describe("the launcher's API", () => {
 test("a reader of the launcher's tape gets each note once", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'launcher-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const feed = new LauncherEvents(
-    new EventLog(join(folder, 'launcher.rec'), 'launcher', () => ({ process: 'a' })),
-  )
-  onTestFinished(() => feed.close())
-  const app = launcherApp({ view: () => view, join: unused, faults: undefined, feed })
+  const tape = new EventLog(join(folder, 'launcher.rec'), 'launcher', () => ({ process: 'a' }))
+  onTestFinished(() => tape.close())
+  const app = launcherApp({
+    view: () => view,
+    join: unused,
+    faults: undefined,
+    events: new EventRing(tape),
+    tape,
+  })
   const read = async (query: string) => {
     const answer = await app.request(`/api/recording${query}`)
     const [block] = readBlocks(new Uint8Array(await answer.arrayBuffer()))
     return block
   }
-  feed.note('n1', 'starts', {})
+  tape.note('n1', 'starts', {})
   const first = await read('')
-  feed.note('n1', 'ready', {})
+  tape.note('n1', 'ready', {})
   const then = await read(`?after=${first?.end.sequence}:${first?.end.words}`)
   const names = [first, then].map(block =>
     [...(block?.entries() ?? [])].flatMap(one => ('name' in one ? one.name : [])),

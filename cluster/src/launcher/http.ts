@@ -3,7 +3,7 @@
  * requests to it.
  */
 import { join } from 'node:path'
-import { readRecording } from '@synod/runtime/host'
+import { type EventLog, readRecording } from '@synod/runtime/host'
 import { type Context, Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
@@ -16,12 +16,12 @@ import { recordingName, sendExcerpt } from '../node/admin/recording.ts'
 import { jsonBody } from '../node/gateway/body.ts'
 import { parse } from '../node/gateway/parse.ts'
 import { HttpProblem } from '../node/gateway/problem.ts'
+import type { EventRing } from '../node/logging/event-ring.ts'
 import type { Log } from '../node/logging/log.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { faultSchema } from './faults/fault-requests.ts'
 import type { ActiveFault, Faults } from './faults/faults.ts'
 import { checkCrashGroup, type WatchedCluster, waitForEffect, waitForLeader } from './faults/wait.ts'
-import type { LauncherEvents } from './feed.ts'
 import type { NodeStatus } from './node-process.ts'
 import type { Secrets } from './secrets.ts'
 
@@ -51,7 +51,8 @@ export interface LauncherPort extends WatchedCluster {
   restart?(id: string): Promise<NodeStatus>
   /** Undefined unless the cluster was started with faults. */
   readonly faults: Faults | undefined
-  readonly feed: LauncherEvents
+  readonly events: EventRing
+  readonly tape?: EventLog
   readonly secrets?: Secrets
 }
 
@@ -63,7 +64,7 @@ export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
   app.get('/api/cluster', c => c.json(launcher.view()))
   app.post('/api/nodes', async c => c.json(await launcher.join(c.req.query('readReplica') === 'true')))
   app.post('/api/nodes/:id/restart', async c => c.json(await launcher.restart?.(c.req.param('id'))))
-  app.get('/api/events', c => c.json(askedEvents(c, launcher.feed.events)))
+  app.get('/api/events', c => c.json(askedEvents(c, launcher.events)))
   app.get('/api/recording', c => sendRecording(c, launcher))
   app.get('/api/leader', async c =>
     c.json({ leader: await waitForLeader(launcher, c.req.query('group'), c.req.raw.signal) }),
@@ -98,7 +99,7 @@ export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
 function sendRecording(c: Context, launcher: LauncherPort): Response {
   const node = c.req.query('node')
   const { data, nodes } = launcher.view()
-  if (node === undefined) return sendExcerpt(c, (...part) => launcher.feed.tape?.read(...part) ?? [])
+  if (node === undefined) return sendExcerpt(c, (...part) => launcher.tape?.read(...part) ?? [])
   if (!nodes.some(({ id }) => id === node)) throw new HttpProblem(`there is no node ${node}`)
   const name = recordingName(c.req.query('file') ?? 'tape')
   return sendExcerpt(c, (...part) => readRecording(join(data, node), name, ...part))

@@ -5,6 +5,7 @@ import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { errorMessage } from '@synod/runtime/errors'
+import type { EventLog } from '@synod/runtime/host'
 import type { ClusterConfig } from '../config/config.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { trustCaFile } from '../config/tls-client.ts'
@@ -14,6 +15,7 @@ import { Access } from '../node/http/auth/access.ts'
 import { RemoteTokens } from '../node/http/auth/remote-tokens.ts'
 import { door, guardedServer } from '../node/http/guarded-server.ts'
 import { listen } from '../node/http/listen.ts'
+import { EventRing } from '../node/logging/event-ring.ts'
 import { isConverting } from '../process/conversion-marker.ts'
 import { writeDurably } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
@@ -30,7 +32,6 @@ import { saveSettings } from './data/saved-settings.ts'
 import { explainDisk, noSpaceOn } from './disk.ts'
 import { Faults } from './faults/faults.ts'
 import { rulePort } from './faults/rule-port.ts'
-import { LauncherEvents } from './feed.ts'
 import { type ClusterView, launcherApp } from './http.ts'
 import { shutdownWarnings, uploadAllowanceMs } from './last-writes.ts'
 import { endLeftovers } from './leftovers.ts'
@@ -81,7 +82,9 @@ export class Launcher {
   adminToken: string
   /** Undefined unless the cluster was started with faults. */
   readonly faults: Faults | undefined
-  readonly feed: LauncherEvents
+  /** Process starts and exits, and injected faults. The event log keeps them after the launcher has exited. */
+  readonly events: EventRing
+  readonly tape: EventLog
   readonly #server: Server
   readonly #service: Service | undefined
   readonly #options: StartOptions
@@ -139,7 +142,8 @@ export class Launcher {
     this.config = config
     this.#options = options
     const { dashboard = dashboardProgram, begin } = options
-    this.feed = new LauncherEvents(folder.openTape(config.data))
+    this.tape = folder.openTape(config.data)
+    this.events = new EventRing(this.tape)
     const layout = folder.settleLayout(config.data, config)
     this.secrets = new Secrets(folder.settleSecret(config.data), {
       processes: () => [...this.nodes, this.dashboard.child].filter(one => one !== undefined),
@@ -174,14 +178,13 @@ export class Launcher {
       config,
       settings,
       () => this.#noteRunning(),
-      (name, attributes) => this.feed.note('dashboard', name, attributes),
+      this.#noteFor('dashboard'),
     )
     this.#layout = layout
     this.nodes = [...layout.nodes, ...(layout.later ?? [])].map(id => this.#processOf(id, begin))
     const ready = (): NodeSpec[] =>
       this.nodes.filter(({ state }) => state === 'ready').map(({ spec }) => spec)
     this.#service = config.app && createService({ members: ready, adminToken: () => this.adminToken })
-    const noteFault: Note = (name, attributes) => this.feed.note('fault', name, attributes)
     if (config.faults) {
       const members = layout.nodes.map(id => ({ id }))
       const groups = Object.keys(mapOf({ members, keyspaces: layout.keyspaces }).groups)
@@ -191,7 +194,7 @@ export class Launcher {
         this.nodes,
         groups,
         rulePort(() => this.adminToken),
-        noteFault,
+        this.#noteFor('fault'),
       )
     }
     const audit = auditFile(folder.auditLog(config.data))
@@ -204,6 +207,10 @@ export class Launcher {
     this.#server = guardedServer(access, () => own)
   }
 
+  #noteFor(subject: string): Note {
+    return (name, attributes) => this.events.add(Date.now(), subject, name, attributes)
+  }
+
   #processOf(id: string, begin?: boolean): NodeProcess {
     const { config, secrets } = this
     const { app } = config
@@ -212,7 +219,7 @@ export class Launcher {
     return new NodeProcess(
       app ? memberSpec(id, { config, app, layout, secrets, begin, output, report }) : this.#specOf(id, begin),
       changed => this.#changed(changed),
-      (name, attributes) => this.feed.note(id, name, attributes),
+      this.#noteFor(id),
     )
   }
 
@@ -345,7 +352,7 @@ export class Launcher {
     ])
     this.#service?.close()
     for (const warning of shutdownWarnings(this.config.data)) console.error(warning)
-    this.feed.close()
+    this.tape.close()
     forgetRunning(this.config.data)
     this.#server.closeAllConnections()
     await new Promise(resolve => this.#server.close(resolve))
