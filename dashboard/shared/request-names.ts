@@ -1,13 +1,5 @@
 /** What people who do not know the API call a request: in the title of its story, and shorter in lists. */
-import { type Origin, titleByOrigin } from '@synod/cluster/recording'
-
-export interface RequestTarget {
-  /** `POST /orders/checkout/:order_id`; on the client socket `transact`. */
-  readonly route: string
-  /** `/orders/checkout/7`; on the client socket the first key. */
-  readonly path: string
-  readonly origin?: Origin | undefined
-}
+import { decodedSegment, type RequestTarget, titleByOrigin } from '@synod/cluster/recording'
 
 const words: readonly (readonly [route: string, title: string, inList: string])[] = [
   ['POST /orders/checkout/', 'Checkout of order', 'checkout'],
@@ -72,16 +64,7 @@ function subjectOf({ route, path }: RequestTarget): string {
   const parts = path.split('/')
   const ids = template.flatMap((name, at) => {
     const part = parts[at] ?? ''
-    return name.startsWith(':') && part !== '' && !part.startsWith(':') ? [decoded(part)] : []
+    return name.startsWith(':') && part !== '' && !part.startsWith(':') ? [decodedSegment(part)] : []
   })
   return route.includes('/kv/') ? ids.join('/') : (ids[0] ?? '')
-}
-
-function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part)
-  } catch {
-    // Anybody can send a path with a lonely percent sign.
-    return part
-  }
 }

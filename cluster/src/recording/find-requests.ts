@@ -141,16 +141,17 @@ export function idOfRequest(request: FoundRequest): string {
 function isAbout({ traceId, spanId, path, subject }: Requested, about: string): boolean {
   if (traceId === about || spanId === about || path === about || transactionKey(subject) === about)
     return true
-  return path.includes('/') && path.split('/').some(part => part === about || decoded(part) === about)
+  return path.includes('/') && path.split('/').some(part => part === about || decodedSegment(part) === about)
 }
 
-function decoded(part: string): string | undefined {
-  if (!part.includes('%')) return undefined
+/** A segment of a path without its percent-encoding, or unchanged if that is invalid. */
+export function decodedSegment(part: string): string {
+  if (!part.includes('%')) return part
   try {
     return decodeURIComponent(part)
   } catch (error) {
     // Anybody can send a path with a lonely percent sign.
-    if (error instanceof URIError) return undefined
+    if (error instanceof URIError) return part
     throw error
   }
 }

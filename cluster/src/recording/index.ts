@@ -28,6 +28,7 @@ export {
 export { isView, termLabel } from './event-log/term-label.ts'
 export { sumsOf } from './explain.ts'
 export {
+  decodedSegment,
   idOfRequest,
   isDashboardPoll,
   joinFound,
@@ -37,7 +38,7 @@ export {
 export { entriesOf, recordingOf } from './from-blocks.ts'
 export type { Passage } from './messages.ts'
 export { groupOf, isAsker, nodeOf } from './names.ts'
-export { isFailedStep, type Origin, titleByOrigin } from './origin.ts'
+export { isFailedStep, type Origin, type RequestTarget, titleByOrigin } from './origin.ts'
 export type { ReplicaVotes } from './quorums.ts'
 export { Recording } from './recording.ts'
 export { isServerError, requestSpan } from './request-span.ts'

@@ -45,23 +45,25 @@ const socketOperations = new Map([
   ['lookup', 'lookup'],
 ])
 
-interface Titled {
+export interface RequestTarget {
+  /** `POST /orders/checkout/:order_id`; on the client socket `transact`. */
   readonly route: string
+  /** `/orders/checkout/7`; on the client socket the first key. */
   readonly path: string
   readonly origin?: Origin | undefined
 }
 
-export function isPartOfCall({ route, origin }: Titled): boolean {
+export function isPartOfCall({ route, origin }: RequestTarget): boolean {
   return origin !== undefined && socketOperations.has(route)
 }
 
 /** A step that throws is recorded as `refused`, like any call that the application's code ends. */
-export function isFailedStep(request: Titled & { readonly outcome: string }): boolean {
+export function isFailedStep(request: RequestTarget & { readonly outcome: string }): boolean {
   return request.outcome === 'refused' && isRun(request.origin) && !isPartOfCall(request)
 }
 
 /** Like `wallets.withdraw alice`, or `wallets.withdraw (commit)` for one of a client's requests. Undefined without an origin. */
-export function titleByOrigin({ route, path, origin }: Titled): string | undefined {
+export function titleByOrigin({ route, path, origin }: RequestTarget): string | undefined {
   if (origin === undefined) return undefined
   const { kind, name } = origin
   const operation = socketOperations.get(route)
