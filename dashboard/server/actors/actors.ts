@@ -89,12 +89,7 @@ export class Actors {
   }
 
   #follow(id: string, url: string): Followed {
-    const reader = new RecordingReader(
-      id,
-      [`${url}/admin/recording?file=detail`],
-      this.#cluster.nodeToken,
-      true,
-    )
+    const reader = new RecordingReader([`${url}/admin/recording?file=detail`], this.#cluster.nodeToken, true)
     const followed = { reader, work: new NodeWork(), process: '' }
     this.#followed.set(id, followed)
     return followed

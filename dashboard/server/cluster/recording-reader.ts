@@ -6,8 +6,18 @@ import type { NodeToken } from './node-token.ts'
 /** A node that is starting or overloaded is asked again in the next round. */
 const answerWithinMs = 5_000
 
+/** The node's own URL is first. Its launcher serves the files while the node is down. */
+export function recordingUrls(
+  { id, url }: { readonly id: string; readonly url: string },
+  launcher: string | undefined,
+  query: Readonly<Record<string, string>>,
+): string[] {
+  const search = new URLSearchParams(query)
+  const own = `${url}/admin/recording?${search}`
+  return launcher === undefined ? [own] : [own, `${launcher}/api/recording?${search}&node=${id}`]
+}
+
 export class RecordingReader {
-  readonly id: string
   /** Blocks that were replaced before they were read. */
   missedBlocks = 0
   /** Whether the first URL responded to the last read. */
@@ -21,8 +31,7 @@ export class RecordingReader {
    * `urls`: where to ask for the same recording. The next one is asked if one does not answer. `isSampled`: blocks that
    * ended before `fromMs` are left out every time, not only the first.
    */
-  constructor(id: string, urls: readonly string[], adminToken: NodeToken, isSampled = false) {
-    this.id = id
+  constructor(urls: readonly string[], adminToken: NodeToken, isSampled = false) {
     this.urls = urls
     this.#adminToken = adminToken
     this.#isSampled = isSampled

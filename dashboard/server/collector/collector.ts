@@ -233,7 +233,7 @@ export class Collector {
   async #launcherEvents({ fromMs, toMs }: TimeRange): Promise<readonly RecordingEntry[]> {
     const { launcher, adminToken } = this.#options
     if (launcher === undefined) return []
-    const blocks = await new RecordingReader('', [`${launcher}/api/recording`], adminToken)
+    const blocks = await new RecordingReader([`${launcher}/api/recording`], adminToken)
       .read(fromMs, toMs)
       .catch(error => this.#complain("cannot read the launcher's event log", error))
     return blocks?.flatMap(block => [...block.entries()]) ?? []

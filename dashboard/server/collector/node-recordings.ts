@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { BlockReader, Requested } from '@synod/cli/edge'
 import type { NodeToken } from '../cluster/node-token.ts'
-import { RecordingReader } from '../cluster/recording-reader.ts'
+import { RecordingReader, recordingUrls } from '../cluster/recording-reader.ts'
 
 /** How far a node's requests have been read: the start of a block by the node's clock, and the requests of that block. */
 export interface Progress {
@@ -47,8 +47,8 @@ export class NodeRecordings {
     this.id = options.id
     this.progress = options.progress
     this.#options = options
-    this.#requests = new RecordingReader(options.id, [], options.token)
-    this.#archive = new RecordingReader(options.id, [], options.token)
+    this.#requests = new RecordingReader([], options.token)
+    this.#archive = new RecordingReader([], options.token)
     this.moveTo(options.url)
   }
 
@@ -95,7 +95,7 @@ export class NodeRecordings {
   /** Undefined if neither the node nor its launcher responds. */
   records(file: 'detail' | 'kept', { fromMs, toMs }: TimeRange): Promise<readonly BlockReader[] | undefined> {
     const urls = this.#urls({ file, trim: 'true' }).slice(this.#isHung ? 1 : 0)
-    return new RecordingReader(this.id, urls, this.#options.token).read(fromMs, toMs)
+    return new RecordingReader(urls, this.#options.token).read(fromMs, toMs)
   }
 
   /** A request to a paused node would wait for its whole timeout. */
@@ -126,13 +126,8 @@ export class NodeRecordings {
     }
   }
 
-  /** The node's own URL is first. */
   #urls(query: Readonly<Record<string, string>>): string[] {
-    const { id, url, launcher } = this.#options
-    const search = new URLSearchParams(query)
-    const urls = [`${url}/admin/recording?${search}`]
-    if (launcher !== undefined) urls.push(`${launcher}/api/recording?${search}&node=${id}`)
-    return urls
+    return recordingUrls(this.#options, this.#options.launcher, query)
   }
 }
 

@@ -11,7 +11,7 @@ import {
 } from '@synod/cluster/recording'
 import { NodeActivity } from '../availability/activity.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { RecordingReader } from '../cluster/recording-reader.ts'
+import { RecordingReader, recordingUrls } from '../cluster/recording-reader.ts'
 import { ResourceHistory } from '../nodes/history.ts'
 import { createYielder } from '../traces/yield.ts'
 import { Chunks } from './chunks.ts'
@@ -74,23 +74,21 @@ export class EventLogs {
     fromMs: number,
     toMs: number,
   ): Promise<readonly EventLogNote[]> {
-    const read = await Promise.all(nodes.map(node => this.#reader(node.id, node).read(fromMs, toMs)))
+    const read = await Promise.all(nodes.map(node => this.#reader(node).read(fromMs, toMs)))
     return eventLogNotes(read.flatMap(blocks => blocks ?? [])).filter(
       ({ atMs }) => atMs >= fromMs && atMs < toMs,
     )
   }
 
   #follow(id: string, node?: NodeAt): void {
-    if (!this.#followed.has(id)) this.#followed.set(id, { reader: this.#reader(id, node), wasRead: false })
+    if (!this.#followed.has(id)) this.#followed.set(id, { reader: this.#reader(node), wasRead: false })
   }
 
-  /** The launcher has its own event log, and also serves those of nodes that are down. */
-  #reader(id: string, node?: NodeAt): RecordingReader {
+  /** The launcher has its own event log, which is read if there is no node. */
+  #reader(node?: NodeAt): RecordingReader {
     const { launcher, nodeToken } = this.#cluster
-    const urls = node === undefined ? [] : [`${node.url}/admin/recording?file=tape`]
-    const query = node === undefined ? '' : `?node=${id}&file=tape`
-    if (launcher !== undefined) urls.push(`${launcher}/api/recording${query}`)
-    return new RecordingReader(id, urls, nodeToken)
+    const own = launcher === undefined ? [] : [`${launcher}/api/recording`]
+    return new RecordingReader(node ? recordingUrls(node, launcher, { file: 'tape' }) : own, nodeToken)
   }
 
   #track(notes: readonly EventLogNote[]): void {

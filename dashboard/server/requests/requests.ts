@@ -7,7 +7,7 @@ import type { Requested } from '@synod/cli/edge'
 import type { RequestQuery } from '@synod/cluster/recording'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recordedBy } from '../cluster/recorded.ts'
-import { RecordingReader } from '../cluster/recording-reader.ts'
+import { RecordingReader, recordingUrls } from '../cluster/recording-reader.ts'
 import { SharedPoll } from '../cluster/shared-poll.ts'
 import { createYielder } from '../traces/yield.ts'
 import { NewestRequests } from './newest-requests.ts'
@@ -72,10 +72,7 @@ export class Requests {
 
   #follow(id: string, url: string): RecordingReader {
     const { launcher, nodeToken } = this.#cluster
-    const urls = [`${url}/admin/recording?file=requests`]
-    // The launcher serves the files of a node that is down.
-    if (launcher !== undefined) urls.push(`${launcher}/api/recording?node=${id}&file=requests`)
-    const reader = new RecordingReader(id, urls, nodeToken)
+    const reader = new RecordingReader(recordingUrls({ id, url }, launcher, { file: 'requests' }), nodeToken)
     this.#readers.set(id, reader)
     return reader
   }
