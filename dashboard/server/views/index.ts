@@ -1,9 +1,6 @@
 /** All views by name. The pages import this file for its types only. */
 
-import { commandLine } from '../actions/command-line.view.ts'
-import { load } from '../actions/load.view.ts'
-import { messages } from '../actions/messages.view.ts'
-import { stories } from '../actions/scenarios.view.ts'
+import { commandLine, load, messages, stories } from '../actions/actions.view.ts'
 import { actor, rows } from '../actors/actor.view.ts'
 import { actors } from '../actors/actors.view.ts'
 import { sagas } from '../actors/sagas.view.ts'

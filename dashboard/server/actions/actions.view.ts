@@ -1,9 +1,18 @@
-/** How commands are called for this cluster, so that a page can show lines to paste into a shell. */
+/** What the pages need to run actions, and the state of those that are running. */
 import { dataOption } from '@synod/cli'
-import { clusterCommand, isInstalled, quoted, trustedCaFile } from '@synod/cli/edge'
+import {
+  clusterCommand,
+  isInstalled,
+  type MessageType,
+  messageTypes,
+  quoted,
+  trustedCaFile,
+} from '@synod/cli/edge'
 import { isApplication } from '@synod/cli/overview'
 import { z } from 'zod'
 import { view } from '../views/view.ts'
+import type { LoadView } from './load.ts'
+import type { ScenariosView } from './scenarios.ts'
 
 export interface CommandLine {
   /** In place of `cluster` in a command such as `cluster fault reset`: `npx -y pnpm cluster`. */
@@ -14,6 +23,7 @@ export interface CommandLine {
   readonly canStart: boolean
 }
 
+/** How commands are called for this cluster, so that a page can show lines to paste into a shell. */
 export const commandLine = view({
   query: z.strictObject({}),
   async read(_query, { cluster }): Promise<CommandLine> {
@@ -26,4 +36,23 @@ export const commandLine = view({
     const before = isOwn ? 'npx synod' : clusterCommand
     return { before, after: where.map(quoted).join(' '), canStart: data !== null }
   },
+})
+
+export const load = view({
+  query: z.strictObject({}),
+  everyMs: 250,
+  read: async (_query, sources): Promise<LoadView> => sources.load.view,
+})
+
+/** The fault scenarios, and the last run of each. */
+export const stories = view({
+  query: z.strictObject({}),
+  everyMs: 250,
+  read: async (_query, sources): Promise<ScenariosView> => sources.scenarios.view,
+})
+
+/** The types of messages that nodes send each other: a fault can name one. */
+export const messages = view({
+  query: z.strictObject({}),
+  read: async (): Promise<Readonly<Record<string, MessageType>>> => messageTypes,
 })
