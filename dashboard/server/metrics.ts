@@ -5,17 +5,12 @@ import { Hono } from 'hono'
 import type { Collecting } from './collector/index.ts'
 import type { TraceFigures, TraceStore } from './traces/index.ts'
 
-interface Counted {
-  readonly collector: Pick<Collecting['collector'], 'figures'>
-  readonly exported: Pick<NonNullable<Collecting['exported']>, 'figures'> | undefined
-}
-
 /** Collecting begins when a node is ready. */
 export function metricsRoute(
   store: Pick<TraceStore, 'figures'>,
-  collecting: () => Counted | undefined,
-  lastCheck: () => Promise<ChecksView | undefined> = () => Promise.resolve(undefined),
-  serverMetrics: () => readonly Metric[] = () => [],
+  collecting: () => Collecting | undefined,
+  lastCheck: () => Promise<ChecksView | undefined>,
+  serverMetrics: () => readonly Metric[],
 ): Hono {
   return new Hono().get('/metrics', async c =>
     c.text(
@@ -58,7 +53,7 @@ const none = {
   waiting: 0,
 }
 
-function metricsOf(stored: TraceFigures, collecting: Counted | undefined): readonly Metric[] {
+function metricsOf(stored: TraceFigures, collecting: Collecting | undefined): readonly Metric[] {
   const { traces, bytes, removedTraces, droppedSpans } = stored
   const { made, incomplete, unstored, dropped, missedBlocks } = collecting?.collector.figures() ?? none
   const { sent, rejected, lost, waiting } = collecting?.exported?.figures() ?? none
