@@ -3,7 +3,7 @@ import { clusterInfo, counter, gauge, type Metric, prometheus } from '@synod/cli
 import { type ChecksView, checks } from '@synod/cli/overview'
 import { Hono } from 'hono'
 import type { Collecting } from './collector/index.ts'
-import type { TraceFigures, TraceStore } from './traces/index.ts'
+import type { TraceFigures, TraceStore } from './traces/store.ts'
 
 /** Collecting begins when a node is ready. */
 export function metricsRoute(

@@ -35,7 +35,8 @@ import { SavedRecording } from './saved/saved-recording.ts'
 import { dashboardServer, otlpServer } from './server.ts'
 import { sourcesOf } from './sources.ts'
 import { setUpTls } from './tls.ts'
-import { openTraceStore, traceRoutes } from './traces/index.ts'
+import { traceRoutes } from './traces/routes.ts'
+import { TraceStore } from './traces/store.ts'
 
 const { version } = createRequire(import.meta.url)('../package.json') as { version: string }
 
@@ -87,7 +88,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     rejections,
   }
   restrictFolder(settings.data, isDashboardFile)
-  const store = openTraceStore({ ...traceRetention, file: join(settings.data, dashboardFiles.traces) })
+  const store = new TraceStore({ ...traceRetention, file: join(settings.data, dashboardFiles.traces) })
   process.once('exit', () => store.close())
   const maxBytes = settings.otlpBodyMiB && settings.otlpBodyMiB << 20
   let collecting: Collecting | undefined

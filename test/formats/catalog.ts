@@ -50,7 +50,7 @@ import type { collect } from '../../dashboard/server/collector/index.ts'
 import type { ProgressFile } from '../../dashboard/server/collector/progress-file.ts'
 import type { IncidentStore } from '../../dashboard/server/incidents/store.ts'
 import type { runDashboard } from '../../dashboard/server/process.ts'
-import type { openTraceStore } from '../../dashboard/server/traces/store.ts'
+import type { TraceStore } from '../../dashboard/server/traces/store.ts'
 import type { ClientMessage, ServerMessage } from '../../library/src/browser/protocol.ts'
 import type { VersionRecord } from '../../library/src/data/calls/version-record.ts'
 import type { EntryRow, Marker } from '../../library/src/data/collections/model/format.ts'
@@ -93,7 +93,7 @@ export interface Programs {
   launcher: typeof Launcher
   library: [typeof join, typeof connect]
   tools: [typeof saveRecording, typeof loggedValues, typeof salvaged]
-  dashboard: [typeof openTraceStore, typeof collect]
+  dashboard: [typeof TraceStore, typeof collect]
 }
 
 /** Types that several formats contain. They are listed once, as `<name>`. */

@@ -2,7 +2,8 @@
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Access, door, guardedServer } from '@synod/cli/edge'
-import { openTraceStore, traceRoutes } from '../../dashboard/server/traces/index.ts'
+import { traceRoutes } from '../../dashboard/server/traces/routes.ts'
+import { TraceStore } from '../../dashboard/server/traces/store.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { until } from './cluster.fixture.ts'
 
@@ -55,7 +56,7 @@ export class OtherStore {
   url = ''
   broken: RequestListener | undefined
   readonly #server: Server
-  readonly #store = openTraceStore({ file: ':memory:', maxBytes: 64 << 20, maxAgeMs: 3_600_000 })
+  readonly #store = new TraceStore({ file: ':memory:', maxBytes: 64 << 20, maxAgeMs: 3_600_000 })
 
   constructor() {
     const own = door(traceRoutes(this.#store).fetch, 'everybody')

@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { type DashboardSettings, dashboardFiles, logToStderr, type Requested } from '@synod/cli/edge'
 import type { NodeToken } from '../cluster/node-token.ts'
-import type { TraceStore } from '../traces/index.ts'
+import type { TraceStore } from '../traces/store.ts'
 import { exportBatch } from './backend.ts'
 import { Collector, type CollectorOptions } from './collector.ts'
 import { isOwn } from './endpoint.ts'

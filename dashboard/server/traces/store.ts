@@ -40,16 +40,7 @@ export interface TraceFigures {
 
 const trimEvery_ms = 1_000
 
-/**
- * Opens the store. A damaged or foreign file is put aside, so this does not throw because of one.
- *
- * @example
- * const store = openTraceStore({ file: '/tmp/traces.db', maxBytes: 256 << 20, maxAgeMs: 7 * 86_400_000 })
- */
-export function openTraceStore(options: TraceStoreOptions): TraceStore {
-  return new TraceStore(options)
-}
-
+/** Opening it does not throw because of a damaged or foreign file: that is put aside. */
 export class TraceStore {
   readonly #options: TraceStoreOptions
   readonly #now: () => number

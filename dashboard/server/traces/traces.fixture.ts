@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { KeyValue, OtlpSpan, ResourceSpans } from './otlp/otlp.ts'
-import { openTraceStore, type TraceStore, type TraceStoreOptions } from './store.ts'
+import { TraceStore, type TraceStoreOptions } from './store.ts'
 
 const undo: (() => void)[] = []
 
@@ -24,7 +24,7 @@ export function newFile(): string {
 }
 
 export function newStore(options: Partial<TraceStoreOptions> = {}): TraceStore {
-  const store = openTraceStore({ file: newFile(), maxBytes: 64 << 20, maxAgeMs: 3_600_000, ...options })
+  const store = new TraceStore({ file: newFile(), maxBytes: 64 << 20, maxAgeMs: 3_600_000, ...options })
   later(() => store.close())
   return store
 }

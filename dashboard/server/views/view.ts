@@ -12,7 +12,7 @@ import type { EventLogs } from '../history/event-logs.ts'
 import type { IncidentMonitor } from '../incidents/monitor.ts'
 import type { NodeMonitor } from '../nodes/monitor.ts'
 import type { Requests } from '../requests/requests.ts'
-import type { TraceStore } from '../traces/index.ts'
+import type { TraceStore } from '../traces/store.ts'
 import type { ThroughputMeter } from '../workflows/throughput.ts'
 
 /** The world that views are read from. */
