@@ -40,7 +40,6 @@ export interface Choice {
   readonly isViewstamped?: true
   /** In the order in which they finished. */
   readonly disks: readonly Disk[]
-  readonly majority: number
   readonly members: number
   readonly isCritical: boolean
 }
@@ -97,7 +96,6 @@ function choiceOf(recording: Recording, story: Slot, path: CriticalPath): Choice
     },
     ...(first?.type === 'prepareOp' && { isViewstamped: true }),
     disks,
-    majority,
     members,
     isCritical: path.events.has(applied),
   }

@@ -53,7 +53,7 @@ interface Wanted {
   readonly isStored: boolean
   readonly isExported: boolean
 }
-type Built = Wanted & CollectedTrace
+type Built = Omit<Wanted, 'request'> & CollectedTrace
 
 /** The nodes archive their parts of a trace within this many rounds of each other. */
 const archiveRounds = 4

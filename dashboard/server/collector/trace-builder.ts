@@ -10,7 +10,6 @@ export const incompleteReasons = ['rate limit', 'records missing', 'too large', 
 export type IncompleteReason = (typeof incompleteReasons)[number]
 
 export interface CollectedTrace {
-  readonly request: Requested
   /** The root is first. The linked trace of the later work is last. */
   readonly spans: readonly Span[]
   readonly incomplete?: IncompleteReason
@@ -39,7 +38,7 @@ const archivedWithinMs = 15_000
 const launcherLookBackMs = 10_000
 
 export function rootOnly(request: Requested, incomplete: IncompleteReason): CollectedTrace {
-  return marked(request, [requestSpan(request)], {}, incomplete)
+  return marked([requestSpan(request)], {}, incomplete)
 }
 
 export class TraceBuilder {
@@ -92,7 +91,7 @@ export class TraceBuilder {
       })
       const incomplete =
         isOverwritten || !hasAllNodes ? 'records missing' : left > 0 ? 'too large' : undefined
-      return marked(request, spans, { 'synod.explanation': explanation }, incomplete)
+      return marked(spans, { 'synod.explanation': explanation }, incomplete)
     } catch (error) {
       this.#ports.onError(`cannot build a trace for ${request.path}`, error)
       return rootOnly(request, 'internal error')
@@ -155,7 +154,6 @@ export class TraceBuilder {
 }
 
 function marked(
-  request: Requested,
   [root, ...others]: readonly Span[],
   about: Span['attributes'],
   incomplete: IncompleteReason | undefined,
@@ -163,7 +161,7 @@ function marked(
   const span = root as Span
   const mark = incomplete && { 'synod.complete': false, 'synod.incomplete_reason': incomplete }
   const spans = [{ ...span, attributes: { ...span.attributes, ...about, ...mark } }, ...others]
-  return { request, spans, ...(incomplete && { incomplete }) }
+  return { spans, ...(incomplete && { incomplete }) }
 }
 
 function* entriesOf(

@@ -7,7 +7,6 @@ import { type CommandView, commandView } from './command-lines.ts'
 import { readLog } from './read-log.ts'
 
 export interface SlotView {
-  readonly ballot: string
   readonly chosen: boolean
   /** When it was proposed, by the leader's clock. 0 if it holds nothing. */
   readonly atMs: number
@@ -38,11 +37,10 @@ export const slot = view({
           : `Slot ${number} is empty.`,
       )
     }
-    const { ballot, chosen, wallMs, commands } = entry
+    const { chosen, wallMs, commands } = entry
     const tx = commands[0]?.tx ?? commands[0]?.commit?.[0]?.tx ?? commands[0]?.finished?.[0]?.tx
     const request = tx === undefined ? undefined : await requestOf(found, tx, wallMs)
     return {
-      ballot,
       chosen,
       atMs: wallMs,
       commands: commands.slice(0, maxCommands).map(commandView),

@@ -27,7 +27,6 @@ interface Series {
 interface Sections {
   readonly process?: ResourceUsage
   readonly node?: {
-    readonly busy?: number
     readonly commitAgeMs?: number
     readonly ms?: number
     readonly commits?: { readonly p99Ms: number }

@@ -119,6 +119,5 @@ function rowOf(
     beganMs: Math.round(request.atMs),
     tries: 1,
     why: wait === undefined ? end : `waiting for ${wait.items[0] ?? 'a lock'}; ${end}`,
-    trace: request.traceId,
   }
 }

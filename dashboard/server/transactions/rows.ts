@@ -14,8 +14,6 @@ export interface TransactionRow {
   readonly beganMs: number
   readonly tries: number
   readonly why: string
-  /** The ID of its request's trace. It is known only for a past time. */
-  readonly trace?: string
 }
 
 /** Leaders are replaced within milliseconds, and decide at once. */

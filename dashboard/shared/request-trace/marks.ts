@@ -50,7 +50,6 @@ export interface ChoiceMark {
   readonly group: string
   readonly slot: number
   readonly atMs: number
-  readonly isCritical: boolean
 }
 
 export interface Marks {
@@ -94,11 +93,10 @@ export function marksOf(trace: Trace): Marks {
         toMs: toMs - startMs,
       })),
     ),
-    choices: choices.map(({ group, slot, node, chosenMs, isCritical, recovery }) => ({
+    choices: choices.map(({ group, slot, node, chosenMs, recovery }) => ({
       lane: `${recovery?.node ?? node} ${group}`,
       group,
       slot,
-      isCritical,
       atMs: chosenMs - startMs,
     })),
   }

@@ -23,7 +23,7 @@ function choice(
       isCritical: place === 1,
     }
   })
-  const common = { group, slot, step, transaction, node, disks, majority: 2, members: 3, isCritical: true }
+  const common = { group, slot, step, transaction, node, disks, members: 3, isCritical: true }
   const learner = { node, doneMs: at(chosenMs + 0.1) }
   return { ...common, learner, beganMs: at(beganMs), chosenMs: at(chosenMs), appliedMs: learner.doneMs }
 }

@@ -22,8 +22,6 @@ export interface RequestTrace extends Marks {
   readonly tookMs: number
   /** When the last group received the decision. */
   readonly endMs: number
-  /** The maximum error of any timestamp. */
-  readonly errorMs: number
   /** The gateway: the node that received the request. */
   readonly edge: string
   /** The title: `Checkout of order 7`. */
@@ -81,7 +79,6 @@ export function requestTraceOf(followed: Followed, nowMs: number): RequestTrace 
   return {
     traceId: trace.traceId,
     beganAt: startMs,
-    errorMs: trace.errorMs,
     ...summary,
     ...(trace.error !== undefined && { error: trace.error }),
     ...marks,
