@@ -1,5 +1,6 @@
 /** From the newest records of a node: how long messages waited for each of its actors, and how long they took. */
 import type { RecordingEntry } from '@synod/cli/edge'
+import { nodeOf } from '@synod/cluster/recording'
 
 export interface Message {
   /** Its number in the node's process. */
@@ -36,14 +37,9 @@ export class NodeWork {
 
   /** In the order of time. */
   add(entry: RecordingEntry): void {
-    switch (entry.kind) {
-      case 'received':
-        for (let index = 0; index < entry.count; index++) this.#note(entry.first - index, entry.atMs)
-        return
-      case 'handled':
-        this.#handled(entry)
-        return
-      default:
+    if (entry.kind === 'handled') this.#handled(entry)
+    else if (entry.kind === 'received') {
+      for (let index = 0; index < entry.count; index++) this.#note(entry.first - index, entry.atMs)
     }
   }
 
@@ -96,7 +92,7 @@ function messageOf(
     type,
     about,
     tookMs,
-    from: from.slice(0, Math.max(0, from.indexOf('/'))),
+    from: nodeOf(from),
     ...(waitedMs !== undefined && { waitedMs }),
   }
 }

@@ -147,7 +147,7 @@ export const matches = view({
       searched: page.values.map(value => preview(JSON.stringify(value))).join(' or '),
       unreadable: page.unreadable
         .slice(0, maxRows.unreadable)
-        .map(({ key, reason }) => ({ key, preview: excerpt(reason, maxCharacters.reason).text })),
+        .map(({ key, reason }) => ({ key, preview: truncate(reason, maxCharacters.reason) })),
       hasMoreUnreadable: page.unreadable.length > maxRows.unreadable,
     }
   },
@@ -245,7 +245,7 @@ function excerpt(text: string, maxLength: number): Excerpt {
 }
 
 function preview(text: string): string {
-  return excerpt(text, maxCharacters.preview).text
+  return truncate(text, maxCharacters.preview)
 }
 
 /** Large values stay compact, because indentation can multiply their size. */

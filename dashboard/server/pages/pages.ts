@@ -53,12 +53,8 @@ export class Pages {
   }
 
   asset(path: string): Response | undefined {
-    return this.#answer(path, forever)
-  }
-
-  #answer(path: string, cached: string): Response | undefined {
     const file = this.#files.get(path)
-    return file === undefined ? undefined : this.#send(path, file, cached)
+    return file === undefined ? undefined : this.#send(path, file, forever)
   }
 
   #send(path: string, file: Buffer<ArrayBuffer>, cached: string): Response {

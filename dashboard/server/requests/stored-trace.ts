@@ -1,6 +1,6 @@
 /** A trace of the store as spans of ours. It outlives the recordings of the nodes, and may be of another program. */
 import type { Span } from '@synod/cluster/recording'
-import { type KeyValue, type OtlpSpan, placedSpans, type ResourceSpans } from '../traces/otlp/otlp.ts'
+import { type OtlpSpan, placedSpans, type ResourceSpans, textAttribute } from '../traces/otlp/otlp.ts'
 
 const errorCode = 2
 
@@ -8,7 +8,7 @@ const errorCode = 2
 export function storedSpans(resourceSpans: readonly ResourceSpans[]): readonly Span[] {
   return placedSpans(resourceSpans).map(({ service, resource, span }): Span => {
     const { parentSpanId, status } = span
-    const instance = textIn(resource.resource.attributes, 'service.instance.id')
+    const instance = textAttribute(resource.resource, 'service.instance.id')
     return {
       traceId: span.traceId,
       spanId: span.spanId,
@@ -50,9 +50,4 @@ function attributesOf({ attributes }: OtlpSpan): Span['attributes'] {
     return 'stringValue' in value ? [[key, value.stringValue]] : []
   })
   return Object.fromEntries(texts ?? [])
-}
-
-function textIn(attributes: readonly KeyValue[] | undefined, name: string): string | undefined {
-  const value = attributes?.find(({ key }) => key === name)?.value
-  return value !== undefined && 'stringValue' in value ? value.stringValue : undefined
 }

@@ -14,12 +14,15 @@ export interface Open {
   readonly ageMs: number
 }
 
+export type LeaderTransactions = Extract<GroupTransactions, { type: 'transactions' }>
+
 export interface TransactionsNow {
   /** By the clock of this process. */
   readonly atMs: number
   readonly groups: readonly Led[]
   readonly open: readonly Open[]
-  readonly leaders: readonly GroupTransactions[]
+  /** Without the nodes that are no longer the leader of their group. */
+  readonly leaders: readonly LeaderTransactions[]
   readonly silent: readonly string[]
   /** How many were asked. */
   readonly nodes: number
@@ -43,7 +46,7 @@ export async function readTransactions(cluster: Cluster): Promise<TransactionsNo
     atMs,
     groups,
     open: answered(sessions).flatMap(({ answer }) => openIn(answer)),
-    leaders,
+    leaders: leaders.filter(one => one.type === 'transactions'),
     nodes: found.nodes.length,
     silent: sessions.flatMap(one => ('problem' in one ? [one.id] : [])),
   }

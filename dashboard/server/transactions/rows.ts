@@ -1,7 +1,6 @@
 /** From what the nodes tell to the rows of a table: each transaction once, with its groups, its age and its reason. */
-import type { GroupTransactions } from '@synod/cli'
 import { nameOfKeys } from './names.ts'
-import type { Open, TransactionsNow } from './read.ts'
+import type { LeaderTransactions, Open, TransactionsNow } from './read.ts'
 
 /** `works`: it may still be given up. `prepared`: the group has promised its share, and holds locks. */
 export type GroupPhase = 'works' | 'prepared'
@@ -19,15 +18,13 @@ export interface TransactionRow {
 /** Leaders are replaced within milliseconds, and decide at once. */
 export const doubtMs = 1_000
 
-type Running = Extract<GroupTransactions, { type: 'transactions' }>['running'][number]
-type Waiting = Extract<GroupTransactions, { type: 'transactions' }>['waiting'][number]
-type Doubt = Extract<GroupTransactions, { type: 'transactions' }>['inDoubt'][number] & {
-  readonly group: string
-}
+type Running = LeaderTransactions['running'][number]
+type Waiting = LeaderTransactions['waiting'][number]
+type Doubt = LeaderTransactions['inDoubt'][number] & { readonly group: string }
 
 /** By transaction, the oldest first. */
 export function openRows(snapshot: TransactionsNow): Map<string, TransactionRow> {
-  const leaders = snapshot.leaders.filter(one => one.type === 'transactions')
+  const { leaders } = snapshot
   const running = new Map(leaders.flatMap(one => one.running.map(run => [run.tx, run] as const)))
   const waiting = new Map(leaders.flatMap(one => one.waiting.map(wait => [wait.tx, wait] as const)))
   const decided = new Set(leaders.flatMap(one => one.unfinished.map(({ tx }) => tx)))

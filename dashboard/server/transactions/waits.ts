@@ -33,9 +33,7 @@ export interface Waiter {
 }
 
 export function waitersIn({ leaders }: Pick<TransactionsNow, 'leaders'>): readonly Waiter[] {
-  return leaders.flatMap(one =>
-    one.type === 'transactions' ? one.waiting.map(waiter => ({ ...waiter, group: one.group })) : [],
-  )
+  return leaders.flatMap(({ group, waiting }) => waiting.map(waiter => ({ ...waiter, group })))
 }
 
 /** `rows`: for the titles of transactions. */
@@ -59,9 +57,7 @@ export function queuesOf(
 }
 
 export function promisedIn({ leaders }: TransactionsNow): Record<string, Promised> {
-  const all = leaders.flatMap(one =>
-    one.type === 'transactions' ? one.promised.map(promise => ({ ...promise, group: one.group })) : [],
-  )
+  const all = leaders.flatMap(({ group, promised }) => promised.map(promise => ({ ...promise, group })))
   const numbers = all.filter(({ value }) => typeof value === 'number').slice(0, maxPromised)
   return Object.fromEntries(
     numbers.map(({ item, value, ...rest }) => [item, { ...rest, value: value as number }]),

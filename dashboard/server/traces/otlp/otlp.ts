@@ -88,11 +88,13 @@ export const ownScope = 'synod'
 /** Jaeger's name for spans that do not say their service. */
 const noService = 'OTLPResourceNoServiceName'
 
+export function textAttribute({ attributes }: Attributed, name: string): string | undefined {
+  const value = attributes?.find(({ key }) => key === name)?.value
+  return value !== undefined && 'stringValue' in value ? value.stringValue : undefined
+}
+
 export function serviceOf(resource: Resource): string {
-  const named = resource.attributes?.find(({ key }) => key === 'service.name')?.value
-  return named !== undefined && 'stringValue' in named && named.stringValue !== ''
-    ? named.stringValue
-    : noService
+  return textAttribute(resource, 'service.name') || noService
 }
 
 export function placedSpans(trace: readonly ResourceSpans[]): PlacedSpan[] {
