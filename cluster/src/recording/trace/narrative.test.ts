@@ -13,3 +13,13 @@ test('a trace has a narrative', () => {
     '10.0 The client receives the response.',
   ])
 })
+
+test.each(['7.n2.1-x', '7.n2.vr'])('an election in the term %s is described without that term', ballot => {
+  const { entries } = putsInOneSlot(1)
+  const attributes = { group: 'kv.0', ballot, why: 'no leader' }
+  const origin = { node: 'n2', process: 'life of n2', event: 0, actor: 'n2/proposer/kv.0' }
+  entries.push({ kind: 'note', ...origin, atMs: 1_005, name: 'leads', attributes })
+  const recording = new Recording(entries)
+  const [trace] = rootsOf(recording).map(root => assemble(recording, root))
+  expect(trace?.lines.map(({ text }) => text)).toContain('n2 leads kv.0: the group had no leader.')
+})

@@ -71,7 +71,7 @@ export function leadershipLines(
     if (!isOurs || atMs < beganMs || atMs > endedMs) return []
     const { text, why } = eventText(note)
     return [
-      { atMs, text: `${text.replace(/, (ballot|view) \d+/, '')}${why === undefined ? '' : `: ${why}`}.` },
+      { atMs, text: `${text.replace(/, (ballot|view) \S+$/, '')}${why === undefined ? '' : `: ${why}`}.` },
     ]
   })
 }
