@@ -110,7 +110,7 @@ for (const { name, app, path, group } of deployments) {
       const failover = page.getByRole('article', { name: `${leader} failed.` })
       // An application's calls may share a commit, or wait for one, and then leave no record of their own.
       const count = new RegExp(
-        `At least ${app === undefined ? failures : `[1-${failures}]`} requests? failed`,
+        `\\b${app === undefined ? failures : `[1-${failures}]`} requests? (was|were) interrupted`,
       )
       await expect(failover).toContainText(count)
       const [onLive = ''] = count.exec(String(await failover.textContent())) ?? []
@@ -145,16 +145,17 @@ for (const { name, app, path, group } of deployments) {
 test.describe('a client', () => {
   test.use({ app: 'impact-server.ts', nodes: 3 })
 
+  const Counter = actor({
+    type: 'counters',
+    state: () => ({ count: 0 }),
+    on: { add: state => ++state.count },
+  })
+
   test('the incident has the whole wait of a call, although no node has seen it', async ({
     page,
     cluster,
   }) => {
     const { nodes = [], adminToken: token = '' } = readRunning(cluster.data) ?? {}
-    const Counter = actor({
-      type: 'counters',
-      state: () => ({ count: 0 }),
-      on: { add: state => ++state.count },
-    })
     const urls = nodes.filter(({ id }) => id === 'n1').map(({ url }) => url)
     const client = await connect({ urls, token, actors: [Counter], deadlineMs: 120_000 })
     try {
@@ -171,6 +172,32 @@ test.describe('a client', () => {
       const share = async () => secondsIn(await fact(page, 'Longest wait').textContent()) / observed
       await expect.poll(share).toBeGreaterThan(0.9)
       expect(await share()).toBeLessThan(1.02)
+    } finally {
+      await client.close()
+    }
+  })
+
+  test('the incident counts the calls that have failed, and not their attempts', async ({
+    page,
+    cluster,
+  }) => {
+    const { nodes = [], adminToken: token = '' } = readRunning(cluster.data) ?? {}
+    const client = await connect({
+      urls: nodes.map(({ url }) => url),
+      token,
+      actors: [Counter],
+      deadlineMs: 10_000,
+    })
+    try {
+      await client.get(Counter, 'key').add()
+      await cluster.partition(['n1'], ['n2'], ['n3'])
+      const keys = ['a', 'b', 'c', 'd', 'e']
+      const calls = await Promise.allSettled(keys.map(key => client.get(Counter, key).add()))
+      expect(calls.map(({ status }) => status)).toEqual(keys.map(() => 'rejected'))
+      await cluster.heal()
+      await page.goto('/incidents')
+      await expect(fact(page, 'End')).toContainText('after')
+      await expect(fact(page, 'Failed requests')).toContainText(/\b5 requests failed/)
     } finally {
       await client.close()
     }

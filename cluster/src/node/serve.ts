@@ -27,6 +27,7 @@ import { leadsDirectory } from './members/directory.ts'
 import { isQuiet, place } from './members/place.ts'
 import { Planner } from './members/planner.ts'
 import { changeWitnesses } from './members/witnesses.ts'
+import type { ImpactSum } from './metrics/client-impact.ts'
 import { FunctionWindows } from './metrics/function-windows.ts'
 import type { Latencies } from './metrics/latencies.ts'
 import { clusterInfo, type Metric } from './metrics/metric.ts'
@@ -74,6 +75,7 @@ export interface Served {
   readonly calls: {
     readonly edge: RequestRecorder
     readonly latencies: Latencies
+    readonly clientImpact: ImpactSum
     readonly functions: FunctionWindows
     readonly dashboard: DashboardAddress
     attach(application: ApplicationAdmin): void
@@ -221,6 +223,7 @@ export function serve(
   const { memory } = node
   const onDefect = (error: Error, path: string) =>
     log('error', 'a request failed with an internal error', { path, err: error })
+  if (config.isApplication) metrics.socketRole = 'attempt'
   const sockets = admitting(running, admission, { ...options, memory, latencies: metrics.sockets })
   let clientHandler: ApplicationHandler = async () => ({
     type: 'failed',
@@ -337,6 +340,7 @@ export function serve(
     calls: {
       edge,
       latencies: metrics.calls,
+      clientImpact: metrics.clientImpact,
       functions,
       dashboard,
       attach,

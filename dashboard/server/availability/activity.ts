@@ -16,7 +16,7 @@ type Route = Partial<FailureCounts> & { readonly longestMs?: number; readonly ro
 /** See cluster/src/recording/NOTES.md. */
 interface Sections {
   readonly requests?: Readonly<Record<string, Route>>
-  readonly node?: { readonly overloaded?: number; readonly clientWaitMs?: number }
+  readonly node?: { readonly overloaded?: number; readonly clients?: Route }
   readonly links?: Readonly<Record<string, { readonly down?: true }>>
 }
 
@@ -57,9 +57,10 @@ export class NodeActivity {
       if (down === true) this.#lose(peer, atMs, false)
       else this.#lost.delete(peer)
     }
-    const routes = Object.values(requests).filter(({ role }) => role !== 'background')
-    const longest = routes.map(({ role, longestMs = 0 }) => (role === undefined ? longestMs : 0))
-    const waitMs = Math.max(node?.clientWaitMs ?? 0, ...longest)
+    const routes = [...Object.values(requests), node?.clients ?? {}].filter(
+      ({ role }) => role !== 'background' && role !== 'attempt',
+    )
+    const waitMs = Math.max(...routes.map(({ role, longestMs = 0 }) => (role === undefined ? longestMs : 0)))
     if (waitMs >= minOutageMs) this.#append(this.waits, { fromMs: atMs - 1_000 - waitMs, toMs: atMs, waitMs })
     const parts: Route[] = [...routes, { overloaded: node?.overloaded ?? 0 }]
     const counts = countsBy(kind => parts.reduce((sum, part) => sum + (part[kind] ?? 0), 0))

@@ -208,7 +208,7 @@ test('slow requests are an incident during a fault, and it ends with the recover
   expect(found.map(summaryOf)).toMatchObject([{ title: 'Requests waited up to 1.80 s' }])
 })
 
-test('the requests in flight on a crashed node count as failed', () => {
+test('the requests in flight on a crashed node count as interrupted', () => {
   const notes = [
     healthy('n2', 'n3'),
     ends('n1', 20, 'fails'),
@@ -217,7 +217,10 @@ test('the requests in flight on a crashed node count as failed', () => {
   ]
   const interrupted = [20_000, 90_000].map(atMs => ({ node: 'n1', atMs, count: 2 }))
   expect(derive(notes, { interrupted }).map(summaryOf)).toMatchObject([
-    { title: 'Failed requests', failures: 'At least 3 requests failed' },
+    { title: 'Failed requests', failures: 'At least 1 request failed, and 2 requests were interrupted' },
+  ])
+  expect(derive(notes.slice(0, -1), { interrupted }).map(summaryOf)).toMatchObject([
+    { title: 'Interrupted requests', failures: '2 requests were interrupted' },
   ])
 })
 

@@ -63,10 +63,14 @@ export function summaryOf(incident: Incident): IncidentSummary {
   }
 }
 
+/** A client library retries an interrupted request, so its caller may not have seen a failure. */
 function failuresOf({ failed, unrecorded }: Incident): string {
-  const total = totalOf(failed)
-  if (total === 0) return unrecorded.length > 0 ? 'No failed requests were recorded' : 'No requests failed'
-  return `${unrecorded.length > 0 ? 'At least ' : ''}${counted(total, 'request')} failed`
+  const total = totalOf(failed) - failed.interrupted
+  const none = unrecorded.length > 0 ? 'No failed requests were recorded' : 'No requests failed'
+  const some = `${unrecorded.length > 0 ? 'At least ' : ''}${counted(total, 'request')} failed`
+  if (failed.interrupted === 0) return total === 0 ? none : some
+  const interrupted = `${counted(failed.interrupted, 'request')} ${failed.interrupted === 1 ? 'was' : 'were'} interrupted`
+  return total === 0 ? interrupted : `${some}, and ${interrupted}`
 }
 
 function titleOf(incident: Incident): string {
@@ -75,8 +79,8 @@ function titleOf(incident: Incident): string {
   if (incident.isPlanned === true) return `Planned shutdown for ${lengthText(outageMs)}`
   if (!isOutage(incident)) {
     const wait = longestWaitMs > 0 ? lengthText(longestWaitMs) : undefined
-    if (totalOf(failed) > failed.gone)
-      return wait ? `Failed requests, and waits up to ${wait}` : 'Failed requests'
+    const effect = totalOf(failed) > failed.gone + failed.interrupted ? 'Failed' : 'Interrupted'
+    if (totalOf(failed) > failed.gone) return `${effect} requests${wait ? `, and waits up to ${wait}` : ''}`
     return wait ? `Requests waited up to ${wait}` : 'Reduced redundancy'
   }
   const kind = totalOutageMs < minOutageMs ? 'Partial' : 'Total'

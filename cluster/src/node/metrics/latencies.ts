@@ -9,8 +9,11 @@ import type { Metric } from './metric.ts'
  */
 export type RequestOutcome = 'ok' | 'refused' | 'unavailable' | 'unknown' | 'gone'
 
-/** `background`: no client waits for it. `openEnded`: it waits for a run, so its duration says nothing about the cluster. */
-export type RequestRole = 'background' | 'openEnded'
+/**
+ * `background`: no client waits for it. `openEnded`: it waits for a run, so its duration says nothing about the cluster.
+ * `attempt`: its client retries it, and reports the outcome of the whole call.
+ */
+export type RequestRole = 'background' | 'openEnded' | 'attempt'
 
 /** Each kind has its own time series, and a workflow can compute the names of its steps. */
 const maxKinds = 1_000
@@ -20,8 +23,6 @@ export class Latencies {
   readonly #kinds = new Map<string, Map<RequestOutcome, Histogram>>()
   /** By kind. An ordinary request has none. */
   readonly roles = new Map<string, RequestRole>()
-
-  #clientWaitMs = 0
 
   // The last one, because most requests are like the one before.
   #kind = ''
@@ -33,18 +34,6 @@ export class Latencies {
     if (kind !== this.#kind || outcome !== this.#outcome) this.#turnTo(kind, outcome)
     if (role !== undefined && this.#kinds.has(kind)) this.roles.set(kind, role)
     this.#histogram.record(ms)
-  }
-
-  /** A call of a client can span several requests and nodes, as in a failover, so only the client knows its duration. */
-  recordClientWait(ms: number): void {
-    this.#clientWaitMs = Math.max(this.#clientWaitMs, ms)
-  }
-
-  /** The longest one since the last call. */
-  clientWaitLately(): number {
-    const ms = this.#clientWaitMs
-    this.#clientWaitMs = 0
-    return ms
   }
 
   #turnTo(kind: string, outcome: RequestOutcome): void {

@@ -1,4 +1,5 @@
 /** Gathers the metrics of a node's kernel, links, groups, process and clients. */
+
 import type { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
 import type { RunningNode } from '@synod/runtime/host'
@@ -6,9 +7,10 @@ import type { Hono } from 'hono'
 import { connectionLimit } from '../../process/connection-limit.ts'
 import { dashboardClient } from '../../text/user-agents.ts'
 import { type BackupFigures, backupMetrics } from './backup-metrics.ts'
+import { ImpactSum } from './client-impact.ts'
 import { groupMetrics } from './group-metrics.ts'
 import { KernelMetrics } from './kernel-metrics.ts'
-import { Latencies, outcomeOfStatus } from './latencies.ts'
+import { Latencies, outcomeOfStatus, type RequestRole } from './latencies.ts'
 import { linkMetrics, RoundTrips } from './link-metrics.ts'
 import { gauge, type Metric } from './metric.ts'
 import { processMetrics } from './process-metrics.ts'
@@ -28,6 +30,9 @@ export class NodeMetrics {
   readonly sockets = new Latencies()
   /** Of an application in this process. */
   readonly calls = new Latencies()
+  readonly clientImpact = new ImpactSum()
+  /** Of all requests on the client socket. */
+  socketRole: RequestRole | undefined
   readonly roundTrips = new RoundTrips()
   /** Set when scheduled backups start. */
   backups: () => BackupFigures = () => ({})
@@ -51,11 +56,12 @@ export class NodeMetrics {
     }
   }
 
-  /** Since the last call. */
+  /** Since the last call, each kind with its role. */
   *requestsLately() {
-    yield* this.#http.lately()
-    yield* this.sockets.lately()
-    yield* this.calls.lately()
+    for (const requests of this.#http.lately()) yield [...requests, undefined] as const
+    for (const requests of this.sockets.lately()) yield [...requests, this.socketRole] as const
+    for (const requests of this.calls.lately())
+      yield [...requests, this.calls.roles.get(requests[0])] as const
   }
 
   /** The subset that the health rules read every second. */

@@ -49,10 +49,7 @@ export class StatsSampler {
     const requests = Object.fromEntries(
       Array.from(this.#metrics.requestsLately())
         .filter(([kind]) => !operatorRoutes.test(kind))
-        .map(([kind, counts, took]) => {
-          const role = this.#metrics.calls.roles.get(kind)
-          return [kind, { ...counts, ...times(took), ...(role && { role }) }]
-        }),
+        .map(([kind, counts, took, role]) => [kind, { ...counts, ...times(took), ...(role && { role }) }]),
     )
     const commits = this.#metrics.kernel.commitsLately()
     const waitMs = rounded(this.#waitMs())
@@ -62,8 +59,9 @@ export class StatsSampler {
     const busy = this.#busy()
     const overloaded = this.#counters.delta('overloaded', this.#clients.rejectedEarly)
     const late = this.#clients.late()
-    const clientWaitMs = Math.round(this.#metrics.calls.clientWaitLately())
-    const isBusy = Object.keys(requests).length + commits.count + overloaded + late + clientWaitMs > 0
+    const clients = this.#metrics.clientImpact.take()
+    const isBusy =
+      Object.keys(requests).length + commits.count + overloaded + late > 0 || clients !== undefined
     const waits = Object.values(groups).some(({ waiting, inDoubt }) => (waiting ?? inDoubt) !== undefined)
     if (!isBusy && !waits && !isSlow(delays, 1) && !isComplete) return {}
     return {
@@ -75,7 +73,7 @@ export class StatsSampler {
         ...delays,
         ...(overloaded > 0 && { overloaded }),
         ...(late > 0 && { late }),
-        ...(clientWaitMs > 0 && { clientWaitMs }),
+        ...(clients && { clients: { ...clients } }),
       },
       ...section('groups', groups),
       ...section('links', links),

@@ -14,7 +14,7 @@ const failures: Readonly<Record<keyof FailureCounts, string>> = {
   overloaded: 'rejected by admission control: no changes were applied',
   unknown: 'with an unknown outcome: may have taken effect',
   gone: 'abandoned by the client: may have taken effect',
-  interrupted: 'in flight on a node that crashed: may have taken effect',
+  interrupted: 'in flight on a node that crashed: may have taken effect, or been retried',
 }
 
 export function IncidentReport({ incident }: { readonly incident: Incident & IncidentSummary }): ReactNode {

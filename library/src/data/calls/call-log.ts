@@ -107,8 +107,7 @@ export class CallLog extends CallTimer {
 
   /** [FN6] Records a call that a client has reported. */
   recordReported(report: CallReport, principal: Principal | undefined): void {
-    const { edge, latencies } = this.#ports
-    if (report.isWait) latencies.recordClientWait(report.tookMs)
+    const { edge } = this.#ports
     const { route, key, label, traceparent, outcome, tookMs, sharedBy, transaction, error } = report
     const open = edge.begin(route, reportingClient, traceparent, principal)
     Object.assign(open, { beganMs: open.beganMs - tookMs, path: key, label, outcome, sharedBy, transaction })

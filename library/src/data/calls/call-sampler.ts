@@ -5,8 +5,6 @@ const periodMs = 1_000
 export const samplerLimits = { labels: 200, failuresPerLabel: 3 }
 /** A call must take this many times as long as the longest before it. The number of such calls is thus logarithmic. */
 const slowFactor = 2
-/** From a second on, an incident shows the duration, so it must be more exact. */
-const longCall = { ms: 1_000, factor: 1.05 }
 const minSlowMs = 1
 
 export class CallSampler {
@@ -25,8 +23,7 @@ export class CallSampler {
       return true
     }
     const isEarlyFailure = hasFailed && seen.failures++ < samplerLimits.failuresPerLabel
-    const factor = tookMs < longCall.ms ? slowFactor : longCall.factor
-    if (!isEarlyFailure && tookMs <= Math.max(minSlowMs, factor * seen.longestMs)) return false
+    if (!isEarlyFailure && tookMs <= Math.max(minSlowMs, slowFactor * seen.longestMs)) return false
     seen.longestMs = Math.max(seen.longestMs, tookMs)
     return true
   }

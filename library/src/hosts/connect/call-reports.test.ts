@@ -19,21 +19,3 @@ test("[FN6] a member records the tracestate of a client's call", async () => {
   await calls.run('seats.hold', 'a1', async () => undefined, { ids } as CallSpan)
   expect(recorded).toMatchObject([{ route: 'seats.hold', traceState: 'shop=7' }])
 })
-
-test("[FN6] a member's sample has the longest call of a client, unless no caller waited for the cluster", async () => {
-  const latencies = new Latencies()
-  const edge = new RequestRecorder({ event: 0, number: () => 0, clock: () => 0 }, () => undefined)
-  const log = new CallLog({ edge, latencies, dashboard: { url: '' }, url: () => undefined })
-  const link = { request: (report: CallReport) => log.recordReported(report, undefined) }
-  const pool = { forGroup: () => ({ info: { recordsCalls: true }, link }) as never }
-  let nowMs = 0
-  const calls = new ClientCalls({ nowMs: () => nowMs }, callReporter(pool, 'token'))
-  const call = (ms: number, role?: 'background' | 'openEnded') =>
-    calls.run('seats.hold', 'a1', async () => (nowMs += ms), undefined, undefined, undefined, role)
-  await call(1_700)
-  await call(5_000, 'background')
-  await call(9_000, 'openEnded')
-  await call(1_200)
-  await calls.run('once', 'key', async () => (nowMs += 7_000), undefined, undefined, 'job mails')
-  expect([latencies.clientWaitLately(), latencies.clientWaitLately()]).toEqual([1_700, 0])
-})

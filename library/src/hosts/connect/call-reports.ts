@@ -5,7 +5,6 @@ import type { OpenRequest } from '@synod/cluster/node/gateway/request-recorder.t
 import { noParent, traceparentOf } from '@synod/cluster/node/gateway/trace-context.ts'
 import { redact } from '@synod/cluster/node/logging/recent-lines.ts'
 import { requestContext } from '@synod/cluster/node/socket/request-context.ts'
-import { isRun, originOf } from '@synod/cluster/recording/origin.ts'
 import { CallSampler } from '../../data/calls/call-sampler.ts'
 import { type CallReport, callReportLimits } from '../../data/groups/remote/client-protocol.ts'
 import { actorIn } from '../../data/model/actors/keys.ts'
@@ -14,7 +13,7 @@ import type { MemberPool } from './member-pool.ts'
 
 const reportTimeoutMs = 2_000
 
-/** A report is sent once, and its response is ignored: a lost one costs a trace, and perhaps an incident's longest wait. */
+/** A report is sent once, and its response is ignored: a lost one costs only a trace. */
 export function callReporter(pool: Pick<MemberPool, 'forGroup'>, token: string): (call: OpenRequest) => void {
   const sampler = new CallSampler()
   return open => {
@@ -33,8 +32,6 @@ export function callReporter(pool: Pick<MemberPool, 'forGroup'>, token: string):
       traceState: open.traceState?.slice(0, callReportLimits.traceStateLength),
       outcome,
       tookMs,
-      // The transactions of a step have no role.
-      isWait: open.role === undefined && !isRun(originOf(open.label)),
       sharedBy: sharedBy ?? 1,
       transaction: open.transaction as CallReport['transaction'],
       // A credential that is cut off at the limit could no longer be recognized.

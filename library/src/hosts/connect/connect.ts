@@ -26,6 +26,7 @@ import type { Saga } from '../../runs/journal/definition.ts'
 import { type WorkerOptions, workerSettings } from '../../runs/worker/worker-options.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { callReporter } from './call-reports.ts'
+import { impactReporter } from './impact-reports.ts'
 import { MemberPool } from './member-pool.ts'
 import { ClientCalls, type ClientMetricPorts, clientMetrics, reportCounts } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
@@ -142,7 +143,11 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const warn = warningsTo(toLogger, () => logger !== undefined)
-    const calls = new ClientCalls(environment, callReporter(pool, token))
+    const [reportCall, reportImpact] = [callReporter(pool, token), impactReporter(pool, environment)]
+    const calls = new ClientCalls(environment, call => {
+      reportCall(call)
+      reportImpact(call)
+    })
     let reported: Promise<void> | undefined
     const started = Promise.withResolvers<void>()
     const app = new Application({

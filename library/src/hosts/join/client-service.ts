@@ -5,6 +5,7 @@ import { fencedRejection } from '@synod/cluster/node/gateway/fenced.ts'
 import { parse } from '@synod/cluster/node/gateway/parse.ts'
 import { hasPermission } from '@synod/cluster/node/gateway/permissions.ts'
 import { type Principal, scopeOf } from '@synod/cluster/node/gateway/principal.ts'
+import { clientImpactSchema, type ImpactSum } from '@synod/cluster/node/metrics/client-impact.ts'
 import { reportedCounts } from '@synod/cluster/node/metrics/function-counts.ts'
 import type { NodeId } from '@synod/runtime/protocol'
 import { z } from 'zod'
@@ -36,6 +37,7 @@ export interface ClientServicePorts {
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
   readonly onFunctionCounts?: CountsListener
+  readonly clientImpact?: Pick<ImpactSum, 'add'>
   recordCall?(report: CallReport, principal: Principal | undefined): void
 }
 
@@ -49,7 +51,11 @@ const handshakeWaitMs = 1_000
 
 const reportedText = z.string().max(callReportLimits.textLength)
 const requestSchema = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('app.hello'), functions: reportedCounts.optional() }),
+  z.object({
+    type: z.literal('app.hello'),
+    functions: reportedCounts.optional(),
+    impact: clientImpactSchema.optional(),
+  }),
   z.object({
     type: z.literal('app.call'),
     route: reportedText.min(1),
@@ -62,7 +68,6 @@ const requestSchema = z.discriminatedUnion('type', [
     transaction: z.object({ session: reportedText, sequence: z.int().min(0) }).optional(),
     error: reportedText.optional(),
     traceState: z.string().max(callReportLimits.traceStateLength).optional(),
-    isWait: z.boolean().optional(),
   }),
   z.object({
     type: z.literal('app.forward'),
@@ -141,6 +146,7 @@ export class ClientService {
         detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
       }
     if ('functions' in request && request.functions) this.#ports.onFunctionCounts?.(request.functions)
+    if ('impact' in request && request.impact) this.#ports.clientImpact?.add(request.impact)
     if (request.type === 'app.call') {
       this.#ports.recordCall?.(request, principal)
       return { type: 'recorded' }

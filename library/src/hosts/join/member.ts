@@ -337,6 +337,7 @@ export class Member {
       onFunctionCounts,
       timeline: hosted.timeline,
       runPause: () => runPause.id,
+      clientImpact: calls.clientImpact,
       recordCall: (report, principal) => callLog.recordReported(report, principal),
       clockOf,
       idempotency: idempotencyLimits(idempotency),

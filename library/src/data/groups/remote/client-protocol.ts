@@ -5,6 +5,7 @@ import type { CallResponse } from '@synod/cluster/client/responses.ts'
 import type { Denied } from '@synod/cluster/client/retry-decision.ts'
 import type { Lineage } from '@synod/cluster/config/history.ts'
 import type { WorkerProcess, WorkerType } from '@synod/cluster/node/admin/worker-messages.ts'
+import type { ClientImpact } from '@synod/cluster/node/metrics/client-impact.ts'
 import type { FunctionCounts } from '@synod/cluster/node/metrics/function-counts.ts'
 import { type NodeId, newestClusterVersion } from '@synod/runtime/protocol'
 import type { ChunkOutcome } from '../../../runs/jobs/model/chunk-transitions.ts'
@@ -17,8 +18,13 @@ import type { ResponseChunk, ServerRequest } from './server.ts'
 
 export type ClientRequest =
   | SessionRequest
-  /** The handshake. It is repeated to follow leaders and membership, and to report the client's calls (FC6). */
-  | { readonly type: 'app.hello'; readonly knows?: number; readonly functions?: readonly FunctionCounts[] }
+  /** The handshake. It is repeated to follow leaders and membership, and to report the client's calls (FC6, FN8). */
+  | {
+      readonly type: 'app.hello'
+      readonly knows?: number
+      readonly functions?: readonly FunctionCounts[]
+      readonly impact?: ClientImpact
+    }
   /** A query for the replica on the member `to`. */
   | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: ServerRequest }
   | CallReport
@@ -40,8 +46,6 @@ export interface CallReport {
   readonly transaction?: { readonly session: string; readonly sequence: number } | undefined
   readonly error?: string | undefined
   readonly traceState?: string | undefined
-  /** Whether a caller has waited for the cluster. That excludes background work, and waits for a run. */
-  readonly isWait?: boolean | undefined
 }
 
 /** A record holds no longer texts or durations. The recorder shortens a `tracestate` further, between its entries. */
