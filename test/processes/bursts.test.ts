@@ -7,6 +7,8 @@ import { expect, onTestFinished, test } from 'vitest'
 
 test.for([
   { kind: 'methods', count: 100_000, minServed: 30_000 },
+  // With the waiting calls, they exceed the share of the heap at which a node is full (FU1).
+  { kind: 'methods beside 25 MB of other objects', count: 100_000, minServed: 30_000 },
   { kind: 'large arguments', count: 10_000, minServed: 1_000 },
   { kind: 'transactions', count: 60_000, minServed: 20_000 },
   { kind: 'transactions on large states', count: 600, minServed: 600 },

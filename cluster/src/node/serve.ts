@@ -67,6 +67,7 @@ interface ApplicationAdmin {
   readonly commitGrowth: CommitGrowth
   readonly stuck: AdminOptions['stuck']
   pendingConstraints(): readonly GuardedConstraint[]
+  waitingCallBytes(): number
   metrics(): readonly Metric[]
 }
 
@@ -203,6 +204,7 @@ export function serve(
   })
   const dashboard = new DashboardAddress(statusPage, () => performance.now())
   const quorums = registers && new Set(Object.keys(registers))
+  capacity.waitingCallBytes = () => application?.waitingCallBytes() ?? 0
   const options = {
     edge,
     capacityErrorFor: (request: ClientRequest) =>

@@ -26,6 +26,7 @@ const Job = saga({
 const app = await join({ actors: [Counter, Ledger], runs: [Job], data, deadlineMs: 600_000 })
 const kinds: Record<string, (key: string) => Promise<unknown>> = {
   methods: key => app.get(Counter, key).add(''),
+  'methods beside 25 MB of other objects': key => app.get(Counter, key).add(''),
   'large arguments': key => app.get(Counter, key).add(Buffer.alloc(50_000, key).toString()),
   transactions: key => app.once(key, tx => tx.get(Counter, key).add('')),
   'transactions on large states': key =>
@@ -38,6 +39,7 @@ const kinds: Record<string, (key: string) => Promise<unknown>> = {
 await app.get(Counter, 'warm-up').add('')
 if (kind.endsWith('large states'))
   for (let at = 0; at < Number(count); at++) await app.get(Ledger, `k/${at}`).extend(2_800)
+const ownObjects = Array.from({ length: kind.includes('25 MB') ? 25 : 0 }, () => new Array(1 << 17).fill(0.5))
 const results = await Promise.allSettled(
   Array.from({ length: Number(count) }, (_, at) => kinds[kind]?.(`k/${at}`)),
 )
@@ -51,5 +53,5 @@ for (let page = await app.list(Counter, 'k/', { limit: 1_000 }); page.length > 0
   stored += page.length
   page = await app.list(Counter, 'k/', { limit: 1_000, after: page.at(-1)?.key })
 }
-console.log(JSON.stringify({ served, stored }))
+console.log(JSON.stringify({ served, stored, ownMegabytes: ownObjects.length }))
 await app.leave()

@@ -17,9 +17,9 @@ import { oldLimitBytes, oldUsedBytes } from './heap-limit.ts'
 /** The maximum share of time for forced collections. They pause the node, for a second at several gigabytes. */
 const collectingShare = 1 / 50
 
-/** The parts of the live data that the replicas count themselves. */
+/** The parts of the live data that their owners count themselves. */
 export interface CountedBytes {
-  /** Cached and dirty rows. */
+  /** Cached and dirty rows, and the waiting calls of an application. */
   readonly bufferBytes: number
   /** The entries of quorum keyspaces. */
   readonly quorumBytes: number

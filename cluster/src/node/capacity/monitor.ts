@@ -89,10 +89,12 @@ export class CapacityMonitor implements GossipSubscriber {
   /** It also runs while the node recovers. */
   readonly #activityTimer: AlignedInterval
   readonly #ports: CapacityPorts
+  /** Set by an application in this process. Its waiting calls have their own limit, and are no data. */
+  waitingCallBytes = (): number => 0
   readonly #heap = new HeapGauge(() => {
     const figures = this.#figures()
     return {
-      bufferBytes: totalOf(figures, 'cacheBytes', 'dirtyBytes'),
+      bufferBytes: totalOf(figures, 'cacheBytes', 'dirtyBytes') + this.waitingCallBytes(),
       quorumBytes: totalOf(figures, 'quorumBytes'),
     }
   })

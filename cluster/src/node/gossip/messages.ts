@@ -29,7 +29,7 @@ export interface CapacityReport {
 export interface HeapUse {
   readonly usedBytes: number
   readonly limitBytes: number
-  /** The part of `usedBytes` that is cached and dirty rows. */
+  /** The part of `usedBytes` that is cached and dirty rows, or waiting calls. */
   readonly bufferBytes: number
 }
 

@@ -122,6 +122,10 @@ export class CallRunner {
     return this.#open.run(async waitedMs => call({ dueAt: await this.#ports.begin(waitedMs) }))
   }
 
+  get waitingBytes(): number {
+    return this.#open.waitingBytes
+  }
+
   /** Rejects later calls. Resolves when those in progress have ended. */
   end(): Promise<void> {
     return this.#open.end()

@@ -117,6 +117,11 @@ export class OpenCalls {
     return isAdmitted ? this.#execute(lane, bytes, call, 0, cost) : this.#enqueue(lane, bytes, call)
   }
 
+  /** An estimate of the heap that the waiting calls take. */
+  get waitingBytes(): number {
+    return (this.#calls.waitingBytes + this.#runs.waitingBytes) / runningFactor
+  }
+
   /** Rejects later calls. Resolves when the others have ended, which each does by its deadline. */
   end(): Promise<void> {
     this.#isOver = true
@@ -222,7 +227,7 @@ export class OpenCalls {
   #isHeapFull(): boolean {
     const { heap } = this.#ports
     const usedBytes = heap.usedBytes()
-    const estimatedBytes = (this.#calls.waitingBytes + this.#runs.waitingBytes) / runningFactor
+    const estimatedBytes = this.waitingBytes
     this.#minUsedBytes = estimatedBytes === 0 ? usedBytes : Math.min(this.#minUsedBytes, usedBytes)
     const waitingBytes = Math.min(estimatedBytes, usedBytes - this.#minUsedBytes)
     return (

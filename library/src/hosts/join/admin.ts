@@ -71,6 +71,7 @@ export function attachAdmin(calls: Served['calls'], app: AdminApp): void {
         count: sum(found.map(({ stuck }) => stuck)),
       }
     },
+    waitingCallBytes: () => app.wiring.calls.waitingBytes,
     pendingConstraints: () => pendingConstraints(groups),
     metrics: () => tryRead(() => applicationMetrics(app.wiring)) ?? [],
     actors: actorService(app),
