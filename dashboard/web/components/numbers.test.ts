@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { bytes, counted, digits, durationText } from './numbers.ts'
+import { bytes, counted, digits, durationText, wholeSeconds } from './numbers.ts'
 
 test.each([
   [0, '0.0 ms'],
@@ -12,6 +12,10 @@ test.each([
   [60_000, '60 s'],
   [600_000, '10 min'],
 ])('%d milliseconds read %s', (ms, text) => expect(durationText(ms)).toBe(text))
+
+test('a running duration reads in whole seconds from its start', () => {
+  expect([-5, 0, 999, 2_610].map(wholeSeconds)).toEqual(['0 s', '0 s', '0 s', '2 s'])
+})
 
 test('three significant digits', () => {
   expect([0, 0.5, 5, 18.23, 99.96, 341.4, 23_904].map(digits)).toEqual([

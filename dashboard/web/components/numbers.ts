@@ -19,6 +19,11 @@ export function durationText(ms: number): string {
   return `${value} ${unit}`
 }
 
+/** For a duration that counts up or down on the page, where fractions of a second would flicker. */
+export function wholeSeconds(ms: number): string {
+  return ms < 1_000 ? '0 s' : durationText(Math.floor(ms / 1_000) * 1_000)
+}
+
 /** Three significant digits below a thousand, whole numbers with separators above. */
 export function digits(value: number): string {
   const size = Math.abs(value)

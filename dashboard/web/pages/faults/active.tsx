@@ -3,7 +3,7 @@ import { type FaultView, faultText, type Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
 import { useCommandLine } from '../../components/command.tsx'
-import { durationText, timeOfDay } from '../../components/numbers.ts'
+import { timeOfDay, wholeSeconds } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { useReport } from '../../components/report.tsx'
 import { useTimeSelection } from '../../time-selection/selection.ts'
@@ -62,8 +62,4 @@ function timesOf({ order, sinceMs }: FaultView, atMs: number): string {
   return lastsMs === undefined
     ? `${since}, for ${wholeSeconds(atMs - sinceMs)}`
     : `${since}, ends in ${wholeSeconds(sinceMs + lastsMs - atMs)}`
-}
-
-function wholeSeconds(ms: number): string {
-  return ms < 1_000 ? '0 s' : durationText(Math.floor(ms / 1_000) * 1_000)
 }

@@ -3,7 +3,7 @@ import { Link, useNavigate } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { ValueOf } from '../../../server/views/index.ts'
 import { inDisplayOrder } from '../../components/display-order.ts'
-import { durationText, timeOfDay } from '../../components/numbers.ts'
+import { timeOfDay, wholeSeconds } from '../../components/numbers.ts'
 import { Head } from '../../components/panel.tsx'
 import { useKeys } from '../../keys/keys.ts'
 
@@ -59,10 +59,8 @@ function useScenarioKeys(names: readonly string[], chosen: string): void {
 
 function LastRun({ run, atMs }: { readonly run: ScenarioView['run']; readonly atMs: number }): ReactNode {
   if (run === undefined) return <span className="block font-normal text-ink3">not run yet</span>
-  if (run.endedMs === undefined) {
-    const seconds = Math.max(0, Math.floor((atMs - run.sinceMs) / 1_000))
-    return <span className="block">running, {seconds === 0 ? '0 s' : durationText(seconds * 1_000)}</span>
-  }
+  if (run.endedMs === undefined)
+    return <span className="block">running, {wholeSeconds(atMs - run.sinceMs)}</span>
   const hasPassed = run.result === 'as expected'
   return (
     <span className={`block font-normal ${hasPassed || run.result === 'stopped' ? 'text-ink2' : 'text-bad'}`}>

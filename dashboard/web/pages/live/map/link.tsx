@@ -3,7 +3,7 @@ import type { LinkView, Overview } from '@synod/cli/overview'
 import type { ReactNode } from 'react'
 import { lookOf } from '../../../components/groups.tsx'
 import { Menu } from '../../../components/menu.tsx'
-import { digits, durationText } from '../../../components/numbers.ts'
+import { digits, durationText, wholeSeconds } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
 import { useSmoothed } from '../../../hooks/smoothed.ts'
 import { between } from '../../../marks/arrow.tsx'
@@ -175,10 +175,7 @@ export function impairmentText({ loss = {}, faultyTypes = [] }: LinkView): strin
 }
 
 export function Trouble({ link, atMs }: { readonly link: LinkView; readonly atMs: number }): ReactNode {
-  const since =
-    link.sinceMs === undefined
-      ? ''
-      : durationText(Math.max(0, Math.floor((atMs - link.sinceMs) / 1_000) * 1_000))
+  const since = link.sinceMs === undefined ? '' : wholeSeconds(atMs - link.sinceMs)
   if (link.cut === undefined) return <span className="text-ink2">no response</span>
   return (
     <span className="block text-center text-bad">

@@ -3,7 +3,7 @@ import { isAside, isDown, type NodeView, type Overview } from '@synod/cli/overvi
 import type { ReactNode } from 'react'
 import { GroupDot, type Role } from '../../../components/groups.tsx'
 import { Menu } from '../../../components/menu.tsx'
-import { counted, digits, durationText } from '../../../components/numbers.ts'
+import { counted, digits, wholeSeconds } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
 import { useSmoothed } from '../../../hooks/smoothed.ts'
 import { compactSize, type Point, type Size } from './geometry.ts'
@@ -186,8 +186,7 @@ function Down({
   readonly overview: Overview
   readonly isSmall: boolean
 }): ReactNode {
-  const seconds = sinceMs === undefined ? undefined : Math.floor((atMs - sinceMs) / 1_000)
-  const since = seconds === undefined ? '' : ` for ${durationText(Math.max(0, seconds) * 1_000)}`
+  const since = sinceMs === undefined ? '' : ` for ${wholeSeconds(atMs - sinceMs)}`
   // If no node responds, the dashboard may be the one that is cut off.
   const isUnconfirmed = state === 'silent' && !Object.values(nodes).some(other => other.state === 'ready')
   const words = `${state === 'paused' ? 'paused' : isUnconfirmed ? 'silent' : 'down'}${since}`
