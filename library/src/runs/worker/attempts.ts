@@ -143,7 +143,7 @@ export class Attempts {
         )
       }
       if (nowMs >= leaveAtMs) call.abortForShutdown(shuttingDown, shutdownMs())
-      if (!client.holds(fence)) call.abort('another process took over the saga', graceEndsMs)
+      if (!client.holds(fence)) call.abort('another process took over the run', graceEndsMs)
       if (nowMs >= client.abortAtMs) call.abort('its lease could not be renewed', never)
       if (nowMs >= call.abandonAtMs) break
       if (nowMs >= (overdueAtMs ?? never)) {
