@@ -60,7 +60,7 @@ export interface ApplicationPorts extends WorkerOptions {
   /** That of the node, if this process has one. */
   readonly budget?: Budget | undefined
   /** Records the calls. */
-  readonly log?: (Pick<CallLog, 'run'> & Partial<Pick<CallLog, 'sample'>>) | undefined
+  readonly log?: (Pick<CallLog, 'run'> & Partial<Pick<CallLog, 'sample' | 'countRejected'>>) | undefined
   /** Without it, the functions are not counted, as in a simulation. */
   readonly onFunctionCounts?: CountsListener | undefined
   /** The attributes of all spans. Without them it creates no spans, as in a simulation (OT9). */

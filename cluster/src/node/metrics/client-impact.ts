@@ -1,4 +1,7 @@
-/** What the callers of `connect` clients have experienced. A call can span several requests and nodes, so only its client knows. */
+/**
+ * What the callers of `connect` clients have experienced. A call can span several requests and nodes, so only its client knows.
+ * A member adds its own calls that it has not admitted.
+ */
 import { z } from 'zod'
 
 export interface ClientImpact {

@@ -6,6 +6,7 @@ import { type CallSpan, callerTrace } from '@synod/cluster/client/tracing.ts'
 import type { DashboardAddress } from '@synod/cluster/node/gateway/dashboard-address.ts'
 import type { Principal } from '@synod/cluster/node/gateway/principal.ts'
 import type { OpenRequest, RequestRecorder } from '@synod/cluster/node/gateway/request-recorder.ts'
+import type { ImpactSum } from '@synod/cluster/node/metrics/client-impact.ts'
 import type { Latencies, RequestOutcome, RequestRole } from '@synod/cluster/node/metrics/latencies.ts'
 import { isRun, originOf, reportingClient } from '@synod/cluster/recording/origin.ts'
 import { hexOf } from '@synod/runtime/host'
@@ -18,15 +19,16 @@ export interface CallLogPorts {
   url(): string | undefined
   readonly edge: RequestRecorder
   readonly latencies: Latencies
+  readonly clientImpact?: Pick<ImpactSum, 'add'> | undefined
   readonly dashboard: Pick<DashboardAddress, 'url'>
 }
 
 /** Times the calls of a member or a client, and passes them to `edge`. */
 export class CallTimer {
-  readonly #ports: Pick<CallLogPorts, 'edge' | 'latencies'>
+  readonly #ports: Omit<CallLogPorts, 'url' | 'dashboard'>
   readonly #client: string
 
-  constructor(ports: Pick<CallLogPorts, 'edge' | 'latencies'>, client: string) {
+  constructor(ports: Omit<CallLogPorts, 'url' | 'dashboard'>, client: string) {
     this.#ports = ports
     this.#client = client
   }
@@ -63,6 +65,11 @@ export class CallTimer {
       latencies.record(name, outcome, open.endedMs - open.beganMs, role)
       meter?.end(open.endedMs - open.beganMs, result)
     }
+  }
+
+  /** [FN8] Counts a call that admission control has rejected. It never starts, so it has no record. */
+  countRejected(): void {
+    this.#ports.clientImpact?.add({ longestMs: 0, unavailable: 1, unknown: 0 })
   }
 
   /** [FN6] Records a run of a live query, which has ended. */
@@ -142,8 +149,8 @@ function traced(error: unknown, seen: Traced): unknown {
   return new Kind(withTrace(error.message, seen), seen.trace)
 }
 
-/** An error of the application's own code refuses the call: nothing has changed. */
+/** An error of the application's own code refuses the call. That includes a step that has parked its saga. */
 export function outcomeOf(error: unknown): RequestOutcome {
-  if (error instanceof IndefiniteError) return 'unknown'
+  if (error instanceof IndefiniteError) return error.code === 'SYNOD_SAGA_PARKED' ? 'refused' : 'unknown'
   return error instanceof Unavailable ? 'unavailable' : 'refused'
 }

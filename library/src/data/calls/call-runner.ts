@@ -3,7 +3,7 @@
 import { type Attributes, SpanKind } from '@opentelemetry/api'
 import { type CallSpan, databaseSpan, isTracing, traceCall } from '@synod/cluster/client/tracing.ts'
 import type { OpenRequest } from '@synod/cluster/node/gateway/request-recorder.ts'
-import { originAttributes, originOf } from '@synod/cluster/recording/origin.ts'
+import { isRun, originAttributes, originOf } from '@synod/cluster/recording/origin.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import type { Caller } from '../model/environment.ts'
 import { type FunctionName, labelOf } from '../model/function-names.ts'
@@ -12,9 +12,9 @@ import { CallMeter, type FunctionStats } from './function-stats.ts'
 import { refuseInBody } from './nested-calls.ts'
 import { type CallCost, OpenCalls, type OpenCallsPorts } from './open-calls.ts'
 
-export interface CallRunnerPorts extends OpenCallsPorts {
+export interface CallRunnerPorts extends Omit<OpenCallsPorts, 'onRejected'> {
   readonly cluster: object
-  readonly log: Pick<CallLog, 'run'> | undefined
+  readonly log: (Pick<CallLog, 'run'> & Partial<Pick<CallLog, 'countRejected'>>) | undefined
   readonly stats?: FunctionStats | undefined
   /** Undefined if the application creates no spans. */
   readonly spanAttributes: Attributes | undefined
@@ -42,7 +42,12 @@ export class CallRunner {
 
   constructor(ports: CallRunnerPorts) {
     this.#ports = ports
-    this.#open = new OpenCalls(ports)
+    this.#open = new OpenCalls({
+      ...ports,
+      onRejected: (details: CallDetails | undefined) => {
+        if (!details?.isBackground && !isRun(originOf(details?.label))) ports.log?.countRejected?.()
+      },
+    })
   }
 
   /** `name`: like `seats.hold`, `seats list` or `transaction`. */

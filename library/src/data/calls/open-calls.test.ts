@@ -6,7 +6,7 @@ import { argumentBytesOf, type CallCost, OpenCalls } from './open-calls.ts'
 
 /** By default, two calls fill the reserve, and each tick may start one more. */
 function setUp(limitBytes = 256 << 10) {
-  const state = { nowMs: 0, heapShare: 0.6 }
+  const state = { nowMs: 0, heapShare: 0.6, rejected: 0 }
   const timers: (() => void)[] = []
   const schedule = (_ms: number, run: () => void) => {
     timers.push(run)
@@ -19,6 +19,7 @@ function setUp(limitBytes = 256 << 10) {
     pacer: new CallPacer({ ...environment, defer: run => void setImmediate().then(run) }),
     deadlineMs: 1_000,
     heap: { limitBytes, usedBytes, oldUsedBytes: usedBytes },
+    onRejected: () => void state.rejected++,
   })
   const ends = new Map<string, () => void>()
   return {
@@ -155,4 +156,25 @@ test('[AP15] a shutdown waits for every call of the application, but only briefl
     await finish('c')
     expect(hasEnded).toBe(true)
   }
+})
+
+test('[FN8] each rejection is counted, whether immediate or after a wait', async () => {
+  const { call, tick, state } = setUp()
+  let failed = 0
+  for (let at = 0; at < 100; at++) call(`${at}`).catch(() => failed++)
+  expect(state.rejected).toBeGreaterThan(0)
+  await tick(950)
+  await tick()
+  expect([failed, state.rejected]).toEqual([98, 98])
+})
+
+test('[FU1] the heap of waiting calls excludes their arguments, which may be shared', async () => {
+  const { call, calls, finish } = setUp()
+  for (const name of 'ab') void call(name)
+  void call('c', { argumentBytes: 1_000 })
+  void call('d', { kind: 'transaction' })
+  expect(calls.waitingBytes).toBe(3 * 2_048)
+  await finish('ab')
+  await finish('c')
+  expect(calls.waitingBytes).toBe(0)
 })

@@ -20,6 +20,8 @@ export interface OpenCallsPorts {
   readonly pacer: CallPacer
   /** The limit is that of the old generation. The usage includes garbage. */
   readonly heap: { readonly limitBytes: number; usedBytes(): number; oldUsedBytes(): number }
+  /** For each call that is rejected for lack of memory, at once or after its wait. */
+  onRejected?(cost: CallCost | undefined): void
 }
 
 export interface CallCost {
@@ -88,6 +90,7 @@ export class OpenCalls {
   readonly #runs: Lane
   readonly #ended = Promise.withResolvers<void>()
   #count = 0
+  #waitingWeight = 0
   /** The part of `#count` that has started at once, and is background work. */
   #background = 0
   #isGraceOver = false
@@ -110,16 +113,18 @@ export class OpenCalls {
     const weight = cost?.kind === undefined ? 1 : 2
     const limit = Math.min(maxCalls, Math.floor(this.#ports.heap.limitBytes / heapBytesPerCall / weight))
     const bytes = weight * baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
-    if (this.#count >= limit) return this.#reject()
+    if (this.#count >= limit) return this.#reject(cost)
     const isAdmitted = lane.waitingBytes === 0 && lane.tryAcquire(bytes)
-    if (!isAdmitted && this.#isHeapFull()) return this.#reject()
+    if (!isAdmitted && this.#isHeapFull()) return this.#reject(cost)
     this.#count += 1
-    return isAdmitted ? this.#execute(lane, bytes, call, 0, cost) : this.#enqueue(lane, bytes, call)
+    return isAdmitted
+      ? this.#execute(lane, bytes, call, 0, cost)
+      : this.#enqueue(lane, bytes, weight, call, cost)
   }
 
-  /** An estimate of the heap that the waiting calls take. */
+  /** The heap that the waiting calls take without their arguments, which they may share with each other. */
   get waitingBytes(): number {
-    return (this.#calls.waitingBytes + this.#runs.waitingBytes) / runningFactor
+    return (this.#waitingWeight * baseBytes) / runningFactor
   }
 
   /** Rejects later calls. Resolves when the others have ended, which each does by its deadline. */
@@ -134,7 +139,8 @@ export class OpenCalls {
     return this.#ended.promise.finally(cancel)
   }
 
-  #reject(): Promise<never> {
+  #reject(cost: CallCost | undefined): Promise<never> {
+    this.#ports.onRejected?.(cost)
     this.#rejection ??= Promise.reject(
       unavailable(
         this.#count >= maxCalls
@@ -152,16 +158,25 @@ export class OpenCalls {
   }
 
   /** `then` preserves the caller's async context, and takes less memory than an async function. */
-  #enqueue<Result>(lane: Lane, bytes: number, call: Call<Result>): Promise<Result> {
+  #enqueue<Result>(
+    lane: Lane,
+    bytes: number,
+    weight: number,
+    call: Call<Result>,
+    cost?: CallCost,
+  ): Promise<Result> {
     this.#scheduleTick()
     lane.waitingBytes += bytes
+    this.#waitingWeight += weight
     return new Promise<number | Unavailable>(resume => {
       const sinceMs = this.#ports.environment.nowMs()
       lane.enqueue({ bytes, sinceMs, resume }, sinceMs)
     }).then(waited => {
       lane.waitingBytes -= bytes
-      if (typeof waited !== 'number') throw waited
-      return this.#execute(lane, bytes, call, waited)
+      this.#waitingWeight -= weight
+      if (typeof waited === 'number') return this.#execute(lane, bytes, call, waited)
+      this.#ports.onRejected?.(cost)
+      throw waited
     })
   }
 
@@ -227,7 +242,7 @@ export class OpenCalls {
   #isHeapFull(): boolean {
     const { heap } = this.#ports
     const usedBytes = heap.usedBytes()
-    const estimatedBytes = this.waitingBytes
+    const estimatedBytes = (this.#calls.waitingBytes + this.#runs.waitingBytes) / runningFactor
     this.#minUsedBytes = estimatedBytes === 0 ? usedBytes : Math.min(this.#minUsedBytes, usedBytes)
     const waitingBytes = Math.min(estimatedBytes, usedBytes - this.#minUsedBytes)
     return (

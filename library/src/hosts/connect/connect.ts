@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import { checkedOptions, checkedTls, checkUrls } from '@synod/cluster/client/options.ts'
 import { detached } from '@synod/cluster/client/tracing.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
+import type { OpenRequest } from '@synod/cluster/node/gateway/request-recorder.ts'
 import { flushStandardError, withStandardError } from '@synod/cluster/node/logging/standard-error.ts'
 import { usageError } from '@synod/runtime/protocol'
 import { type App, Application } from '../../application/application.ts'
@@ -26,7 +27,7 @@ import type { Saga } from '../../runs/journal/definition.ts'
 import { type WorkerOptions, workerSettings } from '../../runs/worker/worker-options.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { callReporter } from './call-reports.ts'
-import { impactReporter } from './impact-reports.ts'
+import { ImpactReporter } from './impact-reports.ts'
 import { MemberPool } from './member-pool.ts'
 import { ClientCalls, type ClientMetricPorts, clientMetrics, reportCounts } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
@@ -143,11 +144,13 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const warn = warningsTo(toLogger, () => logger !== undefined)
-    const [reportCall, reportImpact] = [callReporter(pool, token), impactReporter(pool, environment)]
-    const calls = new ClientCalls(environment, call => {
+    const reportCall = callReporter(pool, token)
+    const impact = new ImpactReporter(pool, environment)
+    const onCallEnded = (call: OpenRequest): void => {
       reportCall(call)
-      reportImpact(call)
-    })
+      impact.onCallEnded(call)
+    }
+    const calls = new ClientCalls(environment, onCallEnded, impact)
     let reported: Promise<void> | undefined
     const started = Promise.withResolvers<void>()
     const app = new Application({
@@ -201,7 +204,7 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
       closing ??= wiring
         .end()
         .then(() => recorded)
-        .then(() => reported)
+        .then(async () => void (await Promise.all([reported, impact.flush()])))
         .finally(release)
       return closing
     }

@@ -1,6 +1,7 @@
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import { expect, test } from 'vitest'
-import { impactReporter } from './impact-reports.ts'
+import { SagaParked } from '../../runs/journal/errors.ts'
+import { ImpactReporter } from './impact-reports.ts'
 import { ClientCalls } from './metrics.ts'
 
 function client() {
@@ -13,7 +14,8 @@ function client() {
     timers.push(fire)
     return () => undefined
   }
-  const calls = new ClientCalls({ nowMs: () => state.nowMs }, impactReporter(pool, { schedule }))
+  const reporter = new ImpactReporter(pool, { schedule })
+  const calls = new ClientCalls({ nowMs: () => state.nowMs }, call => reporter.onCallEnded(call), reporter)
   const call = (
     ms: number,
     { error, role, label }: { error?: Error; role?: 'background' | 'openEnded'; label?: string } = {},
@@ -25,7 +27,7 @@ function client() {
     return calls.run('seats.hold', 'a1', body, undefined, undefined, label, role).catch(() => undefined)
   }
   const tick = () => timers.splice(0).map(fire => fire()).length
-  return { state, reports, call, tick }
+  return { state, reports, call, tick, calls, reporter }
 }
 
 test('[FN8] one report counts all failed calls, and has the longest wait', async () => {
@@ -44,7 +46,7 @@ test("[FN8] fast calls, the application's own errors, background work and waits 
   await call(5, { error: new Error('sold out') })
   await call(5_000, { role: 'background', error: new Unavailable('no leader') })
   await call(5_000, { label: 'job mails' })
-  await call(5_000, { role: 'openEnded' })
+  await call(5_000, { role: 'openEnded', error: new SagaParked('card declined') })
   expect(tick()).toBe(0)
 })
 
@@ -58,4 +60,14 @@ test('[FN8] a report waits for a member, but not beyond the end of the client', 
   await call(2_000)
   Object.assign(state, { isReachable: false, isClosed: true })
   expect([tick(), tick(), reports.length]).toEqual([1, 0, 1])
+})
+
+test('[FN8] a flush sends the pending report once, with the calls that admission control has rejected', async () => {
+  const { reports, call, tick, calls, reporter } = client()
+  await call(5, { error: new Unavailable('no leader') })
+  calls.countRejected()
+  await reporter.flush()
+  expect(reports).toEqual([{ longestMs: 5, unavailable: 2, unknown: 0 }])
+  tick()
+  expect(reports).toHaveLength(1)
 })

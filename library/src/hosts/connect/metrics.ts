@@ -5,7 +5,7 @@ import { redact } from '@synod/cluster/node/logging/recent-lines.ts'
 import { type FunctionCounts, FunctionTable } from '@synod/cluster/node/metrics/function-counts.ts'
 import { Latencies } from '@synod/cluster/node/metrics/latencies.ts'
 import { gauge, type Metric, prometheus } from '@synod/cluster/node/metrics/metric.ts'
-import { CallTimer } from '../../data/calls/call-log.ts'
+import { type CallLogPorts, CallTimer } from '../../data/calls/call-log.ts'
 import { hello } from '../../data/groups/remote/client-protocol.ts'
 import type { Environment } from '../../data/model/environment.ts'
 import { type TelemetryPorts, telemetryOf } from '../../live/telemetry.ts'
@@ -16,10 +16,14 @@ import type { MemberPool } from './member-pool.ts'
 export class ClientCalls extends CallTimer {
   readonly #latencies: Latencies
 
-  constructor(clock: Pick<Environment, 'nowMs'>, ended: (call: OpenRequest) => void = () => undefined) {
+  constructor(
+    clock: Pick<Environment, 'nowMs'>,
+    ended: (call: OpenRequest) => void = () => undefined,
+    clientImpact?: CallLogPorts['clientImpact'],
+  ) {
     const edge = new RequestRecorder({ event: 0, number: () => 0, clock: () => clock.nowMs() }, ended)
     const latencies = new Latencies()
-    super({ edge, latencies }, '')
+    super({ edge, latencies, clientImpact }, '')
     this.#latencies = latencies
   }
 
