@@ -38,7 +38,7 @@ export function DeathLine({ death, past }: Props): ReactNode {
       <div className="min-w-0 pl-[26px]">
         <p className="font-semibold">{words}</p>
         <p className="text-ink2">{cost}</p>
-        <p className="mt-0.5 flex flex-wrap gap-x-4 text-ink2">
+        <p className="mt-0.5 flex flex-wrap gap-x-4 gap-y-2 text-ink2">
           <Link to="/incidents" search={{ incident: Math.ceil(death.fromMs) }} className={action}>
             Open incident
           </Link>
