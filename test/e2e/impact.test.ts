@@ -24,6 +24,14 @@ async function statusUrls(cluster: Cluster): Promise<Record<string, string>> {
   return mapValues((await view<Overview>(cluster, 'overview')).nodes, ({ url }) => `${url}/admin/now`)
 }
 
+/** The first leader of a group may still hand over to the preferred member, unless an operator has chosen the leader. */
+async function stableLeader(cluster: Cluster, group: string): Promise<string> {
+  const first = await cluster.leader(group)
+  const next = String(cluster.nodes.find(({ id }) => id !== first)?.id)
+  await cluster.run('lead', group, next)
+  return next
+}
+
 async function timedWrite(url: string): Promise<{ readonly isOk: boolean; readonly seconds: number }> {
   const sentMs = performance.now()
   const isOk = await fetch(url, { method: 'PUT', body: '1' }).then(
@@ -42,7 +50,7 @@ async function takeScreenshots(page: Page, name: string): Promise<void> {
 
 const deployments = [
   { name: 'the shop', app: undefined, path: 'kv/kv/', group: 'kv.0' },
-  { name: 'an application', app: 'impact-server.ts', path: '', group: undefined },
+  { name: 'an application', app: 'impact-server.ts', path: '', group: 'app.0' },
 ]
 
 for (const { name, app, path, group } of deployments) {
@@ -53,7 +61,7 @@ for (const { name, app, path, group } of deployments) {
       page,
       cluster,
     }) => {
-      const leader = await cluster.leader(group)
+      const leader = await stableLeader(cluster, group)
       await cluster.isolate(leader)
       // One write waits for the failover, and the one on the old leader waits until it fails.
       const follower = cluster.nodes.find(({ id }) => id !== leader)?.url
@@ -91,7 +99,7 @@ for (const { name, app, path, group } of deployments) {
       page,
       cluster,
     }) => {
-      const leader = await cluster.leader(group)
+      const leader = await stableLeader(cluster, group)
       const url = `${urlOf(cluster, leader)}/${path}`
       expect(await timedWrite(`${url}answered`)).toMatchObject({ isOk: true })
       const statuses = await statusUrls(cluster)
@@ -208,7 +216,7 @@ test('a paused node is not drawn as a leader, and a failed trace has the status 
   page,
   cluster,
 }) => {
-  const leader = await cluster.leader('kv.0')
+  const leader = await stableLeader(cluster, 'kv.0')
   const [other = '', entry = ''] = cluster.nodes.map(({ id }) => id).filter(id => id !== leader)
   await page.goto('/?win=60000')
   // No node can take over.
