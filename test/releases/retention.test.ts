@@ -26,7 +26,8 @@ test('[BU20] backups of 0.2.0 expire after the upgrade, but not through a new cl
       config,
       JSON.stringify({ cluster: 'shop', node: 'n1', members, data, secretFile: 'secret', backup }),
     )
-    const args = [join(source, 'cluster/src/cli/main.ts'), 'node', '--config', config]
+    const program = join(source, source === root ? 'cli/src/main.ts' : 'cluster/src/cli/main.ts')
+    const args = [program, 'node', '--config', config]
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] })
     const exited = once(child, 'exit')
     const seen = new Set<string>()
