@@ -53,6 +53,8 @@ test('the examples compile with the current types', async () => {
     join('synod', subpath),
     [`./${join('cluster/src/app', file)}`],
   ])
+  // Its entry point imports from outside the library, where the link does not lead.
+  paths.push(['synod/playwright', [join(root, 'cli/src/playwright/index.ts')]])
   const settings = {
     extends: join(root, 'tsconfig.json'),
     compilerOptions: { paths: Object.fromEntries(paths) },
