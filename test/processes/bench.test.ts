@@ -39,5 +39,5 @@ test('the table benchmark runs each workload on a restored table, in one process
     ...flags,
   ])
   const { figures } = JSON.parse(stdout).reports[0]
-  expect(figures.map(({ ours }: { ours: { rate: number } }) => ours.rate > 0)).toEqual(Array(14).fill(true))
+  expect(figures.map(({ ours }: { ours: { rate: number } }) => ours.rate > 0)).toEqual(Array(16).fill(true))
 })

@@ -34,8 +34,8 @@ test('a checkout tells who took part, and what it changed', async () => {
   const ordered = await order()
   const story = await storyOf(ordered)
   expect(story).toMatchObject({
-    // Without the place of its user.
-    asked: `Checkout of order ${ordered.order.split('~')[1]}`,
+    // The Data page finds the order by this ID.
+    asked: `Checkout of order ${ordered.order}`,
     ending: 'committed',
     missing: [],
   })
@@ -43,6 +43,7 @@ test('a checkout tells who took part, and what it changed', async () => {
   expect(story.changes).toContainEqual({
     ...{ group: 'orders.0', key: `orders/${ordered.order}`, field: 'paid' },
     ...{ before: false, after: true },
+    row: { keyspace: 'orders', key: ordered.order },
   })
 })
 
