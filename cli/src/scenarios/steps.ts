@@ -100,6 +100,18 @@ export async function transactionsIn(
 /** Leadership returns to the preferred member within this time, unless an operator has transferred it. */
 const handBackMs = 10_000
 
+/** Waits until no group is about to return its leadership to its preferred member. */
+export async function awaitStableLeaders(context: ScenarioContext): Promise<void> {
+  const settledAt = performance.now() + handBackMs
+  await until(context, electionMs, 'a group had no leader', ({ groups }) => {
+    const isLate = performance.now() >= settledAt
+    const isStable = Object.values(groups).every(({ leader, members }) =>
+      isLate ? leader !== undefined : leader === members[0],
+    )
+    return isStable || undefined
+  })
+}
+
 /** Assigns the role `leader` to the leader of the orders, once leadership is stable. */
 export function findLeader(context: ScenarioContext): Promise<string> {
   const settledAt = performance.now() + handBackMs
