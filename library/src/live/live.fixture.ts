@@ -7,7 +7,7 @@ import type { Tabs } from '../browser/tabs.ts'
 import type { LiveClient, QueryRef, QueryState, SessionOptions } from '../browser/types.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../hosts/simulation/process.ts'
 import { Program } from '../hosts/simulation/program.ts'
-import { within } from '../hosts/simulation/virtual-globals.ts'
+import { within, withVirtualGlobals } from '../hosts/simulation/virtual-globals.ts'
 import {
   actor,
   collection,
@@ -134,6 +134,6 @@ export function playLive<Api extends LiveApi>(
       await apps[0].get(Lot, 'warm').price()
       await program({ sim, apps, logs, endpoint, connect })
     }
-    return Promise.race([within(world, run), world.failure])
+    return withVirtualGlobals(() => Promise.race([within(world, run), world.failure]))
   })
 }

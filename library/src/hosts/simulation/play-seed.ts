@@ -13,7 +13,7 @@ import { immortal, nodesFor, Process, type ProcessOptions } from './process.ts'
 import { Program } from './program.ts'
 import { type Mortal, StepFaults } from './step-faults.ts'
 import { Storms } from './storms.ts'
-import { within } from './virtual-globals.ts'
+import { within, withVirtualGlobals } from './virtual-globals.ts'
 
 export interface ClusterOptions extends ProcessOptions {
   readonly seed: number
@@ -104,5 +104,5 @@ export async function playSeed(
     }
     await Promise.race([within(user, all), user.failure])
   }
-  await sim.play(play, { maxMs: Number.POSITIVE_INFINITY })
+  await withVirtualGlobals(() => sim.play(play, { maxMs: Number.POSITIVE_INFINITY }))
 }

@@ -199,3 +199,16 @@ describe('a simulated program', () => {
       expect([days >= 60, days < 60.01]).toEqual([true, true])
     }))
 })
+
+test('a failed simulation restores the globals, although its program never ends', async () => {
+  const globals = () => [Date, setTimeout, Math.random]
+  const before = globals()
+  const failing = simulate({ actors: [], seeds: 1, faults: false }, () => {
+    setTimeout(() => {
+      throw new Error('a callback failed')
+    })
+    return new Promise(() => undefined)
+  })
+  await expect(failing).rejects.toThrow('a callback failed')
+  expect(globals()).toEqual(before)
+})

@@ -23,18 +23,23 @@ export interface VirtualWorld {
 
 const worlds = new AsyncLocalStorage<VirtualWorld>()
 preserveInBackground(worlds)
-/** How many programs run. */
+/** How many simulations run. */
 let running = 0
 let restore = () => {}
 
-/** Runs a program that sees the clock, timers and randomness of this world. */
-export async function within<T>(world: VirtualWorld, program: () => Promise<T>): Promise<T> {
+/** Replaces the globals until the simulation ends. Its programs cannot mark that time, because a failure leaves them pending. */
+export async function withVirtualGlobals<T>(simulation: () => Promise<T>): Promise<T> {
   if (running++ === 0) restore = replaceAll()
   try {
-    return await worlds.run(world, program)
+    return await simulation()
   } finally {
     if (--running === 0) restore()
   }
+}
+
+/** Runs a program that sees the clock, timers and randomness of this world. Call it inside `withVirtualGlobals`. */
+export async function within<T>(world: VirtualWorld, program: () => Promise<T>): Promise<T> {
+  return await worlds.run(world, program)
 }
 
 type Virtual = (world: VirtualWorld, ...args: never[]) => unknown
