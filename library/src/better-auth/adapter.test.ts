@@ -512,7 +512,7 @@ test('a dependent that moves to another owner during a deletion in batches keeps
 
 test('the guide shows the code of the auction', () => {
   const read = (path: string) =>
-    readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8').replace(/^ +/gm, '')
+    readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8').replace(/^ +/gm, '')
   const blocks = [...read('../docs/how-to/sign-in.md').matchAll(/```tsx?\n\/\/ from (\S+)\n(.*?)```/gs)]
   expect(blocks).toHaveLength(7)
   for (const [, file, code] of blocks) expect(read(`examples/auction/${file}`)).toContain(code)

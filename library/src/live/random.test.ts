@@ -9,6 +9,7 @@ import { sliceLimits } from '../data/budget/time-slices.ts'
 import {
   type Application,
   type Database,
+  IndefiniteError,
   range as indexRange,
   mutation,
   PublicError,
@@ -16,6 +17,7 @@ import {
   serve,
   simulate,
   type Transaction,
+  Unavailable,
 } from '../index.ts'
 import { overrideLimits, range } from '../runs/workflows/workflows.fixture.ts'
 import { Lot, observe, sleep } from './live.fixture.ts'
@@ -215,19 +217,30 @@ async function until(condition: () => boolean, timeoutMs: number): Promise<void>
     expect(Date.now()).toBeLessThan(dueMs)
 }
 
+/** The call is idempotent, and a storm can outlast its deadline. */
+async function setPrice(app: Application, key: string, price: number): Promise<void> {
+  for (;;) {
+    try {
+      return void (await app.get(Lot, key).set({ price }))
+    } catch (error) {
+      if (!(error instanceof Unavailable || error instanceof IndefiniteError)) throw error
+    }
+  }
+}
+
 /** Three days, in each of which the functions misbehave for a while. One query never recovers. */
 async function liveForDays(app: Application, timeoutMs: number) {
   const live = serve(app, { api: mixedApi, authenticate: ({ token = '' }) => ({ user: token }) })
   const writers = ['u1', 'u2'].map(token => live.client({ token, timeoutMs: 600_000 }))
   const hasty = live.client({ token: 'u3', timeoutMs: 3_000 })
   const clients = [...writers, hasty]
-  await app.get(Lot, 'broken').set({ price: 1 })
+  await setPrice(app, 'broken', 1)
   observe(pick(clients).badQuery, [pick(faults), 'broken'])
   const counts = clients.map(client => observe(client.count))
   const recovering = faults.map(fault => observe(pick(clients).badQuery, [fault, 'switch']))
   const results = new Map<string, number>()
   for (const day of range(3)) {
-    await app.get(Lot, 'switch').set({ price: 2 * day + 1 })
+    await setPrice(app, 'switch', 2 * day + 1)
     const failing = range(3).map(() => expect(hasty.badMutation(pick(faults))).rejects.toThrow())
     const write = async (client: typeof hasty, number: number) => {
       for (const at of range(5)) {
@@ -242,7 +255,7 @@ async function liveForDays(app: Application, timeoutMs: number) {
       () => counts.every(({ last, data }) => data() === results.size && !last()?.isStale),
       timeoutMs,
     )
-    await app.get(Lot, 'switch').set({ price: 2 * day + 2 })
+    await setPrice(app, 'switch', 2 * day + 2)
     await until(() => recovering.every(({ data }) => data() === 2 * day + 2), timeoutMs + 45_000)
     await sleep(24 * hourMs)
   }

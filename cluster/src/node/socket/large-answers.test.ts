@@ -12,6 +12,15 @@ import { windowBytes } from './read-queue.ts'
 import { serveClients } from './socket.ts'
 import { closeCodes } from './socket-codes.ts'
 
+// The tests advance the periodic check, but not the deadlines of requests, which also use `setTimeout`.
+vi.mock('@synod/runtime/host', async original => ({
+  ...(await original<object>()),
+  alignedInterval(run: () => void, intervalMs: number) {
+    const timer = setInterval(run, intervalMs)
+    return { stop: () => clearInterval(timer) }
+  },
+}))
+
 const valueBytes = 1_000_000
 const value = 'x'.repeat(valueBytes)
 const large = { type: 'read', keys: [{ keyspace: 'kv', key: 'large' }], deadlineMs: 60_000 }

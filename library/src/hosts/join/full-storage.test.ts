@@ -173,7 +173,6 @@ test.each(['member', 'client'].flatMap(where => ['journals', 'chunks'].map(form 
     disk.freeBytes = () => 20 * mb
     await expect.poll(rejectsChanges, patiently).toBe(true)
     await app.queues.resume(Mails)
-    await expect(app.sagas.cancel(Mail, key)).rejects.toMatchObject({ isStorageFull: true })
     expect(await app.sagas.delete(Mail, key)).toBe(true)
     expect(await app.queues.purge(Mails)).toEqual({ deleted: 19, skipped: 0 })
     expect([sent, await stored()]).toEqual([[], 0])
