@@ -167,3 +167,15 @@ test('[SC9] a stored actor keeps the value with which a counter was added', () =
     await app.get(Sparse, 'eve').create()
     expect(await creditOf('eve', Sparse)).toBe(7)
   }))
+
+test('[SC9] a release that only an empty type accepts keeps the defaults, for the rows that older code then writes', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const [older, oldest] = [connect({ actors: [] }), connect({ actors: [] })]
+    const [first, second] = [{ name: '' }, { name: '', rank: 1, note: '' }]
+    for (const state of [first, second]) await start(app, release(state))
+    const [Oldest, Older] = [await start(oldest, release(first)), await start(older, release(second))]
+    const Retyped = await start(app, release({ name: '', rank: 2, note: 0 }))
+    await oldest.get(Oldest, 'ann').create({})
+    expect((await older.read(Older, 'ann')).state).toMatchObject({ rank: 1, note: '' })
+    expect((await app.read(Retyped, 'ann')).state).toMatchObject({ rank: 1, note: 0 })
+  }))
