@@ -194,6 +194,11 @@ class Series implements Model {
     const [previous, failed] = this.#releases.slice(-2)
     if (previous === undefined || failed?.change !== 'step') return
     if (![...this.rows.values()].every(row => isReadable(failed, row))) return
+    const next = withStep(this.random, previous)
+    // [SC5] A definition that has started before keeps the record, so later releases would have to hide the fields of `failed`.
+    const hasNames = ({ version, names }: Release): boolean =>
+      version === next.version && isDeepStrictEqual(names, next.names)
+    if (!hasNames(failed) && this.#allReleases.some(hasNames)) return
     const type = this.#define(failed)
     const app = this.#deployment.connect({ actors: [] })
     await start(app, type)
@@ -203,7 +208,7 @@ class Series implements Model {
     this.#releases.pop()
     this.#backup = undefined
     this.events.add('a replaced step')
-    await this.#release(withStep(this.random, previous))
+    await this.#release(next)
   }
 
   async #write(writer: Running, key: string, hasPassedCheck = false): Promise<void> {
