@@ -117,7 +117,12 @@ function runMembers(run: Run, protocol: string): void {
     const all = { ...initial, group: 'all', members: nodes }
     const remembers: typeof votes = (_sim, node, name) => {
       if (name === all.group) return sim.status(node) === 'running'
-      return name === nextLog ? planner.remembers(node) : votes(sim, node, name)
+      if (name === nextLog) return planner.remembers(node)
+      // A member that has not joined the present log yet reports its vote in the former one.
+      const { present } = planner
+      return (
+        votes(sim, node, name) && (!present.members.includes(node) || logKeys(sim, node, present).length > 0)
+      )
     }
     planner.logs.push(all)
     loseMemory(run, planner.logs, drawn.faultsMs, remembers)
@@ -267,10 +272,14 @@ function during(name: string, members: () => readonly NodeId[]): Pick<GroupConfi
 
 /** Whether a member may still keep the log of this configuration. The rows of one that is down may be damaged. */
 function isKept(sim: Simulation, config: GroupConfig): boolean {
-  const { members, protocol } = config
-  const log = `${replications[protocol]?.log}/${logName(config)}` as ActorId
-  const keys = (node: NodeId) => [...sim.storage(node).rows(log).entries()].map(([key]) => key)
-  return members.some(node => sim.status(node) !== 'running' || keys(node).some(key => key !== 'ended'))
+  return config.members.some(
+    node => sim.status(node) !== 'running' || logKeys(sim, node, config).some(key => key !== 'ended'),
+  )
+}
+
+function logKeys(sim: Simulation, node: NodeId, config: GroupConfig): string[] {
+  const log = `${replications[config.protocol]?.log}/${logName(config)}` as ActorId
+  return [...sim.storage(node).rows(log).entries()].map(([key]) => key)
 }
 
 /** [RP14, RP15] A node that has left the group must delete its data. */
