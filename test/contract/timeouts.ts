@@ -33,7 +33,6 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'library/src/data/groups/remote/server.ts': ['maxChunkMs'],
   'cluster/src/client/router.ts': ['askMs'],
   'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
-  // Learning the version of a new cluster
   // Failure detection. An election or a new connection would drop claims and repeat requests.
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
   'actors/src/paxos/leading.ts': ['silenceTicks'],
