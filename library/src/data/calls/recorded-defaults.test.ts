@@ -171,11 +171,17 @@ test('[SC9] a stored actor keeps the value with which a counter was added', () =
 test('[SC9] a release that only an empty type accepts keeps the defaults, for the rows that older code then writes', () =>
   deploy({ actors: [] }, async ({ members: [app], connect }) => {
     const [older, oldest] = [connect({ actors: [] }), connect({ actors: [] })]
-    const [first, second] = [{ name: '' }, { name: '', rank: 1, note: '' }]
+    const [first, second] = [{ name: '' }, { name: '', rank: 1, note: '', age: null, home: { a: 1 } }]
     for (const state of [first, second]) await start(app, release(state))
     const [Oldest, Older] = [await start(oldest, release(first)), await start(older, release(second))]
-    const Retyped = await start(app, release({ name: '', rank: 2, note: 0 }))
+    const Retyped = await start(app, release({ name: '', rank: 2, note: 0, age: 0, home: { b: 2 } }))
     await oldest.get(Oldest, 'ann').create({})
     expect((await older.read(Older, 'ann')).state).toMatchObject({ rank: 1, note: '' })
-    expect((await app.read(Retyped, 'ann')).state).toMatchObject({ rank: 1, note: 0 })
+    expect((await app.read(Retyped, 'ann')).state).toEqual({
+      name: '',
+      rank: 1,
+      note: 0,
+      age: 0,
+      home: { b: 2 },
+    })
   }))

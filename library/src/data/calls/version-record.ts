@@ -85,8 +85,10 @@ export function withDefinition(
   const known = versions.find(entry => entry.version === version)
   const inherits = !isEmpty || isRecorded(actor, declared, versions)
   const [history, base] = inherits ? [versions, known] : [[], undefined]
-  // [SC9] Even an empty type keeps its defaults, because older code may still write rows that lack a field.
-  const retained = recordedDefaults(actor, versions, initial.fields)
+  // [SC9] An empty type keeps the defaults of its unchanged fields, because older code may still write rows that lack them.
+  const stored = storedShapes(actor, versions) ?? {}
+  const changed = inherits ? [] : Object.keys(stored).filter(name => !valuesEqual(stored[name], shapes[name]))
+  const retained = without(recordedDefaults(actor, versions, initial.fields), changed)
   const clockFields = clockFieldsOf(versions, initial.fields, varying)
   const unfixed = [...varying, ...clockFields].filter(name => !Object.hasOwn(retained, name))
   // [SC2] A field stays when a definition lacks it, because that may be the previous release during a deployment.
