@@ -29,11 +29,14 @@ export interface CallDetails extends CallCost {
   readonly function?: FunctionName | undefined
   /** For traces, if the call is only a part of a function, or is background work. Default: the label of `function`. */
   readonly label?: string | undefined
+  /** An operator's request, which no incident counts. */
+  readonly isUnrecorded?: true
 }
 
 type Call<Result> = (caller: Caller) => Promise<Result>
 
 export const inBackground: CallDetails = { isBackground: true }
+const withoutRecord: CallDetails = { isUnrecorded: true }
 const runKinds: ReadonlySet<FunctionName['kind']> = new Set(['job', 'workflow', 'saga'])
 
 export class CallRunner {
@@ -45,7 +48,8 @@ export class CallRunner {
     this.#open = new OpenCalls({
       ...ports,
       onRejected: (details: CallDetails | undefined) => {
-        if (!details?.isBackground && !isRun(originOf(details?.label))) ports.log?.countRejected?.()
+        if (details?.isBackground || details?.isUnrecorded) return
+        if (!isRun(originOf(details?.label))) ports.log?.countRejected?.()
       },
     })
   }
@@ -124,7 +128,7 @@ export class CallRunner {
 
   /** Like `admit`, but leaves no entry in the recording. */
   unrecorded<Result>(call: Call<Result>): Promise<Result> {
-    return this.#open.run(async waitedMs => call({ dueAt: await this.#ports.begin(waitedMs) }))
+    return this.#open.run(async waitedMs => call({ dueAt: await this.#ports.begin(waitedMs) }), withoutRecord)
   }
 
   get waitingBytes(): number {
