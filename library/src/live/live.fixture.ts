@@ -94,7 +94,7 @@ export function playLive<Api extends LiveApi>(
   { seed = 1, limits, authenticate = ({ token = 'guest' }) => ({ user: token }), ...options }: Options = {},
 ) {
   const sim = new Simulation({ seed, nodes: nodesFor(options.replicas) })
-  return sim.play(environment => {
+  const play = (environment: ConstructorParameters<typeof Program>[0]) => {
     const world = new Program(environment)
     const run = async () => {
       const logs: LiveCluster<Api>['logs'] = []
@@ -134,6 +134,7 @@ export function playLive<Api extends LiveApi>(
       await apps[0].get(Lot, 'warm').price()
       await program({ sim, apps, logs, endpoint, connect })
     }
-    return withVirtualGlobals(() => Promise.race([within(world, run), world.failure]))
-  })
+    return Promise.race([within(world, run), world.failure])
+  }
+  return withVirtualGlobals(() => sim.play(play))
 }
