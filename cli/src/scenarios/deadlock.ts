@@ -3,7 +3,7 @@ import { locate, type ShardMap, type TransactionsStatus } from '@synod/actors'
 import type { Overview } from '../overview/overview.ts'
 import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
 import { isPaid, must, orderOf, stocked } from './shop-requests.ts'
-import { awaitStableLeaders, electionMs, transactionsIn, until } from './steps.ts'
+import { electionMs, stableLeaders, transactionsIn, until } from './steps.ts'
 
 const slowMs = 1_500
 const maxConflicts = 3
@@ -37,7 +37,7 @@ export const deadlock: Scenario = {
 async function startConflict(context: ScenarioContext): Promise<string> {
   const [node = ''] = context.nodes
   // Paxos has a message `prepare` too, so an election would stall during the delay.
-  await awaitStableLeaders(context)
+  await stableLeaders(context)
   const { order, goods } = await until(context, electionMs, 'one node led both groups', async overview => {
     const item = await stocked(context, 1)
     const made = { order: (await orderOf(context, node, item)).order, goods: `${item}/count` }

@@ -100,27 +100,26 @@ export async function transactionsIn(
 /** Leadership returns to the preferred member within this time, unless an operator has transferred it. */
 const handBackMs = 10_000
 
-/** Waits until no group is about to return its leadership to its preferred member. */
-export async function awaitStableLeaders(context: ScenarioContext): Promise<void> {
+/** Waits until none of these groups is about to return its leadership to its preferred member. Resolves to their leaders. */
+export function stableLeaders(
+  context: ScenarioContext,
+  groupsIn = ({ groups }: Overview) => Object.values(groups),
+): Promise<readonly string[]> {
   const settledAt = performance.now() + handBackMs
-  await until(context, electionMs, 'a group had no leader', ({ groups }) => {
-    const isLate = performance.now() >= settledAt
-    const isStable = Object.values(groups).every(({ leader, members }) =>
-      isLate ? leader !== undefined : leader === members[0],
+  return until(context, electionMs, 'a group had no leader', overview => {
+    const groups = groupsIn(overview)
+    const leaders = groups.flatMap(({ leader, members }) =>
+      leader === members[0] || performance.now() >= settledAt ? (leader ?? []) : [],
     )
-    return isStable || undefined
+    return leaders.length === groups.length ? leaders : undefined
   })
 }
 
 /** Assigns the role `leader` to the leader of the orders, once leadership is stable. */
-export function findLeader(context: ScenarioContext): Promise<string> {
-  const settledAt = performance.now() + handBackMs
-  return until(context, electionMs, 'there was no orders leader', overview => {
-    const { leader, members } = ordersIn(overview)[1]
-    if (leader !== members[0] && performance.now() < settledAt) return undefined
-    if (leader !== undefined) context.cast.leader = leader
-    return leader
-  })
+export async function findLeader(context: ScenarioContext): Promise<string> {
+  const [leader = ''] = await stableLeaders(context, overview => [ordersIn(overview)[1]])
+  context.cast.leader = leader
+  return leader
 }
 
 export function others({ nodes, cast }: ScenarioContext): string[] {
