@@ -84,7 +84,7 @@ export function withDefinition(
   const { initial, varying, shapes } = declared
   const known = versions.find(entry => entry.version === version)
   const inherits = !isEmpty || isRecorded(actor, declared, versions)
-  const [history, base] = inherits ? [versions, known] : [[], undefined]
+  const base = inherits ? known : undefined
   // [SC9] An empty type keeps the defaults of its unchanged fields, because older code may still write rows that lack them.
   const stored = storedShapes(actor, versions) ?? {}
   const changed = inherits ? [] : Object.keys(stored).filter(name => !valuesEqual(stored[name], shapes[name]))
@@ -101,7 +101,7 @@ export function withDefinition(
   const optional = Object.keys(shapes).filter(name => shapes[name] === 'undefined')
   const digest = digestOf(shapes, removed)
   const clientFields = versions.at(-1)?.clientFields?.filter(name => !Object.hasOwn(shapes, name))
-  const recordedCounters = history.at(-1)?.counters
+  const recordedCounters = inherits ? versions.at(-1)?.counters : undefined
   // Without `alwaysStore`, a new actor can lack a counter too, and must get the current default.
   const counters = { ...recordedCounters, ...initial.counters, ...(alwaysStore && recordedCounters) }
   const {
@@ -125,7 +125,7 @@ export function withDefinition(
     ...((optional.length > 0 || known?.optional) && { optional }),
     ...(clientFields && { clientFields }),
     ...recordOfSteps(actor, known),
-    shapes: mergeShapes(storedShapes(actor, history) ?? {}, shapes),
+    shapes: mergeShapes(inherits ? stored : {}, shapes),
     digests: digests.includes(digest) ? digests : [...digests, digest].slice(-maxDigests),
     ...(partialDigest !== undefined && !isCompleted && { partialDigest }),
   }

@@ -27,7 +27,7 @@ preserveInBackground(worlds)
 let running = 0
 let restore = () => {}
 
-/** Replaces the globals until the simulation ends. Its programs cannot mark that time, because a failure leaves them pending. */
+/** Replaces the globals until the simulation ends. It does not wait for the programs, because a failure can leave them pending. */
 export async function withVirtualGlobals<T>(simulation: () => Promise<T>): Promise<T> {
   if (running++ === 0) restore = replaceAll()
   try {
