@@ -47,8 +47,8 @@ test('no seat is sold twice, no money is lost, and every hold ends', { timeout: 
     { actors, seeds: 300 },
     app => Promise.all(customers.map(by => visit(app, by))),
     async (app, tickets) => {
-      // A timer can be late if all processes restart while most of their clocks are wrong.
-      await sleep(2 * holdMs)
+      // If all processes restart while most clocks are wrong, a timer is late by the idle time before: up to 0.3 holds here.
+      await sleep(1.3 * holdMs + 30_000)
       const { takings = 0 } = await read(app, '/shows/abba')
       let [sold, money] = [0, takings]
       for (const seat of seats) {

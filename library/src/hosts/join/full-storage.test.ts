@@ -173,6 +173,9 @@ test.each(['member', 'client'].flatMap(where => ['journals', 'chunks'].map(form 
     disk.freeBytes = () => 20 * mb
     await expect.poll(rejectsChanges, patiently).toBe(true)
     await app.queues.resume(Mails)
+    // [FU34] A cancellation shrinks a journal, and so is allowed. A job in a chunk would first need a journal.
+    if (form === 'chunks')
+      await expect(app.sagas.cancel(Mail, key)).rejects.toMatchObject({ isStorageFull: true })
     expect(await app.sagas.delete(Mail, key)).toBe(true)
     expect(await app.queues.purge(Mails)).toEqual({ deleted: 19, skipped: 0 })
     expect([sent, await stored()]).toEqual([[], 0])
