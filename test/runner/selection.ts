@@ -106,6 +106,7 @@ export const slowUnitFiles: readonly string[] = [
   'library/src/hosts/simulation/step-faults.test.ts',
   'library/src/data/timers/dates-simulated.test.ts',
   'library/src/data/timers/messages-random.test.ts',
+  'library/src/data/timers/messages-stall.test.ts',
   'library/src/data/timers/outbox.test.ts',
   'library/src/data/transactions/queries-simulated.test.ts',
   'test/integration/serializable-simulated.test.ts',

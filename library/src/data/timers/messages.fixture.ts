@@ -1,6 +1,8 @@
-/** Tickets that release their agents, and peers that exchange numbered messages. */
+/** Tickets that release their agents, peers that exchange numbered messages, and clocks that send on a schedule. */
 import { z } from 'zod'
+import type { Process } from '../../hosts/simulation/process.ts'
 import { actor, type Context } from '../../index.ts'
+import { messageAgeMetric } from './message-ages.ts'
 
 /** The keys of the receivers whose methods throw. */
 export const broken = new Set<string>()
@@ -93,3 +95,46 @@ export function differences(peers: readonly { readonly key: string; readonly sta
     ...received.filter(one => !sent.includes(one)).map(one => `received ${one}`),
   ]
 }
+
+export interface Ticking {
+  readonly to: string
+  /** The messages of consecutive ticks. */
+  readonly counts: readonly number[]
+  readonly replyTo?: string
+}
+
+export const Clock = actor({
+  type: 'clocks',
+  state: () => ({ ticking: null as Ticking | null, ticks: 0, ticksAtEnd: 0, received: 0, receivedOpen: 0 }),
+  timers: {
+    tick(clock, { send }): void {
+      const { to, counts, replyTo } = clock.ticking as Ticking
+      const count = counts[clock.ticks++ % counts.length] as number
+      for (let n = 0; n < count; n++) send(Clock, to).receive(replyTo)
+    },
+    end(clock) {
+      clock.ticksAtEnd = clock.ticks
+    },
+  },
+  on: {
+    start(clock, ticking: Ticking, { timer, now }) {
+      clock.ticking = ticking
+      timer('tick', { cron: '* * * * *', timeZone: 'UTC', missed: 'all' })
+      timer('end', { at: now() + 18 * 60_000 })
+    },
+    receive(clock, replyTo: string | undefined, { send }): void {
+      clock.received += 1
+      if (replyTo !== undefined) send(Clock, replyTo).receive(undefined)
+    },
+    placeBids(_, to: string, { send }): void {
+      for (let n = 0; n < 60; n++) send(Clock, to).bid()
+    },
+    bid(clock) {
+      if (clock.ticksAtEnd === 0) clock.receivedOpen += 1
+    },
+    stop: (_, __: undefined, { cancelTimer }): void => cancelTimer('tick'),
+  },
+})
+
+export const ages = (processes: readonly Process[]) =>
+  processes.flatMap(({ application }) => messageAgeMetric(application?.wiring.groups.all ?? []).samples)

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation } from '@synod/actors'
 import { beforeEach, expect, test } from 'vitest'
-import type { Process } from '../../hosts/simulation/process.ts'
 import {
   type Application,
   actor,
@@ -15,16 +14,12 @@ import {
 import { Draft } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { play } from './cluster.fixture.ts'
-import { messageAgeMetric } from './message-ages.ts'
-import { Agent, broken, differences, Peer, Ticket } from './messages.fixture.ts'
+import { Agent, ages, broken, Clock, differences, Peer, Ticket, type Ticking } from './messages.fixture.ts'
 
 const options = { actors: [Agent, Ticket, Peer], faults: false }
 const layouts = [{}, { clients: 1 }, { replicas: 3 }]
 const released = async (app: Pick<Application, 'read'>, key: string) =>
   (await app.read(Agent, key)).state.released
-
-const ages = (processes: readonly Process[]) =>
-  processes.flatMap(({ application }) => messageAgeMetric(application?.wiring.groups.all ?? []).samples)
 
 beforeEach(() => broken.clear())
 
@@ -251,45 +246,6 @@ test('[OB4] a cycle of rows at their size limit is reported, and continues when 
     },
     { actors: [Full] },
   )
-})
-
-interface Ticking {
-  readonly to: string
-  /** The messages of consecutive ticks. */
-  readonly counts: readonly number[]
-  readonly replyTo?: string
-}
-
-const Clock = actor({
-  type: 'clocks',
-  state: () => ({ ticking: null as Ticking | null, ticks: 0, ticksAtEnd: 0, received: 0, receivedOpen: 0 }),
-  timers: {
-    tick(clock, { send }): void {
-      const { to, counts, replyTo } = clock.ticking as Ticking
-      const count = counts[clock.ticks++ % counts.length] as number
-      for (let n = 0; n < count; n++) send(Clock, to).receive(replyTo)
-    },
-    end(clock) {
-      clock.ticksAtEnd = clock.ticks
-    },
-  },
-  on: {
-    start(clock, ticking: Ticking, { timer, now }) {
-      clock.ticking = ticking
-      timer('tick', { cron: '* * * * *', timeZone: 'UTC', missed: 'all' })
-      timer('end', { at: now() + 18 * 60_000 })
-    },
-    receive(clock, replyTo: string | undefined, { send }): void {
-      clock.received += 1
-      if (replyTo !== undefined) send(Clock, replyTo).receive(undefined)
-    },
-    placeBids(_, to: string, { send }): void {
-      for (let n = 0; n < 60; n++) send(Clock, to).bid()
-    },
-    bid(clock) {
-      if (clock.ticksAtEnd === 0) clock.receivedOpen += 1
-    },
-  },
 })
 
 test.each<[Record<string, Ticking>, number]>([

@@ -19,7 +19,7 @@ import type { ClusterTime, Environment } from '../model/environment.ts'
 import type { ChangeStream } from '../replica/change-stream.ts'
 import { hasDelays } from '../replica/timer-index.ts'
 import { DateQueue } from './model/date-queue.ts'
-import { delaysIn } from './model/timers.ts'
+import { delaysIn, describeRequest } from './model/timers.ts'
 import { TimerWindow } from './timer-window.ts'
 
 interface Waiting extends Due {
@@ -220,9 +220,12 @@ export class TimerScheduler {
     if (isFiring) return
     const failure = await this.#ports.fire(row).catch((error: unknown) => {
       const timer = Object.keys(timers).find(name => timers[name] === dueMs) ?? ''
-      if (!(error instanceof Unavailable || error instanceof IndefiniteError)) return { timer, error }
+      const outbox = this.#ports.changeStream.stored(row)?.row?.outbox
+      const isRequest = outbox?.some(request => describeRequest(request) === timer)
+      const thrown: TimerFailure = { timer, error, ...(isRequest && { isRequest }) }
+      if (!(error instanceof Unavailable || error instanceof IndefiniteError)) return thrown
       // No backoff: the timer must fire as soon as the cluster is available.
-      this.#log('warn', row, { timer, error })
+      this.#log('warn', row, thrown)
       return undefined
     })
     this.#window.attempted(row)
