@@ -99,6 +99,8 @@ export interface Upcalls
   renewLeasesIfBlocked(): void
   plannerPorts(): PlannerPorts
   announceIfDue(): void
+  /** Whether the caller is a running step, and this process has not abandoned its steps. */
+  isInStep(): boolean
   /** Whether the shutdown has begun. */
   hasEnded(): boolean
 }

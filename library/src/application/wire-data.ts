@@ -161,6 +161,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     log: callLog,
     heap: { limitBytes: oldLimitBytes(), usedBytes: () => getHeapStatistics().used_heap_size, oldUsedBytes },
     begin: upcalls.begin,
+    isInStep: upcalls.isInStep,
     renewLeasesIfBlocked: upcalls.renewLeasesIfBlocked,
   })
 
@@ -175,6 +176,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     access,
     omissions,
     calls,
+    isInStep: upcalls.isInStep,
   })
   const searches = new SearchCache(sources, lists, pacer.functions)
   const reads: DataAccess['validatedReads'] = (pace, caller) => {

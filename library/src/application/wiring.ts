@@ -29,6 +29,7 @@ export function wire(ports: ApplicationPorts, application: object): Wiring {
     onWorkerWanted: (group, type) => background.work.onWorkerWanted(group, type),
     onWorkQuery: query => background.workers.record(query, ports.environment.nowMs()),
     announceIfDue: () => background.announcer?.announceIfDue(),
+    isInStep: () => runs.stepTransactions.isInAttempt && !runs.engine.hasStopped,
     hasEnded: () => hasEnded,
   }
   const data = wireData(ports, upcalls)

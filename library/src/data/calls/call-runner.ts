@@ -135,7 +135,7 @@ export class CallRunner {
     return this.#open.waitingBytes
   }
 
-  /** Rejects later calls. Resolves when those in progress have ended. */
+  /** Rejects later calls, except those of steps. Resolves when those in progress have ended. */
   end(): Promise<void> {
     return this.#open.end()
   }

@@ -20,6 +20,8 @@ export interface OpenCallsPorts {
   readonly pacer: CallPacer
   /** The limit is that of the old generation. The usage includes garbage. */
   readonly heap: { readonly limitBytes: number; usedBytes(): number; oldUsedBytes(): number }
+  /** [SG10] Whether the caller is a step that a shutdown would wait for. */
+  isInStep?(): boolean
   /** For each call that is rejected for lack of memory, at once or after its wait. */
   onRejected?(cost: CallCost | undefined): void
 }
@@ -108,7 +110,8 @@ export class OpenCalls {
   }
 
   run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
-    if (this.#isOver) return this.#ports.pacer.pace(() => Promise.reject(unavailable(hasLeft)))
+    if (this.#isOver && !this.#ports.isInStep?.())
+      return this.#ports.pacer.pace(() => Promise.reject(unavailable(hasLeft)))
     const lane = cost?.kind === 'run' ? this.#runs : this.#calls
     const weight = cost?.kind === undefined ? 1 : 2
     const limit = Math.min(maxCalls, Math.floor(this.#ports.heap.limitBytes / heapBytesPerCall / weight))
@@ -127,7 +130,7 @@ export class OpenCalls {
     return (this.#waitingWeight * baseBytes) / runningFactor
   }
 
-  /** Rejects later calls. Resolves when the others have ended, which each does by its deadline. */
+  /** Rejects later calls, except those of steps. Resolves when the others have ended, which each does by its deadline. */
   end(): Promise<void> {
     this.#isOver = true
     this.#resolveIfEnded()

@@ -23,6 +23,7 @@ export interface SubscriptionPorts extends MergePorts {
   readonly store: Store
   readonly omissions: Omissions
   readonly retained: RetainedChanges
+  isInStep(): boolean
   /** Reports each read that the subscription waits for. The promise never rejects. */
   onRead(read: Promise<void>): void
 }
@@ -58,6 +59,7 @@ export class Subscription {
   #readingSince: Ticket | undefined
   #failure: { readonly error: unknown } | undefined
   #hasEnded = false
+  #isInterrupted = false
   #wake = (): void => undefined
 
   constructor(
@@ -88,7 +90,12 @@ export class Subscription {
     signal?.addEventListener('abort', end)
     this.#cleanups.push(() => signal?.removeEventListener('abort', end))
     if (signal?.aborted === true) end()
-    if (!this.#isInternal) this.#cleanups.push(groups.all[0].changeStream.follow({ ended: end }))
+    const isInStep = this.#ports.isInStep()
+    const ended = (): void => {
+      this.#isInterrupted = isInStep && !this.isClosed
+      end()
+    }
+    if (!this.#isInternal) this.#cleanups.push(groups.all[0].changeStream.follow({ ended }))
     if (this.#hasEnded) return
     const onTick = (): void => {
       this.#merge.refresh()
@@ -116,6 +123,8 @@ export class Subscription {
 
   /** Returns whether `take` has an update. Otherwise it starts any read that is needed. */
   advance(): boolean {
+    // [SG10] If its loop simply ended, a step would continue as if the awaited change had happened.
+    if (this.#isInterrupted) throw new Unavailable('this process is leaving its cluster')
     if (this.#hasEnded) return false
     if (this.#failure !== undefined && !this.isClosed) throw this.#failure.error
     if (this.#next === undefined && this.#readingSince === undefined) {

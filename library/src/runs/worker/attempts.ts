@@ -43,6 +43,8 @@ export interface AttemptPorts extends CallPorts {
   readonly isExclusive: boolean
   /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
   shutdownMs(): number
+  /** True from the start of a shutdown, including the time in which the process still starts tasks. */
+  isShuttingDown(): boolean
   throttle(queue: string, delayMs: number): Promise<void>
   startSpan(task: Task): CallSpan | undefined
   count(event: 'completed' | 'failedAttempt'): void
@@ -233,9 +235,12 @@ export class Attempts {
     // [UQ11] A deployment or `drop` lets the write succeed.
     if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByMissingConstraint(error))
       return this.failed(attempt, 'interrupted', abortReason ?? error)
+    const isOutage = error instanceof Unavailable || error instanceof IndefiniteError
     return {
       ...this.failed(attempt, failureKind(error), abortReason ?? error),
       ...(abortReason && { isFailure: false }),
+      // [SG40] It keeps its backoff, because this process may still start the next attempt.
+      ...(isOutage && this.ports.isShuttingDown() && { isShutdown: true }),
     }
   }
 

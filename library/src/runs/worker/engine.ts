@@ -408,6 +408,7 @@ export class RunEngine {
       storage: this.#ports.budget.storage,
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,
+      isShuttingDown: () => this.#isLeaving,
       startSpan: task => this.#startSpan(runType, client.journal, task, { context, isAwaited }),
       report: (failed, span) => this.#report(runType, key, failed, span),
       count: event => void this.#countersOf(runType.type)[event]++,
@@ -453,6 +454,11 @@ export class RunEngine {
     this.#shutdownMs = this.#ports.environment.nowMs() + drainMs
     this.#wakeWorkers()
     return this.#waitAtMost(drainMs - defaultDrainMs, this.#workerEnds())
+  }
+
+  /** Whether a shutdown has abandoned the steps that were still running. */
+  get hasStopped(): boolean {
+    return this.#hasStopped
   }
 
   /** [SG10] How long running calls may continue after the first second of `leave`. */

@@ -148,6 +148,11 @@ export class StepTransactions {
     runningAttempts.set(ports.cluster, this.#running)
   }
 
+  get isInAttempt(): boolean {
+    const scope = currentAttempt.getStore()
+    return scope?.cluster === this.#ports.cluster && scope.attempt !== undefined
+  }
+
   /** Runs the function of an attempt. It also awaits the transactions that the function has not, which the outcome would fence. */
   async during<Result>(attempt: RunningAttempt, run: () => Result): Promise<Result> {
     const scope = { cluster: this.#ports.cluster, attempt: attempt as RunningAttempt | undefined }

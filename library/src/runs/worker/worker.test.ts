@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import { keyIn } from '../../app.fixture.ts'
 import type { Step } from '../journal/definition.ts'
 import { Impossible } from '../journal/errors.ts'
-import { append, hang, untilAborted, withService } from './sagas.fixture.ts'
+import { append, hang, Ledger, type Service, untilAborted, withService } from './sagas.fixture.ts'
 
 const hold = { ...append('held'), undo: append('released') }
 const decline = { call: () => Promise.reject(new Impossible('declined')) }
@@ -195,6 +195,72 @@ test.each([
     expect(await waiting).toMatchObject({ name: 'IndefiniteError' })
     await service.run('a', { at: 1 })
     expect([call.mock.calls.length, await service.ledger('a', 1)]).toEqual([calls, ['sold']])
+  }),
+)
+
+test('[SG10] a leaving process accepts the calls of a running step, and rejects all others', () =>
+  withService(async service => {
+    const call = vi.fn(async () => {
+      await service.sleep(2_000)
+      await service.app().get(Ledger, 'a').append('called')
+      await service.app().transaction(tx => tx.get(Ledger, 'a').append('committed'))
+      return (await service.app().list(Ledger, '')).length
+    })
+    service.deploy({ send: { call, maxAttempts: 1 } })
+    void service.run()
+    await service.until(() => call.mock.calls.length > 0)
+    const ended = service.app().wiring.end()
+    await expect(service.ledger()).rejects.toThrow('has left its cluster')
+    await ended
+    expect(await service.run('a', { at: 1 })).toEqual({ send: 1 })
+    expect([call.mock.calls.length, await service.ledger('a', 1)]).toEqual([1, ['called', 'committed']])
+  }))
+
+test('[SG10] a process that has left rejects the calls of a step that it has abandoned', () =>
+  withService(async service => {
+    const late = Promise.withResolvers<unknown>()
+    const call = vi.fn(async () => {
+      await service.sleep(8_000)
+      await service.app().get(Ledger, 'a').append('late').then(late.resolve, late.resolve)
+    })
+    service.deploy({ send: { call, maxAttempts: 1 } })
+    void service.run()
+    await service.until(() => call.mock.calls.length > 0)
+    await service.app().wiring.end()
+    expect(await late.promise).toMatchObject({ name: 'Unavailable' })
+  }))
+
+test.each<[string, (service: Service, at: number) => Promise<unknown>]>([
+  [
+    'another run',
+    (service, at) => service.app(at).run(service.saga(at), 'other', { isOther: true } as never),
+  ],
+  [
+    'an update',
+    async (service, at) => {
+      for await (const _ of service.app(at).watch(Ledger, 'never'));
+    },
+  ],
+])('[SG10, SG40] a step that waits for %s loses no attempt when its process leaves', (_, wait) =>
+  withService(async service => {
+    const attempts: number[] = []
+    service.deploy(at => ({
+      send: {
+        maxAttempts: 2,
+        async call({ isOther }) {
+          if (isOther) return hang()
+          attempts.push(at)
+          if (attempts.length === 1) await wait(service, at)
+          if (attempts.length === 2) throw new Error('the service is down')
+          return attempts.length
+        },
+      },
+    }))
+    void service.run()
+    await service.until(() => attempts.length > 0)
+    await service.sleep(500)
+    await service.app().wiring.end()
+    expect(await service.run('a', { at: 1 })).toEqual({ send: 3 })
   }),
 )
 
