@@ -12,7 +12,7 @@ import type { KeysRead, KeysScanned, Lookup, ReadKeys, ScanKeys, TxKey } from '.
 import { assignmentOf, table, txKey } from '../rows.ts'
 import { scanValues } from '../scan-values.ts'
 import { attach, callerOf, respond, sendOutcome, unusableIdOutcome } from './callers.ts'
-import { type ClaimingRead, claimKeys, endClaim } from './locking/claims.ts'
+import { type ClaimingRead, claimKeys, endClaim, waitingRead } from './locking/claims.ts'
 import { isMoving, owns, reportedEpoch } from './ownership.ts'
 import { recentOutcome } from './read-only/recent-outcomes.ts'
 import { admitResponse, resultsOf } from './response-throttle.ts'
@@ -56,6 +56,12 @@ function isClaiming(message: ReadKeys | ScanKeys): message is ClaimingRead['mess
 function isItsTurn(turn: Turn, read: ClaimingRead): boolean {
   const { tag, keys, claim } = read.message
   const { all } = turn.state.claims
+  const waiting = waitingRead(turn, claim.holder)
+  // A retransmission has the same tag. Any other read takes the waiting one out of the queue.
+  if (waiting !== undefined && waiting.message.tag !== tag) {
+    const { claim: _, ...unclaimed } = waiting.message
+    onRead(turn, waiting.asker, unclaimed)
+  }
   if (claim.over) {
     endClaim(turn, claim.holder)
     respond(turn, read.asker, { type: 'keysRead', tag, values: keys.map(() => missing) })

@@ -63,10 +63,10 @@ test('[TX29] a repeated read keeps its claim, and its place among those who wait
   bench.message(client, claiming('waiting', 'a', 20))
   bench.message(client, claiming('next', 'a', 10))
   bench.message(client, claiming('holder', 'a', 2))
-  bench.message(client, claiming('waiting', 'a', 21))
+  bench.message(client, { ...claiming('waiting', 'a', 21), tag: 20 })
   expect(answered(bench)).toEqual([1, 2])
   commit(bench, 'a')
-  expect(answered(bench)).toEqual([21])
+  expect(answered(bench)).toEqual([20])
 })
 
 test('[TX30] a claim delays no other reads and transactions', () => {
@@ -153,6 +153,29 @@ test('[TX32] claims are bounded, and a read is dropped when its caller no longer
   }
   bench.message(client, claiming('too many', 'z', 3))
   expect(bench.takeType('overloaded')).toMatchObject([{ message: { tag: 3 } }])
+})
+
+test.each([
+  ['released', false],
+  ['replaced and released', true],
+])('[TX32] a waiting read continues if its claim is %s through the node that it has left', (_, isLate) => {
+  const bench = leaderBench()
+  commit(bench, 'a')
+  bench.message(client, claiming('holder', 'a', 90))
+  bench.message(client, claiming('next', 'a', 10))
+  answered(bench)
+  const reads = [
+    () => bench.message(n2, claiming('moved', 'a', 30)),
+    () => bench.message(client, claiming('moved', 'a', 31)),
+  ]
+  for (const send of isLate ? reads.toReversed() : reads) send()
+  bench.message(n2, claiming('moved', 'a', 32, { over: true }))
+  bench.confirmAll()
+  expect(bench.takeType('keysRead').filter(({ to }) => to === client)).toMatchObject([
+    { message: { tag: 31, values: [{ value: 1 }] } },
+  ])
+  commit(bench, 'a')
+  expect(answered(bench)).toEqual([10])
 })
 
 test('a deposed leader sends waiting claims to the next one', () => {

@@ -63,6 +63,11 @@ function holds({ table }: Claims, holder: string, { items }: LockRequest): boole
   return held !== undefined && [...items.keys()].every(item => held.items.has(item))
 }
 
+/** The holder's read, if it still waits for its turn. */
+export function waitingRead({ state: { claims } }: Turn, holder: string): ClaimingRead | undefined {
+  return claims.queue.waiters.has(holder) ? claims.all.get(holder) : undefined
+}
+
 export function endClaim({ state: { claims } }: Turn, holder: string): void {
   if (!claims.all.delete(holder)) return
   const request = release(claims.table, holder) ?? dequeue(claims.queue, holder)?.request
