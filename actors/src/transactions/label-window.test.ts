@@ -207,6 +207,16 @@ test.each([
   expect(outcomeOf(shard, { op: 'check', ...target, version })).toBe(outcome)
 })
 
+test('[TX58] the window of a new group does not cover the commands before its first operations', () => {
+  const shard = oneShard()
+  const readAt = shard.index()
+  const refused = { reason: 'outOfBounds', operation: 1, detail: '' } as const
+  shard.apply({ type: 'refuse', tx: 'other:1', attempt: 1, epoch: 1, firstIncomplete: 0, refused })
+  const laterAt = shard.index()
+  expect(outcomeOf(shard, check(readAt))).toBe('refused')
+  expect(outcomeOf(shard, check(laterAt))).toBe('committed')
+})
+
 function appLeader() {
   const bench = leaderBench()
   const { assignment } = Object.fromEntries(bench.store.scan()) as { assignment: { groups: object } }

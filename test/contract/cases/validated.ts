@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { actor, counter } from '@synod/library'
-import { type Feature, range, sorted } from '../case.ts'
+import { type Feature, range, sorted, until } from '../case.ts'
 
 const Driver = actor({
   type: 'drivers',
@@ -36,6 +36,15 @@ export const validated: Feature = {
       assert.equal(new Set(await Promise.all(hires)).size, 1)
     },
     async 'only a matching write restarts an empty take'({ app, other }) {
+      // [TX58] In a new cluster, a range conflicts until each group has opened its label window and the caller has seen that.
+      await until(async () => {
+        let attempts = 0
+        await app.transaction(tx => {
+          attempts++
+          return tx.take(Mover, 'zone', 'east', { validate: true })
+        })
+        return attempts === 1
+      })
       for (const [zone, expected] of [
         ['west', 1],
         ['east', 2],
