@@ -13,6 +13,7 @@ import {
   preVoted,
   promise,
   propose,
+  scouting,
 } from './proposer.fixture.ts'
 
 test('[PX18] nobody scouts before a majority would promise', () => {
@@ -134,6 +135,27 @@ test('[PX19] a heartbeat of the leader that hands over changes nothing; one of a
   other.message(at('n2', 'proposer'), { type: 'transfer', ballot: ballot(3, 'n2') })
   other.message(own, { type: 'heard', leader: nodeId('n3'), ballot: ballot(4, 'n3') })
   expect(other.state.phase.name).toBe('following')
+})
+
+test('[PX68] a scout stays audible to acceptors that have promised, with a round that confirms no read', () => {
+  const proposer = scouting()
+  promise(proposer, 'n1')
+  const message = { ballot: ballotOf(proposer), round: 0 }
+  expect(sent(proposer.timer('tick'), 'confirm')).toMatchObject(
+    ['n1', 'n2', 'n3'].map(node => ({ to: at(node, 'acceptor'), message })),
+  )
+  promise(proposer, 'n2')
+  propose(proposer, [], [1])
+  flush(proposer)
+  const confirm = (round: number) =>
+    ['n1', 'n2', 'n3'].flatMap(node =>
+      sent(
+        proposer.message(at(node, 'acceptor'), { type: 'confirmed', ...message, round, vouched: 0 }),
+        'log.confirmed',
+      ),
+    )
+  expect(confirm(0)).toEqual([])
+  expect(confirm(2)).toHaveLength(1)
 })
 
 describe('[PX29] a lead that somebody asked for', () => {

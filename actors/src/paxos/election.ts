@@ -134,6 +134,8 @@ export function onPreempted(state: ProposerState, ballot: Ballot, out: Outbox): 
 export function onTransfer(state: ProposerState, message: Of<'transfer'>, out: Outbox): void {
   if (ownBallot(state.phase) !== undefined || compareBallots(message.ballot, state.leaderBallot) < 0) return
   state.highest = maxBallot(state.highest, message.ballot)
+  // [PX69] Giving up early would leave the group without the leader that our ballot deposes.
+  state.scoutBackoff = Math.max(state.scoutBackoff ?? 1, 2)
   campaign(state, message.isAsked === true ? 'asked' : 'transfer', out)
 }
 

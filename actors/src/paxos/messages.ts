@@ -34,7 +34,10 @@ export type AcceptorMessage =
     }
   /** Leader → acceptors, periodic. Answered by `confirmed`. */
   | { readonly type: 'heartbeat'; readonly ballot: Ballot; readonly round: number; readonly chosen: number }
-  /** Leader → acceptors: do you still hold my ballot? For linearizable reads. Answered by `confirmed`. */
+  /**
+   * Leader → acceptors: do you still hold my ballot? For linearizable reads. Answered by `confirmed`. A scout sends
+   * round 0, to show that it is still running (PX68).
+   */
   | { readonly type: 'confirm'; readonly ballot: Ballot; readonly round: number }
   /** Leader → its own acceptor, and → a member that waits: the chosen index has moved. */
   | { readonly type: 'chosen'; readonly ballot: Ballot; readonly chosen: number }

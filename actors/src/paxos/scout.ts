@@ -55,6 +55,8 @@ export function onScoutTick(state: ProposerState, phase: Scouting, out: Outbox):
     stepDown(state, { why: 'no majority promised' }, out)
     return
   }
+  // [PX68] Acceptors that hear nothing would admit a rival. A heartbeat would also announce us as the leader.
+  toAcceptors(state, { type: 'confirm', ballot: phase.ballot, round: 0 }, out)
   for (const { node, acceptor } of state.place.members) {
     const promised = phase.promises.get(node)
     if (promised !== undefined && promised.next === undefined) continue
