@@ -51,6 +51,8 @@ export async function shutDown(
   const ended = parts.calls.end()
   await Promise.all([parts.grants.leave(), parts.engine.leave(), recorded])
   await ended
+  // Steps may have made further calls, without waiting for them.
+  await parts.calls.end()
   parts.searches.end()
   parts.stats?.flush()
   await parts.drops.end()

@@ -101,6 +101,7 @@ export interface Upcalls
   announceIfDue(): void
   /** Whether the caller is a running step, and this process has not abandoned its steps. */
   isInStep(): boolean
+  stepEnd(): Promise<void> | undefined
   /** Whether the shutdown has begun. */
   hasEnded(): boolean
 }

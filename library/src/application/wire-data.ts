@@ -176,7 +176,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     access,
     omissions,
     calls,
-    isInStep: upcalls.isInStep,
+    stepEnd: upcalls.stepEnd,
   })
   const searches = new SearchCache(sources, lists, pacer.functions)
   const reads: DataAccess['validatedReads'] = (pace, caller) => {

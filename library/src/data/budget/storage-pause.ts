@@ -8,16 +8,8 @@ import { storageGrowth } from '@synod/cluster/node/capacity/growth.ts'
 import type { Activities } from '@synod/runtime/protocol'
 import type { CapacityCheck } from '../model/environment.ts'
 
-const maxCauses = 8
-
 export function isStorageFull(error: unknown): boolean {
   return error instanceof Refused && error.isStorageFull === true
-}
-
-/** Whether a call has failed because full storage rejected one of its writes. Its code may have wrapped the error. */
-export function isCausedByFullStorage(error: unknown, depth = maxCauses): boolean {
-  if (isStorageFull(error)) return true
-  return depth > 0 && error instanceof Error && isCausedByFullStorage(error.cause, depth - 1)
 }
 
 /** The writes that each kind of work needs, by the name under which operators see its activity. */

@@ -90,7 +90,8 @@ export class OpenCalls {
   readonly #ports: OpenCallsPorts
   readonly #calls: Lane
   readonly #runs: Lane
-  readonly #ended = Promise.withResolvers<void>()
+  /** Set while a shutdown waits. */
+  #ended: PromiseWithResolvers<void> | undefined
   #count = 0
   #waitingWeight = 0
   /** The part of `#count` that has started at once, and is background work. */
@@ -133,13 +134,15 @@ export class OpenCalls {
   /** Rejects later calls, except those of steps. Resolves when the others have ended, which each does by its deadline. */
   end(): Promise<void> {
     this.#isOver = true
+    this.#ended ??= Promise.withResolvers()
+    const ended = this.#ended.promise
     this.#resolveIfEnded()
-    if (this.#background === 0) return this.#ended.promise
+    if (this.#background === 0) return ended
     const cancel = this.#ports.environment.schedule(backgroundGraceMs, () => {
       this.#isGraceOver = true
       this.#resolveIfEnded()
     })
-    return this.#ended.promise.finally(cancel)
+    return ended.finally(cancel)
   }
 
   #reject(cost: CallCost | undefined): Promise<never> {
@@ -259,7 +262,9 @@ export class OpenCalls {
   }
 
   #resolveIfEnded(): void {
-    if (this.#isOver && this.#count === (this.#isGraceOver ? this.#background : 0)) this.#ended.resolve()
+    if (this.#count !== (this.#isGraceOver ? this.#background : 0)) return
+    this.#ended?.resolve()
+    this.#ended = undefined
   }
 }
 

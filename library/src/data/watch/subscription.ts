@@ -23,7 +23,8 @@ export interface SubscriptionPorts extends MergePorts {
   readonly store: Store
   readonly omissions: Omissions
   readonly retained: RetainedChanges
-  isInStep(): boolean
+  /** Resolves when the calling step returns. Undefined if the caller is not a running step. */
+  stepEnd(): Promise<void> | undefined
   /** Reports each read that the subscription waits for. The promise never rejects. */
   onRead(read: Promise<void>): void
 }
@@ -59,8 +60,8 @@ export class Subscription {
   #readingSince: Ticket | undefined
   #failure: { readonly error: unknown } | undefined
   #hasEnded = false
-  #isInterrupted = false
   #wake = (): void => undefined
+  #ignoreSignal = (): void => undefined
 
   constructor(
     ports: SubscriptionPorts,
@@ -88,12 +89,14 @@ export class Subscription {
     const { signal, after } = this.#options
     const end = (): void => this.end()
     signal?.addEventListener('abort', end)
-    this.#cleanups.push(() => signal?.removeEventListener('abort', end))
+    this.#ignoreSignal = () => signal?.removeEventListener('abort', end)
     if (signal?.aborted === true) end()
-    const isInStep = this.#ports.isInStep()
+    const stepEnd = this.#isInternal ? undefined : this.#ports.stepEnd()
     const ended = (): void => {
-      this.#isInterrupted = isInStep && !this.isClosed
-      end()
+      // [SG10] If its loop simply ended, a step would continue as if the awaited change had happened.
+      this.#stop()
+      if (stepEnd === undefined) end()
+      else void stepEnd.then(end)
     }
     if (!this.#isInternal) this.#cleanups.push(groups.all[0].changeStream.follow({ ended }))
     if (this.#hasEnded) return
@@ -123,8 +126,6 @@ export class Subscription {
 
   /** Returns whether `take` has an update. Otherwise it starts any read that is needed. */
   advance(): boolean {
-    // [SG10] If its loop simply ended, a step would continue as if the awaited change had happened.
-    if (this.#isInterrupted) throw new Unavailable('this process is leaving its cluster')
     if (this.#hasEnded) return false
     if (this.#failure !== undefined && !this.isClosed) throw this.#failure.error
     if (this.#next === undefined && this.#readingSince === undefined) {
@@ -167,10 +168,16 @@ export class Subscription {
   }
 
   end(): void {
+    this.#stop()
+    this.close()
+    this.#ignoreSignal()
+  }
+
+  /** Releases its resources, but leaves the subscriber waiting. */
+  #stop(): void {
     this.#hasEnded = true
     this.#merge.stop()
     this.#backlog.shed()
-    this.close()
     for (const cleanup of this.#cleanups.splice(0)) cleanup()
   }
 
@@ -254,7 +261,7 @@ export class Subscription {
       try {
         return await read({ dueAt: environment.nowMs() + counterReads.timeoutMs })
       } catch (error) {
-        if (!(error instanceof Unavailable) || this.isClosed) throw error
+        if (!(error instanceof Unavailable) || this.isClosed || this.#hasEnded) throw error
         await environment.sleep(counterReads.retryMs)
       }
     }

@@ -1,10 +1,10 @@
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
 import type { Log } from '@synod/cluster/node/logging/log.ts'
-import { isCausedByFullStorage, isStorageFull, type StoragePause } from '../../data/budget/storage-pause.ts'
+import { isStorageFull, type StoragePause } from '../../data/budget/storage-pause.ts'
 import { CapacityExceeded } from '../../data/idempotency/model/records.ts'
 import { NewerState } from '../../data/model/actors/row.ts'
-import { isCausedByMissingConstraint, MissingConstraint } from '../../data/model/indexes/constraints.ts'
+import { MissingConstraint } from '../../data/model/indexes/constraints.ts'
 import { UniqueViolation } from '../../data/model/indexes/uniqueness.ts'
 import { AccessDenied } from '../../data/store/access-errors.ts'
 import { backoffMs, defaultTimeoutMs, type StepContext, type StepOptions } from '../journal/definition.ts'
@@ -230,17 +230,16 @@ export class Attempts {
       }
     if (abortReason?.name === 'TimeoutError') return this.failed(attempt, 'timeout', abortReason)
     // Like a shutdown, full storage uses no attempt, unless the call may happen at most once.
-    if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByFullStorage(error))
+    if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedBy(error, isStorageFull))
       return { ...this.failed(attempt, 'interrupted', abortReason ?? error), needsSpace: true }
     // [UQ11] A deployment or `drop` lets the write succeed.
-    if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByMissingConstraint(error))
+    if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedBy(error, isMissingConstraint))
       return this.failed(attempt, 'interrupted', abortReason ?? error)
-    const isOutage = error instanceof Unavailable || error instanceof IndefiniteError
     return {
       ...this.failed(attempt, failureKind(error), abortReason ?? error),
       ...(abortReason && { isFailure: false }),
       // [SG40] It keeps its backoff, because this process may still start the next attempt.
-      ...(isOutage && this.ports.isShuttingDown() && { isShutdown: true }),
+      ...(this.ports.isShuttingDown() && isCausedBy(error, isOutage) && { isShutdown: true }),
     }
   }
 
@@ -298,6 +297,21 @@ export function isInterruption(error: unknown): boolean {
 /** [UQ7] Whether the error of a call fails its step. A violation does not show that a call has left nothing to compensate. */
 export function rejectsStep(error: unknown, { undo }: Pick<StepRecord, 'undo'>): boolean {
   return error instanceof Impossible || (error instanceof UniqueViolation && undo === undefined)
+}
+
+/** The code of a step may have wrapped the error. */
+function isCausedBy(error: unknown, matches: (error: unknown) => boolean, depth = 8): boolean {
+  return (
+    matches(error) || (depth > 0 && error instanceof Error && isCausedBy(error.cause, matches, depth - 1))
+  )
+}
+
+function isOutage(error: unknown): boolean {
+  return error instanceof Unavailable || error instanceof IndefiniteError
+}
+
+function isMissingConstraint(error: unknown): boolean {
+  return error instanceof MissingConstraint
 }
 
 export function failureKind(error: unknown): Failed['kind'] {

@@ -532,7 +532,7 @@ export class RunEngine {
       fields,
     )
     try {
-      await onFailure?.(status)
+      if (onFailure) await this.#ports.transactions.during(undefined, () => onFailure(status))
     } catch (error) {
       span?.fail(error)
       log('error', `${nounOf(journal)} ${type} ${key}: onFailure threw: ${messageOf(error)}`, fields)

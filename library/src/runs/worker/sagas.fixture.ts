@@ -29,6 +29,7 @@ export class Service {
   apps: Application[] = []
   /** The option of the sagas that are deployed from now on. */
   exclusiveAttempts = true
+  onFailure = (status: SagaStatus): unknown => this.reports.push(status)
   readonly #processes: readonly Process[]
   readonly sleep: (ms: number) => Promise<void>
   readonly nowMs: () => number
@@ -49,7 +50,7 @@ export class Service {
 
   restart(at: number, steps: Steps | undefined, hasOnFailure = true): void {
     if (this.apps[at] !== undefined) this.pause(at, hang())
-    const onFailure = hasOnFailure ? (status: SagaStatus) => this.reports.push(status) : undefined
+    const onFailure = hasOnFailure ? this.onFailure : undefined
     const { exclusiveAttempts } = this
     const order =
       steps && (saga({ type: 'orders', steps: steps as never, onFailure, exclusiveAttempts }) as Saga)

@@ -130,10 +130,14 @@ class AlreadyRecorded extends Error {
 }
 
 /** The attempt whose function is running. A key alone cannot identify it, because a late attempt may belong to an earlier run. */
-const currentAttempt = new AsyncLocalStorage<{
+const currentAttempt = new AsyncLocalStorage<Scope>()
+
+interface Scope {
   readonly cluster: object
   attempt: RunningAttempt | undefined
-}>()
+  isRunning: boolean
+  ended?: PromiseWithResolvers<void>
+}
 
 /** By cluster. In a simulation, a step calls another application than that of its worker. */
 const runningAttempts = new WeakMap<object, Set<RunningAttempt>>()
@@ -148,22 +152,30 @@ export class StepTransactions {
     runningAttempts.set(ports.cluster, this.#running)
   }
 
-  get isInAttempt(): boolean {
+  /** [SG10] Resolves when the calling step or `onFailure` returns. Undefined for other callers, and once it has returned. */
+  stepEnd(): Promise<void> | undefined {
     const scope = currentAttempt.getStore()
-    return scope?.cluster === this.#ports.cluster && scope.attempt !== undefined
+    if (scope?.cluster !== this.#ports.cluster || !scope.isRunning) return undefined
+    scope.ended ??= Promise.withResolvers()
+    return scope.ended.promise
   }
 
-  /** Runs the function of an attempt. It also awaits the transactions that the function has not, which the outcome would fence. */
-  async during<Result>(attempt: RunningAttempt, run: () => Result): Promise<Result> {
-    const scope = { cluster: this.#ports.cluster, attempt: attempt as RunningAttempt | undefined }
-    this.#running.add(attempt)
+  /**
+   * Runs the function of an attempt, or `onFailure`, which has none. It also awaits the transactions that the function has not,
+   * which the outcome would fence.
+   */
+  async during<Result>(attempt: RunningAttempt | undefined, run: () => Result): Promise<Result> {
+    const scope: Scope = { cluster: this.#ports.cluster, attempt, isRunning: true }
+    if (attempt) this.#running.add(attempt)
     try {
       return await currentAttempt.run(scope, run)
     } finally {
-      while (attempt.pending.size > 0) await Promise.allSettled(attempt.pending)
+      while (attempt?.pending.size) await Promise.allSettled(attempt.pending)
       // A timer or a socket that the function has created keeps its context.
       scope.attempt = undefined
-      this.#running.delete(attempt)
+      scope.isRunning = false
+      scope.ended?.resolve()
+      if (attempt) this.#running.delete(attempt)
     }
   }
 

@@ -1,6 +1,7 @@
 /** Slow, paused, crashing and limited workers. */
 import { expect, test, vi } from 'vitest'
 import { keyIn } from '../../app.fixture.ts'
+import type { Transaction } from '../../data/model/transaction.ts'
 import type { Step } from '../journal/definition.ts'
 import { Impossible } from '../journal/errors.ts'
 import { append, hang, Ledger, type Service, untilAborted, withService } from './sagas.fixture.ts'
@@ -230,10 +231,63 @@ test('[SG10] a process that has left rejects the calls of a step that it has aba
     expect(await late.promise).toMatchObject({ name: 'Unavailable' })
   }))
 
+test('[SG10] a shutdown waits for a call that a step has made without waiting for it', () =>
+  withService(async service => {
+    const append = async (tx: Transaction) => {
+      await service.sleep(2_000)
+      await tx.get(Ledger, 'a').append('late')
+    }
+    const committed = vi.fn()
+    const call = vi.fn(async () => {
+      await service.sleep(2_000)
+      void service.app().transaction(append).then(committed)
+    })
+    service.deploy({ send: { call } })
+    void service.run()
+    await service.until(() => call.mock.calls.length > 0)
+    await service.app().wiring.end()
+    expect(committed).toHaveBeenCalledOnce()
+  }))
+
+test('[SG10] a shutdown ends a subscription whose step has returned', () =>
+  withService(async service => {
+    const follow = async () => {
+      for await (const _ of service.app().watch(Ledger, 'never'));
+      return 'ended'
+    }
+    let loop: Promise<string> | undefined
+    const call = () => {
+      loop = follow()
+    }
+    service.deploy({ send: { call } })
+    await service.run()
+    await service.app().wiring.end()
+    expect(await loop).toBe('ended')
+  }))
+
+test('[SG10, SG14] a leaving process accepts the calls of onFailure', () =>
+  withService(async service => {
+    const call = vi.fn(() => service.sleep(300).then(decline.call))
+    service.onFailure = () => service.app().get(Ledger, 'a').append('reported')
+    service.deploy({ send: { call } })
+    void service.run()
+    await service.until(() => call.mock.calls.length > 0)
+    await service.app().wiring.end()
+    expect(await service.ledger('a', 1)).toEqual(['reported'])
+  }))
+
 test.each<[string, (service: Service, at: number) => Promise<unknown>]>([
   [
     'another run',
     (service, at) => service.app(at).run(service.saga(at), 'other', { isOther: true } as never),
+  ],
+  [
+    'another run, and wraps its error',
+    (service, at) =>
+      service
+        .app(at)
+        .run(service.saga(at), 'other', { isOther: true } as never)
+        .catch(cause => Promise.reject(new Error('it has failed', { cause }))),
   ],
   [
     'an update',

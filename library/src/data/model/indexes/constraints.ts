@@ -73,9 +73,3 @@ export function describeMissing({ type, index }: StoredConstraint): string {
 
 /** A group's rejection for a missing constraint. Other code, or the same after `drop`, can make the write. */
 export class MissingConstraint extends Refused {}
-
-/** The code of a step may have wrapped the error. */
-export function isCausedByMissingConstraint(error: unknown, depth = 8): boolean {
-  if (error instanceof MissingConstraint) return true
-  return depth > 0 && error instanceof Error && isCausedByMissingConstraint(error.cause, depth - 1)
-}
