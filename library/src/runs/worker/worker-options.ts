@@ -3,7 +3,7 @@ import { milliseconds } from '@synod/runtime/protocol'
 import { runLimits } from '../journal/journal.ts'
 
 export interface WorkerOptions {
-  /** How long a shutdown waits for running steps. It rejects calls other than theirs only in the last 5 s, and aborts steps in the last second. Default: 5,000; minimum: 2,000. */
+  /** How long a shutdown waits for running steps. It rejects calls from outside a step in the last 5 s, and aborts the steps in the last second. Default: 5,000; minimum: 2,000. */
   readonly drainMs?: number | undefined
   /** How long this process may be unresponsive before another one takes over its steps. Default: 10,000; minimum: 1,000. */
   readonly leaseMs?: number | undefined
