@@ -24,8 +24,23 @@ test('[PX18] nobody scouts before a majority would promise', () => {
   proposer.timer('election')
   const asked = preVoted(proposer, 'n1', { campaign: 2, vouched: 3 })
   expect(sent(asked, 'preVote')).toMatchObject([{ message: { vouched: 3 } }, { message: { vouched: 3 } }])
-  preVoted(proposer, 'n3')
+  preVoted(proposer, 'n3', { campaign: 2, granted: false })
   expect(proposer.state.phase.name).toBe('preVoting')
+})
+
+test('[PX70] a late grant counts, unless a leader was heard since its request', () => {
+  const phaseAfterLateGrant = (hearsLeader: boolean) => {
+    const proposer = aProposer({ round: 1 })
+    proposer.timer('election')
+    preVoted(proposer, 'n1')
+    if (hearsLeader) proposer.message(own, { type: 'heard', leader: nodeId('n2'), ballot: ballot(3, 'n2') })
+    proposer.timer('election')
+    preVoted(proposer, 'n1', { campaign: 2 })
+    preVoted(proposer, 'n3', { campaign: 1 })
+    return proposer.state.phase.name
+  }
+  expect(phaseAfterLateGrant(false)).toBe('scouting')
+  expect(phaseAfterLateGrant(true)).toBe('preVoting')
 })
 
 test('[PX19] a heartbeat delays the election; a broken link brings it forward', () => {

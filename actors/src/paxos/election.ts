@@ -57,6 +57,7 @@ function campaign(state: ProposerState, reason: Reason, out: Outbox): void {
     return
   }
   state.campaign++
+  if (state.phase.name === 'following') state.firstCampaign = state.campaign
   state.reason = reason
   state.phase = { name: 'asking' }
   toOwnAcceptor(state, { type: 'preVote', campaign: state.campaign }, out)
@@ -65,11 +66,13 @@ function campaign(state: ProposerState, reason: Reason, out: Outbox): void {
 
 export function onPreVoted(state: ProposerState, from: Address, message: Of<'preVoted'>, out: Outbox): void {
   const { phase, place } = state
-  if (message.campaign !== state.campaign) return
+  // [PX70] On a slow network, every response arrives after the next retry.
+  const isOwn = nodeOf(from) === place.node
+  if (message.campaign < (isOwn ? state.campaign : state.firstCampaign)) return
   if (message.behind) {
     toOwnAcceptor(state, { type: 'catchUp', node: nodeOf(from), slot: message.vouched }, out)
   }
-  if (phase.name === 'asking' && nodeOf(from) === place.node) {
+  if (phase.name === 'asking' && isOwn) {
     askOthers(state, message, out)
     return
   }

@@ -39,6 +39,8 @@ export interface ProposerState extends Abstention {
   lives: Incarnations
   /** Numbers our campaigns, to distinguish late answers from current ones. */
   campaign: number
+  /** The first campaign since we last followed. The later ones are its retries. */
+  firstCampaign: number
   /** The reason for the last campaign. */
   reason: Reason
   /** The factor of a scout's timeout. Default: 1. */
@@ -190,6 +192,7 @@ export function startProposer(start: Start<PaxosConfig>, rows: Rows): ProposerSt
     lostLink: false,
     lives: {},
     campaign: 0,
+    firstCampaign: 0,
     reason: 'silence',
     phase: { name: 'following' },
   }

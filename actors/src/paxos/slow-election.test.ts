@@ -21,9 +21,9 @@ function running(seed: number) {
   sim.run(1_000)
   return {
     sim,
-    delay(delayMs: number) {
+    delay(delayMs: number, messageTypes = ['prepare', 'accept']) {
       const rule = { action: 'delay', probability: 1, delayMs, jitterMs: 0, seed } as const
-      for (const messageType of ['prepare', 'accept'])
+      for (const messageType of messageTypes)
         sim.network.faults.add({ ...rule, id: messageType, messageType })
     },
     /** Runs until the next note of this name, and returns its node. */
@@ -42,6 +42,13 @@ describe.each([1, 2, 3, 4, 5])('seed %i', seed => {
     delay(1_500)
     sim.crash(preferred)
     expect(next('leads', 10_000)).not.toBe(preferred)
+  })
+
+  test.each([250, 700])('[PX70] a leader is elected if a pre-vote takes %i ms each way', delayMs => {
+    const { sim, delay, next } = running(seed)
+    delay(delayMs, ['preVote', 'preVoted'])
+    sim.crash(preferred)
+    expect(next('leads', 2 * delayMs + 1_500)).not.toBe(preferred)
   })
 
   test.each([900, 1_500])('[PX68, PX69] a transfer takes one ballot if prepare takes %i ms', delayMs => {

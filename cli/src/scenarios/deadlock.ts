@@ -36,7 +36,7 @@ export const deadlock: Scenario = {
 
 async function startConflict(context: ScenarioContext): Promise<string> {
   const [node = ''] = context.nodes
-  // Paxos has a message `prepare` too, so an election would stall during the delay.
+  // Paxos has a message `prepare` too, so the delay would also slow down an election.
   await stableLeaders(context)
   const { order, goods } = await until(context, electionMs, 'one node led both groups', async overview => {
     const item = await stocked(context, 1)
