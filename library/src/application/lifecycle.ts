@@ -44,12 +44,12 @@ export function callStart(
 export async function shutDown(
   parts: Pick<Wiring, 'engine' | 'work' | 'groups' | 'calls' | 'grants' | 'searches' | 'stats' | 'drops'>,
 ): Promise<void> {
-  const drained = parts.engine.drain()
+  const drained = parts.engine.shutdown.drain()
   if (drained !== undefined) await drained
   const recorded = parts.work.leave()
   for (const { changeStream } of parts.groups.all) changeStream.end()
   const ended = parts.calls.end()
-  await Promise.all([parts.grants.leave(), parts.engine.leave(), recorded])
+  await Promise.all([parts.grants.leave(), parts.engine.shutdown.leave(), recorded])
   await ended
   // Steps may have made further calls, without waiting for them.
   await parts.calls.end()

@@ -29,7 +29,7 @@ export function wire(ports: ApplicationPorts, application: object): Wiring {
     onWorkerWanted: (group, type) => background.work.onWorkerWanted(group, type),
     onWorkQuery: query => background.workers.record(query, ports.environment.nowMs()),
     announceIfDue: () => background.announcer?.announceIfDue(),
-    isInStep: () => runs.stepTransactions.stepEnd() !== undefined && !runs.engine.hasStopped,
+    isInStep: () => runs.stepTransactions.stepEnd() !== undefined && !runs.engine.shutdown.hasStopped,
     stepEnd: () => runs.stepTransactions.stepEnd(),
     hasEnded: () => hasEnded,
   }

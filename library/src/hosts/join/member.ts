@@ -347,7 +347,7 @@ export class Member {
       // Clients can follow only a writer that has a lease (CN34).
       const hasLease = this.#config.backup?.leaseMs !== undefined
       const withdraw = hasLease ? await clients.announceHandover(environment) : undefined
-      const resume = await engine.suspend()
+      const resume = await engine.shutdown.suspend()
       return () => {
         withdraw?.()
         resume()

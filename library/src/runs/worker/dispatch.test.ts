@@ -127,7 +127,7 @@ test('[SG41] a client that waits for a slot of one step runs the next step after
       const assign = vi.spyOn(busy.wiring.engine, 'assign')
       const leaving = cluster.connect()
       pack.mockImplementationOnce(async () => {
-        void leaving.wiring.engine.suspend()
+        void leaving.wiring.engine.shutdown.suspend()
         return 'packed'
       })
       await cluster.settles('completed', 'waiting')

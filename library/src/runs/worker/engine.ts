@@ -39,12 +39,13 @@ import { OverdueLeases, type RenewalSender } from './overdue-leases.ts'
 import { type Planner, stepListPlanner } from './planner.ts'
 import { Quarantine } from './quarantine.ts'
 import type { RunPause } from './run-pause.ts'
+import { RunShutdown } from './run-shutdown.ts'
 import { RunStats } from './run-stats.ts'
 import type { CallPorts } from './running-call.ts'
 import { firstTask, queuesOf } from './start-request.ts'
 import type { StepTransactions } from './step-transactions.ts'
 import { type AdoptedCall, Worker } from './worker.ts'
-import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-options.ts'
+import { type WorkerOptions, workerSettings } from './worker-options.ts'
 
 export interface RunEnginePorts extends WorkerOptions {
   readonly store: JournalStore
@@ -110,15 +111,13 @@ interface WorkerEntry {
 /** What the workers of this process have seen since it started. */
 export type RunCounters = Record<'completed' | 'failed' | 'parked' | 'failedAttempt', number>
 
-/** [SG10] For runs to finish, as part of `drainMs`; after that, for the last outcomes to commit. */
-const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
-
 /** It covers the restore of the successor, and the time until clients can reach it (CN35). */
 const handoverLeaseMs = 120_000
 const publishCheckMs = 5_000
 
 export class RunEngine {
   readonly outcomes: Outcomes
+  readonly shutdown: RunShutdown
   readonly callers = new CallerContexts()
   /** By run type. */
   readonly counters = new Map<string, RunCounters>()
@@ -132,10 +131,7 @@ export class RunEngine {
   readonly #workers = new Map<string, WorkerEntry>()
   /** The leases whose jobs run without a worker. */
   readonly #chunks = new Set<LeasedChunk>()
-  #shutdownMs = Number.POSITIVE_INFINITY
   #publishAtMs = Number.NEGATIVE_INFINITY
-  #isLeaving = false
-  #hasStopped = false
 
   constructor(registry: Registry, ports: RunEnginePorts) {
     this.#registry = registry
@@ -151,6 +147,12 @@ export class RunEngine {
       sender: ports.renewalSender,
     })
     this.outcomes = new Outcomes(ports.store, ports.environment)
+    this.shutdown = new RunShutdown({
+      environment: ports.environment,
+      drainMs: this.#settings.drainMs,
+      outcomes: this.outcomes,
+      workers: () => this.#allWorkers(),
+    })
     for (const type of registry.runTypes.keys()) this.#countersOf(type)
   }
 
@@ -188,7 +190,7 @@ export class RunEngine {
     this.#publishAtMs = environment.nowMs() + publishCheckMs
     for (const queue of new Set([...this.#registry.runTypes.values()].flatMap(queuesOf))) {
       queues.publish(queue)?.catch((error: unknown) => {
-        if (!this.#hasStopped)
+        if (!this.shutdown.hasStopped)
           log('warn', `the limits of queue ${queue.name} will be stored later: ${messageOf(error)}`)
       })
     }
@@ -196,7 +198,7 @@ export class RunEngine {
 
   /** [SG41] The free slots of each lane, with which this process polls for ready runs. */
   lanes(): LaneCapacity[] {
-    if (this.#ports.isWorker === false || this.#shutdownMs !== Number.POSITIVE_INFINITY) return []
+    if (this.#ports.isWorker === false || this.shutdown.hasDeadline) return []
     return [...this.#registry.runTypes.values()].flatMap(runType =>
       lanesOf(runType).map(pool => ({
         name: pool.name,
@@ -234,7 +236,7 @@ export class RunEngine {
     return (
       this.#ports.isWorker !== false &&
       !this.#ports.runPause.isActive &&
-      this.#shutdownMs === Number.POSITIVE_INFINITY &&
+      !this.shutdown.hasDeadline &&
       this.limiter.hasFreeSlot(poolOf(runType, task))
     )
   }
@@ -383,7 +385,7 @@ export class RunEngine {
         storage: this.#ports.budget.storage,
         isPaused: () => this.#isNodeFenced,
         // A fenced node commits nothing, so a shutdown does not wait for that.
-        hasStopped: () => this.#hasStopped || (Number.isFinite(this.#shutdownMs) && this.#isNodeFenced),
+        hasStopped: () => this.shutdown.hasStopped || (this.shutdown.hasDeadline && this.#isNodeFenced),
         onError,
       },
       journal,
@@ -407,8 +409,8 @@ export class RunEngine {
       hasRate: queue => this.#ports.queues.hasRate(queue),
       storage: this.#ports.budget.storage,
       notify: (tx, child) => notifyParent(store, tx, key, child),
-      shutdownMs: () => this.#shutdownMs,
-      isShuttingDown: () => this.#isLeaving,
+      shutdownMs: () => this.shutdown.deadlineMs,
+      isShuttingDown: () => this.shutdown.isLeaving,
       startSpan: task => this.#startSpan(runType, client.journal, task, { context, isAwaited }),
       report: (failed, span) => this.#report(runType, key, failed, span),
       count: event => void this.#countersOf(runType.type)[event]++,
@@ -435,69 +437,10 @@ export class RunEngine {
     return client
   }
 
-  /** Lets running calls end as at a shutdown, so that a handover does not repeat them. Returns a function that resumes. */
-  async suspend(): Promise<() => void> {
-    const { drainMs } = this.#settings
-    this.#shutdownMs = Math.min(this.#shutdownMs, this.#ports.environment.nowMs() + drainMs)
-    this.#wakeWorkers()
-    await this.#waitAtMost(drainMs + shutdown.commitMs, this.#workerEnds())
-    return () => {
-      if (!this.#isLeaving) this.#shutdownMs = Number.POSITIVE_INFINITY
-    }
-  }
-
-  /** [SG10] The part of `drainMs` during which the rest of the application keeps running. Undefined if there is none. */
-  drain(): Promise<void> | undefined {
-    this.#isLeaving = true
-    const { drainMs } = this.#settings
-    if (drainMs <= defaultDrainMs) return undefined
-    this.#shutdownMs = this.#ports.environment.nowMs() + drainMs
-    this.#wakeWorkers()
-    return this.#waitAtMost(drainMs - defaultDrainMs, this.#workerEnds())
-  }
-
-  /** Whether a shutdown has abandoned the steps that were still running. */
-  get hasStopped(): boolean {
-    return this.#hasStopped
-  }
-
-  /** [SG10] How long running calls may continue after the first second of `leave`. */
-  get leavingCallsMs(): number {
-    return Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
-  }
-
-  /** [SG10] Gives running calls time to return, then aborts them, and finally abandons them. */
-  async leave(): Promise<void> {
-    await this.#waitAtMost(shutdown.finishMs, [...this.#workerEnds(), ...this.outcomes.pending])
-    this.outcomes.close()
-    const callsMs = this.leavingCallsMs
-    this.#shutdownMs = this.#ports.environment.nowMs() + callsMs
-    this.#wakeWorkers()
-    await this.#waitAtMost(callsMs + shutdown.commitMs, this.#workerEnds())
-    this.#hasStopped = true
-    this.#wakeWorkers()
-  }
-
   /** It first gives a worker to each job of a chunk, because only a worker can renew a lease or abort a call. */
   #allWorkers(): WorkerEntry[] {
     for (const leased of this.#chunks) leased.handOverAll()
     return [...this.#workers.values()]
-  }
-
-  #workerEnds(): Promise<void>[] {
-    return this.#allWorkers().map(({ ended }) => ended)
-  }
-
-  #wakeWorkers(): void {
-    for (const { worker } of this.#allWorkers()) worker.client.wake()
-  }
-
-  async #waitAtMost(timeoutMs: number, all: readonly Promise<unknown>[]): Promise<void> {
-    if (all.length === 0) return
-    const timeout = Promise.withResolvers<void>()
-    const cancel = this.#ports.environment.schedule(timeoutMs, timeout.resolve)
-    await Promise.race([Promise.allSettled(all), timeout.promise])
-    cancel()
   }
 
   /** [SG14] A failure or a parking is reported at least once, so `onFailure` may be called again. */

@@ -18,7 +18,7 @@ import type { OutcomeSender } from './outcome-sender.ts'
 import { queuesOf } from './start-request.ts'
 
 export interface GrantedJobPorts {
-  readonly engine: Pick<RunEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs' | 'leavingCallsMs'>
+  readonly engine: Pick<RunEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs' | 'shutdown'>
   readonly registry: Registry
   readonly journals: JournalStore
   readonly queues: Pick<QueueStore, 'depart'>
@@ -81,7 +81,7 @@ export class GrantedJobs {
     for (const queue of new Set(used.map(({ name }) => name))) void this.#track(queue, depart(queue), 'debug')
     await this.#waitFor([...this.#pending])
     // A grant can have hundreds of jobs, and each takes a commit. They get the time that running calls have (SG10).
-    await this.#waitFor([...this.#pending], engine.leavingCallsMs)
+    await this.#waitFor([...this.#pending], engine.shutdown.leavingCallsMs)
   }
 
   /** Returns the requests for the jobs that could not start from `items`. */
