@@ -66,6 +66,8 @@ async function run(command: TrackerCommand): Promise<unknown> {
   if (command.type === 'find')
     return (await app.find(Issue, command.index, searchOf(command) as never)).map(({ key }) => key)
   if (command.type === 'storedIds') {
+    // [UQ9] Until it reads the record again, a process keeps the index of a constraint that it has since redefined.
+    await app.constraints.list()
     // A replica gives an index a new ID whenever it builds it.
     const changeStream = (app as unknown as Application).wiring.groups.all[0]?.changeStream
     return command.names.map(name => Object(changeStream?.storedIndex(name)?.identity).id)
