@@ -28,19 +28,21 @@ test('[PX18] nobody scouts before a majority would promise', () => {
   expect(proposer.state.phase.name).toBe('preVoting')
 })
 
-test('[PX70] a late grant counts, unless a leader was heard since its request', () => {
-  const phaseAfterLateGrant = (hearsLeader: boolean) => {
-    const proposer = aProposer({ round: 1 })
-    proposer.timer('election')
-    preVoted(proposer, 'n1')
-    if (hearsLeader) proposer.message(own, { type: 'heard', leader: nodeId('n2'), ballot: ballot(3, 'n2') })
-    proposer.timer('election')
-    preVoted(proposer, 'n1', { campaign: 2 })
-    preVoted(proposer, 'n3', { campaign: 1 })
-    return proposer.state.phase.name
-  }
-  expect(phaseAfterLateGrant(false)).toBe('scouting')
-  expect(phaseAfterLateGrant(true)).toBe('preVoting')
+test.each([
+  { retries: 10, campaign: 1, hearsLeader: false, phase: 'scouting' },
+  { retries: 11, campaign: 1, hearsLeader: false, phase: 'preVoting' },
+  { retries: 1, campaign: 1, hearsLeader: true, phase: 'preVoting' },
+  // An earlier incarnation has requested this one.
+  { retries: 1, campaign: 3, hearsLeader: false, phase: 'preVoting' },
+])('[PX70] a late grant counts only if it is recent: %o', ({ retries, campaign, hearsLeader, phase }) => {
+  const proposer = aProposer({ round: 1 })
+  proposer.timer('election')
+  preVoted(proposer, 'n1')
+  if (hearsLeader) proposer.message(own, { type: 'heard', leader: nodeId('n2'), ballot: ballot(3, 'n2') })
+  for (let retry = 0; retry < retries; retry++) proposer.timer('election')
+  preVoted(proposer, 'n1', { campaign: 1 + retries })
+  preVoted(proposer, 'n3', { campaign })
+  expect(proposer.state.phase.name).toBe(phase)
 })
 
 test('[PX19] a heartbeat delays the election; a broken link brings it forward', () => {

@@ -19,6 +19,8 @@ import { startScout } from './scout.ts'
 
 /** A leader that was heard so recently was not silent when its link broke. */
 const maxMissedBeats = 3
+/** After more retries, another leader may have been elected since the grant was sent. */
+const maxLateRetries = 10
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
@@ -66,9 +68,10 @@ function campaign(state: ProposerState, reason: Reason, out: Outbox): void {
 
 export function onPreVoted(state: ProposerState, from: Address, message: Of<'preVoted'>, out: Outbox): void {
   const { phase, place } = state
-  // [PX70] On a slow network, every response arrives after the next retry.
   const isOwn = nodeOf(from) === place.node
-  if (message.campaign < (isOwn ? state.campaign : state.firstCampaign)) return
+  // [PX70] On a slow network, every response arrives after the next retry.
+  const oldest = isOwn ? state.campaign : Math.max(state.firstCampaign, state.campaign - maxLateRetries)
+  if (message.campaign < oldest || message.campaign > state.campaign) return
   if (message.behind) {
     toOwnAcceptor(state, { type: 'catchUp', node: nodeOf(from), slot: message.vouched }, out)
   }

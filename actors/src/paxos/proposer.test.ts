@@ -75,6 +75,8 @@ describe('phase 1 (PMMC Fig. 5, scout)', () => {
     const proposer = scouting(4)
     promise(proposer, 'n1')
     promise(proposer, 'n2', { base: 5 })
+    // A late response to the pre-vote says nothing about our own log.
+    preVoted(proposer, 'n3', { vouched: 5 })
     expect(proposer.state.phase).toMatchObject({ name: 'catchingUp', base: 5 })
     const caughtUp = (vouched: number) => {
       const campaign = sent(proposer.timer('tick'), 'preVote')[0]?.message.campaign as number

@@ -123,7 +123,11 @@ function receiveMessage(
       onPreempted(state, message.ballot, out)
       return
     case 'preVoted':
-      if (state.phase.name === 'catchingUp' && message.campaign === state.campaign)
+      if (
+        state.phase.name === 'catchingUp' &&
+        from === state.place.own.acceptor &&
+        message.campaign === state.campaign
+      )
         onCaughtUp(state, state.phase, message.vouched, now, out)
       else onPreVoted(state, from, message, out)
       return
