@@ -53,6 +53,7 @@ export async function shutDown(
   await ended
   // Steps may have made further calls, without waiting for them.
   await parts.calls.end()
+  await parts.engine.shutdown.awaitDeclines()
   parts.searches.end()
   parts.stats?.flush()
   await parts.drops.end()

@@ -15,7 +15,6 @@ import {
   nextTask,
   outstanding,
   runLimits,
-  type StepRecord,
   stepNamed,
   supports,
   type Task,
@@ -113,10 +112,11 @@ export function extendLease(journal: Journal, out: RunEffects): true {
   return true
 }
 
-/** [QU16] Undoes the first claim of a job. It keeps its slot, unless it was cancelled meanwhile. */
-export function onDecline(journal: Journal, out: RunEffects): true {
-  const step = journal.steps[0] as StepRecord
-  Object.assign(step, { state: 'pending', times: undefined, slot: journal.failure ? undefined : 'admitted' })
+/** [QU16, SG71] Undoes the first claim of a run. A queued job keeps its slot, unless it was cancelled meanwhile. */
+export function onDecline(journal: Journal, { task }: Lease, out: RunEffects): true {
+  const step = stepNamed(journal, task.steps[0])
+  const slot = journal.failure === null && step.queue !== undefined ? 'admitted' : undefined
+  Object.assign(step, { state: 'pending', times: undefined, slot })
   journal.lease = null
   return schedule(journal, out)
 }

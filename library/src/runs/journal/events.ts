@@ -164,7 +164,7 @@ export type RunEvent =
       (
         | TaskOutcome
         | Overdue
-        /** Worker: it has not started the job that an admission has claimed for it (QU16). */
+        /** Worker: it has not started the step that an admission or a start has claimed for it (QU16, SG71). */
         | { readonly type: 'decline' }
         | { readonly type: 'renew'; readonly leaseMs?: number; readonly progress?: Json }
       ))

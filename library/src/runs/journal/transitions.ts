@@ -126,7 +126,7 @@ export function transition(journal: Journal, event: RunEvent, out: RunEffects): 
       dropRecordsOfClosedSteps(journal, event)
       return extendLease(journal, out) && schedule(journal, out)
     case 'decline':
-      return holdsLease(journal, event) && onDecline(journal, out)
+      return holdsLease(journal, event) && onDecline(journal, journal.lease, out)
     case 'overdue':
       return holdsLease(journal, event) && onOverdue(journal, journal.lease, event)
     case 'notified':

@@ -352,6 +352,10 @@ export class RunEngine {
     const { runType, key, journal, owner, isPulled = false } = assignment
     if (this.#ports.isWorker === false && this.#registry.runTypes.has(runType.type)) return
     if (this.#ports.runPause.isActive && journal.lease?.owner !== owner) return
+    if (this.shutdown.hasDeadline && journal.id === owner && journal.lease?.task.type === 'execute') {
+      this.shutdown.track(this.#decline(assignment))
+      return
+    }
     const current = this.#workers.get(rowKey(runType.type, key))
     if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
       if (current === undefined || !isPulled || current.worker.client.isAheadOf(journal)) return
@@ -360,6 +364,17 @@ export class RunEngine {
       return
     }
     this.#startWorker(assignment, isLastResort)
+  }
+
+  /** [SG71] Returns the claim that this process has made in the start of a run. */
+  async #decline({ runType: { type }, key, journal, owner }: Assignment): Promise<void> {
+    const events = [{ type: 'decline', owner, attempt: journal.attempt }] as const
+    try {
+      await this.#ports.store.command({ type, key }, journal, { events })
+    } catch (error) {
+      const text = `${nounOf(journal)} ${type} ${key} may wait until its lease expires: ${messageOf(error)}`
+      this.#ports.log('warn', text, { saga: type, key })
+    }
   }
 
   #startWorker(assignment: Assignment, isLastResort = false): JournalClient {

@@ -19,6 +19,7 @@ const commitMs = 1_000
 
 export class RunShutdown {
   readonly #ports: RunShutdownPorts
+  readonly #declines = new Set<Promise<void>>()
   #phase: 'running' | 'leaving' | 'stopped' = 'running'
   #deadlineMs = Number.POSITIVE_INFINITY
 
@@ -80,6 +81,17 @@ export class RunShutdown {
     this.#wakeWorkers()
   }
 
+  /** [SG71] `decline` must not reject. */
+  track(decline: Promise<void>): void {
+    this.#declines.add(decline)
+    void decline.then(() => this.#declines.delete(decline))
+  }
+
+  /** Call it after the last call of the application has ended, because any of them can start runs. */
+  awaitDeclines(): Promise<void> {
+    return this.#waitAtMost(this.leavingCallsMs + commitMs, [...this.#declines])
+  }
+
   #setDeadline(deadlineMs: number): void {
     this.#deadlineMs = deadlineMs
     this.#wakeWorkers()
@@ -89,8 +101,11 @@ export class RunShutdown {
     for (const { worker } of this.#ports.workers()) worker.client.wake()
   }
 
-  async #awaitWorkers(timeoutMs: number, others: Iterable<Promise<unknown>> = []): Promise<void> {
-    const all = [...this.#ports.workers().map(({ ended }) => ended), ...others]
+  #awaitWorkers(timeoutMs: number, others: readonly Promise<unknown>[] = []): Promise<void> {
+    return this.#waitAtMost(timeoutMs, [...this.#ports.workers().map(({ ended }) => ended), ...others])
+  }
+
+  async #waitAtMost(timeoutMs: number, all: readonly Promise<unknown>[]): Promise<void> {
     if (all.length === 0) return
     const timeout = Promise.withResolvers<void>()
     const cancel = this.#ports.environment.schedule(timeoutMs, timeout.resolve)

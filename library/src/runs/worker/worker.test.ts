@@ -1,5 +1,5 @@
 /** Slow, paused, crashing and limited workers. */
-import { expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { keyIn } from '../../app.fixture.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import type { Step } from '../journal/definition.ts'
@@ -275,6 +275,37 @@ test('[SG10, SG14] a leaving process accepts the calls of onFailure', () =>
     await service.app().wiring.end()
     expect(await service.ledger('a', 1)).toEqual(['reported'])
   }))
+
+describe.each([0, 8_000])(
+  'a transaction that takes %i ms starts a run while its process leaves',
+  durationMs => {
+    const kinds = {
+      call: (run: () => void) => ({ call: run, maxAttempts: 1 }),
+      change: (run: () => void) => ({ change: run }),
+    }
+
+    test.each(['call', 'change'] as const)(
+      '[SG71] another process runs its %s, without waiting for a lease',
+      kind =>
+        withService(async service => {
+          const ranAt: number[] = []
+          service.deploy(at => ({ send: kinds[kind](() => void ranAt.push(at)) }))
+          const client = service.connect()
+          const claimed = Promise.withResolvers<void>()
+          const started = service.app(client).transaction(async tx => {
+            await tx.run(service.saga(client), 'a', {} as never)
+            claimed.resolve()
+            await service.sleep(durationMs)
+          })
+          await claimed.promise
+          await Promise.all([started, service.app(client).wiring.end()])
+          await service.sleep(2_000)
+          expect(await service.status()).toMatchObject({ state: 'completed' })
+          expect(ranAt).toHaveLength(1)
+        }),
+    )
+  },
+)
 
 test.each<[string, (service: Service, at: number) => Promise<unknown>]>([
   [
