@@ -18,8 +18,8 @@ export function removeFolder(folder: string): void {
   rmSync(folder, { recursive: true, force: true })
 }
 
-/** The first of `count` consecutive free ports. */
-export async function freePorts(count: number, min = 21_000, max = 31_000): Promise<number> {
+/** The first of `count` consecutive free ports. The default range is below that of the tests, which may run at the same time. */
+export async function freePorts(count: number, min = 10_000, max = 19_999): Promise<number> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const first = min + Math.floor(Math.random() * (max - min - count + 2))
     const free = await Promise.all(Array.from({ length: count }, (_, at) => isFree(first + at)))
