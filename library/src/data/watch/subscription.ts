@@ -1,6 +1,7 @@
 /** Decides the next update of one subscription: a part of a snapshot, a commit, or a change in its freshness. */
 
 import { Unavailable } from '@synod/cluster/client/errors.ts'
+import { currentBody } from '../calls/nested-calls.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import { type Range, type RangeName, rangeOf } from '../groups/range.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -59,6 +60,8 @@ export class Subscription {
   /** When the read in progress started. */
   #readingSince: Ticket | undefined
   #failure: { readonly error: unknown } | undefined
+  /** Set if the abort of its step has ended it. */
+  #abortReason: Error | undefined
   #hasEnded = false
   #wake = (): void => undefined
   #ignoreSignal = (): void => undefined
@@ -87,11 +90,17 @@ export class Subscription {
   start(): void {
     const { groups, freshness } = this.#ports
     const { signal, after } = this.#options
-    const end = (): void => this.end()
-    signal?.addEventListener('abort', end)
-    this.#ignoreSignal = () => signal?.removeEventListener('abort', end)
-    if (signal?.aborted === true) end()
     const stepEnd = this.#isInternal ? undefined : this.#ports.stepEnd()
+    const step = stepEnd && currentBody()?.step
+    const end = (): void => this.end()
+    const onAbort = (): void => {
+      // [SG72] `AbortSignal.any` passes on the reason, so this also recognizes a combined signal.
+      if (signal?.reason === step?.abortReason) this.#abortReason = step?.abortReason
+      end()
+    }
+    signal?.addEventListener('abort', onAbort)
+    this.#ignoreSignal = () => signal?.removeEventListener('abort', onAbort)
+    if (signal?.aborted === true) onAbort()
     const ended = (): void => {
       // [SG10] If its loop simply ended, a step would continue as if the awaited change had happened.
       this.#stop()
@@ -126,6 +135,7 @@ export class Subscription {
 
   /** Returns whether `take` has an update. Otherwise it starts any read that is needed. */
   advance(): boolean {
+    if (this.#abortReason !== undefined) throw this.#abortReason
     if (this.#hasEnded) return false
     if (this.#failure !== undefined && !this.isClosed) throw this.#failure.error
     if (this.#next === undefined && this.#readingSince === undefined) {

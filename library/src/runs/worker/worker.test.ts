@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { keyIn } from '../../app.fixture.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
-import type { Step } from '../journal/definition.ts'
+import type { Step, StepContext } from '../journal/definition.ts'
 import { Impossible } from '../journal/errors.ts'
 import { append, hang, Ledger, type Service, untilAborted, withService } from './sagas.fixture.ts'
 
@@ -274,6 +274,42 @@ test('[SG10, SG14] a leaving process accepts the calls of onFailure', () =>
     await service.until(() => call.mock.calls.length > 0)
     await service.app().wiring.end()
     expect(await service.ledger('a', 1)).toEqual(['reported'])
+  }))
+
+test.each([
+  { process: 'member', cause: 'a shutdown' },
+  { process: 'client', cause: 'a shutdown' },
+  { process: 'member', cause: 'its timeout' },
+])('[SG72] a step on a $process does not continue after its loop if $cause aborts it', ({ process, cause }) =>
+  withService(async service => {
+    let at = 0
+    const continued = vi.fn()
+    const call = vi
+      .fn<NonNullable<Step['call']>>()
+      .mockImplementationOnce(async (_, _key, { signal }: StepContext) => {
+        for await (const _ of service.app(at).watch(Ledger, 'never', { signal }));
+        continued()
+      })
+    service.deploy({ send: { call, timeoutMs: 20_000 } })
+    if (process === 'client') at = service.connect()
+    void service.run('a', { at })
+    await service.until(() => call.mock.calls.length > 0)
+    if (cause === 'a shutdown') await service.app(at).wiring.end()
+    await service.run('a', { at: 1 })
+    expect([call.mock.calls.length, continued.mock.calls.length]).toEqual([2, 0])
+  }),
+)
+
+test('[SG72] a step that aborts its own subscription continues', () =>
+  withService(async service => {
+    const call = async (_: unknown, _key: string, context: StepContext) => {
+      const own = new AbortController()
+      const signal = AbortSignal.any([context.signal, own.signal])
+      for await (const _ of service.app().watch(Ledger, 'never', { signal })) own.abort()
+      return 'continued'
+    }
+    service.deploy({ send: { call, maxAttempts: 1 } })
+    expect(await service.run()).toEqual({ send: 'continued' })
   }))
 
 describe.each([0, 8_000])(
