@@ -14,7 +14,7 @@ export function named(kind: string): string[] {
   return names
 }
 
-/** The CI suite leaves these to the full suite. It still opens application data of each of their releases. */
+/** The CI suite leaves these to the full suite. It still opens data of each release. */
 const outsideCi: readonly string[] = [
   '686c67cb-backup',
   '686c67cb-cluster',
@@ -37,8 +37,17 @@ const outsideCi: readonly string[] = [
   '759e6106-depot',
   '759e6106-studio',
   '759e6106-warehouse',
+  'b4058cae-auction',
+  'b4058cae-bucket',
+  'b4058cae-club',
+  'b4058cae-depot',
+  'b4058cae-forum',
+  'b4058cae-studio',
+  'b4058cae-warehouse',
+  'b9e0fc3f-backup',
   'b9e0fc3f-bucket',
   'b9e0fc3f-club',
+  'b9e0fc3f-cluster',
   'b9e0fc3f-depot',
   'b9e0fc3f-forum',
   'b9e0fc3f-studio',
@@ -47,6 +56,7 @@ const outsideCi: readonly string[] = [
   'd7cd9f5c-cluster',
   'd7cd9f5c-warehouse',
   'f3f364cc-cluster',
+  'f3f364cc-office',
 ].map(name => `${name}.tar.br`)
 
 export function namedInCi(kind: string): string[] {

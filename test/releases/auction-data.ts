@@ -136,6 +136,8 @@ export const sales = {
 export async function writeSales({ app, provider }: Auction): Promise<Record<string, object[]>> {
   const histories: Record<string, object[]> = {}
   for (const [key, { plan, earlierBids }] of Object.entries<SaleCase>(sales)) {
+    // Only 0.7.0 lets the loser of a race take a signal.
+    if (plan.bidder === 'function') continue
     const run = { type: 'sales', key } as const
     const untilIdle = (): Promise<void> =>
       until(`${key} waits`, async () => {

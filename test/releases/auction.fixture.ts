@@ -36,7 +36,9 @@ export async function expectAuctionResumes(auction: Auction, confirmed: Confirme
   await Promise.all([
     expectActorsMigrate(auction.app).then(() => expectConstraintsHold(auction.app)),
     expectJobsRunOnce(auction),
-    ...Object.keys(sales).map(key => expectSaleCompletes(auction, key as keyof typeof sales, confirmed)),
+    ...Object.keys(confirmed.histories).map(key =>
+      expectSaleCompletes(auction, key as keyof typeof sales, confirmed),
+    ),
   ])
   expect(auction.provider.calls, 'there are no other calls').toEqual([])
 }

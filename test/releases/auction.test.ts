@@ -59,26 +59,26 @@ describe.each(named('auction'))('%s', name => {
     await auction.app.verified()
   })
 
-  test('without `ctx.race`, a run whose `Promise.race` leaves a `receive` open is parked, and keeps its signal', async () => {
-    const { data, confirmed } = await opened<ConfirmedByAuction>(name)
-    const unchanged = await startAuction(data, 3, { replicas: 3, keepsPromiseRace: true })
-    const run = { type: 'sales', key: 'in-expiring-race' } as const
-    const others = (Object.keys(sales) as (keyof typeof sales)[]).filter(key => key !== run.key)
-    await Promise.all(others.map(key => expectSaleCompletes(unchanged, key, confirmed)))
-    await sendBids(unchanged, run.key)
-    await expectRunState(unchanged.app, run, 'parked')
-    expect(JSON.stringify(await statusOf(unchanged.app, run))).toContain('ctx.race')
-    await unchanged.app.stop('SIGTERM')
-
-    const corrected = await startAuction(data, 3, { replicas: 3 })
-    corrected.provider.calls.push(...unchanged.provider.takeCalls(run.key))
-    await expectSaleResult(corrected, run.key, confirmed)
-  })
-
   test('one process resumes from the backup', async () => {
     const { data, confirmed } = await opened<ConfirmedByAuction>(name)
     const auction = await startAuction(join(data, 'restored'), 1, { restore: join(data, 'backup.synod') })
     await expectAuctionResumes(auction, confirmed)
     await auction.app.verified()
   })
+})
+
+test('without `ctx.race`, a run whose `Promise.race` leaves a `receive` open is parked, and keeps its signal', async () => {
+  const { data, confirmed } = await opened<ConfirmedByAuction>('b9e0fc3f-auction.tar.br')
+  const unchanged = await startAuction(data, 3, { replicas: 3, keepsPromiseRace: true })
+  const run = { type: 'sales', key: 'in-expiring-race' } as const
+  const others = (Object.keys(sales) as (keyof typeof sales)[]).filter(key => key !== run.key)
+  await Promise.all(others.map(key => expectSaleCompletes(unchanged, key, confirmed)))
+  await sendBids(unchanged, run.key)
+  await expectRunState(unchanged.app, run, 'parked')
+  expect(JSON.stringify(await statusOf(unchanged.app, run))).toContain('ctx.race')
+  await unchanged.app.stop('SIGTERM')
+
+  const corrected = await startAuction(data, 3, { replicas: 3 })
+  corrected.provider.calls.push(...unchanged.provider.takeCalls(run.key))
+  await expectSaleResult(corrected, run.key, confirmed)
 })

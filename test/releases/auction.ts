@@ -24,7 +24,7 @@ export interface AuctionSettings extends Pick<JoinOptions, 'restore' | 'leaseMs'
   /** The URL of the service that jobs and workflows call. */
   readonly provider: string
   /**
-   * The version of this program. The fixture has seen 1 and 2, which run only on 0.7.0. Deployment 3 follows the upgrade
+   * The version of this program. The fixture of 0.7.0 has seen 1 and 2, and later ones 1 and 3. Deployment 3 follows the upgrade
    * steps of 0.8.0: it replaces `migrate` with a step, and `Promise.race` with `ctx.race`.
    */
   readonly deployment: 1 | 2 | 3

@@ -98,7 +98,7 @@ const Signup = saga({
       when: ({ trialEndsAt }: OrderArgs) => trialEndsAt !== 0,
       at: ({ trialEndsAt }: OrderArgs) => trialEndsAt,
     },
-    approval: { wait: 'approved', timeoutMs: 86_400_000 },
+    approval: { wait: 'approved', timeoutMs: 36_500 * 86_400_000 },
     ship: { call: external('ship'), irreversible: true, maxAttempts: 5, backoff: { initialMs: 10 } },
   },
 })

@@ -160,6 +160,13 @@ export interface ConfirmedByAuction {
   readonly histories: Readonly<Record<string, readonly object[]>>
 }
 
+export interface ConfirmedByHarbour {
+  /** Order → the generated key of its job. */
+  readonly keys: Readonly<Record<string, string>>
+  /** The calls of the feed `register`, all of which succeeded. */
+  readonly reports: readonly ExternalCall[]
+}
+
 /** write-bucket.ts describes the timelines and their restore points. */
 export interface ConfirmedByBucket extends ConfirmedByStudio {
   readonly backup: NonNullable<StudioSettings['backup']>

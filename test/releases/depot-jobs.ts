@@ -1,6 +1,6 @@
 /** The jobs, schedules and accounts that are left in depot.ts. Dates and bigints are in the notation of its routes. */
 import assert from 'node:assert/strict'
-import type { QueueLimits, RunSummary, SagaState, SagaStatus, ScheduleStatus } from '@synod/library'
+import type { QueueLimits, SagaState, SagaStatus, ScheduleStatus } from '@synod/library'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { pastDate } from './club-data.ts'
@@ -183,16 +183,6 @@ export async function writeFreight({ app }: Depot): Promise<JobName> {
 }
 
 export const couriers: readonly string[] = ['courier-1', 'courier-2', 'courier-3']
-
-/** [QU25] A job whose lease is only in the row of its queue is running by its status, but waiting in a list. */
-export async function isLeasedInQueue(app: Offices, key: string): Promise<boolean> {
-  const run = { type: 'couriers', key } as const
-  const listed = (await app.call(0, '/list', run)) as readonly RunSummary[]
-  return (
-    listed.some(one => one.key === key && one.state === 'waiting') &&
-    (await jobStatus(app, run)).state === 'running'
-  )
-}
 
 export const yearly = {
   type: 'letters',

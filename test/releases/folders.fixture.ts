@@ -11,6 +11,7 @@ import {
   type ConfirmedByCluster,
   type ConfirmedByDepot,
   type ConfirmedByForum,
+  type ConfirmedByHarbour,
   type ConfirmedByOffice,
   type ConfirmedByStudio,
   type ConfirmedByWarehouse,
@@ -18,6 +19,7 @@ import {
 } from './confirmed.ts'
 import { expectCreditedOnce, expectDepotResumes, startDepot } from './depot.fixture.ts'
 import { expectForumResumes, expectHandleTaken, startForum } from './forum.fixture.ts'
+import { expectHarbourResumes, startHarbour } from './harbour.fixture.ts'
 import { expectPurchased, purchase, startOffices, stateOf } from './office.fixture.ts'
 import { addedKeyspace, movedKey } from './reconfigure.ts'
 import { checkpointed, logOnly } from './stored-files.ts'
@@ -119,6 +121,13 @@ export function testFolders(named: (kind: string) => string[]): void {
     await expectSellerTaken(auction.app, logOnly)
     await expectAuctionResumes(auction, confirmed)
     await auction.app.verified()
+  })
+
+  test.each(named('harbour'))('three members resume the chunks, messages and feeds of %s', async name => {
+    const { data, confirmed } = await opened<ConfirmedByHarbour>(name)
+    const harbour = await startHarbour(data, 3, { replicas: 3 })
+    await expectHarbourResumes(harbour, confirmed, [logOnly])
+    await harbour.app.verified()
   })
 }
 

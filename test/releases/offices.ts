@@ -12,7 +12,9 @@ import type { ClubSettings } from './club.ts'
 import { noKeepAlive } from './confirmed.ts'
 import type { DepotSettings } from './depot.ts'
 import type { ForumSettings } from './forum.ts'
+import type { HarbourSettings } from './harbour.ts'
 import type { Start } from './office.ts'
+import { libraryFolderIn } from './released.ts'
 import type { StudioSettings } from './studio.ts'
 import type { WarehouseSettings } from './warehouse.ts'
 
@@ -23,6 +25,7 @@ export const studioToday = join(import.meta.dirname, 'studio.ts')
 export const depotToday = join(import.meta.dirname, 'depot.ts')
 export const forumToday = join(import.meta.dirname, 'forum.ts')
 export const auctionToday = join(import.meta.dirname, 'auction.ts')
+export const harbourToday = join(import.meta.dirname, 'harbour.ts')
 
 const releaseFlags = [...applicationFlags, '--import', import.meta.resolve('./without-lease-hook.ts')]
 
@@ -33,12 +36,13 @@ type Settings =
   | StudioSettings
   | DepotSettings
   | ForumSettings
+  | HarbourSettings
 
 /** Copies a program into a checkout, where it imports `library`. The default is the entry point in the manual of 0.7.0. */
 export function officeOf(source: string, file: string = officeToday, library = 'synod/strict'): string {
   const modules = join(source, 'programs/node_modules')
   if (mkdirSync(modules, { recursive: true }) !== undefined) {
-    symlinkSync(join(source, 'cluster/src/app'), join(modules, 'synod'))
+    symlinkSync(libraryFolderIn(source), join(modules, 'synod'))
     // Otherwise the name `synod` would refer to the package at the root of the checkout.
     writeFileSync(join(source, 'programs/package.json'), JSON.stringify({ type: 'module' }))
   }

@@ -27,6 +27,7 @@ export const releases = {
   '6908c58a': { hash: '6908c58aaba2345d6651ca8862c5f35e93f11729', version: '0.5.0', clusterVersion: 5 },
   '759e6106': { hash: '759e61063bd04249ba87f2dda486a35491d4c5dd', version: '0.6.0', clusterVersion: 6 },
   b9e0fc3f: { hash: 'b9e0fc3fdd02687c684dfe9e2fe2f82de3815f61', version: '0.7.0', clusterVersion: 7 },
+  b4058cae: { hash: 'b4058cae7c53808657ddab057614f6ab9c2eb074', version: '0.8.0', clusterVersion: 8 },
 } as const satisfies Record<string, Release>
 
 export type ReleasedCommit = keyof typeof releases
@@ -104,4 +105,14 @@ export async function checkOut(commit: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'synod-checkout-'))
   for (const name of readdirSync(installation)) symlinkSync(join(installation, name), join(folder, name))
   return folder
+}
+
+/** The command-line program in the sources of a commit. It has had its own package since 0.8.0. */
+export function cliIn(source: string): string {
+  return join(source, existsSync(join(source, 'cli')) ? 'cli/src/main.ts' : 'cluster/src/cli/main.ts')
+}
+
+/** The folder of the package `synod` in the sources of a commit. It has moved in 0.8.0. */
+export function libraryFolderIn(source: string): string {
+  return join(source, existsSync(join(source, 'library')) ? 'library/src' : 'cluster/src/app')
 }

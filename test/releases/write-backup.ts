@@ -10,12 +10,13 @@ import { Shop } from '../processes/shop.fixture.ts'
 import { outputOf } from './commands.ts'
 import type { Asked, ConfirmedByBackup, Exchange, RestorePoint } from './confirmed.ts'
 import { addedKeyspace, addKeyspaceAndMoveShard, movedKey } from './reconfigure.ts'
+import { cliIn } from './released.ts'
 import { get, increment, send, sendAll } from './requests.ts'
 import { addVersion3Features, vrKeyspace, vrSettings } from './version3.ts'
 
 /** `folder` receives one file: a full backup, followed by restore points. */
 export async function writeBackup(source: string, folder: string): Promise<ConfirmedByBackup> {
-  const program = join(source, 'cluster/src/cli/main.ts')
+  const program = cliIn(source)
   const scratch = mkdtempSync(join(tmpdir(), 'synod-write-'))
   const cluster = new RealCluster(join(scratch, 'data'), await freeBasePort(), program)
   const start = (settings: object): Promise<void> => {
@@ -27,7 +28,7 @@ export async function writeBackup(source: string, folder: string): Promise<Confi
         ...settings,
       }),
     )
-    return cluster.start('--config', config)
+    return cluster.start('--config', config, '--real-backups')
   }
   let users: ChildProcess | undefined
   try {

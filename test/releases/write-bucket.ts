@@ -18,6 +18,7 @@ import type { ConfirmedByBucket } from './confirmed.ts'
 import { MockBucket } from './mock-bucket.ts'
 import { Offices, officeOf, studioToday } from './offices.ts'
 import { Provider } from './provider.ts'
+import { cliIn } from './released.ts'
 import { removeRecordings } from './stored-files.ts'
 import type { StudioSettings } from './studio.ts'
 import { nextRestorePoint } from './write-backup.ts'
@@ -27,7 +28,7 @@ const prefix = 's3://backups/studio'
 
 /** `data` receives `bucket/`, `identity.txt`, and the last data folder. */
 export async function writeBucket(source: string, data: string): Promise<ConfirmedByBucket> {
-  const [program, command] = [officeOf(source, studioToday), join(source, 'cluster/src/cli/main.ts')]
+  const [program, command] = [officeOf(source, studioToday), cliIn(source)]
   const provider = new Provider({})
   const settings = await writerSettings(provider)
   const bucket = new MockBucket(join(data, 'bucket'), settings.clockOffsetMs)
@@ -36,7 +37,7 @@ export async function writeBucket(source: string, data: string): Promise<Confirm
   const backup = {
     folder: prefix,
     momentsMs: 1_000,
-    encryption: { recipients: [await createIdentity(command, identity)] },
+    encryption: { recipients: [await createIdentity(source, identity)] },
   }
   const create = (point: Partial<StudioSettings> = {}): Offices =>
     new Offices(() => program, data, { ...settings, backup, restore: prefix, identity, ...point }, 1)
@@ -86,8 +87,8 @@ export async function writeBucket(source: string, data: string): Promise<Confirm
 }
 
 /** Writes a private key with the release's copy of age, and returns its recipient. */
-async function createIdentity(command: string, file: string): Promise<string> {
-  const age = createRequire(command)('age-encryption')
+async function createIdentity(source: string, file: string): Promise<string> {
+  const age = createRequire(join(source, 'cluster/package.json'))('age-encryption')
   const identity: string = await age.generateX25519Identity()
   writeFileSync(file, `${identity}\n`)
   return age.identityToRecipient(identity)

@@ -14,6 +14,7 @@ import {
 import type { ConfirmedByClub } from './confirmed.ts'
 import { clubToday, Offices, officeOf } from './offices.ts'
 import { Provider } from './provider.ts'
+import { cliIn } from './released.ts'
 import { assertMarkers, checkpointed, logOnly, removeRecordings } from './stored-files.ts'
 import { keepOnly, newestBackup, nextRestorePoint } from './write-backup.ts'
 
@@ -23,8 +24,7 @@ export async function writeClub(source: string, data: string): Promise<Confirmed
   const provider = new Provider({})
   const folder = join(data, 'backups')
   const settings = { provider: await provider.listen(), clockOffsetMs: writtenAt - Date.now() }
-  const restorePoint = (): Promise<string> =>
-    nextRestorePoint(join(source, 'cluster/src/cli/main.ts'), folder, settings.clockOffsetMs)
+  const restorePoint = (): Promise<string> => nextRestorePoint(cliIn(source), folder, settings.clockOffsetMs)
   let app = new Offices(() => program, data, settings, clubSize)
   const writeBatch = async (batch: string): Promise<void> => {
     await writeWallets(app, batch)

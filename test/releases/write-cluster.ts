@@ -11,6 +11,7 @@ import { Shop } from '../processes/shop.fixture.ts'
 import { outputOf } from './commands.ts'
 import { type Asked, ask, type ConfirmedByCluster, type Count, type Exchange, routesOf } from './confirmed.ts'
 import { addKeyspaceAndMoveShard } from './reconfigure.ts'
+import { cliIn } from './released.ts'
 import { assertMarkers, checkpointed, logOnly, removeRecordings } from './stored-files.ts'
 import { topologyOf } from './topology.ts'
 import { addVersion3Features, advanceVrView, loggedKeyspaces, vrSettings } from './version3.ts'
@@ -22,7 +23,7 @@ const pause_ms = 100
 const doubtful = ['paid', 'unanswered'] as const
 
 export async function writeCluster(source: string, data: string): Promise<ConfirmedByCluster> {
-  const program = join(source, 'cluster/src/cli/main.ts')
+  const program = cliIn(source)
   const cluster = new RealCluster(data, await freeBasePort(), program)
   const config = `${data}.yaml`
   // A node that votes for a quorum keyspace cannot be replaced.

@@ -10,9 +10,9 @@ import {
   clientOf,
   couriers,
   idleJobs,
-  isLeasedInQueue,
   payment,
   startJob,
+  untilJob,
   writeFreight,
   writeJobs,
   writeParcels,
@@ -34,7 +34,7 @@ const types = [
   'credits',
   'refunds',
 ] as const
-/** It must outlast the backup. A test waits for all of it, because a new leader starts to count again (QU25). */
+/** It must outlast the backup. A test waits for it. */
 const leaseMs = 12_000
 
 /** `data/backup.synod` has the same runs as the folders. */
@@ -73,12 +73,12 @@ export async function writeDepot(source: string, data: string): Promise<Confirme
     const active = await writeJobs(depot, 'open', activeJobs)
     const resumedMs = performance.now()
     await app.call(0, '/resume', { name: 'couriers' })
-    await until('the queue has a lease', () => isLeasedInQueue(app, couriers[0] as string), leaseMs)
+    await untilJob(app, { type: 'couriers', key: couriers[0] as string }, 'running')
     await app.call(0, '/backup', { file: join(data, 'backup.synod') })
     await app.call(0, '/credit', { order: logOnly, ...payment })
     await app.stop('SIGKILL')
 
-    assert.ok(performance.now() - resumedMs < leaseMs, 'the lease in the queue may have expired')
+    assert.ok(performance.now() - resumedMs < leaseMs, 'the lease of the frozen worker may have expired')
     const repeated = provider.calls.filter(({ args }) => /holder|^open-in-/.test(args.order))
     assert.deepEqual(repeated, [], 'a lease in a journal has expired too early')
     assertMarkers(data, '*')

@@ -7,7 +7,7 @@ import type { ConfirmedByWarehouse } from './confirmed.ts'
 import { Offices, officeOf, warehouseToday } from './offices.ts'
 import { type Faults, Provider } from './provider.ts'
 
-const hourMs = 3_600_000
+const centuryMs = 36_500 * 86_400_000
 /** Long enough to kill the processes first, and short enough for a test to wait for. */
 const soonMs = 4_000
 /** Another process resumes a saga after 30 s without progress. The writer spends most of them, so that tests need not. */
@@ -34,7 +34,7 @@ export async function writeWarehouse(source: string, data: string): Promise<Conf
     const once = await writeOnce(app)
     for (const [key, zone] of Object.entries({ idle: 'north', near: 'north', far: 'north', other: 'south' }))
       await app.call(0, '/hire', { key, zone })
-    await app.call(1, '/dispatch', { key: 'far', forMs: hourMs })
+    await app.call(1, '/dispatch', { key: 'far', forMs: centuryMs })
     const outcomes: Record<string, unknown> = {}
     for (const [at, key] of ['completed', 'compensated', 'in-compensation'].entries())
       outcomes[key] = await app.call(at, '/run', { key })
@@ -52,7 +52,7 @@ export async function writeWarehouse(source: string, data: string): Promise<Conf
     await reached('retrying-compensation', 'refund')
     await reached('overdue', 'ship')
     await app.call(0, '/start', { key: 'delayed', delayMs: soonMs })
-    await app.call(1, '/start', { key: 'not-due', delayMs: hourMs })
+    await app.call(1, '/start', { key: 'not-due', delayMs: centuryMs })
     await app.call(2, '/dispatch', { key: 'near', forMs: soonMs })
     await app.call(0, '/backup', { file: join(data, 'backup.synod') })
     assert.deepEqual(await app.call(0, '/ledger', { key: 'overdue' }), ['reserved'], 'no timer is due yet')

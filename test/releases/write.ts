@@ -15,6 +15,7 @@ import { writeClub } from './write-club.ts'
 import { writeCluster } from './write-cluster.ts'
 import { writeDepot } from './write-depot.ts'
 import { writeForum } from './write-forum.ts'
+import { writeHarbour } from './write-harbour.ts'
 import { writeStudio } from './write-studio.ts'
 import { writeWarehouse } from './write-warehouse.ts'
 
@@ -33,6 +34,7 @@ const writers: Readonly<Record<string, Writer>> = {
   depot: writeDepot,
   forum: writeForum,
   auction: writeAuction,
+  harbour: writeHarbour,
 }
 const kinds = Object.keys(writers)
 
