@@ -209,8 +209,7 @@ test('[CL3] a process ends after `close`, even if its node does not answer the c
 test.each([0, -1, Number.NaN, Number.POSITIVE_INFINITY, '200', 600_001, null])(
   '[CL4] a deadline of %o is refused with an explanation',
   wrong => {
-    const given = typeof wrong === 'string' ? `"${wrong}"` : String(wrong)
-    const say = `deadlineMs is ${given}: use a number of milliseconds above 0, at most 600000`
+    const say = /deadlineMs is .*: use a number of milliseconds from 1 to 600000/
     expect(() => connect(['http://127.0.0.1:1'], { deadlineMs: wrong as number })).toThrow(say)
   },
 )

@@ -12,7 +12,7 @@ import { Refused } from './errors.ts'
 import type { Kept } from './json-types.ts'
 import type { Committer, OnKey } from './optimistic-retry.ts'
 import { type ConnectOptions, checkedOptions, checkedTls, checkUrls } from './options.ts'
-import { type AgeBound, ageBoundOf, type ReadOptions } from './read-options.ts'
+import { type AgeBound, ageBoundOf, type ReadOptions, readRules } from './read-options.ts'
 import { floorToBeFilledIn, type Request, requestOf, toBeFilledIn } from './request.ts'
 import { type CallResponse, readError, results } from './responses.ts'
 import { hasWrites, retryDecision, unknownOutcome } from './retry-decision.ts'
@@ -43,7 +43,6 @@ export type { Transaction, Versioned } from './transaction.ts'
  */
 export function connect(urls: readonly string[], options: ConnectOptions = {}): Client {
   checkUrls(urls)
-  checkConnectOptions(options)
   const { deadlineMs, startAt, token } = checkedOptions(urls, options)
   return new Client(
     new Router(urls, startAt, token === '' ? undefined : token, checkedTls(urls, options)),
@@ -51,15 +50,7 @@ export function connect(urls: readonly string[], options: ConnectOptions = {}): 
   )
 }
 
-const checkConnectOptions = optionCheck<ConnectOptions>('connect', {
-  deadlineMs: true,
-  startAt: true,
-  token: true,
-  ca: true,
-  cert: true,
-  key: true,
-})
-const checkReadOptions = optionCheck<ReadOptions>('get', { maxAgeMs: true })
+const checkReadOptions = optionCheck<ReadOptions>('get', readRules)
 
 type Found = Extract<ReadAnswer, { status: 'ok' }>
 
@@ -152,11 +143,11 @@ export class Client {
     keyspace: string,
     prefix: string,
     limit = 100,
-    after?: string,
+    after?: string | null,
     options?: ReadOptions,
   ): Promise<Extract<ScanAnswer, { status: 'ok' }>> {
     checkReadOptions(options, 'scan')
-    const more = after === undefined ? {} : { after }
+    const more = after === undefined || after === null ? {} : { after }
     const fields = { type: 'scan', keyspace, prefix, limit, ...more, deadlineMs: toBeFilledIn }
     return this.#start('scan', keyspace, async call => {
       const bound = ageBoundOf(options)

@@ -2,10 +2,12 @@
 
 import type { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
-import { milliseconds, rangeError, usageError } from '@synod/runtime/protocol'
+import { usageError } from '@synod/runtime/protocol'
+import * as is from '../config/option-rules.ts'
 import { findVariable } from '../config/path.ts'
 import { parseBundle } from '../config/tls-client.ts'
 import { parseCertificates, parseKey } from '../config/tls-files.ts'
+import { checkOptions, type OptionRules } from '../config/unknown-options.ts'
 import { trustAnchors } from '../config/x509.ts'
 
 /** The options of `connect`. */
@@ -27,18 +29,29 @@ export interface ConnectOptions {
 /** The longest deadline that a node accepts. */
 const maxDeadlineMs = 600_000
 
+const pem = is.secret(
+  is.rule(
+    'PEM text, as a string or a Buffer',
+    value => typeof value === 'string' || ArrayBuffer.isView(value),
+  ),
+)
+
+export const connectRules: OptionRules<ConnectOptions> = {
+  deadlineMs: is.milliseconds(1, maxDeadlineMs),
+  startAt: { ...is.integer(0), expected: 'the index of one of the URLs, from 0' },
+  token: is.secret(is.text('a string of printable ASCII characters, without a newline', /^[\x20-\x7e]*$/)),
+  ca: is.either(pem, is.arrayOf(pem, 'an array of them')),
+  cert: pem,
+  key: pem,
+}
+
 export function checkedOptions(
   urls: readonly string[],
   options: ConnectOptions,
 ): Required<Omit<ConnectOptions, TlsOptionName>> {
+  checkOptions('connect', options, connectRules)
   const { deadlineMs = 10_000, startAt = Math.floor(Math.random() * urls.length), token = '' } = options
-  if (!Number.isSafeInteger(startAt) || startAt < 0) {
-    throw rangeError(`startAt is ${String(startAt)}: use the index of one of the URLs, from 0`)
-  }
-  if (typeof token !== 'string' || /[^\x20-\x7e]/.test(token)) {
-    throw usageError('the token must be a string of printable ASCII characters, without a newline')
-  }
-  return { deadlineMs: milliseconds('deadlineMs', deadlineMs, { max: maxDeadlineMs }), startAt, token }
+  return { deadlineMs, startAt, token }
 }
 
 /** PEM text, as `node:tls` takes it. */

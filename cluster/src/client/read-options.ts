@@ -1,5 +1,7 @@
 /** The follower read option, shared by the client and the library. */
-import { milliseconds } from '@synod/runtime/protocol'
+
+import * as is from '../config/option-rules.ts'
+import type { OptionRules } from '../config/unknown-options.ts'
 
 /** The options of a read. */
 export interface ReadOptions {
@@ -14,8 +16,9 @@ export interface AgeBound {
   readonly maxAgeMs: number
 }
 
-/** The validated request field, or undefined for an ordinary read. */
+export const readRules: OptionRules<ReadOptions> = { maxAgeMs: is.milliseconds(0) }
+
+/** The request field for options that pass `readRules`, or undefined for an ordinary read. */
 export function ageBoundOf(options: ReadOptions | undefined): AgeBound | undefined {
-  if (options?.maxAgeMs === undefined) return undefined
-  return { maxAgeMs: milliseconds('maxAgeMs', options.maxAgeMs, { min: 0 }) }
+  return options?.maxAgeMs === undefined ? undefined : { maxAgeMs: options.maxAgeMs }
 }

@@ -1,7 +1,7 @@
 /** The API that `join`, `connect` and `simulate` return. `wiring.ts` builds the components behind it. */
 
 import type { ReadOptions } from '@synod/cluster/client/read-options.ts'
-import { rejectOptions, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { checkOptions, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import { withCallSite } from '../data/calls/call-site.ts'
 import { refuseInBody } from '../data/calls/nested-calls.ts'
@@ -60,13 +60,14 @@ import {
   type RunResult,
   type StartInput,
   type StartOptions,
-  startOptionNames,
+  startRules,
   typeOf,
   type WithArgs,
 } from '../runs/jobs/model/definition.ts'
 import { type QueueControl, queueControl } from '../runs/jobs/queue-control.ts'
 import { type ScheduleControl, scheduleControl } from '../runs/jobs/schedules.ts'
 import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '../runs/journal/definition.ts'
+import { runSynonyms } from '../runs/journal/option-rules.ts'
 import { type RunCall, runControl, type SagaControl } from '../runs/worker/control.ts'
 import type { Emitted, StreamOptions } from '../runs/workflows/histories.ts'
 import type { Emitting, ReadableResult, WorkflowTypes } from '../runs/workflows/model/definition.ts'
@@ -190,9 +191,9 @@ export class Application {
     const keys = await this.#wiring.pacer.pace(() => {
       rejectOptions('startMany, whose entries have their own options,', surplus)
       if (!Array.isArray(runs)) throw usageError('startMany needs an array, like [{ args, delayMs }]')
-      const names = ['args', ...startOptionNames]
+      const rules = { args: true, ...startRules } as const
       for (const [at, run] of runs.entries())
-        requireKnownOptions(`entry ${at} of startMany`, run ?? null, names)
+        checkOptions(`entry ${at} of startMany`, run ?? null, rules, runSynonyms)
       return this.#startAll(
         type,
         runs.map(({ args, ...options }) => [args, options] as StartInput<Of>),

@@ -34,7 +34,9 @@ test('[AP94] a logger that throws or rejects does not affect the member, and a r
   const broken = () => {
     throw new Error('closed')
   }
-  await expect(join({ ...options, logger: broken as never })).rejects.toThrow('logger must have the methods')
+  await expect(join({ ...options, logger: broken as never })).rejects.toThrow(
+    'with the methods info, warn and error',
+  )
   const app = await join({ ...options, logger: { info: broken, warn: async () => broken(), error: broken } })
   onTestFinished(() => app.leave().then(() => rmSync(data, { recursive: true })))
   const file = () => readFileSync(inFolder(data, 'node.log'), 'utf8')

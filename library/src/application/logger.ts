@@ -1,9 +1,9 @@
 /** [AP94] Copies the log of a member to the application's logger. */
 
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { deduplicated, printWarning, type Warn } from '@synod/cluster/config/warnings.ts'
 import type { Log } from '@synod/cluster/node/logging/log.ts'
 import { printableLines } from '@synod/cluster/text/printable.ts'
-import { usageError } from '@synod/runtime/protocol'
 import { messageOf } from '../runs/journal/errors.ts'
 
 /** A logger such as winston or `console`, whose methods receive `(message, fields)`. */
@@ -32,11 +32,12 @@ export interface PinoLogger {
 
 type AnyLogger = Logger | PinoLogger
 
-export function checkLogger(logger: AnyLogger | undefined): void {
-  if (logger === undefined) return
-  if ((['info', 'warn', 'error'] as const).every(level => typeof logger?.[level] === 'function')) return
-  throw usageError('logger must have the methods info, warn and error, like pino, winston or console')
-}
+export const loggerRule = is.withMethods(
+  'an object with the methods info, warn and error, like pino, winston or console',
+  'info',
+  'warn',
+  'error',
+)
 
 /** A winston logger with custom levels can have both methods, too. */
 function isPino(logger: AnyLogger): logger is PinoLogger {

@@ -25,7 +25,7 @@ test('[AP202] each function validates the list before it starts anything', async
 })
 
 test.each([
-  [{ runs: 50 }, 'simulate: runs must be an array'],
+  [{ runs: 50 }, 'simulate: runs is 50 (a number): use an array'],
   [{ sagas: [] }, 'simulate has no option sagas: did you mean runs?'],
 ])('[AP202] runs is the only list of run types: %j', async (options, message) => {
   await expect(simulate({ actors: [], ...options } as never, async () => 1)).rejects.toThrow(message)
@@ -34,11 +34,11 @@ test.each([
 const User = actor({ type: 'users', state: () => ({ name: '' }) })
 
 test.each([
-  [{ actors: [collection()] }, 'actors[0] is Collection {}: use the result of actor()'],
+  [{ actors: [collection()] }, 'actors[0] is {} (a Collection): use the result of actor()'],
   [{ actors: [User, undefined] }, 'actors[1] is undefined'],
   [{ actors: [jobOf('mails')] }, 'actors[0] is mails, which belongs in `runs`'],
   [{ runs: [User] }, 'runs[0] is users, which belongs in `actors`'],
-  [{ runs: [{ type: 'a' }] }, "runs[0] is { type: 'a' }: use the result of job()"],
+  [{ runs: [{ type: 'a' }] }, 'runs[0] is { type: … } (an object): use the result of job()'],
 ])('[AP202] an entry that is not a definition of its kind is named: %#', async (lists, message) => {
   await expect(join({ actors: [], data: 7, ...lists } as never)).rejects.toThrow(message)
 })

@@ -1,11 +1,17 @@
 /** [AP202] Checks the entries of the options `actors` and `runs` of `join`, `connect` and `simulate`. */
-import { inspect, isDeepStrictEqual } from 'node:util'
+
+import { isDeepStrictEqual } from 'node:util'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { invalidOption } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../data/model/actors/definition.ts'
 import { internalTypes } from '../data/model/internal-types.ts'
 import type { Saga } from '../runs/journal/definition.ts'
 import type { Queue } from '../runs/queues/model/definition.ts'
 import { queuesOf } from '../runs/worker/start-request.ts'
+
+/** `checkRunTypes` checks the elements. */
+export const actorsRule = is.required(is.rule('an array of results of actor()', Array.isArray))
 
 interface RunTypes {
   readonly actors?: readonly unknown[]
@@ -15,7 +21,7 @@ interface RunTypes {
 export function checkRunTypes(caller: string, options: RunTypes): void {
   checkList(caller, 'actors', options?.actors)
   if (options?.runs !== undefined && !Array.isArray(options.runs))
-    throw usageError(`${caller}: runs must be an array of jobs, workflows and sagas`)
+    throw invalidOption(`${caller}: runs`, options.runs, 'use an array of jobs, workflows and sagas')
   checkList(caller, 'runs', options?.runs)
 }
 
@@ -30,7 +36,7 @@ function checkList(caller: string, name: keyof RunTypes, list: unknown): void {
       name === 'actors'
         ? 'actor(). A collection() or counter() is a field of the state of an actor'
         : 'job(), workflow() or saga()'
-    throw usageError(`${where} is ${inspect(entry, { depth: 0 })}: use the result of ${remedy}`)
+    throw invalidOption(where, entry, `use the result of ${remedy}`)
   }
 }
 

@@ -4,7 +4,7 @@ import { getHeapStatistics } from 'node:v8'
 import type { Warn } from '@synod/cluster/config/warnings.ts'
 import { oldLimitBytes, oldUsedBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import type { Log } from '@synod/cluster/node/logging/log.ts'
-import { milliseconds, newestClusterVersion, type Request, supports } from '@synod/runtime/protocol'
+import { newestClusterVersion, type Request, supports } from '@synod/runtime/protocol'
 import { type ApplicationBudget, applicationBudget } from '../data/budget/application-budget.ts'
 import type { Pace } from '../data/budget/time-slices.ts'
 import { ActorCalls } from '../data/calls/actor-calls.ts'
@@ -83,7 +83,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
   const { log: callLog, logger: log = () => undefined, clusterVersion = () => newestClusterVersion } = ports
   const { warn = (code, message) => log('warn', message, { code }), cluster = {} } = ports
   const { hasEnded } = upcalls
-  const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { min: 1 })
+  const deadlineMs = ports.deadlineMs ?? defaultDeadlineMs
   const node = sessionNodes[0] as SessionNode
   const stats = ports.onFunctionCounts && new FunctionStats(environment, ports.onFunctionCounts)
   const pacer = new CallPacer(environment)

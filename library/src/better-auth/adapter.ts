@@ -5,7 +5,8 @@
  * transaction, and database.ts adds conditions and cascades to either storage.
  */
 
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkDefinition } from '@synod/cluster/config/unknown-options.ts'
 import { printWarning } from '@synod/cluster/config/warnings.ts'
 import { usageError } from '@synod/runtime/protocol'
 import type { BetterAuthOptions } from 'better-auth'
@@ -77,10 +78,8 @@ export interface SynodAdapterOptions {
 export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAdapterInstance {
   if (typeof app?.transaction !== 'function')
     throw usageError('synodAdapter needs the application: pass the awaited result of join or connect')
-  requireKnownOptions('synodAdapter', options, ['maxScannedRows'])
+  checkDefinition('synodAdapter', options, { maxScannedRows: is.count })
   const { maxScannedRows = 100_000 } = options
-  if (!Number.isSafeInteger(maxScannedRows) || maxScannedRows < 1)
-    throw usageError(`maxScannedRows is ${maxScannedRows}: use a positive integer`)
   const locks = new Locks()
 
   return authOptions => {

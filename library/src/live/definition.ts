@@ -1,7 +1,8 @@
 /** The functions that an application exposes to browsers. */
 
 import { DefiniteError } from '@synod/cluster/client/errors.ts'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkDefinition } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import { isReservedName } from '../browser/client.ts'
 import type { Schema, SchemaType } from '../data/model/actors/schema.ts'
@@ -106,24 +107,18 @@ export function mutation<
   definition: MutationDefinition<ArgsSchema, Caller, Result> &
     StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ): LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
-  const args = checkedSchema('mutation', definition, ['ordered'])
+  const args = checkedSchema('mutation', definition, { ordered: is.boolean })
   const { run, ordered = true } = definition
-  if (typeof ordered !== 'boolean') throw usageError('ordered must be true or false')
   return { kind: 'mutation', args, run, ...(ordered && { ordered }) }
 }
 
 function checkedSchema(
   kind: string,
   definition: { readonly args?: Schema | undefined; readonly run: unknown },
-  options: readonly string[] = [],
+  rules: is.Rules = {},
 ): Schema | undefined {
-  requireKnownOptions(kind, definition, ['args', 'run', ...options])
-  if (typeof definition?.run !== 'function')
-    throw usageError(`${kind} needs a function: use ${kind}({ args, run })`)
-  const { args } = definition
-  if (args !== undefined && typeof args?.['~standard']?.validate !== 'function')
-    throw usageError(`args of a ${kind} must be a Standard Schema, such as z.object({ id: z.string() })`)
-  return args
+  checkDefinition(kind, definition ?? null, { args: is.schema, run: is.required(is.callback), ...rules })
+  return definition.args
 }
 
 export function functionsOf(api: LiveApi): ReadonlyMap<string, AnyFunction> {

@@ -67,7 +67,7 @@ test('[OQ25] a live query rejects an invalid offset', () => {
   return playLive({ invalid }, async ({ connect }) => {
     const seen = observe(connect()[0].invalid)
     await sleep(300)
-    expect(seen.data()).toMatch(/RangeError.*the offset of a list is '1': use an integer of 0 or more/)
+    expect(seen.data()).toMatch(/TypeError.*offset is '1' \(a string\): use an integer of at least 0/)
   })
 })
 

@@ -1,9 +1,10 @@
 /** The options of `serve`, and their defaults. */
 
 import type { IncomingHttpHeaders, Server } from 'node:http'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkDefinition, type OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
-import { usageError } from '@synod/runtime/protocol'
+import { withoutUndefined } from '@synod/runtime/protocol'
 import type { LiveApi, LiveCaller } from './definition.ts'
 
 /** The argument of `authenticate`. */
@@ -54,33 +55,29 @@ export interface ServeOptions<Api, Caller extends LiveCaller> {
   readonly limits?: Partial<LiveLimits> | undefined
 }
 
-export function checkServeOptions(options: ServeOptions<LiveApi, LiveCaller>): void {
-  requireKnownOptions('serve', options ?? null, [
-    'api',
-    'authenticate',
-    'server',
-    'path',
-    'origins',
-    'limits',
-  ])
-  const { authenticate, server, path = '/', origins = [] } = options
-  if (typeof authenticate !== 'function')
-    throw usageError(
-      "serve needs authenticate. For a public API, use authenticate: () => ({ user: 'anonymous' })",
-    )
-  if (server !== undefined && typeof server?.close !== 'function')
-    throw usageError(
-      'server must be a server of node:http or node:https, such as the result of listen() in Express',
-    )
-  if (!/^\/[^?#]*$/.test(path)) throw usageError('path must start with a slash, like /live')
-  if (!Array.isArray(origins) || !origins.every(origin => /^(\*|[a-z][a-z+.-]*:\/\/[^/*]+)$/.test(origin)))
-    throw usageError(
-      "origins must be an array of exact origins without a path, like ['https://app.example.com']",
-    )
+export const checkServeOptions = (options: ServeOptions<LiveApi, LiveCaller>): void =>
+  checkDefinition('serve', options ?? null, serveRules)
+
+const serveRules: OptionRules<ServeOptions<LiveApi, LiveCaller>> = {
+  api: true,
+  authenticate: is.required({
+    ...is.callback,
+    expected: "a function. For a public API, use () => ({ user: 'anonymous' })",
+  }),
+  server: is.server,
+  path: is.text('a path that starts with a slash, like /live', /^\/[^?#]*$/),
+  origins: is.arrayOf(
+    is.text(
+      "an exact origin without a path, like 'https://app.example.com'",
+      /^(\*|[a-z][a-z+.-]*:\/\/[^/*]+)$/,
+    ),
+    "an array of origins, like ['https://app.example.com']",
+  ),
+  limits: is.object(Object.fromEntries(Object.keys(limitsOf()).map(name => [name, is.count]))),
 }
 
 export function limitsOf(given: Partial<LiveLimits> = {}): LiveLimits {
-  const limits = {
+  return {
     maxMessageBytes: 64 << 10,
     maxResultBytes: 1 << 20,
     maxSubscriptions: 256,
@@ -88,13 +85,6 @@ export function limitsOf(given: Partial<LiveLimits> = {}): LiveLimits {
     maxMessagesPerSecond: 200,
     maxConnections: 20_000,
     maxBytes: Math.floor(oldLimitBytes() / 4),
+    ...(withoutUndefined(given) as object),
   }
-  requireKnownOptions('limits', given, Object.keys(limits))
-  for (const [name, value] of Object.entries(given)) {
-    if (value === undefined) continue
-    if (!Number.isSafeInteger(value) || value < 1)
-      throw usageError(`limits.${name} is ${value}: use a positive integer`)
-    limits[name as keyof LiveLimits] = value
-  }
-  return limits
 }

@@ -214,5 +214,5 @@ test.each([{}, { free: (): string => 'elsewhere' }])(
 test('[AP110] take rejects a validate that is not a boolean', () =>
   play(actors, async ({ apps: [app] }) => {
     const take = app.transaction(tx => tx.take(Courier, 'free', 'north', { validate: 'yes' as never }))
-    await expect(take).rejects.toThrow('validate must be true or false')
+    await expect(take).rejects.toThrow(/validate is .*: use true or false/)
   }))

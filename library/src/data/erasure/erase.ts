@@ -1,8 +1,11 @@
 /** Deletes all rows of a tenant, in batches (SPEC.md). */
+
 import { inspect } from 'node:util'
 import type { Operation } from '@synod/actors'
 import { IndefiniteError } from '@synod/cluster/client/errors.ts'
 import type { Attempt } from '@synod/cluster/client/optimistic-retry.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import { awaitsReporter, isTerminal } from '../../runs/journal/journal.ts'
 import type { JournalStore, RunName } from '../../runs/worker/journal-store.ts'
@@ -57,12 +60,8 @@ export async function erase(
     )
   }
   checkKey('', prefix.slice(0, -1), 'the name of a tenant')
-  const { cancelSagas = false, ...others } = options
-  if (typeof cancelSagas !== 'boolean' || Object.keys(others).length > 0) {
-    throw usageError(
-      `the options of erase are ${inspect(options)}: only cancelSagas, a boolean, is supported`,
-    )
-  }
+  checkOptions('erase', options, { cancelSagas: is.boolean })
+  const { cancelSagas = false } = options
   // [JB75] The key of a job is a tenant too, but the rows of its chunk are outside it.
   await ports.journals.promote({ key: prefix.slice(0, -1) })
   return await new Erasure(ports, prefix, new ErasureMarker(ports, prefix), cancelSagas).run()

@@ -23,7 +23,7 @@ test('the changes have the type of the state, and a definition is checked', () =
   })
   const valid = { name: 'search', of: Ticket, run: () => undefined }
   expect(() => feed({ ...valid, name: 'a/b' })).toThrow('use 1 to 58 letters')
-  expect(() => feed({ ...valid, of: 'tickets' as never })).toThrow('must be the result of actor()')
+  expect(() => feed({ ...valid, of: 'tickets' as never })).toThrow('use the result of actor()')
   expect(() => feed({ ...valid, timeoutMs: 0 })).toThrow('timeoutMs')
 })
 

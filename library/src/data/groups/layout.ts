@@ -1,10 +1,10 @@
 /** In how many groups the actors lie, and how data gets from one layout into another. */
 
-import { inspect } from 'node:util'
 import { defaultReplication, type ShardMap } from '@synod/actors'
 import { readLayout, settingsOf } from '@synod/cluster/config/stored-layout.ts'
+import { invalidOption } from '@synod/cluster/config/unknown-options.ts'
 import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
-import { type Json, usageError } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import {
   type EncodedJournal,
   encodeJournal,
@@ -16,11 +16,8 @@ import { isRow } from '../model/actors/row.ts'
 
 /** Throws a `TypeError` if it is no choice. */
 export function checkReplicas(replicas: unknown): void {
-  if (replicas !== undefined && replicas !== 3 && replicas !== 5) {
-    throw usageError(
-      `replicas is ${inspect(replicas)}: use 3 or 5, or omit it to store all actors in every process`,
-    )
-  }
+  if (replicas !== undefined && replicas !== 3 && replicas !== 5)
+    throw invalidOption('replicas', replicas, 'use 3 or 5, or omit it to store all actors in every process')
 }
 
 /** [AP70] Without `replicas`, every process has a replica of all actors. */

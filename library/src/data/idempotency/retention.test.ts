@@ -4,7 +4,7 @@ import { keyIn } from '../../app.fixture.ts'
 import type { App } from '../../application/application.ts'
 import { simulate } from '../../hosts/simulation/simulate.ts'
 import { Ledger, withService } from '../../runs/worker/sagas.fixture.ts'
-import { CapacityExceeded, idempotencyLimits, ResultExpired } from './model/records.ts'
+import { CapacityExceeded, ResultExpired } from './model/records.ts'
 
 const hourMs = 3_600_000
 const large = 'x'.repeat(8_000)
@@ -79,9 +79,10 @@ test.each([
     ),
 )
 
-test('[IK2] invalid settings are rejected', () => {
-  expect(() => idempotencyLimits({ retentionMs: 24 })).toThrow(
-    'retentionMs is 24: use an integer of at least 1000',
+test('[IK2] invalid settings are rejected', async () => {
+  const start = (idempotency: object) => simulate({ actors: [], idempotency }, async () => {})
+  await expect(start({ retentionMs: 24 })).rejects.toThrow(
+    'retentionMs is 24 (a number): use an integer of at least 1000',
   )
-  expect(() => idempotencyLimits({ ttl: 1 } as never)).toThrow('idempotency has no option ttl')
+  await expect(start({ ttl: 1 })).rejects.toThrow('idempotency has no option ttl')
 })

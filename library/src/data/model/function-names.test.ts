@@ -43,8 +43,8 @@ test('[FN2] a call with an invalid name is rejected before its body runs', async
     let runs = 0
     const body = async () => ++runs
     for (const name of ['', 'x'.repeat(61), 'a\nb', '\ud800', 7 as never]) {
-      await expect(app.transaction(body, { name })).rejects.toThrow('the name of a transaction is')
-      await expect(app.once('key', body, { name })).rejects.toThrow('the name of a transaction is')
+      await expect(app.transaction(body, { name })).rejects.toThrow('transaction: name is')
+      await expect(app.once('key', body, { name })).rejects.toThrow('transaction: name is')
     }
     expect(await app.transaction(body, { name: 'close issue' })).toBe(1)
   })

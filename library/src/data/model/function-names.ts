@@ -1,9 +1,9 @@
 /** The names under which an application's functions are traced and counted (../calls/SPEC.md, FN1 to FN3). */
 
-import { inspect } from 'node:util'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { type OptionCheck, optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import type { FunctionKind } from '@synod/cluster/recording/origin.ts'
-import { getOrCreate, usageError } from '@synod/runtime/protocol'
+import { getOrCreate } from '@synod/runtime/protocol'
 
 /** A process has one object for each kind and name, so it can be the key of a `Map`. */
 export interface FunctionName {
@@ -113,20 +113,20 @@ export function runName(run: RunType): FunctionName {
   return run.feed ? functionName('feed', run.feed.name) : functionName(runKind(run), run.type)
 }
 
-const checkOptions: OptionCheck = optionCheck<CallOptions>('transaction', { name: true })
+const checkOptions: OptionCheck = optionCheck<CallOptions>('transaction', {
+  name: is.rule(
+    `1 to ${functionNameLimits.length} printable characters, as in { name: 'checkout' }`,
+    name =>
+      typeof name === 'string' &&
+      name.length <= functionNameLimits.length &&
+      /^[^\p{Cc}\p{Cs}]+$/u.test(name),
+  ),
+})
 
 /** Without the option `name`, the name is the kind. Throws a `TypeError` for an invalid name. */
 export function givenName(kind: 'transaction' | 'query', options: CallOptions | undefined): FunctionName {
   if (options !== undefined) checkOptions(options, kind)
-  const name: unknown = options?.name
-  if (name === undefined) return functionName(kind, kind)
-  const { length } = functionNameLimits
-  if (typeof name === 'string' && name.length <= length && /^[^\p{Cc}\p{Cs}]+$/u.test(name))
-    return functionName(kind, name, 'given')
-  throw usageError(
-    `the name of a ${kind} is ${inspect(name, { maxStringLength: length })}: use 1 to ${length} printable characters, ` +
-      `as in { name: 'checkout' }; the ${kind} has not run`,
-  )
+  return options?.name === undefined ? functionName(kind, kind) : functionName(kind, options.name, 'given')
 }
 
 function remember(

@@ -50,8 +50,8 @@ export interface ReadResult<State> {
 export interface ListOptions extends ReadOptions {
   /** Returns the actors in descending order. */
   readonly reverse?: boolean | undefined
-  /** `next` of the previous page. Except for a range, it may also be any key. */
-  readonly after?: string | undefined
+  /** `next` of the previous page. Except for a range, it may also be any key. Null selects the first page. */
+  readonly after?: string | null | undefined
   /** Ends the page at this cursor. Pass the `after` of the following page, so that no row falls between the two. */
   readonly until?: string | undefined
   /** Omits this many actors at the start, after `reverse` and `after` are applied. Default: 0. */
@@ -107,7 +107,7 @@ export interface EntriesOptions {
   /** Reads from the newest entry to the oldest. Default: false. */
   readonly reverse?: boolean | undefined
   /** Continues after a page, given its `next`, or after an entry, given its `index`. */
-  readonly after?: string | number | undefined
+  readonly after?: string | number | null | undefined
 }
 
 /** The result of `entries`. */

@@ -1,8 +1,10 @@
 /** [AG1] Validates the options of `aggregate`, and builds its result. It is a count (count.ts) that also folds the entries. */
+
 import { inspect } from 'node:util'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { checkOptions, type OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { Change } from '../model/actors/row.ts'
 import type { AggregateOptions, Period } from '../model/aggregates.ts'
@@ -10,10 +12,16 @@ import { decodeElements } from '../model/indexes/encoding.ts'
 import { type FieldTotals, Fold, type FoldSpec, foldLimits } from '../model/indexes/fold.ts'
 import { keyOf, requirePositions } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
-import { isTimeZone } from '../model/values/time-zone.ts'
+import { checkTimeZone } from '../model/values/time-zone.ts'
 import { contains, type Skip } from '../replica/seek.ts'
 import type { Query } from './query.ts'
 import type { Item, Selection } from './selection.ts'
+
+const periodRules: OptionRules<Period> = {
+  field: true,
+  unit: is.required(is.oneOf('day', 'month')),
+  timeZone: true,
+}
 
 export class Aggregation {
   readonly #query: Query
@@ -39,12 +47,9 @@ export class Aggregation {
   }
 
   #specOf(options: AggregateOptions): FoldSpec {
-    requireKnownOptions('aggregate', options, ['by', 'of'])
+    const list = is.rule(`an array, like ['${this.#fields[0]}']`, Array.isArray)
+    checkOptions(this.#subject, options, { by: list, of: list })
     const { by = [], of = [] } = options
-    if (!Array.isArray(by) || !Array.isArray(of))
-      throw usageError(
-        `${this.#subject}: \`by\` and \`of\` must be arrays, like { by: ['${this.#fields[0]}'] }`,
-      )
     const used = new Set(['count'])
     const positionOf = (field: string): number => {
       if (!this.#fields.includes(field))
@@ -60,14 +65,9 @@ export class Aggregation {
     }
     const groupingOf = (one: string | Period): FoldSpec['by'][number] => {
       if (typeof one !== 'object' || one === null) return { at: positionOf(one) }
-      requireKnownOptions('aggregate, by', one, ['field', 'unit', 'timeZone'])
+      checkOptions(`${this.#subject}, by`, one, periodRules)
       const { field, unit, timeZone } = one
-      if (unit !== 'day' && unit !== 'month')
-        throw usageError(`${this.#subject}: unit is ${inspect(unit)}: use 'day' or 'month'`)
-      if (typeof timeZone !== 'string' || !isTimeZone(timeZone))
-        throw usageError(
-          `${this.#subject}: timeZone is ${inspect(timeZone)}: use an IANA name such as 'Europe/Berlin', or 'UTC'`,
-        )
+      checkTimeZone(`${this.#subject}, by`, timeZone)
       return { at: positionOf(field), unit, timeZone }
     }
     return { by: by.map(groupingOf), of: of.map(positionOf) }

@@ -283,5 +283,5 @@ test('[OQ40] an invalid until is rejected', () =>
 test('[OQ25] an invalid offset is rejected', () =>
   deploy({}, async ({ members: [app] }) => {
     for (const offset of ['1', null, -1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 1n, {}])
-      await expect(app.list(Account, '', { offset } as never)).rejects.toThrow('use an integer of 0 or more')
+      await expect(app.list(Account, '', { offset } as never)).rejects.toThrow('use an integer of at least 0')
   }))

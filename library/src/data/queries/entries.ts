@@ -3,6 +3,8 @@
 import { inspect } from 'node:util'
 import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { loadDefaults } from '../calls/version-record.ts'
 import { collectionsOf, inlineEntries } from '../collections/model/fields.ts'
@@ -129,23 +131,20 @@ export async function readStoredEntries(
   }
 }
 
-function parseOptions({ limit = defaultLimit, reverse = false, after, ...others }: EntriesOptions): Query {
-  const [unknown] = Object.keys(others)
-  if (unknown !== undefined) throw usageError(`entries has no option ${unknown}: use limit, reverse or after`)
-  if (!Number.isInteger(limit) || limit < 1 || limit > collectionLimits.pageEntries) {
-    throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${collectionLimits.pageEntries}`)
-  }
-  if (typeof reverse !== 'boolean') throw usageError(`reverse is ${inspect(reverse)}: use a boolean`)
+const cursorForm = /^([\w-]+)\.(\d{1,15})$/
+const checkEntriesOptions = optionCheck<EntriesOptions>('entries', {
+  limit: is.limit(collectionLimits.pageEntries),
+  reverse: is.boolean,
+  after: is.either(is.text('`next` of a page', cursorForm), is.index),
+})
+
+function parseOptions(options: EntriesOptions): Query {
+  checkEntriesOptions(options)
+  const { limit = defaultLimit, reverse, after } = options
   const step = reverse ? -1 : 1
-  if (after === undefined || (typeof after === 'number' && Number.isSafeInteger(after) && after >= -1)) {
-    return { limit, step, after, generation: undefined }
-  }
-  const cursor = typeof after === 'string' && /^([\w-]+)\.(\d{1,15})$/.exec(after)
-  if (!cursor)
-    throw usageError(
-      `after is ${inspect(after)}: use \`next\` of a page, or the index of an entry as a number`,
-    )
-  return { limit, step, after: Number(cursor[2]), generation: cursor[1] }
+  if (typeof after !== 'string') return { limit, step, after: after ?? undefined, generation: undefined }
+  const [, generation, index] = cursorForm.exec(after) ?? []
+  return { limit, step, after: Number(index), generation }
 }
 
 function indexesOf(head: Head, query: Query): readonly number[] {

@@ -138,15 +138,17 @@ test('[QF1, QF3, QF6] invalid options are named', () =>
     await expect(list({ filter: async () => Promise.reject(new Error('late')) })).rejects.toThrow(
       'returned a promise',
     )
-    await expect(list({ filter, maxExamined: 0 })).rejects.toThrow('maxExamined is 0: use 1 to 10000')
+    await expect(list({ filter, maxExamined: 0 })).rejects.toThrow(
+      'maxExamined is 0 (a number): use an integer from 1 to 10000',
+    )
     await expect(list({ filter, maxExamined: 5, offset: 1 })).rejects.toThrow(
       'cannot be combined with offset',
     )
     await expect(list({ filter: () => JSON.parse('{') })).rejects.toThrow(SyntaxError)
     await expect(app.query(db => db.list(Issue, '', { filter: 'open' as never }))).rejects.toThrow(
-      'must be a function',
+      'use a function',
     )
-    await expect(list({ filter: 'open' })).rejects.toThrow('must be a function')
+    await expect(list({ filter: 'open' })).rejects.toThrow('use a function')
     const page = await list({ filter: () => true, maxAgeMs: 1_000 })
     expect([page.ageMs, page.unreadable, Object.keys(page)]).toEqual([0, [], ['0', '1']])
   }))

@@ -1,5 +1,3 @@
-/** Fills a page with the actors that pass a filter, by reading unfiltered pages one after the other (SPEC.md, QF1 to QF6). */
-import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { FilterOptions, Listed, Listing, Unreadable } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
@@ -34,20 +32,12 @@ export interface FilterRequest {
   readonly maxExamined: number | undefined
 }
 
-export function checkFilterOptions({ filter, maxExamined }: FilterOptions<object>, offset: number): void {
-  if (filter !== undefined && typeof filter !== 'function')
-    throw usageError("the option filter must be a function, like issue => issue.status === 'open'")
-  if (maxExamined === undefined) return
-  if (!(Number.isInteger(maxExamined) && maxExamined >= 1 && maxExamined <= filterLimits.examined))
-    throw rangeError(`maxExamined is ${inspect(maxExamined)}: use 1 to ${filterLimits.examined}`)
-  // A short page could end among the skipped matches, and its cursor does not say how many remain to be skipped.
-  if (filter !== undefined && offset > 0)
-    throw usageError('maxExamined cannot be combined with offset: paginate with the option after')
-}
-
 /** The states in the result are copies. */
 export async function filteredPage(ports: FilterPorts, request: FilterRequest): Promise<Listing<object>> {
   const { query, filter, limit, offset, maxExamined } = request
+  // A short page could end among the skipped matches, and its cursor does not say how many remain to be skipped.
+  if (maxExamined !== undefined && offset > 0)
+    throw usageError('maxExamined cannot be combined with offset: paginate with the option after')
   const id = JSON.stringify([query.actor.type, query.index, query.interval, limit, offset])
   const matches: Listed<object>[] = []
   const unreadable = new Map<string, Unreadable>()

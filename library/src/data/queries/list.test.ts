@@ -83,6 +83,6 @@ describe('a list', () => {
   test('[AP33] that makes no sense is refused with what to change', () =>
     play([Shelf], async ({ apps: [app] }) => {
       await expect(app.list(Shelf, 'a')).rejects.toThrow('like a/')
-      await expect(app.list(Shelf, 'a/', { limit: 0 })).rejects.toThrow('use 1 to 10000')
+      await expect(app.list(Shelf, 'a/', { limit: 0 })).rejects.toThrow('from 1 to 10000')
     }))
 })

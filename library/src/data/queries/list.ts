@@ -1,9 +1,9 @@
 /** Lists actors page by page. Without `maxAgeMs`, a list includes every acknowledged change. */
 
-import { inspect } from 'node:util'
-import { ageBoundOf } from '@synod/cluster/client/read-options.ts'
-import { optionCheck, requireBooleans } from '@synod/cluster/config/unknown-options.ts'
-import { rangeError, usageError } from '@synod/runtime/protocol'
+import { ageBoundOf, readRules } from '@synod/cluster/client/read-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { type OptionRules, optionCheck } from '@synod/cluster/config/unknown-options.ts'
+import { rangeError } from '@synod/runtime/protocol'
 import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
 import { addRowsRead, type Caller } from '../model/environment.ts'
 import type {
@@ -18,34 +18,36 @@ import type {
 import { withNext } from '../model/values/pages.ts'
 import { intersect, maxPageBytes } from '../replica/seek.ts'
 import { type OffsetPorts, selectAtOffset } from './offset.ts'
-import { findQuery, listQuery, type Query } from './query.ts'
+import { findQuery, listQuery, type Paging, type Query } from './query.ts'
 import { addCounters } from './read.ts'
 import { causedBy } from './readable.ts'
 import { type Item, longestList, type Merged } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
 
-const checkNames = optionCheck<ListOptionsWith<boolean> & FilterOptions<object>>(
+/** Of `list` and `find` in a query or a transaction. */
+export const listRules: OptionRules<LiveListOptions<boolean> & FilterOptions<object>> = {
+  reverse: is.boolean,
+  after: is.cursor,
+  until: is.text('`next` of a page, or omit it', /./s),
+  offset: is.integer(0),
+  limit: is.limit(longestList),
+  counters: is.boolean,
+  allowIncomplete: is.boolean,
+  filter: { ...is.callback, expected: "a function, like note => note.owner === 'ann'" },
+  maxExamined: is.limit(longestList),
+}
+export const listSynonyms = {
+  cursor: 'after',
+  next: 'after',
+  skip: 'offset',
+  descending: 'reverse',
+  pageSize: 'limit',
+  where: 'filter',
+} as const
+const checkList = optionCheck<ListOptionsWith<boolean> & FilterOptions<object>>(
   'list',
-  {
-    maxAgeMs: true,
-    reverse: true,
-    after: true,
-    until: true,
-    offset: true,
-    limit: true,
-    counters: true,
-    allowIncomplete: true,
-    filter: true,
-    maxExamined: true,
-  },
-  {
-    cursor: 'after',
-    next: 'after',
-    skip: 'offset',
-    descending: 'reverse',
-    pageSize: 'limit',
-    where: 'filter',
-  },
+  { ...readRules, ...listRules },
+  listSynonyms,
 )
 
 /** Throws a `RangeError` if there are too many actors for a list without a `limit`, or if their states are too large. */
@@ -56,7 +58,7 @@ export async function list<On extends Methods, State extends object>(
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<State>> {
-  checkNames(options)
+  checkList(options)
   return run(
     ports,
     bounded(paging => listQuery(actor, prefix, paging), options),
@@ -74,7 +76,7 @@ export async function find<Type extends Actor>(
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<StateOf<Type>>> {
-  checkNames(options, 'find')
+  checkList(options, 'find')
   return run(
     ports,
     bounded(paging => findQuery(actor, name, match, paging, ports.clusterVersion()), options),
@@ -91,9 +93,7 @@ export function filteredOptions<State>(
   options: ListOptionsWith<boolean> & FilterOptions<State>,
 ): (LiveListOptions<boolean> & FilterOptions<State>) | undefined {
   if (options?.filter === undefined) return undefined
-  if (typeof options.filter !== 'function')
-    throw usageError(`the filter of ${method} must be a function, like note => note.owner === 'ann'`)
-  checkNames(options, method)
+  checkList(options, method)
   const { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined } = options
   return { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined }
 }
@@ -109,7 +109,6 @@ async function run<State extends object>(
   options: ListOptionsWith<boolean>,
   caller: Caller,
 ): Promise<Listing<State>> {
-  checkListOptions(options)
   const { limit = longestList + 1 } = options
   const bound = ageBoundOf(options)
   let ageMs = 0
@@ -131,10 +130,10 @@ async function run<State extends object>(
 }
 
 /** [OQ40] With `until`, the page ends where the following one starts. */
-export function bounded(queryFor: (options: ListOptions) => Query, options: ListOptions): Query {
+export function bounded(queryFor: (paging: Paging) => Query, options: ListOptions): Query {
   const query = queryFor(options)
   if (options.until === undefined) return query
-  const { from, to = '', reverse } = queryFor({ ...options, after: options.until }).interval
+  const { from, to = '', reverse } = queryFor({ ...options, after: options.until, option: 'until' }).interval
   return { ...query, interval: reverse ? intersect(query.interval, to) : intersect(query.interval, '', from) }
 }
 
@@ -179,16 +178,6 @@ export function listing<State extends object>(
 ): Listing<State> {
   if (ageMs !== undefined) Object.defineProperty(states, 'ageMs', { value: ageMs, writable: true })
   return Object.defineProperty(withNext(states, next), 'unreadable', { value: unreadable }) as never
-}
-
-export function checkListOptions(options: ListOptionsWith<boolean>): void {
-  const { limit = longestList, offset = 0, reverse, counters, allowIncomplete } = options
-  requireBooleans('a list', { reverse, counters, allowIncomplete })
-  if (!(Number.isSafeInteger(offset) && offset >= 0))
-    throw rangeError(`the offset of a list is ${inspect(offset)}: use an integer of 0 or more`)
-  if (!(Number.isInteger(limit) && limit >= 1 && limit <= longestList)) {
-    throw rangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)
-  }
 }
 
 function tooMany(type: string, prefix: string): RangeError {

@@ -254,7 +254,9 @@ test('[OQ2] [OQ3] invalid values and ranges are rejected', () =>
   oneGroup(async ({ apps: [app] }) => {
     const find = (match: unknown) => app.find(Item, 'value', match as never)
     await expect(find(range({ below: 1 } as never))).rejects.toThrow('no condition below')
-    await expect(find(range({ prefix: undefined } as never))).rejects.toThrow('prefix must be an array')
+    await expect(find(range({ prefix: undefined } as never))).rejects.toThrow(
+      'prefix is undefined: use an array',
+    )
     await expect(find(range({ prefix: [undefined] } as never))).rejects.toThrow('element 0 is undefined')
     await expect(find(range({ lt: Number.NaN } as never))).rejects.toThrow('is NaN')
     for (const match of [new Date(Number.NaN), range({ lt: new Date(Number.NaN) })])

@@ -1,9 +1,9 @@
 /** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
 
-import { rejectOptions } from '@synod/cluster/config/unknown-options.ts'
+import { invalidOption, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
 import { newestClusterVersion, usageError } from '@synod/runtime/protocol'
 import type { Actor, IndexElement } from '../model/actors/definition.ts'
-import { actorIn, checkKey } from '../model/actors/keys.ts'
+import { actorIn, checkKey, isKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Change } from '../model/actors/row.ts'
 import {
@@ -21,7 +21,7 @@ import { resolveNulls } from '../model/indexes/is-null.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { type IndexRange, isExplicitRange, isObject } from '../model/indexes/range.ts'
 import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
-import { checkKeyCursor, positionInCursor, rangeCursor } from './cursors.ts'
+import { keyInCursor, positionInCursor, rangeCursor } from './cursors.ts'
 
 export interface Query {
   readonly actor: Actor
@@ -36,20 +36,25 @@ export interface Query {
   cursorAt(position: string): string
 }
 
-interface Paging {
-  readonly after?: string | undefined
+export interface Paging {
+  readonly after?: string | null | undefined
   readonly reverse?: boolean | undefined
+  /** The option that has supplied the cursor, for errors. Default: `after`. */
+  readonly option?: string
 }
 
-export function listQuery(actor: Actor, prefix: string, { after, reverse = false }: Paging): Query {
+export function listQuery(actor: Actor, prefix: string, { after, reverse = false, option }: Paging): Query {
   const { type } = actor
-  if (prefix !== '') checkKey(type, prefix)
-  if (prefix !== '' && !prefix.endsWith('/')) {
-    throw usageError(`the prefix of a list must end with a slash, like ${prefix}/, or be '' for all ${type}`)
+  if (prefix !== '') {
+    if (typeof prefix !== 'string' || !prefix.endsWith('/')) {
+      const remedy = `it must end with a slash, like ${isKey(prefix) ? prefix : 'acme'}/, or be '' for all ${type}`
+      throw invalidOption(`${type}: the prefix`, prefix, remedy)
+    }
+    checkKey(type, prefix, `${type}: the prefix`)
   }
-  if (after !== undefined) checkKeyCursor(type, after)
   const all = keysWithPrefix(prefix, reverse)
-  return { actor, prefix, interval: after === undefined ? all : beyond(all, after), cursorAt: key => key }
+  const interval = after ? beyond(all, keyInCursor(type, after, option)) : all
+  return { actor, prefix, interval, cursorAt: key => key }
 }
 
 /** A caller that hands out cursors must pass the cluster version, which decides their form. */
@@ -63,12 +68,11 @@ export function findQuery(
   if (isObject(match)) {
     return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging, clusterVersion)
   }
-  const { after, reverse = false } = paging
+  const { after, reverse = false, option } = paging
   const value = matchedValue(actor, index, match)
-  if (after !== undefined) checkKeyCursor(actor.type, after)
   const exact = encode(value)
   const all = { from: exact, to: `${encodeElements(value)}\x01`, reverse, exact }
-  const interval = after === undefined ? all : beyond(all, exact + after)
+  const interval = after ? beyond(all, exact + keyInCursor(actor.type, after, option)) : all
   return { actor, prefix: '', index, value, interval, cursorAt: keyAt }
 }
 
@@ -76,7 +80,7 @@ function rangeQuery(
   actor: Actor,
   index: string,
   range: IndexRange<IndexedValue>,
-  { after, reverse = false }: Paging,
+  { after, reverse = false, option }: Paging,
   clusterVersion: number,
 ): Query {
   checkIndexName(actor, index)
@@ -85,8 +89,8 @@ function rangeQuery(
   const conditions = conditionsOf(subject, range, declaredIndex(actor, index).fields !== undefined)
   const cursorAt = (position: string): string => rangeCursor(actor, index, position, clusterVersion)
   const query = { actor, prefix: '', index, interval: intervalOf(conditions, reverse), cursorAt }
-  if (after === undefined) return query
-  return { ...query, interval: beyond(query.interval, positionInCursor(actor, index, after)) }
+  if (!after) return query
+  return { ...query, interval: beyond(query.interval, positionInCursor(actor, index, after, option)) }
 }
 
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const
@@ -111,7 +115,7 @@ function conditionsOf(subject: string, range: object, allowsNull: boolean): Inde
       throw usageError(`${subject}: a range has no condition ${name}: use prefix, gt, gte, lt or lte`)
     }
     if (name === 'prefix' && !Array.isArray(given)) {
-      throw usageError(`${subject}: prefix must be an array of leading elements, like ['acme']`)
+      throw invalidOption(`${subject}: prefix`, given, "use an array of leading elements, like ['acme']")
     }
     conditions[name] = allowsNull ? resolveNulls(given, `${subject}: ${name}`) : given
     const invalid = invalidValue(conditions[name], allowsNull)

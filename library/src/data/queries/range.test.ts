@@ -49,7 +49,7 @@ test('[OQ32] a query rejects objects from JSON, and conditions that are undefine
       [JSON.parse('{"Symbol(synod.range)":true,"__proto__":{}}'), 'use range('],
       [[{}], 'element 0 is a value of type object'],
       [range({ gte: undefined }), 'gte is undefined'],
-      [range({ prefix: undefined as never }), 'prefix must be an array'],
+      [range({ prefix: undefined as never }), 'prefix is undefined: use an array'],
       [range({ prefix: [undefined as never] }), 'element 0 is undefined'],
       [range({ prefix: [[] as never] }), 'element 0 is a value of type object'],
     ]

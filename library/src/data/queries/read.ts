@@ -1,7 +1,7 @@
 /** Reads the stored state of one actor, without running a method or a timer. */
 
 import type { AgeBound } from '@synod/cluster/client/read-options.ts'
-import { ageBoundOf, type ReadOptions } from '@synod/cluster/client/read-options.ts'
+import { ageBoundOf, type ReadOptions, readRules } from '@synod/cluster/client/read-options.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import type { ReadAdmission } from '../calls/large-states.ts'
 import { loadDefaults } from '../calls/version-record.ts'
@@ -20,7 +20,7 @@ import type { Listed, ReadResult } from '../model/reads.ts'
 import type { Store } from '../store/store.ts'
 
 const countersPerRead = 500
-const checkOptions = optionCheck<ReadOptions>('read', { maxAgeMs: true })
+const checkOptions = optionCheck<ReadOptions>('read', readRules)
 
 export async function readState<On extends Methods, State extends object>(
   store: Store,

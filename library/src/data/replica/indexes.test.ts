@@ -53,7 +53,7 @@ describe('an index', () => {
       expect(keysOf(await app.find(Courier, 'free', 'north'))).toEqual(all)
       const page = await app.find(Courier, 'free', 'north', { after: 'a/1498', limit: 3 })
       expect(keysOf(page)).toEqual(all.slice(499, 502))
-      await expect(app.find(Courier, 'free', 'north', { limit: 0 })).rejects.toThrow('use 1 to 10000')
+      await expect(app.find(Courier, 'free', 'north', { limit: 0 })).rejects.toThrow('from 1 to 10000')
     }))
 
   test('[AP38] [AP50] follows the replica to other contents, before any change is reported', async () => {

@@ -1,8 +1,8 @@
 /** The `db` of a query. It reduces its reads to three: rows by key, pages of a range, and counts. */
 
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions, invalidOption } from '@synod/cluster/config/unknown-options.ts'
 import type { Pacing } from '../budget/time-slices.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -16,9 +16,9 @@ import { copyValue } from '../model/values/value.ts'
 import { Aggregation } from '../queries/aggregate.ts'
 import { readEmitted } from '../queries/emitted.ts'
 import { readEntries } from '../queries/entries.ts'
-import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
-import { bounded, checkListOptions, listing } from '../queries/list.ts'
-import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
+import { filteredPage, type PositionedPage } from '../queries/filter.ts'
+import { bounded, listing, listRules, listSynonyms } from '../queries/list.ts'
+import { countQuery, findQuery, listQuery, type Paging, type Query } from '../queries/query.ts'
 import { addCounters, exists } from '../queries/read.ts'
 import { readRunStatus } from '../queries/run-status.ts'
 import { longestList } from '../queries/selection.ts'
@@ -93,23 +93,11 @@ export function databaseOf(
 
   async function select(
     method: string,
-    queryFor: (options: Options) => Query,
+    queryFor: (paging: Paging) => Query,
     options: Options = {},
   ): Promise<never> {
-    requireKnownOptions(method, options, [
-      'limit',
-      'after',
-      'offset',
-      'until',
-      'reverse',
-      'counters',
-      'allowIncomplete',
-      'filter',
-      'maxExamined',
-    ])
-    checkListOptions(options)
+    checkOptions(method, options, listRules, listSynonyms)
     const { offset = 0 } = options
-    checkFilterOptions(options as FilterOptions<object>, offset)
     const query = bounded(queryFor, options)
     const { filter, maxExamined } = options as FilterOptions<object>
     const { limit } = options
@@ -189,7 +177,7 @@ export function databaseOf(
     list: (actor, prefix, options) =>
       paced(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options)),
     find(actor, index, value, options) {
-      const queryFor = (paging: Options): Query =>
+      const queryFor = (paging: Paging): Query =>
         findQuery(registry.require(actor), index, value, paging, lists.clusterVersion())
       return paced(select('find', queryFor, options))
     },
@@ -206,7 +194,7 @@ export function databaseOf(
     search: (...args) => paced(searchIn(...args)),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))
-        throw usageError('expiresAt needs a date, or a time in Unix milliseconds')
+        throw invalidOption('expiresAt: the time', time, `use ${is.date.expected}`)
       if (Number(time) >= reader.startedAtMs) reader.expiresAtMs = Math.min(reader.expiresAtMs, Number(time))
     },
   }

@@ -3,9 +3,10 @@
  * snapshot, and contain the words. The choice of hits and their scores may be newer or older than the snapshot, so that
  * constant writes cannot starve a search. A transaction cannot search, because no group could validate the result.
  */
-import { inspect } from 'node:util'
+
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
-import { optionCheck, requireBooleans } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkValue, optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { Pacing } from '../budget/time-slices.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -67,15 +68,14 @@ interface SearchPorts {
 
 const hitLimits = { default: 20, max: 1_000 } as const
 const maxTextLength = 10_000
-const checkOptions = optionCheck<SearchOptions>('search', { limit: true, allowIncomplete: true })
+const checkOptions = optionCheck<SearchOptions>('search', {
+  limit: is.limit(hitLimits.max),
+  allowIncomplete: is.boolean,
+})
 
 /** Throws a `TypeError` for an unknown index or an invalid prefix. */
 export function searchScope(actor: Actor, index: string, prefix: string): SearchScope {
   searchFieldsOf(actor, index)
-  if (typeof prefix !== 'string' || (prefix !== '' && !prefix.endsWith('/')))
-    throw usageError(
-      `the prefix of a search must end with a slash, like acme/, or be '' for all ${actor.type}`,
-    )
   listQuery(actor, prefix, {})
   return { actor, index, prefix }
 }
@@ -94,10 +94,7 @@ export async function search(
 ): Promise<readonly object[]> {
   checkOptions(options)
   const { limit = hitLimits.default, allowIncomplete } = options
-  requireBooleans('search', { allowIncomplete })
-  if (!Number.isInteger(limit) || limit < 1 || limit > hitLimits.max)
-    throw rangeError(`the limit of a search is ${inspect(limit)}: use 1 to ${hitLimits.max}`)
-  if (typeof text !== 'string') throw usageError('the text of a search must be a string')
+  checkValue('search: the text', text, is.text('a string'))
   if (text.length > maxTextLength)
     throw rangeError(`the text of a search has ${text.length} characters: shorten it to ${maxTextLength}`)
   const words = queryWordsOf(text)

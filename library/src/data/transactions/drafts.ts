@@ -9,6 +9,7 @@ import {
   type PrefetchedRows,
 } from '@synod/cluster/client/optimistic-retry.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import type { StartInput, StartOptions } from '../../runs/jobs/model/definition.ts'
@@ -45,7 +46,11 @@ import { rejectSearch } from '../snapshots/search.ts'
 import { type QueryPorts, TransactionQueries } from './queries.ts'
 import type { Taking } from './take.ts'
 
-const checkTakeOptions = optionCheck<TakeOptions>('take', { validate: true }, { serializable: 'validate' })
+const checkTakeOptions = optionCheck<TakeOptions>(
+  'take',
+  { validate: is.boolean },
+  { serializable: 'validate' },
+)
 
 /** Far below the number of rows that `checks` can validate. */
 const maxGuessedRows = 500
@@ -247,8 +252,6 @@ export class Drafts implements Transaction {
     checkTakeOptions(options)
     // An attempt with a hold cannot search, and only the commit makes the result of its query current.
     const validate = options?.validate ?? (isUnderHold(this.#ports.ahead) || undefined)
-    if (validate !== undefined && typeof validate !== 'boolean')
-      throw usageError('take: validate must be true or false')
     const loading = loadDefaults(this.#ports.lists.store, actor, this.#ports.caller)
     if (loading !== undefined) await loading
     let row = validate ? undefined : await this.#search(actor, index, value)

@@ -12,7 +12,7 @@ export interface WatchOptions {
    * Resumes after the update with this `cursor` or `point`. With an invalid or expired value, the subscription starts
    * with a snapshot.
    */
-  readonly after?: string | number | undefined
+  readonly after?: string | number | null | undefined
   /**
    * With false, an update with `isSnapshot` has no actors: read those that you need with `list` then.
    * Default: true.

@@ -1,6 +1,7 @@
 /** Creates the subscriptions of an application, as asynchronous generators. */
 
-import { optionCheck, requireBooleans } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkValue, optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import type { CallRunner } from '../calls/call-runner.ts'
 import type { Group } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -30,9 +31,11 @@ const startingIn = new WeakMap<object, Set<Promise<unknown>>>()
 /** How long calls wait for a snapshot after its read point. An index that is being built must not delay them. */
 const snapshotWaitMs = 250
 
+const keysRule = is.text("a key, a prefix that ends with a slash, or '' for all actors")
 const checkOptions = optionCheck<WatchOptionsWith<boolean>>(
   'watch',
-  { after: true, snapshot: true, signal: true, counters: true, allowIncomplete: true },
+  // With any `after` that it cannot resume from, a subscription starts with a snapshot.
+  { after: true, snapshot: is.boolean, signal: is.signal, counters: is.boolean, allowIncomplete: is.boolean },
   { cursor: 'after', since: 'after', from: 'after' },
 )
 
@@ -66,9 +69,8 @@ export class Subscriptions {
     options: WatchOptionsWith<boolean>,
     isInternal = false,
   ): Updates<State> {
+    checkValue('watch: the second argument', keys, keysRule)
     checkOptions(options)
-    const { snapshot, counters, allowIncomplete } = options
-    requireBooleans('watch', { snapshot, counters, allowIncomplete })
     const { calls, readPoints, access } = this.#ports
     const ports: SubscriptionPorts = {
       ...this.#ports,

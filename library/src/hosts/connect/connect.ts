@@ -1,8 +1,9 @@
 /** Connects a process to an application's cluster, without making it a member. */
 
 import { hostname } from 'node:os'
-import { checkedOptions, checkedTls, checkUrls } from '@synod/cluster/client/options.ts'
+import { checkedTls, checkUrls, connectRules } from '@synod/cluster/client/options.ts'
 import { detached } from '@synod/cluster/client/tracing.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import type { OpenRequest } from '@synod/cluster/node/gateway/request-recorder.ts'
 import { flushStandardError, withStandardError } from '@synod/cluster/node/logging/standard-error.ts'
@@ -10,13 +11,7 @@ import { usageError } from '@synod/runtime/protocol'
 import { type App, Application } from '../../application/application.ts'
 import { startBackgroundWork } from '../../application/build-phase.ts'
 import type { Definitions } from '../../application/definitions.ts'
-import {
-  checkLogger,
-  type Logger,
-  type PinoLogger,
-  warningsTo,
-  withLogger,
-} from '../../application/logger.ts'
+import { type Logger, type PinoLogger, warningsTo, withLogger } from '../../application/logger.ts'
 import { releasableTimers, environment as system } from '../../application/releasable-timers.ts'
 import { checkDefinitions, checkRunTypes } from '../../application/run-types.ts'
 import { runStartupCheck } from '../../application/startup-check.ts'
@@ -25,7 +20,7 @@ import type { Actor } from '../../data/model/actors/definition.ts'
 import { AccessDenied } from '../../data/store/access-errors.ts'
 import type { Saga } from '../../runs/journal/definition.ts'
 import { type WorkerOptions, workerSettings } from '../../runs/worker/worker-options.ts'
-import { checkWorker, path } from '../join/join-options.ts'
+import { applicationRules, path } from '../join/join-options.ts'
 import { callReporter } from './call-reports.ts'
 import { ImpactReporter } from './impact-reports.ts'
 import { MemberPool } from './member-pool.ts'
@@ -102,9 +97,8 @@ const maxRecordingMs = 1_000
 async function findOrOpen(options: ConnectionOptions): Promise<Connected> {
   checkRunTypes('connect', options)
   checkOptions(options)
-  const { worker, token = '' } = options
+  const { worker, token = '', deadlineMs = 10_000 } = options
   const urls = options.urls.map(mountUrl)
-  const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
   const settings = {
     urls,
     token,
@@ -224,40 +218,29 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
   }
 }
 
-const checkOptionNames = optionCheck<ConnectionOptions>(
+const { startAt: _, ...clientRules } = connectRules
+const checkConnectOptions = optionCheck<ConnectionOptions>(
   'connect',
   {
-    urls: true,
-    token: true,
-    actors: true,
-    runs: true,
-    worker: true,
-    drainMs: true,
-    leaseMs: true,
-    ca: true,
-    cert: true,
-    key: true,
-    deadlineMs: true,
-    logger: true,
-    shared: true,
+    urls: is.secret(is.rule("an array, like ['http://127.0.0.1:3001']", Array.isArray)),
+    ...applicationRules,
+    ...clientRules,
+    shared: is.boolean,
   },
   { sagas: 'runs' },
 )
 
 function checkOptions(options: ConnectionOptions): void {
-  if (!Array.isArray(options?.urls) || !Array.isArray(options.actors)) {
+  if (Array.isArray(options) || options?.urls === undefined) {
     throw usageError(
       "use connect({ urls: ['http://127.0.0.1:3001'], token, actors: [] }); the key-value client is in synod/client",
     )
   }
-  checkOptionNames(options)
+  checkConnectOptions(options)
   checkUrls(options.urls)
   if (!options.token)
     throw usageError('connect needs a token: create one with synod token create NAME --write app')
   checkDefinitions(options.actors, options.runs)
-  checkLogger(options.logger)
-  checkWorker(options.worker)
-  if (typeof (options.shared ?? true) !== 'boolean') throw usageError('shared must be true or false')
 }
 
 /** Accepts the URL of a server, or the one that the CLI takes. */

@@ -1,4 +1,5 @@
 /** Checks the backup options of `join` and `app.backup` (cluster/src/backup/SPEC.md, BU91). */
+
 import { inspect } from 'node:util'
 import {
   type BackupEncryption,
@@ -9,8 +10,9 @@ import {
   plaintextBucketProblem,
 } from '@synod/cluster/config/backup.ts'
 import type { BackupSettings } from '@synod/cluster/config/config.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { nearest, suggestion } from '@synod/cluster/config/suggestions.ts'
-import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
+import { checkDefinition, type OptionRules, optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 
 /** The options of `app.backup`. */
@@ -19,42 +21,32 @@ export interface BackupOptions {
   readonly encryption?: BackupEncryption | false
 }
 
-const settingNames = {
-  folder: true,
-  everyMs: true,
-  keep: true,
-  momentsMs: true,
+const settingRules: OptionRules<BackupSettings> = {
+  folder: is.required(is.text('the path of a folder')),
+  everyMs: is.milliseconds(1_000),
+  keep: is.either(is.number(1), is.oneOf(Number.POSITIVE_INFINITY)),
+  momentsMs: is.either(is.milliseconds(1_000), is.oneOf(0)),
   encryption: true,
-  leaseMs: true,
-  handover: true,
-} as const
-const checkSettingNames = optionCheck<BackupSettings>('backup of join', settingNames)
+  leaseMs: is.integer(1_000, 3_600_000),
+  handover: is.boolean,
+}
 const checkOptionNames = optionCheck<BackupOptions>('backup', { encryption: true })
 
 export function backupSettingsOf(backup: Partial<BackupSettings> | undefined): BackupSettings | undefined {
   if (backup === undefined) return undefined
   const { folder, everyMs = 86_400_000, keep = 7, momentsMs = 10_000, leaseMs, handover } = backup
-  const encryption = encryptionIn(backup, settingNames)
-  const unknown = Object.keys(backup).find(name => !Object.hasOwn(settingNames, name))
+  const encryption = encryptionIn(backup, settingRules)
+  const unknown = Object.keys(backup).find(name => !Object.hasOwn(settingRules, name))
   // With an ignored `endpoint`, for example, the data would go to another service.
   if (unknown !== undefined && isBucket(String(folder))) {
-    const hint = suggestion(unknown, Object.keys(settingNames))
+    const hint = suggestion(unknown, Object.keys(settingRules))
     throw usageError(
       `backup has no option ${JSON.stringify(unknown)} (the AWS_* variables configure the bucket); ${hint}`,
     )
   }
-  checkSettingNames(backup)
-  if (typeof folder !== 'string') throw usageError('backup.folder must be the path of a folder')
-  if (!(everyMs >= 1_000 && keep >= 1))
-    throw usageError('backup.everyMs must be at least 1000, and backup.keep at least 1')
-  if (momentsMs !== 0 && !(momentsMs >= 1_000))
-    throw usageError('backup.momentsMs must be 0, or at least 1000')
-  if (leaseMs !== undefined && !(Number.isInteger(leaseMs) && leaseMs >= 1_000 && leaseMs <= 3_600_000))
-    throw usageError('backup.leaseMs must be a whole number from 1000 to 3600000')
-  if (handover !== undefined && typeof handover !== 'boolean')
-    throw usageError('backup.handover must be true or false')
+  checkDefinition('backup of join', backup, settingRules)
   const claim = { ...(leaseMs !== undefined && { leaseMs }), ...(handover !== undefined && { handover }) }
-  const location = locationOf('backup.folder', folder)
+  const location = locationOf('backup.folder', folder as string)
   const plaintext = plaintextBucketProblem(location, encryption.encryption)
   if (plaintext !== undefined) throw usageError(`backups ${plaintext}`)
   return { folder: location, everyMs, keep, momentsMs, ...encryption, ...claim }

@@ -39,13 +39,13 @@ test('`~` in the path of the data is the home directory', () => {
 test.each<[Partial<JoinOptions>, string]>([
   [{ actors: [Counter, { ...Counter }] }, 'two definitions have the type counters: rename one'],
   [{ name: 'd' }, 'name "d" is not among the members a, b, c; to join as a new member, set address'],
-  [{ name: 'd', address: 'd' }, 'the address of member d is "d": use host:port'],
+  [{ name: 'd', address: 'd' }, "the address of member d is 'd' (a string): use host:port"],
   [{ members: { a: 'a:1', b: 'b:1' } }, '2 members: use 1, 3, 5 or 7'],
   [
     { members: { ...fine.members, a: 'http://a:1' } },
-    'the address of member a is "http://a:1": use host:port',
+    "the address of member a is 'http://a:1' (a string): use host:port",
   ],
-  [{ members: { ...fine.members, b: 'b' } }, 'the address of member b is "b": use host:port'],
+  [{ members: { ...fine.members, b: 'b' } }, "the address of member b is 'b' (a string): use host:port"],
   [{ server: undefined }, 'members need a server'],
   [{ secret: 'short' }, 'members need a secret of at least 16 characters'],
 ])('%j is refused: %s', (change, why) => {

@@ -7,23 +7,25 @@ import { Server as TlsServer } from 'node:tls'
 import { isIdentityText } from '@synod/cluster/backup/encryption.ts'
 import type { Restore } from '@synod/cluster/backup/restore.ts'
 import { expectedTime, parseTimestamp } from '@synod/cluster/backup/time-format.ts'
+import { connectRules } from '@synod/cluster/client/options.ts'
 import type { BackupSettings, Member, NodeConfig } from '@synod/cluster/config/config.ts'
 import { endpointForm, splitEndpoint } from '@synod/cluster/config/endpoint.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { findVariable, pathFrom } from '@synod/cluster/config/path.ts'
 import { plaintextProblem } from '@synod/cluster/config/plaintext.ts'
 import { defaultLimits } from '@synod/cluster/config/schema.ts'
-import { type OptionNames, optionCheck } from '@synod/cluster/config/unknown-options.ts'
+import { checkDefinition, invalidOption, type OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { launcherChannel } from '@synod/cluster/process/launcher-channel.ts'
 import { usageError } from '@synod/runtime/protocol'
-import { checkLogger, type Logger, type PinoLogger } from '../../application/logger.ts'
-import { checkDefinitions } from '../../application/run-types.ts'
+import { type Logger, loggerRule, type PinoLogger } from '../../application/logger.ts'
+import { actorsRule, checkDefinitions } from '../../application/run-types.ts'
 import { carried, layoutFor } from '../../data/groups/layout.ts'
-import { type IdempotencyOptions, idempotencyLimits } from '../../data/idempotency/model/records.ts'
+import { type IdempotencyOptions, idempotencyRule } from '../../data/idempotency/model/records.ts'
 import type { Actor } from '../../data/model/actors/definition.ts'
 import type { Saga } from '../../runs/journal/definition.ts'
-import { type WorkerOptions, workerSettings } from '../../runs/worker/worker-options.ts'
+import { type WorkerOptions, workerRules } from '../../runs/worker/worker-options.ts'
 import { backupSettingsOf, locationOf, rejectMisplacedEncryption } from './backup-options.ts'
-import { type TlsOptions, tlsSettingsOf } from './member-tls.ts'
+import { type TlsOptions, tlsRule, tlsSettingsOf } from './member-tls.ts'
 
 /** The options of `join`. */
 export interface JoinOptions extends WorkerOptions {
@@ -114,7 +116,7 @@ export interface JoinOptions extends WorkerOptions {
    * With `restore`: the target time for point-in-time recovery, such as `10:01`, `2026-12-24 10:01` (both local time)
    * or `2026-12-24T10:01:30Z`. Default: the latest restore point.
    */
-  readonly at?: string | Date | undefined
+  readonly at?: string | Date | number | undefined
   /** With `restore`: the name or id of a timeline, if the folder has backups of several. Each restore starts a new one. */
   readonly timeline?: string | undefined
   /** With `restore`: the private key for encrypted backups, as the path or the text of an age identity file. */
@@ -171,55 +173,54 @@ export interface JoinOptions extends WorkerOptions {
 export const path = '/_synod'
 const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
 
-const optionNames: OptionNames<JoinOptions> = {
-  actors: true,
+/** The options that `connect` has too. */
+export const applicationRules = {
+  actors: actorsRule,
   runs: true,
-  worker: true,
-  drainMs: true,
-  leaseMs: true,
-  data: true,
-  name: true,
-  members: true,
-  address: true,
-  later: true,
+  worker: is.boolean,
+  ...workerRules,
+  logger: loggerRule,
+  ca: connectRules.ca,
+} as const
+
+const addresses = is.rule("addresses by name, like { n1: '10.0.0.1:3001' }", is.isObject)
+const secretRule = is.secret(is.text('a string of at least 16 characters'))
+
+const joinRules: OptionRules<JoinOptions> = {
+  ...applicationRules,
+  data: is.required(is.text('the path of a folder for this process')),
+  name: is.text('the name of this member'),
+  members: addresses,
+  address: is.text('host:port, like 10.0.0.1:3001'),
+  later: addresses,
   replicas: true,
-  secret: true,
-  acceptedSecret: true,
-  server: true,
-  tls: true,
-  ca: true,
-  begin: true,
-  restore: true,
-  at: true,
-  timeline: true,
-  identity: true,
-  drill: true,
-  alwaysRestore: true,
-  backup: true,
-  deadlineMs: true,
-  idempotency: true,
-  logger: true,
-  recordValues: true,
-  finalizeUpgrade: true,
-  onFatal: true,
+  secret: secretRule,
+  acceptedSecret: secretRule,
+  server: is.server,
+  tls: tlsRule,
+  begin: is.boolean,
+  restore: is.text('the location of a backup'),
+  at: is.either(is.text('a time as a string'), is.date),
+  timeline: is.text('the ID of a timeline'),
+  identity: is.secret(is.text('the path or the text of an age identity file', /\S/)),
+  drill: is.boolean,
+  alwaysRestore: is.boolean,
+  backup: is.secret(is.rule('{ folder, everyMs, keep }', is.isObject)),
+  deadlineMs: is.timeout,
+  idempotency: idempotencyRule,
+  recordValues: is.boolean,
+  finalizeUpgrade: is.boolean,
+  onFatal: is.callback,
 }
-const checkOptionNames = optionCheck<JoinOptions>('join', optionNames, { sagas: 'runs' })
 
 /** Throws a `TypeError` that says what to change. */
 export function configOf(options: JoinOptions): NodeConfig {
   if (options.backup?.encryption === undefined)
-    rejectMisplacedEncryption(options, optionNames, /backup.*(crypt|recip)|crypt.*backup/i)
-  checkOptionNames(options)
+    rejectMisplacedEncryption(options, joinRules, /backup.*(crypt|recip)|crypt.*backup/i)
+  checkDefinition('join', options, joinRules, { sagas: 'runs' })
   const { actors, runs = [], data, secret, replicas, deadlineMs = 10_000 } = options
   checkDefinitions(actors, runs)
-  idempotencyLimits(options.idempotency)
-  checkLogger(options.logger)
-  checkWorker(options.worker)
-  workerSettings(options)
-  const { recordValues = true, finalizeUpgrade = false } = options
-  if (typeof finalizeUpgrade !== 'boolean') throw usageError('finalizeUpgrade must be true or false')
-  if (typeof recordValues !== 'boolean') throw usageError('recordValues must be true or false')
-  if (typeof data !== 'string') throw usageError('data must be the path of a folder for this process')
+  const { recordValues = true } = options
   rejectVariables(options)
   const { self, members, later } = membersOf(options)
   if ((members.length > 1 || later !== undefined) && (secret ?? '').length < 16) {
@@ -264,10 +265,6 @@ function rejectVariables({ data, name, members, address, later, tls, restore }: 
   if (found !== undefined) throw usageError(`${found.keys.join('.')} ${found.problem}`)
 }
 
-export function checkWorker(worker: unknown = true): void {
-  if (typeof worker !== 'boolean') throw usageError('worker must be true or false')
-}
-
 /** Throws a `TypeError` if `at` is no time. */
 export function restoreOf({
   restore,
@@ -277,18 +274,13 @@ export function restoreOf({
   drill,
   alwaysRestore,
 }: JoinOptions): Restore | undefined {
-  if (drill !== undefined && typeof drill !== 'boolean') throw usageError('drill must be true or false')
   if (drill && restore === undefined) throw usageError('drill requires restore')
-  if (alwaysRestore !== undefined && typeof alwaysRestore !== 'boolean')
-    throw usageError('alwaysRestore must be true or false')
   if (alwaysRestore && restore === undefined) throw usageError('alwaysRestore requires restore')
   if ((at || timeline) && restore === undefined) throw usageError('at and timeline require restore')
   if (restore === undefined) return undefined
-  const atMs = at instanceof Date ? at.getTime() : at && parseTimestamp(at, Date.now())
+  const atMs = typeof at === 'string' ? parseTimestamp(at, Date.now()) : at?.valueOf()
   if (at !== undefined && !Number.isFinite(atMs))
     throw usageError(`at: ${JSON.stringify(at)} is not ${expectedTime(String(at), Date.now())}`)
-  if (identity !== undefined && (typeof identity !== 'string' || identity.trim() === ''))
-    throw usageError('identity must be the path or the text of an age identity file')
   const key =
     identity === undefined || isIdentityText(identity) ? identity : pathFrom(process.cwd(), identity)
   return {
@@ -305,7 +297,7 @@ export function restoreOf({
 
 function acceptedSecretOf({ secret, acceptedSecret }: JoinOptions): string | undefined {
   if (acceptedSecret === undefined || acceptedSecret === '') return undefined
-  if (typeof acceptedSecret !== 'string' || acceptedSecret.length < 16)
+  if (acceptedSecret.length < 16)
     throw usageError('acceptedSecret must be a string of at least 16 characters')
   if (secret === undefined) throw usageError('acceptedSecret requires secret')
   return acceptedSecret
@@ -339,6 +331,5 @@ function membersOf({ name, members: all, address, later = {}, server }: JoinOpti
 
 function memberAt(id: string, at: string, isSecure: boolean): Member {
   if (endpointForm.test(at)) return { id, ...splitEndpoint(at), path, isSecure }
-  const given = JSON.stringify(at)
-  throw usageError(`the address of member ${id} is ${given}: use host:port, like 10.0.0.1:3001`)
+  throw invalidOption(`the address of member ${id}`, at, 'use host:port, like 10.0.0.1:3001')
 }

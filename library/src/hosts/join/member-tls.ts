@@ -1,12 +1,15 @@
 /** TLS for a member: the `tls` option, the application's own HTTPS server, or both. */
+
 import type { X509Certificate } from 'node:crypto'
 import type { Server } from 'node:http'
 import type { Agent } from 'node:https'
 import { connect, type SecureContextOptions, type TLSSocket, Server as TlsServer } from 'node:tls'
 import { checkedCa } from '@synod/cluster/client/options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { parseBundle } from '@synod/cluster/config/tls-client.ts'
 import { resolveTls, type TlsSettings, tlsModes } from '@synod/cluster/config/tls-files.ts'
 import type { TlsMaterial } from '@synod/cluster/config/tls-material.ts'
+import type { OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { type Chain, chainOf, covers, trustAnchors } from '@synod/cluster/config/x509.ts'
 import type { NodeTls } from '@synod/cluster/node/http/server.ts'
 import { agentOf, expiryOf, TlsCredentials } from '@synod/cluster/node/http/tls-credentials.ts'
@@ -32,9 +35,22 @@ export interface TlsOptions {
   readonly mode?: 'allow' | 'prefer' | 'require' | undefined
 }
 
-const requiredFiles = ['certFile', 'keyFile', 'caFile'] as const
-const serverFiles = ['serverCertFile', 'serverKeyFile'] as const
-const optionNames: readonly string[] = [...requiredFiles, ...serverFiles, 'mode']
+/** An error about a missing file would otherwise print the key that was passed in place of its path. */
+const file = is.secret(is.text('the path of a file', /^(?!.*-----BEGIN)./s))
+
+export const tlsRule = is.secret(
+  is.either(
+    is.object({
+      certFile: is.required(file),
+      keyFile: is.required(file),
+      caFile: is.required(file),
+      serverCertFile: file,
+      serverKeyFile: file,
+      mode: is.oneOf(...tlsModes),
+    } satisfies OptionRules<TlsOptions>),
+    is.oneOf(false),
+  ),
+)
 
 /** Throws a `TypeError` that says what to change. */
 export function tlsSettingsOf(
@@ -42,18 +58,10 @@ export function tlsSettingsOf(
   server: Server | undefined,
 ): TlsSettings | undefined {
   if (!tls) return undefined
-  if (typeof tls !== 'object') throw usageError('tls must be an object: { certFile, keyFile, caFile }')
-  const unknown = Object.keys(tls).find(name => !optionNames.includes(name))
-  if (unknown !== undefined) throw usageError(`tls has no option ${unknown}: use ${optionNames.join(', ')}`)
-  const hasServerFiles = serverFiles.some(name => tls[name] !== undefined)
-  for (const name of [...requiredFiles, ...(hasServerFiles ? serverFiles : [])]) {
-    const path = tls[name]
-    // An error about a missing file would otherwise print the key.
-    if (typeof path !== 'string' || path === '' || path.includes('-----BEGIN'))
-      throw usageError(`tls.${name} must be the path of a file`)
-  }
-  const { mode = 'require' } = tls
-  if (!tlsModes.includes(mode)) throw usageError('tls.mode must be allow, prefer or require')
+  const { serverCertFile, serverKeyFile, mode = 'require' } = tls
+  const hasServerFiles = serverCertFile !== undefined
+  if (hasServerFiles !== (serverKeyFile !== undefined))
+    throw usageError('tls needs both serverCertFile and serverKeyFile, or neither')
   if (server === undefined) throw usageError('tls requires server')
   if (hasServerFiles && server instanceof TlsServer)
     throw usageError('a node:https server presents its own certificate to clients: remove tls.serverCertFile')

@@ -8,6 +8,7 @@ import { pendingRebuild, replicaAddress } from '@synod/actors'
 import { detached } from '@synod/cluster/client/tracing.ts'
 import type { NodeConfig } from '@synod/cluster/config/config.ts'
 import { urlOfMember } from '@synod/cluster/config/endpoint.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { mapOf } from '@synod/cluster/config/shard-map.ts'
 import type { TlsMaterial } from '@synod/cluster/config/tls-material.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
@@ -61,7 +62,7 @@ export interface LeaveOptions {
   readonly forGood?: boolean | undefined
 }
 
-export const checkLeaveOptions = optionCheck<LeaveOptions>('leave', { forGood: true })
+export const checkLeaveOptions = optionCheck<LeaveOptions>('leave', { forGood: is.boolean })
 
 /** The result of `join`: an `Application`, and the lifecycle of its member. */
 export interface Joined extends App {

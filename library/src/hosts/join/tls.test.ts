@@ -7,7 +7,8 @@ import { createCa, issueCertificate } from '@synod/cluster/launcher/certificates
 import { peerProtocol } from '@synod/cluster/node/http/tls-credentials.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { connect } from '../connect/connect.ts'
-import { type TlsOptions, tlsSettingsOf } from './member-tls.ts'
+import { configOf } from './join-options.ts'
+import type { TlsOptions } from './member-tls.ts'
 import { Counter, get, members, token } from './tls.fixture.ts'
 
 const authority = await createCa()
@@ -88,11 +89,11 @@ test('an HTTPS server keeps its own client authentication', async () => {
 
 test.for([
   ['has no option cert', { cert: own.cert }],
-  ['keyFile must be the path', { keyFile: own.key }],
-  ['serverKeyFile must be the path', { serverCertFile: 'd' }],
-  ['mode must be', { mode: 'on' }],
+  ['keyFile is a string: use the path', { keyFile: own.key }],
+  ['both serverCertFile and serverKeyFile', { serverCertFile: 'd' }],
+  ["mode is 'on' (a string)", { mode: 'on' }],
   ['presents its own certificate', { serverCertFile: 'd', serverKeyFile: 'e' }],
 ] as const)('invalid option: %s', ([message, changes]) => {
   const tls = { certFile: 'a', keyFile: 'b', caFile: 'c', ...changes } as TlsOptions
-  expect(() => tlsSettingsOf(tls, createHttpsServer())).toThrow(message)
+  expect(() => configOf({ actors: [], data: 'data', tls, server: createHttpsServer() })).toThrow(message)
 })

@@ -1,11 +1,11 @@
 /** Runs a program of an application against its actors in virtual time, under faults. One seed draws everything. */
 
+import * as is from '@synod/cluster/config/option-rules.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
-import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { App } from '../../application/application.ts'
-import { checkRunTypes } from '../../application/run-types.ts'
+import { actorsRule, checkRunTypes } from '../../application/run-types.ts'
 import { checkReplicas } from '../../data/groups/layout.ts'
-import type { IdempotencyOptions } from '../../data/idempotency/model/records.ts'
+import { type IdempotencyOptions, idempotencyRule } from '../../data/idempotency/model/records.ts'
 import type { Actor } from '../../data/model/actors/definition.ts'
 import type { Saga } from '../../runs/journal/definition.ts'
 import { ErrorPrinter } from './error-printer.ts'
@@ -47,21 +47,21 @@ export interface SimulateOptions {
   readonly idempotency?: IdempotencyOptions
 }
 
-const checkOptionNames = optionCheck<SimulateOptions & { readonly callers: number }>(
+const checkSimulateOptions = optionCheck<SimulateOptions & { readonly callers: number }>(
   'simulate',
   {
-    actors: true,
+    actors: actorsRule,
     runs: true,
-    faults: true,
-    failOnBackgroundErrors: true,
-    seeds: true,
-    from: true,
-    record: true,
-    deadlineMs: true,
+    faults: is.boolean,
+    failOnBackgroundErrors: is.boolean,
+    seeds: is.count,
+    from: is.integer(0),
+    record: is.text('a path'),
+    deadlineMs: is.timeout,
     replicas: true,
-    clients: true,
-    idempotency: true,
-    callers: true,
+    clients: is.count,
+    idempotency: idempotencyRule,
+    callers: is.count,
   },
   { seed: 'from', sagas: 'runs' },
 )
@@ -114,14 +114,8 @@ export async function simulate(
   afterwards: (app: App, result: never) => Promise<unknown> = async () => {},
 ): Promise<void> {
   checkRunTypes('simulate', options)
-  checkOptionNames(options)
-  const { faults = true, seeds = faults === false ? 1 : 100, from = 1, callers = 1, clients = 1 } = options
-  if (typeof faults !== 'boolean') throw usageError('faults must be true or false')
-  if (typeof (options.failOnBackgroundErrors ?? false) !== 'boolean')
-    throw usageError('failOnBackgroundErrors must be true or false')
-  if (!(Number.isSafeInteger(seeds) && seeds >= 1)) throw rangeError('seeds: use 1 or more')
-  if (!(Number.isSafeInteger(callers) && callers >= 1)) throw rangeError('callers: use 1 or more')
-  if (!(Number.isSafeInteger(clients) && clients >= 1)) throw rangeError('clients: use 1 or more')
+  checkSimulateOptions(options)
+  const { faults = true, seeds = faults ? 100 : 1, from = 1 } = options
   checkReplicas(options.replicas)
   // An application that serves does not load the simulator.
   const { runSeed } = await import('./run-seed.ts')

@@ -40,7 +40,9 @@ test('[JB13] a start has the input type of the schema, and the function its outp
   job({ type: 'runs', args, run: ({ n }: { n: number }) => n })
   const Annotated: Job<{ n: number }, number> = job({ type: 'runs', run: ({ n }) => n })
   expect(Annotated.argsSchema).toBeUndefined()
-  expect(() => job({ type: 'runs', args: {} as never, run() {} })).toThrow('args must be a Standard Schema')
+  expect(() => job({ type: 'runs', args: {} as never, run() {} })).toThrow(
+    'args is {} (an object): use a Standard Schema',
+  )
 })
 
 test.each(['job', 'workflow'] as const)('[JB13] every start of a %s validates its arguments', kind => {

@@ -1,9 +1,8 @@
 /** Finds the runs of a queue, and deletes them in batches (JB32). */
 
-import { inspect } from 'node:util'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions, invalidOption } from '@synod/cluster/config/unknown-options.ts'
 import { purgePhases } from '@synod/cluster/node/admin/saga-messages.ts'
-import { usageError } from '@synod/runtime/protocol'
 import type { Group } from '../../data/groups/groups.ts'
 import type { RunResponses, RunSummary } from '../../data/groups/remote/run-queries.ts'
 import { checkType } from '../../data/model/actors/definition.ts'
@@ -12,7 +11,7 @@ import { isTerminal, type Journal, outstanding } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { type RunPhase, runPhase } from '../journal/phase.ts'
 import { type DeletionPorts, type DeletionRequest, deleteRuns, maxDeletedRuns } from '../worker/deletion.ts'
-import type { RunListPorts } from '../worker/run-list.ts'
+import { type RunListPorts, typeRule } from '../worker/run-list.ts'
 
 const backlogPhases = ['queued', 'delayed', 'retrying'] as const
 
@@ -43,11 +42,11 @@ export interface PurgeRequest {
 
 /** Throws a `TypeError` if the options are invalid. */
 export function purgeRequest(queue: string, options: PurgeOptions): PurgeRequest {
-  requireKnownOptions('purge', options, ['phases', 'type'])
+  const expected = `a list of ${purgePhases.join(', ')}`
+  checkOptions('purge', options, { phases: is.arrayOf(is.oneOf(...purgePhases), expected), type: typeRule })
   const { phases = backlogPhases } = options
-  if (!Array.isArray(phases) || phases.length === 0 || phases.some(phase => !purgePhases.includes(phase)))
-    throw usageError(`phases is ${inspect(phases)}: use a list of ${purgePhases.join(', ')}`)
-  const type = typeof options.type === 'object' ? (options.type?.type ?? '') : options.type
+  if (phases.length === 0) throw invalidOption('purge: phases', phases, `use ${expected}`)
+  const type = typeof options.type === 'object' ? options.type.type : options.type
   if (type !== undefined) checkType(type)
   return { queue, phases, type }
 }

@@ -1,6 +1,6 @@
 /** Operates queues without a deployment (../queues/SPEC.md, QU10 to QU12). */
 
-import { rejectOptions, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { checkDefinition, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import { actorIn, keyspace } from '../../data/model/actors/keys.ts'
 import type { Caller } from '../../data/model/environment.ts'
@@ -8,7 +8,7 @@ import type { Transaction } from '../../data/model/transaction.ts'
 import { leadingNumber, sortableLength } from '../../data/replica/timer-index.ts'
 import { SagaCommandRejected } from '../journal/errors.ts'
 import { ticketsOf } from '../journal/lanes.ts'
-import { isQueue, type Queue, type QueueLimits, queue } from '../queues/model/definition.ts'
+import { isQueue, type Queue, type QueueLimits, queue, queueLimitRules } from '../queues/model/definition.ts'
 import { type QueueSettings, queueRow } from '../queues/model/queue-actor.ts'
 import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
 import type { ControlPorts, RunCall } from '../worker/control.ts'
@@ -80,7 +80,7 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
     resume: (given, surplus?: unknown) => configure('resume', given, { isPaused: false }, surplus),
     async setLimits(given, limits) {
       if (limits === undefined) throw usageError('setLimits needs limits, or null to remove the overrides')
-      requireKnownOptions('setLimits', limits ?? undefined, ['concurrency', 'rate', 'perKey'])
+      checkDefinition('setLimits', limits ?? undefined, queueLimitRules)
       await configure('setLimits', given, {
         overrides: limits && queue({ ...limits, name: nameOf(given) }).limits,
       })

@@ -1,8 +1,8 @@
 /** Starts runs on a cron schedule (JB8, JB9). A schedule is a row with an ordinary cron timer. */
 
-import { inspect } from 'node:util'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { rangeError, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions, invalidOption } from '@synod/cluster/config/unknown-options.ts'
+import { usageError, withoutUndefined } from '@synod/runtime/protocol'
 import { checkType } from '../../data/model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../../data/model/actors/keys.ts'
 import type { Registry } from '../../data/model/actors/registry.ts'
@@ -74,7 +74,7 @@ export interface ScheduleListOptions {
   /** From 1 to 1,000. A page has fewer schedules if their arguments are large. Default: 100. */
   readonly limit?: number | undefined
   /** Continues after a page, given its `next`. */
-  readonly after?: string | undefined
+  readonly after?: string | null | undefined
 }
 
 /** The result of `schedules.list`. */
@@ -114,11 +114,15 @@ export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleCon
     async set(given, options) {
       const where = `the schedule of ${typeOf('schedules.set', given)}`
       const runType = ports.registry.require(given)
-      requireKnownOptions(where, options ?? null, ['cron', 'timeZone', 'overlap', 'name', 'args'])
+      checkOptions(where, options ?? null, {
+        cron: true,
+        timeZone: true,
+        overlap: is.oneOf('skip', 'wait', 'allow'),
+        name: true,
+        args: true,
+      })
       const { cron, timeZone = 'UTC', overlap = 'skip', name = defaultName } = options
       const key = checkedKey(runType.type, name)
-      if (!['skip', 'wait', 'allow'].includes(overlap))
-        throw usageError(`${where}: overlap is ${inspect(overlap)}: use 'skip', 'wait' or 'allow'`)
       scheduleOf(`of ${where}`, { cron, timeZone })
       const args = checkedStart(runType, name, options.args as object | undefined).args as object
       await run(
@@ -155,8 +159,10 @@ function checkedKey(type: string, name: string): string {
     !/^([^/]+\/)?[\w.-]{1,63}$/.test(name) ||
     name.startsWith(`${scheduleType}/`)
   )
-    throw usageError(
-      `the name of a schedule is ${inspect(name)}: use 1 to 63 letters, digits, '.', '_' or '-', optionally after a tenant and a slash`,
+    throw invalidOption(
+      'the name of a schedule',
+      name,
+      "use 1 to 63 letters, digits, '.', '_' or '-', optionally after a tenant and a slash",
     )
   checkKey(type, runKeyOf(name, 0), 'the name of a schedule, together with a date,')
   return scheduleKey(type, name)
@@ -171,12 +177,8 @@ async function listSchedules(
   options: ScheduleListOptions,
   caller: Caller,
 ): Promise<ScheduleList> {
-  requireKnownOptions('schedules.list', options, ['limit', 'after'])
-  const { limit = 100, after } = options
-  if (!Number.isInteger(limit) || limit < 1 || limit > maxPageSize)
-    throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${maxPageSize}`)
-  if (after !== undefined && typeof after !== 'string')
-    throw usageError('after is not a cursor: use `next` of a page')
+  checkOptions('schedules.list', options, { limit: is.limit(maxPageSize), after: is.cursor })
+  const [limit, after] = [options.limit ?? 100, options.after ?? undefined]
   const { entries, more } = await seekRows(listPorts, { type: scheduleType, after, limit }, caller)
   return {
     schedules: entries.flatMap(({ key, value }) => statusOf(key, value) ?? []),

@@ -1,14 +1,14 @@
 /** Defines sagas: steps that change actors and call external services, and that all happen or are compensated. */
 
-import { inspect } from 'node:util'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { milliseconds, usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkDefinition, invalidOption } from '@synod/cluster/config/unknown-options.ts'
+import { usageError } from '@synod/runtime/protocol'
 import type { FeedDefinition } from '../../data/feeds/model/definition.ts'
 import { checkType, type methods } from '../../data/model/actors/definition.ts'
 import type { Schema } from '../../data/model/actors/schema.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import type { MustReturnStorableData, MustTakeStorableData } from '../../data/model/values/storable.ts'
-import { isQueue, type Queue } from '../queues/model/definition.ts'
+import type { Queue } from '../queues/model/definition.ts'
 import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/model/definition.ts'
 import {
   type RunRetention,
@@ -18,7 +18,15 @@ import {
   type Task,
   type WorkKind,
 } from './journal.ts'
-import { checkSagaOptions, checkStepOptions, checkUndoOptions } from './option-names.ts'
+import {
+  retrySynonyms,
+  runTypeRules,
+  runTypeSynonyms,
+  stepRules,
+  stepSynonyms,
+  storedAttempts,
+  undoRules,
+} from './option-rules.ts'
 import type { SagaStatus } from './status.ts'
 
 /**
@@ -59,7 +67,7 @@ export interface Backoff {
 export interface StepOptions {
   /** Aborts the signal of a `call` after this time. Default: 10 minutes, doubled after each timeout, and counted from a job's latest `progress`. */
   readonly timeoutMs?: number | undefined
-  /** After this many attempts, a `call` fails the run, and an `undo` parks it. Default: unlimited, but 20 for a job, which also accepts `Infinity`. */
+  /** After this many attempts, a `call` fails the run, and an `undo` parks it. Default: `Infinity`, but 20 for a job. */
   readonly maxAttempts?: number | undefined
   /** The delay between attempts. */
   readonly backoff?: Backoff | undefined
@@ -163,7 +171,7 @@ type Missing<S> = S extends { readonly when: object } | { readonly onTimeout: 'c
 /** The options of `tx.signal`, for a workflow. */
 export interface SignalOptions {
   /** A signal with the same name and ID is a `duplicate`, for as long as an idempotency key is kept, also after a restart. */
-  readonly id?: string | undefined
+  readonly id?: string | number | undefined
 }
 
 /** The signal names of a saga. */
@@ -325,9 +333,10 @@ export interface NotAnActor {
 export function saga<const Of extends Steps>(
   definition: SagaDefinition<Of> & { readonly steps: Fitting<Of> & NoInfer<StorableSteps<Of>> },
 ): Saga<Of> {
-  const { type, steps, onFailure } = definition
+  const { type, steps, onFailure, exclusiveAttempts = true } = definition
   checkType(type)
-  checkSagaOptions(definition, `saga ${type}`)
+  const stepsRule = is.rule('an object of steps by name', is.isObject)
+  checkDefinition(`saga ${type}`, definition, { ...runTypeRules, steps: stepsRule }, runTypeSynonyms)
   const specs = Object.entries<Step | WaitStep>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
   if (specs.every(({ retired }) => retired)) throw usageError(`saga ${type}: it has no steps`)
   checkSignals(type, specs)
@@ -336,30 +345,13 @@ export function saga<const Of extends Steps>(
     if (kind === 'call' && undo === undefined && (retired || name === last?.name)) continue
     throw usageError(`saga ${type}, step ${name}: only a last \`call\` without \`undo\` can be irreversible`)
   }
-  if (onFailure !== undefined && typeof onFailure !== 'function') {
-    throw usageError(`saga ${type}: onFailure is not a function`)
-  }
-  const retention = checkedRetention(`saga ${type}`, definition.retention)
-  const exclusiveAttempts = checkedExclusivity(`saga ${type}`, definition.exclusiveAttempts)
+  const retention = retentionOf(definition)
   return { type, steps, specs, onFailure, exclusiveAttempts, ...(retention && { retention }) }
 }
 
-/** Validates `exclusiveAttempts`, and fills in its default. @internal */
-export function checkedExclusivity(where: string, exclusiveAttempts: boolean = true): boolean {
-  if (typeof exclusiveAttempts !== 'boolean')
-    throw usageError(`${where}: exclusiveAttempts must be true or false`)
-  return exclusiveAttempts
-}
-
 /** Returns a copy. @internal */
-export function checkedRetention(
-  where: string,
-  retention: RunRetention | undefined,
-): RunRetention | undefined {
-  requireKnownOptions(`${where}, retention`, retention, ['completedMs', 'failedMs'])
-  const given = Object.entries(retention ?? {}).filter(([, ms]) => ms !== undefined)
-  // A caller on another process needs time to read the outcome.
-  for (const [name, ms] of given) milliseconds(`${where}: retention.${name}`, ms, { min: 1_000 })
+export function retentionOf({ retention = {} }: Pick<SagaDefinition, 'retention'>): RunRetention | undefined {
+  const given = Object.entries(retention).filter(([, ms]) => ms !== undefined)
   return given.length === 0 ? undefined : Object.fromEntries(given)
 }
 
@@ -367,20 +359,15 @@ function specOf(type: string, name: string, step: Step | WaitStep): StepSpec {
   const where = `saga ${type}, step ${name}`
   // JavaScript reorders keys that look like integers.
   if (!/^[A-Za-z]/.test(name)) throw usageError(`${where}: the name must start with a letter`)
-  // `checkWork` explains a step that is a function.
-  if (typeof step === 'object' && !isWait(step)) checkStepOptions(step, `step ${name} of saga ${type}`)
   const action = isWait(step) ? waitSpecOf(where, step) : workSpecOf(where, step)
   const { undo, when, retired, irreversible } = step
-  if (when !== undefined && typeof when !== 'function')
-    throw usageError(`${where}: \`when\` is not a function`)
   const spec = { name, ...action, retired, irreversible, ...(when && { hasCondition: true }) }
   if (undo === undefined) return spec
-  if (typeof undo === 'object') checkUndoOptions(undo, `the undo of step ${name} of saga ${type}`)
-  const undoKind = checkWork(`${where}, undo`, undo)
+  const undoKind = checkWork(`${where}, undo`, undo, undoRules, retrySynonyms)
   if (undoKind === 'change' && undo.concurrency !== undefined) {
     throw usageError(`${where}, undo: concurrency does not apply, because compensating changes run together`)
   }
-  return { ...spec, undo: undoKind, byKey: undo.byKey, maxUndoAttempts: undo.maxAttempts }
+  return { ...spec, undo: undoKind, byKey: undo.byKey, maxUndoAttempts: storedAttempts(undo) }
 }
 
 /** @internal */
@@ -390,24 +377,30 @@ export function isWait(step: Work | WaitStep): step is WaitStep {
 }
 
 function workSpecOf(where: string, work: Step): Omit<StepSpec, 'name'> {
-  const kind = checkWork(where, work)
-  const { maxAttempts, queue, queueKey, priority } = work
-  if (isQueue(queue)) {
+  const kind = checkWork(where, work, stepRules, stepSynonyms)
+  const { queue, queueKey, priority } = work
+  const maxAttempts = storedAttempts(work)
+  if (queue !== undefined) {
     if (kind !== 'call') throw usageError(`${where}: queue applies to a \`call\``)
-    if (queueKey === undefined ? queue.limits.perKey !== undefined : typeof queueKey !== 'function')
+    if (queueKey === undefined && queue.limits.perKey !== undefined)
       throw usageError(`${where}: queue ${queue.name} needs queueKey, a function of the saga's arguments`)
     // The start computes the key and the priority.
     return { kind, maxAttempts, queue: { name: queue.name, key: '', priority: 0 } }
   }
-  if ((queue ?? queueKey ?? priority) !== undefined)
-    throw usageError(`${where}: queue, queueKey and priority need a queue that is the result of queue()`)
-  if (kind === 'call' || maxAttempts === undefined) return { kind, maxAttempts }
+  if ((queueKey ?? priority) !== undefined)
+    throw usageError(`${where}: queueKey and priority need a queue that is the result of queue()`)
+  if (kind === 'call' || work.maxAttempts === undefined) return { kind, maxAttempts }
   throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
 }
 
 const dateOptions = ['at', 'when', 'retired']
 const signalOptions = ['wait', 'timeoutMs', 'onTimeout', 'undo', ...dateOptions]
-const maxSignalNameLength = 100
+const waitRules = {
+  ...stepRules,
+  wait: is.text('a signal name of 1 to 100 characters', /^.{1,100}$/s),
+  at: { ...is.callback, expected: 'a function that returns a date' },
+  onTimeout: is.oneOf('fail', 'continue'),
+}
 
 function waitSpecOf(where: string, step: WaitStep): Omit<StepSpec, 'name'> {
   const { wait, at, timeoutMs, onTimeout } = step
@@ -418,21 +411,11 @@ function waitSpecOf(where: string, step: WaitStep): Omit<StepSpec, 'name'> {
       `${where}: a step with \`${options[0]}\` cannot have \`${name}\`: use ${options.join(', ')}`,
     )
   }
-  const check = (name: keyof WaitStep, isValid: boolean, remedy: string): void => {
-    if (step[name] !== undefined && !isValid)
-      throw usageError(`${where}: ${name} is ${inspect(step[name])}: ${remedy}`)
-  }
-  const isName = typeof wait === 'string' && wait !== '' && wait.length <= maxSignalNameLength
-  check('wait', isName, `use a signal name of 1 to ${maxSignalNameLength} characters`)
-  check('at', typeof at === 'function', 'use a function that returns a date')
-  check(
-    'timeoutMs',
-    Number.isSafeInteger(timeoutMs) && Number(timeoutMs) >= 1,
-    'use an integer of at least 1',
-  )
-  check('timeoutMs', at === undefined, 'use either timeoutMs or `at`')
-  check('onTimeout', onTimeout === 'fail' || onTimeout === 'continue', "use 'fail' or 'continue'")
-  check('onTimeout', (timeoutMs ?? at) !== undefined, 'add timeoutMs or `at`')
+  checkDefinition(where, step, waitRules)
+  if (timeoutMs !== undefined && at !== undefined)
+    throw invalidOption(`${where}: timeoutMs`, timeoutMs, 'use either timeoutMs or `at`')
+  if (onTimeout !== undefined && (timeoutMs ?? at) === undefined)
+    throw invalidOption(`${where}: onTimeout`, onTimeout, 'add timeoutMs or `at`')
   return {
     kind: 'wait',
     signal: wait,
@@ -454,28 +437,13 @@ function checkSignals(type: string, specs: readonly StepSpec[]): void {
   }
 }
 
-/** @internal */
-export function checkWork(where: string, work: Work): WorkKind {
-  const given = [work?.change, work?.call].filter(part => part !== undefined)
+function checkWork(where: string, work: Work, rules: is.Rules, synonyms: Record<string, string>): WorkKind {
+  if (is.isObject(work)) checkDefinition(where, work, rules, synonyms)
   // A function has a `call` of its own.
-  if (given.length !== 1 || typeof given[0] !== 'function' || typeof work === 'function') {
+  if (!is.isObject(work) || (work.change === undefined) === (work.call === undefined))
     throw usageError(`${where}: it needs a function, either \`change\` or \`call\``)
-  }
-  const { timeoutMs, maxAttempts, concurrency, backoff = {} } = work
-  const isBackoff =
-    typeof backoff === 'object' &&
-    backoff !== null &&
-    Object.keys(backoff).every(name => name in defaultBackoff)
-  if (!isBackoff)
-    throw usageError(`${where}: backoff is ${inspect(backoff)}: use { initialMs, factor, maxMs }`)
-  for (const [name, value] of Object.entries({ timeoutMs, maxAttempts, concurrency, ...backoff })) {
-    const isNumber = name === 'factor' ? Number.isFinite(value) : Number.isSafeInteger(value)
-    if (value === undefined || (isNumber && value >= 1)) continue
-    const expected = name === 'factor' ? 'a number' : 'an integer'
-    throw usageError(`${where}: ${name} is ${inspect(value)}: use ${expected} of at least 1`)
-  }
   if (work.call !== undefined) return 'call'
-  if (timeoutMs === undefined) return 'change'
+  if (work.timeoutMs === undefined) return 'change'
   throw usageError(
     `${where}: timeoutMs applies to a \`call\`; a \`change\` is limited by deadlineMs of \`join\``,
   )

@@ -2,8 +2,8 @@
 
 import { inspect, types } from 'node:util'
 import { DefiniteError, IndefiniteError, SynodError } from '@synod/cluster/client/errors.ts'
-import { requireBooleans, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { milliseconds } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions, checkValue } from '@synod/cluster/config/unknown-options.ts'
 import type { StoredError } from '../workflows/model/state.ts'
 
 /**
@@ -65,9 +65,8 @@ export class RetryAfter extends SynodError {
 
   constructor(delayMs: number, options?: { readonly pauseQueue?: boolean | undefined }) {
     super(`it asked for a retry after ${delayMs} ms`)
-    this.delayMs = Math.ceil(milliseconds('the delay of RetryAfter', delayMs, { min: 0 }))
-    requireKnownOptions('RetryAfter', options, ['pauseQueue'], { pause: 'pauseQueue' })
-    requireBooleans('RetryAfter', { ...options })
+    this.delayMs = Math.ceil(checkValue('the delay of RetryAfter', delayMs, is.delay))
+    checkOptions('RetryAfter', options, { pauseQueue: is.boolean }, { pause: 'pauseQueue' })
     this.pauseQueue = options?.pauseQueue === true
   }
 }

@@ -1,6 +1,8 @@
 /** [SG26] Runs the `when` and `at` functions of a step. */
-import { inspect, types } from 'node:util'
-import { synchronous, usageError } from '@synod/runtime/protocol'
+
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkValue } from '@synod/cluster/config/unknown-options.ts'
+import { synchronous } from '@synod/runtime/protocol'
 import { isWait, type Saga, type Steps } from './definition.ts'
 import { messageOf } from './errors.ts'
 import type { Evaluated } from './events.ts'
@@ -24,7 +26,5 @@ export function evaluate({ steps }: Saga, record: StepRecord, input: never, key:
 
 /** Throws a `TypeError` that starts with `what`. */
 export function unixMsOf(what: string, date: unknown): number {
-  const unixMs = types.isDate(date) || typeof date === 'number' ? new Date(date).getTime() : Number.NaN
-  if (unixMs >= 0) return unixMs
-  throw usageError(`${what} is ${inspect(date)}: use a Date or Unix milliseconds`)
+  return new Date(checkValue(what, date, is.date) as Date | number).getTime()
 }

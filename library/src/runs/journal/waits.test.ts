@@ -213,7 +213,7 @@ test.each([
   [{ ...paid, timeoutMs: 1, at: () => 1 }, 'either timeoutMs'],
   [{ ...paid, onTimeout: 'continue' }, 'add timeoutMs'],
   [{ at: 5 }, 'use a function'],
-  [{ ...ship, when: false }, '`when` is not a function'],
+  [{ ...ship, when: false }, 'when is false (a boolean): use a function'],
 ])('[SG16] the step %j is invalid', (step, message) => {
   expect(() => saga({ type: 'orders', steps: { first: { wait: 'first' }, step } as never })).toThrow(message)
 })

@@ -1,6 +1,7 @@
 /** [SG15] Inspects and repairs runs, for applications and operators. */
 
-import { rejectOptions, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions, invalidOption, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import type { RunSummary } from '../../data/groups/remote/run-queries.ts'
 import { checkType } from '../../data/model/actors/definition.ts'
@@ -30,7 +31,7 @@ interface SagaType {
 /** The options of `sagas.history`. */
 export interface HistoryOptions {
   /** Continues after the operation with this index, such as `next` of a page. The first index is 0. */
-  readonly after?: number | undefined
+  readonly after?: number | null | undefined
   /** From 1 to 500. Default: 100. */
   readonly limit?: number | undefined
 }
@@ -152,6 +153,8 @@ export interface ControlPorts extends RunListPorts, DeletionPorts {
 }
 
 const bulkLimits = { restarts: 64, replays: 4, problems: 100 } as const
+const stepName = is.text('the name of a step')
+const stepNames = is.arrayOf(stepName, 'a list of names')
 
 export function runControl(ports: ControlPorts, run: RunCall): SagaControl {
   const { journals: store, histories } = ports
@@ -176,7 +179,7 @@ export function runControl(ports: ControlPorts, run: RunCall): SagaControl {
     key: string,
     options: RestartOptions = {},
   ): Promise<SagaStatus> => {
-    requireKnownOptions('restart', options, ['from'])
+    checkOptions('restart', options, { from: is.either(stepName, stepNames) })
     return run(`${type} restart`, key, async () => {
       const from =
         options.from === undefined
@@ -198,19 +201,18 @@ export function runControl(ports: ControlPorts, run: RunCall): SagaControl {
       }),
     cancel: async (saga, key, reason = 'it was cancelled', options = {}) => {
       rejectOptions('the reason of cancel, which comes before its options,', reason)
-      requireKnownOptions('cancel', options, ['force'])
+      checkOptions('cancel', options, { force: is.boolean })
       return send(saga, key, { type: 'cancel', message: messageOf(reason), force: options.force === true })
     },
     retry: (saga, key) => send(saga, key, { type: 'retry' }),
     async skip(saga, key, options = {}) {
-      requireKnownOptions('skip', options, ['steps'])
-      if (!Array.isArray(options.steps ?? [])) throw usageError('steps must be a list of names')
+      checkOptions('skip', options, { steps: stepNames })
       return send(saga, key, { type: 'skip', steps: options.steps })
     },
     restart,
     async restartAll({ type }, range = {}) {
       checkType(type)
-      requireKnownOptions('restartAll', range, ['since', 'until'])
+      checkOptions('restartAll', range, { since: is.date, until: is.date })
       const result = { restarted: 0, skipped: 0 }
       await forEach({ ...range, type, state: 'compensated' }, bulkLimits.restarts, async one => {
         try {
@@ -269,10 +271,8 @@ async function resolveFrom(
   from: readonly string[],
 ): Promise<Restart['from']> {
   checkKey(name.type, name.key)
-  if (from.length > workflowLimits.discardedEntries || from.some(step => typeof step !== 'string'))
-    throw usageError(
-      `from must be the name of a step, or a list of at most ${workflowLimits.discardedEntries} names`,
-    )
+  if (from.length > workflowLimits.discardedEntries)
+    throw invalidOption('restart: from', from, `use at most ${workflowLimits.discardedEntries} names`)
   const journal = await journals.read(name)
   if (journal === undefined) return undefined
   const { restarts = 0, steps } = journal

@@ -165,7 +165,9 @@ describe('a saga', () => {
     expect(bad({ a: {} })).toThrow(TypeError)
     expect(bad({ a: change })).toThrow('saga bad, step a: it needs a function, either')
     expect(bad({ a: { change, undo: {} } })).toThrow('saga bad, step a, undo:')
-    expect(bad({ a: { call: change, timeoutMs: '5s' } })).toThrow("step a: timeoutMs is '5s': use an integer")
+    expect(bad({ a: { call: change, timeoutMs: '5s' } })).toThrow(
+      "step a: timeoutMs is '5s' (a string): use a number",
+    )
     expect(bad({ a: { call: change, concurrency: 0 } })).toThrow('step a: concurrency is 0')
     expect(bad({ a: { call: change, backoff: 100 } })).toThrow('use { initialMs, factor, maxMs }')
     expect(bad({ a: { change, maxAttempts: 3 } })).toThrow('maxAttempts applies to a `call`')

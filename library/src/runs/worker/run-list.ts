@@ -1,8 +1,7 @@
 /** [SG44] Lists the runs of all groups. */
 
-import { inspect } from 'node:util'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { rangeError, usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import type { Points } from '../../data/groups/groups.ts'
 import type { RemoteClient } from '../../data/groups/remote/client.ts'
 import { maxRunItems, type RunSummary } from '../../data/groups/remote/run-queries.ts'
@@ -30,7 +29,7 @@ export interface RunListOptions extends TimeRange {
   /** From 1 to 1,000. A page has fewer runs if they are large. Default: 100. */
   readonly limit?: number | undefined
   /** Continues after a page, given its `next`. */
-  readonly after?: string | undefined
+  readonly after?: string | null | undefined
 }
 
 /** The result of `sagas.list`. */
@@ -47,15 +46,20 @@ export interface RunListPorts {
   points(caller: Caller): Promise<Points>
 }
 
-const states: readonly string[] = [
-  'running',
-  'waiting',
-  'compensating',
-  'parked',
-  'completed',
-  'compensated',
-  'failed',
-]
+/** Of the option `type`, which selects runs. */
+export const typeRule = is.rule(
+  'a job, a saga or a workflow, or the name of its type',
+  value => typeof (Object(value).type ?? value) === 'string',
+)
+
+const checkListOptions = optionCheck<RunListOptions>('sagas.list', {
+  type: typeRule,
+  state: is.oneOf('running', 'waiting', 'compensating', 'parked', 'completed', 'compensated', 'failed'),
+  since: is.date,
+  until: is.date,
+  limit: is.limit(maxRunItems),
+  after: is.cursorOf(is.text('`next` of a page', /^[0-9a-z]{11}./s)),
+})
 
 export async function listRuns(
   { remote, points, queues }: RunListPorts & { readonly queues: Pick<QueueStore, 'missingWorkers'> },
@@ -65,8 +69,6 @@ export async function listRuns(
 ): Promise<RunList> {
   const filter = { ...filterOf(options), isOpen }
   const { limit = 100 } = options
-  if (!Number.isInteger(limit) || limit < 1 || limit > maxRunItems)
-    throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${maxRunItems}`)
   const pages = await Promise.all(
     Array.from(await points(caller), ([group, point]) =>
       remote.ask(group, { type: 'runs', point, filter, limit }, caller),
@@ -104,19 +106,15 @@ export async function countRuns({ remote, points }: RunListPorts, caller: Caller
 }
 
 function filterOf(options: RunListOptions): RunFilter {
-  requireKnownOptions('sagas.list', options, ['type', 'state', 'since', 'until', 'limit', 'after'])
+  checkListOptions(options)
   const { state, since, until, after } = options
-  const type = typeof options.type === 'object' ? (options.type?.type ?? '') : options.type
+  const type = typeof options.type === 'object' ? options.type.type : options.type
   if (type !== undefined) checkType(type)
-  if (state !== undefined && !states.includes(state))
-    throw usageError(`state is ${inspect(state)}: use ${states.join(', ')}`)
-  if (after !== undefined && !(typeof after === 'string' && /^[0-9a-z]{11}./s.test(after)))
-    throw usageError(`after is ${inspect(after)}: use \`next\` of a page`)
   return {
     ...(type !== undefined && { type }),
     ...(state !== undefined && { state: state === 'failed' ? 'compensated' : state }),
     ...(since !== undefined && { sinceMs: unixMsOf('since', since) }),
     ...(until !== undefined && { untilMs: unixMsOf('until', until) }),
-    ...(after !== undefined && { before: after }),
+    ...(after && { before: after }),
   }
 }

@@ -1,5 +1,5 @@
 import { Refused } from '@synod/cluster/client/errors.ts'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { checkOptions } from '@synod/cluster/config/unknown-options.ts'
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { requireRunNotErased } from '../../data/erasure/model/tombstones.ts'
 import type { OnceActor } from '../../data/idempotency/model/once.ts'
@@ -10,10 +10,9 @@ import { storedSizeOf } from '../../data/model/values/tags.ts'
 import type { RescheduleOptions, Saga, SignalOptions } from '../journal/definition.ts'
 import { digestOf } from '../journal/digest.ts'
 import { SagaCommandRejected } from '../journal/errors.ts'
-import { unixMsOf } from '../journal/evaluation.ts'
 import { type Journal, runLimits } from '../journal/journal.ts'
 import type { Signalled } from '../journal/journal-actor.ts'
-import { checkRescheduleOptions } from '../journal/option-names.ts'
+import { checkRescheduleOptions, idRule } from '../journal/option-rules.ts'
 import { runPhase } from '../journal/phase.ts'
 import { requireStorable } from '../journal/results.ts'
 import { workflowLimits } from '../workflows/model/state.ts'
@@ -78,13 +77,11 @@ export async function sendSignalOnce(
   options: SignalOptions,
 ): Promise<Signalled> {
   const { tx, runType, key } = target
-  requireKnownOptions('signal', options, ['id'])
+  checkOptions(`signal ${name} of ${runType.type}`, options, { id: idRule })
   if (options.id === undefined) return sendSignal(target, name, value)
-  if (typeof options.id !== 'string')
-    throw usageError(`the id of signal ${name} of ${runType.type} must be a string`)
   const record = tx.get(
     records,
-    `${key.split('/')[0]}/signal.${digestOf([runType.type, key, name, options.id])}`,
+    `${key.split('/')[0]}/signal.${digestOf([runType.type, key, name, String(options.id)])}`,
   )
   if ((await record.admit()) !== undefined) return { journal: undefined, outcome: 'duplicate' }
   const signalled = await sendSignal(target, name, value)
@@ -99,7 +96,7 @@ export async function reschedule(
   checkRescheduleOptions(options)
   const { type } = runType
   const subject = `${runName(runType).kind} ${type} ${key}`
-  const atMs = unixMsOf(`the option \`at\` for ${subject}`, options?.at)
+  const atMs = new Date(options.at).getTime()
   const journal = await tx.get(store.actor(type), key).read()
   if (journal === undefined) {
     throw new SagaCommandRejected(`there is no ${subject}: it has not started, or its key has expired`)

@@ -1,19 +1,20 @@
 /** Validates the parameters of `run`, and decides whether its start can commit with the first step. */
+
 import { heapSizeOf } from '@synod/actors'
 import { Refused } from '@synod/cluster/client/errors.ts'
-import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
+import { checkOptions } from '@synod/cluster/config/unknown-options.ts'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../../data/budget/heap-allowance.ts'
 import { runName } from '../../data/model/function-names.ts'
 import { storedSizeOf } from '../../data/model/values/tags.ts'
 import { copyValue } from '../../data/model/values/value.ts'
 import { parseArgs, storedRequest } from '../jobs/model/arguments.ts'
 import type { RunOptions, Saga, Step } from '../journal/definition.ts'
-import { unixMsOf } from '../journal/evaluation.ts'
 import type { Start } from '../journal/events.ts'
 import { isPlain, type StepSpec, type Task } from '../journal/journal.ts'
-import { checkRunOptions } from '../journal/option-names.ts'
+import { runRules, runSynonyms } from '../journal/option-rules.ts'
 import { maxPayloadBytes, requireStorable } from '../journal/results.ts'
-import { checkPriority, type Queue, ticketFor } from '../queues/model/definition.ts'
+import { type Queue, ticketFor } from '../queues/model/definition.ts'
 import { workflowLimits } from '../workflows/model/state.ts'
 import { maxDeferralMs } from './journal-client.ts'
 
@@ -26,12 +27,9 @@ export function checkedStart(
   priority?: number,
 ): Start {
   const { type, specs, retention } = runType
-  if (priority !== undefined) checkPriority(`the start of ${type}`, priority)
-  checkRunOptions(options)
+  checkOptions('run', options, runRules, runSynonyms)
   const { delayMs, withinMs, at } = options
-  if (delayMs !== undefined) milliseconds('delayMs', delayMs, { min: 0 })
-  if (withinMs !== undefined) milliseconds('withinMs', withinMs, { min: 0 })
-  const atMs = at === undefined ? undefined : unixMsOf(`the start date of ${type}`, at)
+  const atMs = at === undefined ? undefined : new Date(at).getTime()
   if (at !== undefined && delayMs !== undefined)
     throw usageError(`${runName(runType).kind} ${type}: use either delayMs or \`at\``)
   const args = requireStorable(given, `the arguments of ${type}`) as Json

@@ -3,7 +3,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { DefiniteError } from '@synod/cluster/client/errors.ts'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { checkOptions } from '@synod/cluster/config/unknown-options.ts'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { CallPacer } from '../../data/calls/call-pacer.ts'
 import type { CallDetails } from '../../data/calls/call-runner.ts'
@@ -16,6 +16,7 @@ import { copyValue } from '../../data/model/values/value.ts'
 import type { Fence } from '../journal/events.ts'
 import { nounOf, type StepRecord } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
+import { idRule } from '../journal/option-rules.ts'
 import { fitsInRow, requireStorable } from '../journal/results.ts'
 import {
   acceptsRecordsOf,
@@ -27,7 +28,7 @@ import {
   uniqueKeyOf,
 } from '../journal/step-transactions.ts'
 import type { OperationOptions } from '../workflows/model/definition.ts'
-import { checkedId, labelFor } from '../workflows/model/operation-ids.ts'
+import { labelFor, shortId } from '../workflows/model/operation-ids.ts'
 import { workflowLimits } from '../workflows/model/state.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { JournalStore, RunName } from './journal-store.ts'
@@ -358,8 +359,8 @@ function checkedTransactionId(
   }
   const where = `job ${run.type}, transaction ${name}`
   if (typeof body !== 'function') throw usageError(`${where}: its body is not a function`)
-  requireKnownOptions(where, options, ['id'])
-  const id = labelFor(name, checkedId(where, options.id))
+  checkOptions(where, options, { id: idRule })
+  const id = labelFor(name, shortId(options.id))
   if (!names.has(id)) return id
   throw usageError(
     `job ${run.type} has already used the transaction ${id} in this attempt: give each one its own name, or pass { id } with the key of its item`,

@@ -1,5 +1,7 @@
 /** The options of `join` and `connect` for the workers of a process. */
-import { milliseconds } from '@synod/runtime/protocol'
+
+import * as is from '@synod/cluster/config/option-rules.ts'
+import type { OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { runLimits } from '../journal/journal.ts'
 
 export interface WorkerOptions {
@@ -11,13 +13,15 @@ export interface WorkerOptions {
 
 export const defaultDrainMs = 5_000
 
+export const workerRules: OptionRules<WorkerOptions> = {
+  drainMs: is.milliseconds(2_000),
+  leaseMs: is.milliseconds(1_000),
+}
+
 /** Throws for an invalid value. */
 export function workerSettings({
   drainMs = defaultDrainMs,
   leaseMs = runLimits.leaseMs,
 }: WorkerOptions): Record<keyof WorkerOptions, number> {
-  return {
-    drainMs: milliseconds('drainMs', drainMs, { min: 2_000 }),
-    leaseMs: milliseconds('leaseMs', leaseMs, { min: 1_000 }),
-  }
+  return { drainMs, leaseMs }
 }

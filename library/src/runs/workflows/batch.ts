@@ -7,6 +7,7 @@ import { copyValue } from '../../data/model/values/value.ts'
 import { messageOf } from '../journal/errors.ts'
 import type { Failed } from '../journal/events.ts'
 import { copyJournal, isSafeToRepeat, type SagaFailure } from '../journal/journal.ts'
+import { storedAttempts } from '../journal/option-rules.ts'
 import { endAttempt } from '../journal/step-transitions.ts'
 import { noEffects } from '../journal/transitions.ts'
 import { storedBytes } from './context.ts'
@@ -480,15 +481,15 @@ export class Batch {
         generation,
       }
     }
-    const { undo, undoOptions, maxAttempts } = request.options
+    const { undo, undoOptions } = request.options
     const compensation =
       undo &&
-      ({ undo: 'call', byKey: undoOptions?.byKey, maxUndoAttempts: undoOptions?.maxAttempts } as const)
+      ({ undo: 'call', byKey: undoOptions?.byKey, maxUndoAttempts: storedAttempts(undoOptions) } as const)
     return {
       name,
       kind: 'call',
       state: 'pending',
-      maxAttempts,
+      maxAttempts: storedAttempts(request.options),
       queue: request.ticket,
       generation,
       earlierStarts,

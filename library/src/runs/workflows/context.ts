@@ -1,20 +1,29 @@
 /** The `ctx` of a workflow: validates each call, and turns it into a request to the replay. */
 
 import { inspect } from 'node:util'
-import { rejectOptions, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import {
+  checkDefinition,
+  checkOptions,
+  checkValue,
+  invalidOption,
+  type OptionRules,
+  rejectOptions,
+} from '@synod/cluster/config/unknown-options.ts'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { jsonBytes } from '../../data/collections/model/format.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { storedSizeOf } from '../../data/model/values/tags.ts'
 import { copyValue } from '../../data/model/values/value.ts'
 import { parseArgs } from '../jobs/model/arguments.ts'
-import { checkWork, type RunOptions, type Saga } from '../journal/definition.ts'
+import type { RunOptions, Saga } from '../journal/definition.ts'
 import { Cancelled, Impossible, StepFailed } from '../journal/errors.ts'
 import { unixMsOf } from '../journal/evaluation.ts'
 import type { Ticket } from '../journal/journal.ts'
+import { idRule, retryRules, retrySynonyms, runRules, runSynonyms } from '../journal/option-rules.ts'
 import { requireStorable } from '../journal/results.ts'
 import { uniqueKeyOf } from '../journal/step-transactions.ts'
-import { ticketFor } from '../queues/model/definition.ts'
+import { priorityRule, queueRule, ticketFor } from '../queues/model/definition.ts'
 import type {
   EffectOptions,
   OperationOptions,
@@ -23,13 +32,7 @@ import type {
   WorkflowStepContext,
   WorkflowStepOptions,
 } from './model/definition.ts'
-import {
-  checkedId,
-  childSuffix,
-  idempotencyKeyOf,
-  labelFor,
-  type RunIdentity,
-} from './model/operation-ids.ts'
+import { childSuffix, idempotencyKeyOf, labelFor, type RunIdentity, shortId } from './model/operation-ids.ts'
 import { type HistoryEntry, workflowLimits } from './model/state.ts'
 
 /** An operation that the function has asked for. */
@@ -84,17 +87,20 @@ export interface ContextPorts {
   continueAs(args: Json): void
 }
 
-const retryOptions = ['timeoutMs', 'maxAttempts', 'backoff']
-const stepOptions = [
-  ...retryOptions,
-  'id',
-  'cancellable',
-  'undo',
-  'undoOptions',
-  'queue',
-  'queueKey',
-  'priority',
-]
+const effectRules = { id: idRule, cancellable: is.boolean, undo: is.callback }
+const stepRules: OptionRules<WorkflowStepOptions<unknown>> = {
+  ...retryRules,
+  ...effectRules,
+  undoOptions: is.object({ ...retryRules, byKey: is.boolean }),
+  queue: queueRule,
+  queueKey: is.text('a string'),
+  priority: priorityRule,
+}
+/** A delay that is computed from a date in the past is negative. */
+const delayRule = is.rule(
+  'a number of milliseconds',
+  ms => typeof ms === 'number' && ms < Number.POSITIVE_INFINITY,
+)
 const maxAcceptedLength = 300
 
 export interface Context {
@@ -138,20 +144,17 @@ export function contextFor(ports: ContextPorts): Context {
     version,
     step(name, call, options = {}) {
       const where = named('step', name)
-      requireKnownOptions(where, options, stepOptions)
-      const { undo, undoOptions, queue, queueKey, priority } = options
-      requireFunctions(where, call, undo)
-      checkWork(where, { ...options, call })
-      requireKnownOptions(`${where}, undoOptions`, undoOptions, [...retryOptions, 'byKey'])
-      if (undoOptions !== undefined) checkWork(`${where}, undoOptions`, { ...undoOptions, call })
+      checkValue(`${where}: the second argument`, call, is.callback)
+      checkDefinition(where, options, stepRules, retrySynonyms)
+      const { queue, queueKey, priority } = options
       const ticket =
         (queue ?? queueKey ?? priority) === undefined
           ? undefined
           : ticketFor(where, queue as never, queueKey, ports.priority ?? priority)
       return undoable(name, {
         kind: 'call',
-        id: checkedId(where, options.id),
-        cancellable: checkedCancellable(where, options),
+        id: shortId(options.id),
+        cancellable: options.cancellable ?? true,
         call,
         options: { ...options } as WorkflowStepOptions<unknown>,
         ticket,
@@ -159,12 +162,12 @@ export function contextFor(ports: ContextPorts): Context {
     },
     transaction(name, body, options = {}) {
       const where = named('transaction', name)
-      requireKnownOptions(where, options, ['id', 'cancellable', 'undo'])
-      requireFunctions(where, body, options.undo)
+      checkValue(`${where}: the second argument`, body, is.callback)
+      checkDefinition(where, options, effectRules)
       return undoable(name, {
         kind: 'change',
-        id: checkedId(where, options.id),
-        cancellable: checkedCancellable(where, options),
+        id: shortId(options.id),
+        cancellable: options.cancellable ?? true,
         body,
         undo: options.undo as never,
       })
@@ -186,11 +189,10 @@ export function contextFor(ports: ContextPorts): Context {
     sleep(until, surplus?: unknown) {
       enter('sleep')
       rejectOptions('ctx.sleep', surplus)
-      // A delay that is computed from a date in the past is negative.
       const due =
         typeof until === 'object'
           ? { atMs: unixMsOf('`at` of ctx.sleep', until?.at) }
-          : delayOf('the delay of ctx.sleep', until)
+          : delayOf(checkValue('the delay of ctx.sleep', until, delayRule))
       return request('sleep', { kind: 'wait', ...due }).promise
     },
     receive(
@@ -206,17 +208,13 @@ export function contextFor(ports: ContextPorts): Context {
       }
       if (accepts.join().length > maxAcceptedLength)
         throw usageError(`the names in ctx.receive exceed ${maxAcceptedLength} characters together`)
-      requireKnownOptions(
-        'ctx.receive',
-        options,
-        'at' in Object(options) ? ['id', 'at'] : ['id', 'timeoutMs', 'at'],
-      )
+      checkOptions('ctx.receive', options, { id: idRule, timeoutMs: delayRule, at: is.date })
       const { at, timeoutMs } = options
+      if (at !== undefined && timeoutMs !== undefined)
+        throw invalidOption('ctx.receive: timeoutMs', timeoutMs, 'use either timeoutMs or `at`')
       const due =
-        at === undefined
-          ? timeoutMs !== undefined && delayOf('timeoutMs of ctx.receive', timeoutMs)
-          : { atMs: unixMsOf('`at` of ctx.receive', at) }
-      const id = checkedId('ctx.receive', options.id)
+        at === undefined ? timeoutMs !== undefined && delayOf(timeoutMs) : { atMs: new Date(at).getTime() }
+      const id = shortId(options.id)
       return request(accepts[0] as string, {
         kind: 'wait',
         id,
@@ -229,13 +227,14 @@ export function contextFor(ports: ContextPorts): Context {
       const where = named('child', name)
       if (!Array.isArray(child?.specs))
         throw usageError(`${where}: the second argument must be a workflow or a saga`)
+      checkOptions(where, input[1], { id: idRule, ...runRules }, runSynonyms)
       const [args = {}, { id, ...options } = {}] = input as [
         args?: object,
         options?: RunOptions & OperationOptions,
       ]
       const started = request(name, {
         kind: 'child',
-        id: checkedId(where, id),
+        id: shortId(id),
         runType: child,
         args: requireStorable(args, `the arguments of child ${name}`) as object,
         options,
@@ -245,7 +244,7 @@ export function contextFor(ports: ContextPorts): Context {
     },
     signal(promise, name, value = true, options = {}) {
       const where = named('signal', name)
-      requireKnownOptions(where, options, ['id'])
+      checkOptions(where, options, { id: idRule })
       const child = children.get(promise)
       if (child === undefined)
         throw usageError(`${where}: the first argument must be the promise of ctx.child`)
@@ -261,9 +260,8 @@ export function contextFor(ports: ContextPorts): Context {
           throw new Impossible(`child ${child.name} did not accept signal ${name}: ${outcome}`)
       }
       // The child is part of the name. As an `id`, it would make a restart treat all signals to that child as the same.
-      const label = labelFor(`signal ${name}`, checkedId(where, child.name))
-      return request(label, { kind: 'change', id: checkedId(where, options.id), body, undo: undefined })
-        .promise
+      const label = labelFor(`signal ${name}`, shortId(child.name))
+      return request(label, { kind: 'change', id: shortId(options.id), body, undo: undefined }).promise
     },
     now,
     uuid() {
@@ -302,7 +300,7 @@ async function compensate(
   if (entry === undefined || isCancelled()) return
   // Without a result, only a compensation by key is possible.
   if (entry.state === 'inDoubt' && !entry.byKey) throw error
-  const target = { id: checkedId('ctx.undo', name), undoes: name, cancellable: false }
+  const target = { id: shortId(name), undoes: name, cancellable: false }
   const result = (): Json | undefined => copyValue(entry.result) as Json | undefined
   if (operation.kind === 'change') {
     const body = async (tx: Transaction): Promise<void> => void (await operation.undo?.(tx, result()))
@@ -320,24 +318,9 @@ async function compensate(
   throw new StepFailed(name, { name: 'Error', message }, true)
 }
 
-function checkedCancellable(where: string, { cancellable = true }: EffectOptions): boolean {
-  if (typeof cancellable !== 'boolean') throw usageError(`${where}: cancellable must be true or false`)
-  return cancellable
-}
-
-function requireFunctions(where: string, run: unknown, undo: unknown = run): void {
-  if (typeof run !== 'function') throw usageError(`${where}: the second argument must be a function`)
-  if (typeof undo !== 'function') throw usageError(`${where}: undo must be a function`)
-}
-
 /** The upper bound keeps the date valid. */
-function delayOf(what: string, ms: number): { readonly delayMs: number } {
-  return {
-    delayMs: Math.min(
-      Math.ceil(milliseconds(what, typeof ms === 'number' ? Math.max(ms, 0) : ms, { min: 0 })),
-      2 ** 50,
-    ),
-  }
+function delayOf(ms: number): { readonly delayMs: number } {
+  return { delayMs: Math.min(Math.ceil(Math.max(ms, 0)), 2 ** 50) }
 }
 
 /** Returns a copy. Throws a `TypeError` if it cannot be stored, or exceeds `maxBytes`. */

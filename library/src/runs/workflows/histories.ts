@@ -1,9 +1,9 @@
 /** Reads the histories and streams of workflows. It needs neither their code nor write permission. */
 
-import { inspect } from 'node:util'
 import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions } from '@synod/cluster/config/unknown-options.ts'
+import { type Json, rangeError } from '@synod/runtime/protocol'
 import { Pace, type TimeSlicer } from '../../data/budget/time-slices.ts'
 import { entryPrefix, headIn } from '../../data/collections/model/format.ts'
 import { ResultExpired } from '../../data/idempotency/model/records.ts'
@@ -28,7 +28,7 @@ import { identityOf, Replay, type Run } from './replay.ts'
 /** The options of `stream`. */
 export interface StreamOptions {
   /** Resumes after the value with this `index`. Default: from the oldest stored value. */
-  readonly after?: number | undefined
+  readonly after?: number | null | undefined
   /** Ends the stream. */
   readonly signal?: AbortSignal | undefined
 }
@@ -128,11 +128,8 @@ export class Histories {
 
   /** Since the latest restart. */
   async history(name: RunName, options: HistoryOptions = {}): Promise<HistoryPage> {
-    requireKnownOptions('history', options, ['after', 'limit'])
-    const { after = -1, limit = 100 } = options
-    requireIndex(after)
-    if (!Number.isInteger(limit) || limit < 1 || limit > pageLimits.entries)
-      throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${pageLimits.entries}`)
+    checkOptions('history', options, { after: is.index, limit: is.limit(pageLimits.entries) })
+    const [after, limit] = [options.after ?? -1, options.limit ?? 100]
     const { run, from, entries } = await this.#page<HistoryEntry>(
       name,
       'history',
@@ -202,10 +199,10 @@ export class Histories {
   /** [WF10] It waits for a run that has not started, and through outages. */
   async *stream(name: RunName, options: StreamOptions = {}): AsyncGenerator<Emitted<Json>, void, undefined> {
     checkKey(name.type, name.key)
-    requireKnownOptions('stream', options, ['after', 'signal'])
+    checkOptions('stream', options, { after: is.index, signal: is.signal })
     const { journals, store } = this.#ports
     const { signal } = options
-    let next = options.after === undefined ? undefined : requireIndex(options.after) + 1
+    let next = typeof options.after === 'number' ? options.after + 1 : undefined
     let changed = Promise.withResolvers<void>()
     let id: string | undefined
     let failure: { readonly error: unknown } | undefined
@@ -252,9 +249,4 @@ export class Histories {
       for (const stop of stops) stop()
     }
   }
-}
-
-function requireIndex(after: number): number {
-  if (Number.isSafeInteger(after) && after >= -1) return after
-  throw usageError(`after is ${inspect(after)}: use an index, as a number`)
 }

@@ -1,7 +1,7 @@
 /** Defines feeds (../SPEC.md). A feed is delivered by a job, which the library starts. */
-import { inspect } from 'node:util'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { milliseconds, usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkDefinition, checkValue } from '@synod/cluster/config/unknown-options.ts'
+import { usageError } from '@synod/runtime/protocol'
 import { type JobContext, job } from '../../../runs/jobs/model/definition.ts'
 import type { Saga } from '../../../runs/journal/definition.ts'
 import type { Actor } from '../../model/actors/definition.ts'
@@ -56,19 +56,19 @@ export interface Feed extends Saga<Record<never, never>> {
 export function feed<Type extends Actor>(definition: FeedDefinition<Type>): Feed {
   const { name, of, run, timeoutMs } = Object(definition) as FeedDefinition
   checkFeedName(name)
-  requireKnownOptions(`feed ${name}`, definition, ['name', 'of', 'run', 'timeoutMs'])
-  if (of?.definition === undefined) throw usageError(`feed ${name}: \`of\` must be the result of actor()`)
-  if (typeof run !== 'function') throw usageError(`feed ${name}: run is not a function`)
-  if (timeoutMs !== undefined) milliseconds(`feed ${name}: timeoutMs`, timeoutMs, { min: 1 })
+  checkDefinition(`feed ${name}`, definition, {
+    name: true,
+    of: is.required(is.rule('the result of actor()', value => Object(value).definition !== undefined)),
+    run: is.required(is.callback),
+    timeoutMs: is.timeout,
+  })
   return { ...feedJob(name), name, feed: { name, of, run, timeoutMs } } as Feed
 }
 
 /** @internal */
 export function checkFeedName(name: unknown): asserts name is string {
-  if (typeof name === 'string' && /^[A-Za-z][\w.-]{0,57}$/.test(name)) return
-  throw usageError(
-    `the name of a feed is ${inspect(name)}: use 1 to 58 letters, digits, '.', '_' or '-', starting with a letter`,
-  )
+  const expected = "1 to 58 letters, digits, '.', '_' or '-', starting with a letter"
+  checkValue('the name of a feed', name, is.text(expected, /^[A-Za-z][\w.-]{0,57}$/))
 }
 
 /** Without `run`, the job can only be started, which is all that the leader of a group needs. @internal */

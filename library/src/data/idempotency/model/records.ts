@@ -1,8 +1,8 @@
 /** What the records of `once` and of sagas share: their settings and errors (../SPEC.md). */
 
-import { inspect } from 'node:util'
 import { DefiniteError, SynodError } from '@synod/cluster/client/errors.ts'
-import { usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import type { OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 
 export const onceType = 'synod.once'
@@ -50,20 +50,16 @@ const defaults: Limits = {
   maxResultBytes: 32 << 20,
   maxFailedBytes: 32 << 20,
 }
-const minimums: Limits = { retentionMs: 1_000, maxKeys: 1, maxResultBytes: 0, maxFailedBytes: 0 }
 
-/** Throws a `TypeError` that names the invalid option. */
+export const idempotencyRule = is.object({
+  retentionMs: is.integer(1_000),
+  maxKeys: is.count,
+  maxResultBytes: is.integer(0),
+  maxFailedBytes: is.integer(0),
+} satisfies OptionRules<IdempotencyOptions>)
+
 export function idempotencyLimits(options: IdempotencyOptions = {}): IdempotencyLimits {
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
-  for (const [name, value] of given) {
-    const min = minimums[name as keyof Limits]
-    if (min === undefined) {
-      throw usageError(`idempotency has no option ${name}: use ${Object.keys(defaults).join(', ')}`)
-    }
-    if (!Number.isSafeInteger(value) || value < min) {
-      throw usageError(`idempotency.${name} is ${inspect(value)}: use an integer of at least ${min}`)
-    }
-  }
   return { ...defaults, ...Object.fromEntries(given), hasDefaultRetention: options.retentionMs === undefined }
 }
 

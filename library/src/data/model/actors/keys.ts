@@ -2,6 +2,7 @@
  * The place of an actor in the store. All actors share one keyspace. Actors with the same part before the first `/` lie
  * together, so that they can change together in one group.
  */
+import { describeValue } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 export const keyspace = 'app'
 
@@ -23,7 +24,7 @@ export function actorIn(row: string): { readonly type: string; readonly key: str
 const maxKeyLength = 900
 
 function problemOf(key: unknown): string | undefined {
-  if (typeof key !== 'string') return 'must be a string'
+  if (typeof key !== 'string') return `must be a string, not ${describeValue(key)}`
   if (key === '' || key.startsWith('/')) return 'must not be empty or begin with /'
   if (key.length > maxKeyLength) return `must have at most ${maxKeyLength} characters, but has ${key.length}`
   return key.isWellFormed() ? undefined : 'contains an unpaired surrogate'

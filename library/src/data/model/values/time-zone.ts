@@ -1,17 +1,45 @@
 /** The offsets of a time zone, for code that converts many dates. */
 
+import { invalidOption } from '@synod/cluster/config/unknown-options.ts'
+
 export const dayMs = 86_400_000
 const maxCachedDays = 50_000
 
-/** Rejects abbreviations, which `Intl` would guess: it takes BST for the time of Bangladesh. */
-export function isTimeZone(name: string): boolean {
-  if (!/^(UTC|GMT|[+-]\d.*|.+\/.+)$/i.test(name)) return false
+const maxValidNames = 100
+/** `Intl` is slow, and many actors share a time zone. */
+const validNames = new Set<string>()
+
+/**
+ * [WT14] Rejects abbreviations, which `Intl` would guess: it takes BST for the time of Bangladesh. Those of continental Europe are
+ * IANA names.
+ */
+export function isTimeZone(name: unknown): name is string {
+  if (typeof name !== 'string') return false
+  if (validNames.has(name)) return true
+  const zone = zoneNamed(name)
+  if (zone === undefined || (zone !== 'UTC' && /^(?![cemw]et$)[a-z]{2,3}t$/i.test(name))) return false
+  if (validNames.size >= maxValidNames) validNames.clear()
+  validNames.add(name)
+  return true
+}
+
+export function checkTimeZone(subject: string, name: unknown): asserts name is string {
+  if (isTimeZone(name)) return
+  const zone = typeof name === 'string' ? zoneNamed(name) : undefined
+  const cause = zone === undefined ? '' : `this abbreviation is ambiguous, and would select ${zone}; `
+  throw invalidOption(
+    `${subject}: timeZone`,
+    name,
+    `${cause}use an IANA name such as 'Europe/Berlin', or 'UTC'`,
+  )
+}
+
+function zoneNamed(timeZone: string): string | undefined {
   try {
-    new TimeZone(name)
-    return true
+    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
   } catch {
     // The caller explains which names are valid.
-    return false
+    return undefined
   }
 }
 

@@ -1,9 +1,10 @@
 /** A working copy of an actor's timers and outbox, for one method or timer handler. */
-import { inspect, types } from 'node:util'
+
 import { Unavailable } from '@synod/cluster/client/errors.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
-import { nearest } from '@synod/cluster/config/suggestions.ts'
-import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkValue, invalidOption, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { parseArgs } from '../../../runs/jobs/model/arguments.ts'
 import type { Saga } from '../../../runs/journal/definition.ts'
 import { requireStorable } from '../../../runs/journal/results.ts'
@@ -104,7 +105,7 @@ export class Agenda {
   }
 
   #setDelay(name: string, due: number, includesDowntime: boolean): void {
-    milliseconds(`the delay of timer ${name}`, due, { min: 0 })
+    checkValue(`the delay of timer ${name}`, due, is.delay)
     const { earliestMs, latestMs, steadyOffsetMs } = this.#now()
     // [WT16] As a date, it precedes the rest of a backlog.
     const date = due === 0 && this.#firing !== undefined ? this.#date(this.#logicalNow()) : undefined
@@ -235,29 +236,25 @@ export class Agenda {
 
   /** [WT7] Throws for an invalid date, expression, time zone or option. */
   #dateTimer(name: string, due: Exclude<TimerDue, number>): DateTimer {
-    const allowed = 'at' in due ? ['at'] : ['cron', 'timeZone', 'missed']
-    const unknown = Object.keys(due).find(option => !allowed.includes(option))
-    if (!('at' in due || 'cron' in due) || unknown !== undefined) {
-      const near = unknown && nearest(unknown, ['at', ...allowed])
-      const hint = near ? `; did you mean "${near}"?` : ''
-      throw usageError(
-        `timer ${name} is set to ${inspect(due)}: use milliseconds, { at } or { cron, timeZone, missed }${hint}`,
+    requireKnownOptions(`timer ${name}`, due, ['at', 'cron', 'timeZone', 'missed'])
+    if ('at' in due ? Object.keys(due).length > 1 : !('cron' in due))
+      throw invalidOption(
+        `the time of timer ${name}`,
+        due,
+        'use milliseconds, { at } or { cron, timeZone, missed }',
       )
-    }
     const current = timerIn(this.#scheduled, name)
     if ('at' in due) {
-      const { at } = due
-      const atMs = types.isDate(at) || typeof at === 'number' ? new Date(at).getTime() : Number.NaN
+      const atMs = new Date(checkValue(`timer ${name}: at`, due.at, is.date)).getTime()
       if (typeof current === 'object' && current.schedule === undefined && current.atMs === atMs)
         return current
-      if (atMs >= 0) return this.#date(atMs)
-      throw usageError(`timer ${name}: at is ${inspect(at)}: use a Date or Unix milliseconds`)
+      return this.#date(atMs)
     }
     const schedule = scheduleOf(name, due)
     if (typeof current === 'object' && valuesEqual(current.schedule ?? null, schedule)) return current
     const atMs = nextOccurrence(schedule, this.#logicalNow())
     if (Number.isFinite(atMs)) return { atMs, schedule }
-    throw usageError(`timer ${name}: cron is ${inspect(due.cron)}, which matches no future date`)
+    throw invalidOption(`timer ${name}: cron`, due.cron, 'it matches no future date')
   }
 }
 

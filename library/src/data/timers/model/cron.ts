@@ -1,7 +1,9 @@
 /** Validates cron schedules, and computes their occurrences. */
-import { inspect } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
+
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkValue, invalidOption } from '@synod/cluster/config/unknown-options.ts'
 import { Cron, CronDate, CronPattern } from 'croner'
+import { checkTimeZone } from '../../model/values/time-zone.ts'
 import { dialectProblem } from './cron-dialects.ts'
 
 /** A recurring schedule for `context.timer`. */
@@ -19,6 +21,7 @@ export interface CronSchedule {
 
 export type Schedule = Required<CronSchedule>
 
+const missedRule = is.oneOf('once', 'all', 'skip')
 const maxExpressionLength = 256
 const dayMs = 86_400_000
 const skipAfterMs = 60_000
@@ -44,7 +47,6 @@ const occurrences = cacheOf<number>(1_000)
 const counts = cacheOf<number>(1_000)
 const jobs = cacheOf<Cron>(16)
 const patterns = cacheOf<CronPattern>(16)
-const zoneNames = cacheOf<string>(100)
 
 /** [WT7] Fills in the defaults. */
 export function scheduleOf(
@@ -52,17 +54,9 @@ export function scheduleOf(
   { cron, timeZone = 'UTC', missed = 'once' }: CronSchedule,
 ): Schedule {
   const invalid = (option: string, value: unknown, remedy: string): TypeError =>
-    usageError(`timer ${timer}: ${option} is ${inspect(value)}: ${remedy}`)
-  if (!['once', 'all', 'skip'].includes(missed))
-    throw invalid('missed', missed, "use 'once', 'all' or 'skip'")
-  if (typeof timeZone !== 'string' || timeZone === '' || problemOf({ cron: '* * * * *', timeZone, missed })) {
-    throw invalid('timeZone', timeZone, "use an IANA name such as 'Europe/Berlin'")
-  }
-  const zone = zoneBehindAbbreviation(timeZone)
-  if (zone !== undefined) {
-    const cause = `this abbreviation is ambiguous, and would select ${zone}`
-    throw invalid('timeZone', timeZone, `${cause}. Use an IANA name such as 'Europe/London'`)
-  }
+    invalidOption(`timer ${timer}: ${option}`, value, remedy)
+  checkValue(`timer ${timer}: missed`, missed, missedRule)
+  checkTimeZone(`timer ${timer}`, timeZone)
   const remedy = "use an expression such as '0 9 * * MON'"
   // Croner reads a string with a colon as a date.
   if (typeof cron !== 'string' || cron.length > maxExpressionLength || cron.includes(':')) {
@@ -74,16 +68,6 @@ export function scheduleOf(
   const problem = problemOf(schedule)
   if (problem !== undefined) throw invalid('cron', cron, `${remedy} (${problem})`)
   return schedule
-}
-
-/** [WT14] The zone that an abbreviation selects, unless that is UTC. Those of continental Europe are IANA names. */
-function zoneBehindAbbreviation(timeZone: string): string | undefined {
-  if (!/^(?![cemw]et$)[a-z]{2,3}t$/i.test(timeZone)) return undefined
-  const name = zoneNames(
-    [timeZone],
-    () => new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone,
-  )
-  return name === 'UTC' ? undefined : name
 }
 
 function problemOf(schedule: Schedule): string | undefined {

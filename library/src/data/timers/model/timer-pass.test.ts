@@ -156,7 +156,7 @@ test('[AP83] removing a timer that fails drops its runs', () => {
 })
 
 test('[WT7] unknown options of a timer and of a saga request are rejected', () => {
-  expect(() => subject({ a: { cron: '@daily', mised: 'all' } as never })).toThrow('did you mean "missed"?')
+  expect(() => subject({ a: { cron: '@daily', mised: 'all' } as never })).toThrow('did you mean missed?')
   expect(() =>
     subject({}).commit(0, ({ run }) => Reflect.apply(run, undefined, [Renewal, 'k', {}, { delayMs: 5 }])),
   ).toThrow('context.run takes no options')

@@ -2,7 +2,7 @@
  * The option `args` of jobs and workflows (../SPEC.md, JB13). A run stores the input of the schema, and each
  * reader parses that input. So no transform is applied to its own output, whichever code has started the run.
  */
-import { type Json, usageError } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import { checked, type Schema } from '../../../data/model/actors/schema.ts'
 import { copyValue } from '../../../data/model/values/value.ts'
 
@@ -13,12 +13,6 @@ export type ArgsSchema<Input, Output> = Schema & {
 
 /** What a start accepts: the input of the schema, or without one, the arguments of the function. */
 export type StartArgs<Args, Input> = unknown extends Input ? Args : NoInfer<Input>
-
-/** @internal */
-export function checkArgsSchema(where: string, schema: Schema | undefined): void {
-  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
-    throw usageError(`${where}: args must be a Standard Schema, such as z.object({ id: z.string() })`)
-}
 
 /** Returns the arguments as the function receives them, or throws `Invalid`. It does not change `stored`. @internal */
 export function parseArgs(

@@ -1,15 +1,12 @@
 /** Defines jobs, and the options with which any run starts. */
 
-import { inspect } from 'node:util'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkDefinition, describeValue, type OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { checkType } from '../../../data/model/actors/definition.ts'
 import type { Transaction } from '../../../data/model/transaction.ts'
 import type { MustReturnStorableData, StorableRun } from '../../../data/model/values/storable.ts'
 import {
-  checkedExclusivity,
-  checkedRetention,
-  checkWork,
   type ResultsOf,
   type RunInput,
   type RunOptions,
@@ -21,9 +18,16 @@ import {
   saga,
 } from '../../journal/definition.ts'
 import { Impossible, messageOf } from '../../journal/errors.ts'
-import { isQueue, type Queue } from '../../queues/model/definition.ts'
+import {
+  retryRules,
+  retrySynonyms,
+  runRules,
+  runTypeRules,
+  runTypeSynonyms,
+} from '../../journal/option-rules.ts'
+import { priorityRule, type Queue, queueRule } from '../../queues/model/definition.ts'
 import type { OperationOptions, Workflow, WorkflowStep } from '../../workflows/model/definition.ts'
-import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from './arguments.ts'
+import { type ArgsSchema, parseArgs, type StartArgs } from './arguments.ts'
 
 /** The second parameter of a job's function. */
 export interface JobContext extends StepContext {
@@ -76,16 +80,14 @@ export interface StartOptions extends RunOptions {
 }
 
 /** @internal */
-export const startOptionNames: readonly (keyof StartOptions)[] = [
-  'key',
-  'delayMs',
-  'at',
-  'withinMs',
-  'priority',
-  'dedupe',
-  'debounce',
-  'maxWaitMs',
-]
+export const startRules: OptionRules<StartOptions> = {
+  key: is.text('a string'),
+  ...runRules,
+  priority: priorityRule,
+  dedupe: is.text('a string'),
+  debounce: is.text('a string'),
+  maxWaitMs: is.delay,
+}
 
 /** Other queue libraries take a name in place of the definition, so that mistake gets its own error. @internal */
 export function typeOf(method: string, definition: { readonly type: string }): string {
@@ -93,7 +95,7 @@ export function typeOf(method: string, definition: { readonly type: string }): s
   if (typeof definition?.type === 'string' && !isActor) return definition.type
   const given = isActor
     ? `the actor ${definition.type}: call its methods with get`
-    : inspect(definition, { depth: 0 })
+    : describeValue(definition)
   throw usageError(`${method} needs the result of job(), saga() or workflow(), not ${given}`)
 }
 
@@ -117,20 +119,15 @@ export type WithArgs<Of extends Steps> = undefined extends RunInput<Of>[0]
 /** A job that keeps failing must end, or it would block its schedule and its queue key. */
 const defaultMaxAttempts = 20
 
-const optionNames = [
-  'type',
-  'args',
-  'run',
-  'queue',
-  'queueKey',
-  'timeoutMs',
-  'maxAttempts',
-  'backoff',
-  'concurrency',
-  'retention',
-  'onFailure',
-  'exclusiveAttempts',
-] satisfies (keyof JobDefinition)[]
+const jobRules: OptionRules<JobDefinition> = {
+  ...runTypeRules,
+  args: is.schema,
+  run: is.required(is.callback),
+  queue: queueRule,
+  queueKey: is.callback,
+  ...retryRules,
+  concurrency: is.count,
+}
 
 /**
  * Defines a background job. List it in `runs`, and start it with `start`. Throws a `TypeError` if the definition is invalid.
@@ -156,19 +153,8 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
     maxAttempts = defaultMaxAttempts,
     ...given
   } = Object(definition) as JobDefinition
-  const options = {
-    ...given,
-    maxAttempts: maxAttempts === Number.POSITIVE_INFINITY ? undefined : maxAttempts,
-  }
   checkType(type)
-  const where = `job ${type}`
-  requireKnownOptions(where, definition, optionNames)
-  if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
-  if (onFailure !== undefined && typeof onFailure !== 'function')
-    throw usageError(`${where}: onFailure is not a function`)
-  if ((options.queue ?? options.queueKey) !== undefined && !isQueue(options.queue))
-    throw usageError(`${where}: queue must be the result of queue()`)
-  checkArgsSchema(where, argsSchema)
+  checkDefinition(`job ${type}`, definition, jobRules, { ...runTypeSynonyms, ...retrySynonyms })
   const parse = (stored: Json): never => {
     try {
       return parseArgs({ type, argsSchema }, stored) as never
@@ -180,13 +166,12 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
   // The worker passes a `JobContext` to a step with `isJob`.
   const call = (args: never, _key: string, context: StepContext): unknown =>
     run(parse(args), context as JobContext)
-  checkWork(where, { ...options, call })
   const defined: Saga = saga({
     type,
     onFailure,
-    retention: checkedRetention(where, retention),
-    exclusiveAttempts: checkedExclusivity(where, exclusiveAttempts),
-    steps: { run: { ...options, call } } as never,
+    retention,
+    exclusiveAttempts,
+    steps: { run: { ...given, maxAttempts, call } } as never,
   })
   return {
     ...defined,

@@ -1,13 +1,12 @@
 /** Defines workflows: async functions that survive crashes, because their operations are recorded and replayed. */
 
-import { inspect } from 'node:util'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkDefinition, checkValue, type OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { checkType } from '../../../data/model/actors/definition.ts'
 import type { Schema, SchemaType } from '../../../data/model/actors/schema.ts'
 import type { Transaction } from '../../../data/model/transaction.ts'
 import type { MustReturnStorableData, StorableRun } from '../../../data/model/values/storable.ts'
-import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from '../../jobs/model/arguments.ts'
+import { type ArgsSchema, parseArgs, type StartArgs } from '../../jobs/model/arguments.ts'
 import type {
   NotAnActor,
   ResultsOf,
@@ -19,8 +18,9 @@ import type {
   StepOptions,
   Steps,
 } from '../../journal/definition.ts'
-import { checkedExclusivity, checkedRetention } from '../../journal/definition.ts'
-import { isQueue, type Queue } from '../../queues/model/definition.ts'
+import { retentionOf } from '../../journal/definition.ts'
+import { runTypeRules, runTypeSynonyms } from '../../journal/option-rules.ts'
+import { type Queue, queueRule } from '../../queues/model/definition.ts'
 import { bodyName } from './state.ts'
 
 /** The parameter of a compensating call. */
@@ -224,6 +224,17 @@ export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals'
   readonly version: number
 }
 
+const workflowRules: OptionRules<WorkflowDefinition> = {
+  ...runTypeRules,
+  args: is.schema,
+  version: is.count,
+  signals: is.rule('an object of Standard Schemas by name', is.isObject),
+  emits: is.schema,
+  concurrency: is.count,
+  queues: is.arrayOf(queueRule, 'an array of results of queue()'),
+  run: is.required(is.callback),
+}
+
 /**
  * Defines a workflow type. List it in `runs`, and start it with `start`. Throws a `TypeError` if the definition is invalid.
  *
@@ -256,38 +267,13 @@ export function workflow<
     queues = [],
     run,
     onFailure,
+    exclusiveAttempts = true,
   } = Object(definition) as WorkflowDefinition
   checkType(type)
   const where = `workflow ${type}`
-  requireKnownOptions(where, definition, [
-    'type',
-    'args',
-    'version',
-    'signals',
-    'emits',
-    'concurrency',
-    'queues',
-    'run',
-    'onFailure',
-    'retention',
-    'exclusiveAttempts',
-  ])
-  if (!Array.isArray(queues) || !queues.every(isQueue))
-    throw usageError(`${where}: queues must be an array of results of queue()`)
-  if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
-  if (onFailure !== undefined && typeof onFailure !== 'function')
-    throw usageError(`${where}: onFailure is not a function`)
-  for (const [name, value = 1] of Object.entries({ version, concurrency })) {
-    if (!Number.isSafeInteger(value) || value < 1)
-      throw usageError(`${where}: ${name} is ${inspect(value)}: use an integer of at least 1`)
-  }
-  for (const [name, schema] of Object.entries(signals ?? {})) {
-    if (typeof schema?.['~standard']?.validate !== 'function')
-      throw usageError(`${where}: signal ${name} needs a Standard Schema, such as z.boolean()`)
-  }
-  if (emits !== undefined && typeof emits?.['~standard']?.validate !== 'function')
-    throw usageError(`${where}: emits must be a Standard Schema, such as z.string()`)
-  checkArgsSchema(where, argsSchema)
+  checkDefinition(where, definition, workflowRules, runTypeSynonyms)
+  for (const [name, schema] of Object.entries(signals ?? {}))
+    checkValue(`${where}: signals.${name}`, schema, is.schema)
   // `Invalid` parks the run. A failure would compensate runs in progress whenever a deployment tightens the schema.
   const parseAndRun: typeof run = (ctx, stored) => run(ctx, parseArgs({ type, argsSchema }, stored) as never)
   const defined: Saga = {
@@ -296,8 +282,8 @@ export function workflow<
     steps: { [bodyName]: { call: run as never, concurrency } },
     specs: [{ name: bodyName, kind: 'workflow', version, unwindOnCancel: true }],
     onFailure,
-    retention: checkedRetention(where, definition.retention),
-    exclusiveAttempts: checkedExclusivity(where, definition.exclusiveAttempts),
+    retention: retentionOf(definition),
+    exclusiveAttempts,
     workflow: { version, run: argsSchema === undefined ? run : parseAndRun, signals, emits, queues },
   }
   return defined as never

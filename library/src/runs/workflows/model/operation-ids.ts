@@ -1,7 +1,5 @@
 /** The ID of an operation is its label and its occurrence, like `bill#2`. An explicit `id` extends the label: `bill[a]#1`. */
 import { createHash } from 'node:crypto'
-import { inspect } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
 import { digestOf } from '../../journal/digest.ts'
 import type { Operation } from './state.ts'
 
@@ -10,10 +8,8 @@ export const cancellationId = 'cancel#0'
 const maxIdLength = 48
 
 /** Long IDs, such as URLs, are shortened with a digest, because the journal holds those of all open operations. */
-export function checkedId(where: string, id: unknown): string | undefined {
+export function shortId(id: string | number | undefined): string | undefined {
   if (id === undefined) return undefined
-  if ((typeof id !== 'string' && !Number.isFinite(id)) || id === '')
-    throw usageError(`${where}: id is ${inspect(id)}: use a number or a string that is not empty`)
   const text = String(id)
   if (text.length <= maxIdLength && text.isWellFormed()) return text
   return `${text.slice(0, maxIdLength - 17).toWellFormed()}~${digestOf(text).slice(0, 16)}`
