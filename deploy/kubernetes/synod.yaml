@@ -113,7 +113,7 @@ spec:
           labelSelector: { matchLabels: { app: synod } }
       containers:
         - name: node
-          image: "synod:0.8.0"
+          image: "synod:0.9.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

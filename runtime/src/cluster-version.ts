@@ -12,12 +12,12 @@ export interface ClusterVersionInfo {
 }
 
 export const clusterVersions: readonly ClusterVersionInfo[] = [
-  { version: 7, file: 13, release: '0.7.0' },
   { version: 8, file: 14, release: '0.8.0' },
+  { version: 9, file: 15, release: '0.9.0' },
 ]
 /** No actor runs below it. */
-export const oldestClusterVersion: number = 7
-export const newestClusterVersion: number = 8
+export const oldestClusterVersion: number = 8
+export const newestClusterVersion: number = 9
 
 /**
  * The first cluster version of each format or message that the previous release would misread. An entry is deleted, together

@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = '7ad16fa569582bb2df20723da91ee6e8fc85dc9f12df1581315ecb40d89ce246'
+const checksumAtRelease = '490ccf8610782fa4b68def05d2f02ad357c8b49cfd237e2e27b95a165e725282'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

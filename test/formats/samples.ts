@@ -118,6 +118,7 @@ function constants(): Record<string, unknown> {
       guard6: guardGroups[6],
       guard7: guardGroups[7],
       guard8: guardGroups[8],
+      guard9: guardGroups[9],
     },
     'backup segment': { stanza: labelStanza, name: segmentFile('s3://bucket/a.synod.age', 7) },
     'client socket': { path: clientPath, protocol: briefAnswers },

@@ -131,7 +131,7 @@ export class Network {
       const rows = node.rows.get(type.type) ?? new TestRows()
       node.rows.set(type.type, rows)
       // Batches name their cluster version, so the digests of the golden traces would change with each release.
-      const out = Object.assign(new TestOutbox(rows, this.random.next() * 2 ** 32), { clusterVersion: 7 })
+      const out = Object.assign(new TestOutbox(rows, this.random.next() * 2 ** 32), { clusterVersion: 8 })
       const running: Running = {
         type,
         address: address(node.id, type.type, name),

@@ -27,8 +27,8 @@ export const backupRoute: string = `/admin/backup?clusterVersion=${newestCluster
  */
 export const guardGroups: Readonly<Record<number, string>> = {
   ...oldGuardGroups,
-  7: '(this backup needs Synod 0.7.0 or later)',
   8: '(this backup needs Synod 0.8.0 or later)',
+  9: '(this backup needs Synod 0.9.0 or later)',
 }
 
 /** [BU96] Why a caller that announces this cluster version gets no backup. */

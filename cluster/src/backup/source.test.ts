@@ -16,7 +16,7 @@ test('[BU1] a keyspace that begins during the cut is in the backup', async () =>
     node: { ask: () => Promise.reject(new Error('there is no group to ask')) },
     clusterId: () => 'a',
     timeline: () => undefined,
-    clusterVersion: () => 7,
+    clusterVersion: () => 8,
     cluster: 'test',
     keyspaces: {},
     map: async () => maps.shift() as ShardMap,
@@ -26,11 +26,11 @@ test('[BU1] a keyspace that begins during the cut is in the backup', async () =>
   expect(Object.keys((value as Begin).map.keyspaces)).toEqual(['kv', 'carts'])
 })
 
-test.for([7, newestClusterVersion])(
+test.for([8, newestClusterVersion])(
   '[BU27] a backup has the guard of the version after its cut: %i',
   async actual => {
     const map = initialMap({ nodes: [nodeId('n1')], keyspaces: {} })
-    let stored = 7
+    let stored = 8
     const source = new BackupSource({
       node: { ask: () => Promise.reject(new Error('there is no group to ask')) },
       clusterId: () => null,
@@ -49,8 +49,8 @@ test.for([7, newestClusterVersion])(
   },
 )
 
-test('[BU96] only a caller that announces a version below 7, or an invalid one, is rejected', () => {
-  expect(readerProblem('6')).toContain("use the CLI of the cluster's release")
+test('[BU96] only a caller that announces a version below 8, or an invalid one, is rejected', () => {
+  expect(readerProblem('7')).toContain("use the CLI of the cluster's release")
   expect(readerProblem('seven')).toContain('must be a positive integer')
-  for (const announced of [undefined, '7', '8', '9']) expect(readerProblem(announced)).toBeUndefined()
+  for (const announced of [undefined, '8', '9', '10']) expect(readerProblem(announced)).toBeUndefined()
 })

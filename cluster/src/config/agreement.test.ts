@@ -44,21 +44,20 @@ test('[LV4, LV7] nodes whose releases have no cluster version in common refuse e
       onHandshake: () => undefined,
     })
   const told = (levels?: object, version?: number) => {
-    const { level: _level, levels: _levels, ...others } = JSON.parse(at(7).terms)
+    const { level: _level, levels: _levels, ...others } = JSON.parse(at(8).terms)
     return JSON.stringify({ ...others, aLaterField: 1, ...(levels && { levels, level: version }) })
   }
   const differs = (version: number, theirs: string) => at(version).differs(nodeId('n2'), theirs)
   const finalized = (release: string, node: string) =>
     `this cluster has finalized ${release}: run that or a later release on ${node}`
-  const previous = { 1: 'the first', 7: '0.7.0' }
-  expect(differs(7, told())).toBe(finalized('0.7.0', 'n2'))
-  // An empty node of the previous release announces version 1.
-  for (const version of [1, 7]) expect(differs(7, told(previous, version))).toBeUndefined()
-  expect(differs(8, told(previous, 7))).toBe(finalized('0.8.0', 'n2'))
-  const future = { 8: '0.8.0', 9: '0.9.0' }
-  expect(differs(8, told(future, 8))).toBeUndefined()
-  expect(differs(7, told(future, 8))).toBe('run 0.8.0 on n2 first: its release is too far ahead')
-  expect(differs(8, told(future, 9))).toBe(finalized('0.9.0', 'n1'))
+  const previous = { 7: '0.7.0', 8: '0.8.0' }
+  expect(differs(8, told())).toBe(finalized('0.8.0', 'n2'))
+  for (const version of [7, 8]) expect(differs(8, told(previous, version))).toBeUndefined()
+  expect(differs(9, told(previous, 8))).toBe(finalized('0.9.0', 'n2'))
+  const future = { 9: '0.9.0', 10: '0.10.0' }
+  expect(differs(9, told(future, 9))).toBeUndefined()
+  expect(differs(8, told(future, 9))).toBe('run 0.9.0 on n2 first: its release is too far ahead')
+  expect(differs(9, told(future, 10))).toBe(finalized('0.10.0', 'n1'))
 })
 
 test('[LV3, LV6, LV8] a node learns versions only from an accepted peer, and the ID only from a founder', () => {
@@ -77,13 +76,13 @@ test('[LV3, LV6, LV8] a node learns versions only from an accepted peer, and the
       },
       () => id,
     )
-  const levels = { stored: 8, written: 7 }
+  const levels = { stored: 9, written: 8 }
   of('ours').differs(nodeId('n2'), of('theirs', levels).terms)
   of('ours').differs(nodeId('n2'), of('ours', levels).terms)
   of('ours').differs(nodeId('n4'), of('ours').terms)
   expect(met).toEqual([
-    [levels, 8, 'ours'],
-    [undefined, 8, undefined],
+    [levels, 9, 'ours'],
+    [undefined, 9, undefined],
   ])
 })
 
@@ -135,6 +134,6 @@ test.each(['', 'null', '7', '{}', '{"digest":7,"keyspaces":7}', '{"digest":"x","
   },
 )
 
-test('the digest is the one that 0.7.0 computes, or a rolling upgrade could not connect', () => {
+test('the digest is the one that 0.8.0 computes, or a rolling upgrade could not connect', () => {
   expect(JSON.parse(agreement('n1', usual).terms).digest).toBe('b9019c5768a09039c8dbb3dcad3bd881')
 })

@@ -67,7 +67,6 @@ export interface PeerVersion {
   /** The newest cluster version that the release supports. */
   readonly knows: number
   readonly versions: AnnouncedVersions | undefined
-  readonly isEmpty: boolean
 }
 
 /** [LV3] The cluster version of this node. */
@@ -115,19 +114,12 @@ export function agreementOf(
 }
 
 function versionIn(node: string, terms: Terms): PeerVersion {
-  const {
-    level: stored,
-    written,
-    levels: versions = {},
-    release = 'an unknown release',
-    isNew = false,
-  } = terms
+  const { level: stored, written, levels: versions = {}, release = 'an unknown release' } = terms
   return {
     node,
     release,
     knows: Math.max(0, ...Object.keys(versions).map(Number)),
     versions: stored === undefined || written === undefined ? undefined : { stored, written },
-    isEmpty: isNew,
   }
 }
 
@@ -137,7 +129,7 @@ export function digestOf(map: ShardMap): string {
   return createHash('sha256').update(places.sort().join('')).digest('hex').slice(0, 32)
 }
 
-/** Includes the older versions, because an empty node of 0.7.0 announces the first one. */
+/** Includes the older versions, so that a node learns of the members that still run one of them (LV16, LV18). */
 const known = Object.fromEntries(
   [...olderClusterVersions, ...clusterVersions].map(one => [one.version, one.release]),
 )

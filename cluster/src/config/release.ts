@@ -1,2 +1,2 @@
 /** The version of this package. A bundled application cannot read it from `package.json`. */
-export const release = '0.8.0'
+export const release = '0.9.0'

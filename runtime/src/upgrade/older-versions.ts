@@ -8,4 +8,5 @@ export const olderClusterVersions: readonly ClusterVersionInfo[] = [
   { version: 4, file: 10, release: '0.4.0' },
   { version: 5, file: 11, release: '0.5.0' },
   { version: 6, file: 12, release: '0.6.0' },
+  { version: 7, file: 13, release: '0.7.0' },
 ]

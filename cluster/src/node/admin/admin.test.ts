@@ -99,7 +99,7 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
     clusterVersion: {
       status: () => ({ level: 8, since: '0.8.0' }),
       absentFounders: () => [],
-      report: () => ({ release: '', knows: 8, stored: 8, written: 8, held: 0, isNew: false }),
+      report: () => ({ release: '', knows: 8, stored: 8, written: 8, isNew: false }),
       incarnations: () => new Map(),
       storedMapEpochs: () => new Map(),
       confirm: () => {},
@@ -115,7 +115,6 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
         freeBytes: 3,
         lowBytes: 2,
         untouchedBytes: 1,
-        sweepBytes: 0,
         state: { usedBytes: 0, spareBytes: 0 },
       },
       refuses: 4,

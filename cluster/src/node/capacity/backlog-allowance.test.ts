@@ -14,7 +14,6 @@ function report({ free = 500, state = 1_000, heap: used = 10 }): CapacityReport 
     freeBytes: free * mb,
     lowBytes: 164 * mb,
     untouchedBytes: 100 * mb,
-    sweepBytes: 0,
     state: { usedBytes: state * mb, spareBytes: 0 },
   }
   return { heap, disk, ...decideCapacity(heap, disk, rejectsNone), runsBacklog: true }

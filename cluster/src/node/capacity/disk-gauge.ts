@@ -67,7 +67,6 @@ export class DiskGauge {
       // A larger reserve would reject no further write, and could exceed the size of the disk.
       lowBytes: this.#normalReserveBytes + Math.min(taken, freeBytes),
       untouchedBytes: withReserve(0),
-      sweepBytes: 0,
       state,
     }
   }

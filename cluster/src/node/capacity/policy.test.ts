@@ -11,7 +11,6 @@ const disk = (freeMb: number) => ({
   freeBytes: freeMb * mb,
   lowBytes: 400 * mb,
   untouchedBytes: 100 * mb,
-  sweepBytes: 0,
   state: { usedBytes: 0, spareBytes: 0 },
 })
 const { rows, answer, change } = storageGrowth

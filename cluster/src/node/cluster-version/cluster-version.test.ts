@@ -2,7 +2,7 @@ import { newestClusterVersion, type RunningNode } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { ClusterId } from '../gossip/messages.ts'
+import type { ClusterId, VersionReport } from '../gossip/messages.ts'
 import { ClusterVersion } from './cluster-version.ts'
 
 const ids = ['n1', 'n2', 'n3'].map(nodeId)
@@ -28,14 +28,14 @@ class Nodes {
   readonly silent = new Set<number>()
 
   constructor(isNew: boolean) {
-    if (!isNew) for (const at of ids.keys()) this.keptWritten.set(at, 7)
+    if (!isNew) for (const at of ids.keys()) this.keptWritten.set(at, 8)
     this.versions = ids.map((_, at) => this.#start(at))
   }
 
-  #run(stored = 7, amnesiac = false) {
+  #run(stored = 8, amnesiac = false) {
     return {
       stored,
-      writtenVersion: 7,
+      writtenVersion: 8,
       storedVersion() {
         return this.stored
       },
@@ -82,7 +82,7 @@ class Nodes {
   /** Restarts it with an empty folder. A node that joins is not `amnesiac`. */
   empty(at: number, amnesiac = true): void {
     for (const stored of [this.proposedIds, this.keptWritten, this.ids]) stored.delete(at)
-    this.running[at] = this.#run(7, amnesiac)
+    this.running[at] = this.#run(8, amnesiac)
     this.versions[at] = this.#start(at)
   }
 
@@ -99,7 +99,7 @@ class Nodes {
 
   report(from: number, to: number): void {
     const own = (this.versions[from] as ClusterVersion).report()
-    const version = this.old.has(from) ? { ...own, release: '0.7.0', knows: 7 } : own
+    const version = this.old.has(from) ? { ...own, release: '0.8.0', knows: 8 } : own
     this.versions[to]?.onReport(nodeId(`n${from + 1}`), { level: version })
   }
 
@@ -121,7 +121,7 @@ describe('the cluster version', () => {
     const nodes = new Nodes(true)
     nodes.silent.add(2)
     nodes.seconds(10)
-    expect(nodes.stored).toEqual(all(7))
+    expect(nodes.stored).toEqual(all(8))
     nodes.silent.clear()
     nodes.seconds(3)
     expect([nodes.stored, nodes.written, nodes.notes]).toEqual([
@@ -129,7 +129,7 @@ describe('the cluster version', () => {
       all(newestClusterVersion),
       [],
     ])
-    expect(nodes.versions[0]?.status()).toEqual({ level: newestClusterVersion, since: '0.8.0' })
+    expect(nodes.versions[0]?.status()).toEqual({ level: newestClusterVersion, since: '0.9.0' })
   })
 
   test.each([
@@ -146,17 +146,14 @@ describe('the cluster version', () => {
   })
 
   test.each([
-    { stored: 7, written: 7 },
-    { stored: 8, written: 7 },
     { stored: 8, written: 8 },
+    { stored: 9, written: 8 },
+    { stored: 9, written: 9 },
   ])('[LV3, LV6] an emptied node adopts %o in the handshake, and keeps it', versions => {
     const nodes = new Nodes(false)
     nodes.empty(0)
-    const emptyPreviousRelease = { versions: { stored: 1, written: 1 } }
-    nodes.versions[0]?.onHandshake(emptyPreviousRelease)
-    expect([nodes.versions[0]?.announced(), nodes.written[0]]).toEqual([undefined, 7])
+    expect([nodes.versions[0]?.announced(), nodes.written[0]]).toEqual([undefined, 8])
     nodes.versions[0]?.onHandshake({ versions })
-    nodes.versions[0]?.onHandshake(emptyPreviousRelease)
     expect(nodes.versions[0]?.report()).toMatchObject({ ...versions, isNew: false })
     nodes.restart(0)
     expect([nodes.versions[0]?.announced(), nodes.finalized]).toEqual([versions, []])
@@ -172,21 +169,21 @@ describe('the cluster version', () => {
   test('[LV19, LV20] an older client delays the finalization, and is rejected after it', () => {
     const nodes = new Nodes(false)
     const [first, second] = nodes.versions as [ClusterVersion, ClusterVersion]
-    expect(second.onClientRequest(7)).toBeUndefined()
+    expect(second.onClientRequest(8)).toBeUndefined()
     nodes.seconds(1)
     for (const version of [first, second])
       expect(() => version.confirm()).toThrow('n2 has a connect client of an earlier release')
     nodes.seconds(5)
     second.onClientRequest(newestClusterVersion)
     second.confirm()
-    expect(nodes.written).toEqual(all(7))
-    expect(second.onClientRequest(7)).toContain('upgrade its synod package to 0.8.0')
+    expect(nodes.written).toEqual(all(8))
+    expect(second.onClientRequest(8)).toContain('upgrade its synod package to 0.9.0')
     expect(second.onClientRequest(newestClusterVersion)).toBeUndefined()
   })
 
   test('[LV20] an older client does not delay a new cluster', () => {
     const nodes = new Nodes(true)
-    for (const version of nodes.versions) version.onClientRequest(7)
+    for (const version of nodes.versions) version.onClientRequest(8)
     nodes.seconds(1)
     expect(nodes.stored).toEqual(all(newestClusterVersion))
   })
@@ -205,36 +202,44 @@ describe('the cluster version', () => {
     nodes.silent.add(2)
     nodes.versions[0]?.confirm()
     nodes.seconds(10)
-    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 7], all(7)])
+    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 8], all(8)])
     nodes.empty(2)
     nodes.silent.clear()
     nodes.seconds(3)
     expect(nodes.written).toEqual(all(newestClusterVersion))
   })
 
-  test.each([
-    { absence: 'silent', version: newestClusterVersion },
-    { absence: 'old', version: 7 },
-  ] as const)(
-    '[LV6] a restart resumes a bootstrap, unless a node ran the previous release: %o',
-    ({ absence, version }) => {
-      const nodes = new Nodes(true)
-      nodes[absence].add(2)
-      nodes.seconds(1)
-      for (const at of [0, 1]) nodes.restart(at)
-      nodes[absence].clear()
-      nodes.seconds(3)
-      expect([nodes.written, nodes.notes]).toEqual([all(version), []])
-      expect(nodes.versions.map(one => one.report().isNew)).not.toContain(true)
-    },
-  )
+  test('[LV6] a restart resumes a bootstrap', () => {
+    const nodes = new Nodes(true)
+    nodes.silent.add(2)
+    nodes.seconds(1)
+    for (const at of [0, 1]) nodes.restart(at)
+    nodes.silent.clear()
+    nodes.seconds(3)
+    expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), []])
+    expect(nodes.versions.map(one => one.report().isNew)).not.toContain(true)
+  })
+
+  test('[LV6] a new cluster with a founder of the previous release adopts the version of that founder', () => {
+    const nodes = new Nodes(true)
+    const founder = { ...(nodes.versions[2] as ClusterVersion).report(), release: '0.8.0', knows: 8 }
+    const hear = (level: VersionReport): void => {
+      for (const version of nodes.versions.slice(0, 2)) version.onReport(nodeId('n3'), { level })
+      nodes.seconds(2)
+    }
+    nodes.silent.add(2)
+    hear({ ...founder, stored: 7, written: 7 })
+    expect(nodes.versions.map(one => one.announced())).toEqual([undefined, undefined, undefined])
+    hear({ ...founder, isNew: false })
+    expect(nodes.versions[0]?.announced()).toEqual({ stored: 8, written: 8 })
+  })
 
   test('[LV6] a new cluster writes the newest version although a founder fails after its first report', () => {
     const nodes = new Nodes(true)
     nodes.report(2, 0)
     nodes.silent.add(2)
     nodes.seconds(3)
-    expect(nodes.written).toEqual([newestClusterVersion, newestClusterVersion, 7])
+    expect(nodes.written).toEqual([newestClusterVersion, newestClusterVersion, 8])
     nodes.silent.clear()
     nodes.seconds(1)
     expect(nodes.written).toEqual(all(newestClusterVersion))
@@ -255,7 +260,7 @@ describe('the cluster version', () => {
         nodes.empty(at, amnesiac)
         nodes.seconds(5)
       }
-      expect(nodes.stored).toEqual(all(7))
+      expect(nodes.stored).toEqual(all(8))
       expect(nodes.versions[0]?.status().next).toMatchObject({ missing: [] })
       nodes.versions[0]?.confirm()
       nodes.seconds(3)
@@ -266,8 +271,8 @@ describe('the cluster version', () => {
   test('[LV2] an upgrade waits for its confirmation, with a daily reminder', () => {
     const nodes = new Nodes(false)
     nodes.seconds(48, 3_600 * secondMs)
-    expect([nodes.stored, nodes.reminders]).toEqual([all(7), 2 * ids.length])
-    expect(nodes.versions[0]?.status().next).toEqual({ release: '0.8.0', missing: [], held: true })
+    expect([nodes.stored, nodes.reminders]).toEqual([all(8), 2 * ids.length])
+    expect(nodes.versions[0]?.status().next).toEqual({ release: '0.9.0', missing: [] })
     nodes.versions[2]?.confirm()
     nodes.seconds(3)
     expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
@@ -279,7 +284,7 @@ describe('the cluster version', () => {
     nodes.restart(0)
     nodes.old.add(2)
     nodes.seconds(5)
-    expect(nodes.stored).toEqual(all(7))
+    expect(nodes.stored).toEqual(all(8))
     nodes.old.clear()
     nodes.seconds(3)
     expect(nodes.written).toEqual(all(newestClusterVersion))
@@ -292,11 +297,11 @@ describe('the cluster version', () => {
     nodes.seconds(2)
     const { missing = [] } = nodes.versions[0]?.status().next ?? {}
     expect(missing).toEqual([
-      'n2 runs 0.7.0: restart it with 0.8.0 first',
-      'n3 is unreachable: start it with 0.8.0 first',
+      'n2 runs 0.8.0: restart it with 0.9.0 first',
+      'n3 is unreachable: start it with 0.9.0 first',
     ])
     expect(() => nodes.versions[0]?.confirm()).toThrow(missing[0])
-    expect(nodes.stored).toEqual(all(7))
+    expect(nodes.stored).toEqual(all(8))
   })
 
   test('[LV2, ME8] a node that has left holds nobody back', () => {
@@ -308,7 +313,7 @@ describe('the cluster version', () => {
     nodes.silent.add(2)
     nodes.versions[0]?.confirm()
     nodes.seconds(5)
-    expect(nodes.stored).toEqual([newestClusterVersion, newestClusterVersion, 7])
+    expect(nodes.stored).toEqual([newestClusterVersion, newestClusterVersion, 8])
   })
 
   test('[LV1, LV3] a newer version is written once every node has stored it, and those that were away follow', () => {
@@ -317,7 +322,7 @@ describe('the cluster version', () => {
     nodes.versions[0]?.confirm()
     nodes.silent.add(2)
     nodes.seconds(60)
-    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 7], all(7)])
+    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 8], all(8)])
     nodes.silent.clear()
     nodes.seconds(3)
     expect([nodes.stored, nodes.written]).toEqual([all(newestClusterVersion), all(newestClusterVersion)])
@@ -407,7 +412,7 @@ describe('the cluster version', () => {
     nodes.members = ids.slice(0, 1)
     nodes.areConfirmed = false
     nodes.seconds(5)
-    expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 7])
+    expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 8])
     expect(() => nodes.versions[0]?.confirm()).toThrow(
       'n1 has lost its durable state: wait until it is ready',
     )
@@ -424,7 +429,7 @@ describe('the cluster version', () => {
   test('[LV8] a converted cluster without an ID gets one', () => {
     const nodes = new Nodes(false)
     nodes.seconds(5)
-    expect([nodes.ids.size, nodes.distinctIds, nodes.written]).toEqual([3, 1, all(7)])
+    expect([nodes.ids.size, nodes.distinctIds, nodes.written]).toEqual([3, 1, all(8)])
   })
 
   test('[BU6, LV8] a cluster that began with a backup keeps its id', () => {
@@ -448,7 +453,7 @@ test('[FU32] on a full disk, a node uses a new version only after it could store
   nodes.versions[0]?.onHandshake({
     versions: { stored: newestClusterVersion, written: newestClusterVersion },
   })
-  expect(nodes.running[0]?.writtenVersion).toBe(7)
+  expect(nodes.running[0]?.writtenVersion).toBe(8)
   nodes.isDiskFull = false
   nodes.seconds(1)
   expect([nodes.running[0]?.writtenVersion, nodes.keptWritten.get(0)]).toEqual([

@@ -110,7 +110,6 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
       knows: newestClusterVersion,
       stored: this.#stored,
       written: this.#node?.writtenVersion ?? oldestClusterVersion,
-      held: 0,
       isNew: this.#isNew,
       map: this.#ports.map(),
       ...(identity && { identity }),
@@ -245,7 +244,7 @@ export class ClusterVersion implements GossipSubscriber, VersionExchange {
     const since = clusterVersions.find(({ version }) => version === stored)?.release ?? release
     if (next === undefined || this.#isNew) return { level: stored, since }
     const missing = this.missing()
-    return { level: stored, since, next: { release: next.release, missing, held: true } }
+    return { level: stored, since, next: { release: next.release, missing } }
   }
 
   #next(): ClusterVersionInfo | undefined {

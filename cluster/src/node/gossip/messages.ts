@@ -1,5 +1,5 @@
 /** The gossip poll and its response. Their names and the order of their fields are a released wire format. */
-import { newestClusterVersion, oldestClusterVersion, type StoreSpace } from '@synod/runtime/host'
+import { oldestClusterVersion, type StoreSpace } from '@synod/runtime/host'
 
 export const gossipPoll = { type: 'fullness' } as const
 
@@ -40,8 +40,6 @@ export interface DiskUse {
   readonly lowBytes: number
   /** With less free space than this, only deletions and a limited amount of work on stored runs are accepted. */
   readonly untouchedBytes: number
-  /** Always 0. Release 0.7.0 requires it. */
-  readonly sweepBytes: number
   /** The size of the state files. */
   readonly state: StoreSpace
 }
@@ -52,8 +50,6 @@ export interface VersionReport {
   readonly knows: number
   readonly stored: number
   readonly written: number
-  /** Always 0. Release 0.7.0 requires it. */
-  readonly held: number
   /** [LV6] The node started with an empty folder, so its version may not be that of the cluster. */
   readonly isNew: boolean
   readonly identity?: ClusterId
@@ -67,9 +63,9 @@ export interface VersionReport {
   readonly hasOlderClient?: true
 }
 
-/** [LV6] Whether the node has the version of its cluster. A node of 0.7.0 reports `isNew` until it restarts. */
-export function hasVersion({ isNew, knows, stored }: VersionReport): boolean {
-  return stored >= oldestClusterVersion && (!isNew || knows < newestClusterVersion)
+/** [LV6] Whether the node has the version of its cluster. */
+export function hasVersion({ isNew, stored }: VersionReport): boolean {
+  return stored >= oldestClusterVersion && !isNew
 }
 
 /** `isNamed`: the running cluster generated the ID; it did not come from a restore. */

@@ -25,7 +25,7 @@ class Cluster {
       map: () => this.map,
       clusterVersion: {
         absentFounders: () => [],
-        report: () => ({ release: '', knows: 8, stored: 8, written: 8, held: 0, isNew: false }),
+        report: () => ({ release: '', knows: 8, stored: 8, written: 8, isNew: false }),
         incarnations: () => new Map(),
         storedMapEpochs: () => new Map(nodes.map(id => [id, this.map.epoch])),
       },
@@ -128,7 +128,7 @@ describe('a keyspace begins', () => {
   })
 
   test('[LV6] once the bootstrap is complete', async () => {
-    const report = { release: '', knows: 8, stored: 7, written: 7, held: 0, isNew: true }
+    const report = { release: '', knows: 9, stored: 8, written: 8, isNew: true }
     const clusterVersion = {
       absentFounders: () => [],
       report: () => report,

@@ -94,8 +94,6 @@ export interface VersionStatus {
     readonly release: string
     /** What must be done first, a sentence for each node. */
     readonly missing: readonly string[]
-    /** Always true: an operator must finalize. Release 0.7.0 reads it. */
-    readonly held: true
   }
 }
 

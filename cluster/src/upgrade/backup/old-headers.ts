@@ -1,5 +1,5 @@
 /**
- * Interprets the first frame of a backup that a release before 0.7.0 wrote. A backup of 0.2.0 has no `clusterId`, `level`,
+ * Interprets the first frame of a backup that a release before 0.8.0 wrote. A backup of 0.2.0 has no `clusterId`, `level`,
  * `sequence` or `security`.
  */
 import type { BackupHeader } from '../../backup/format.ts'
@@ -14,6 +14,7 @@ export const oldGuardGroups: Readonly<Record<number, string>> = {
   4: '(this backup needs Synod 0.4.0 or later)',
   5: '(this backup needs Synod 0.5.0 or later)',
   6: '(this backup needs Synod 0.6.0 or later)',
+  7: '(this backup needs Synod 0.7.0 or later)',
 }
 
 export function predatesHeads({ level: version = 0 }: BackupHeader): boolean {

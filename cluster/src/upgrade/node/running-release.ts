@@ -1,5 +1,5 @@
 /** [LV16] Explains to the `upgrade` command why a running cluster is too old for a rolling upgrade. */
-import { oldestClusterVersion } from '@synod/runtime/host'
+import { clusterVersions, oldestClusterVersion } from '@synod/runtime/host'
 import { release } from '../../config/release.ts'
 import type { VersionStatus } from '../../node/status/node-status.ts'
 
@@ -22,7 +22,7 @@ export function whyNoRollingUpgrade(
   const waiting = older.find(({ next }) => next?.release === release)
   return (
     waiting?.next?.missing[0] ??
-    `a rolling upgrade to ${release} requires a finalized cluster of 0.7.0. Stop all members, and start them with ${release}, ` +
+    `a rolling upgrade to ${release} requires a finalized cluster of ${clusterVersions[0]?.release}. Stop all members, and start them with ${release}, ` +
       `which upgrades their data folders automatically. ${lostMemberRemedy}`
   )
 }

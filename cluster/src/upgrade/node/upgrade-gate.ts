@@ -86,7 +86,7 @@ export class UpgradeGate implements VersionExchange {
     if (this.#older === undefined) return undefined
     const { version } = this.#older
     const since = olderClusterVersions.find(info => info.version === version)?.release ?? release
-    return { level: version, since, next: { release, missing: [this.#reason(this.#older)], held: true } }
+    return { level: version, since, next: { release, missing: [this.#reason(this.#older)] } }
   }
 
   #reason({ version }: OlderFolder): string {
@@ -115,8 +115,7 @@ function hasOldestVersion(peer: PeerVersion | undefined): boolean {
   return (peer?.versions?.written ?? 0) >= oldestClusterVersion
 }
 
-/** An empty node of 0.7.0 announces version 1 until its first handshake. */
+/** A node of the previous release that announces no version is new, or waits with its own older folder. */
 function runsOlderFolder(peer: PeerVersion): boolean {
-  if (peer.knows >= newestClusterVersion || hasOldestVersion(peer)) return false
-  return peer.knows < oldestClusterVersion || !peer.isEmpty
+  return peer.knows < oldestClusterVersion || (peer.versions !== undefined && !hasOldestVersion(peer))
 }

@@ -1,12 +1,11 @@
 /** [CN4] Decides from a handshake whether a client may use a member. */
+import { oldestClusterVersion } from '@synod/runtime/protocol'
 import type { MemberInfo, MemberResponse } from '../../data/groups/remote/client-protocol.ts'
 
 export interface Problem {
   readonly detail: string
   readonly isDenied?: boolean
 }
-
-const minClusterVersion = 7
 
 /** `first` is the handshake that identifies the client's cluster. */
 export function problemWith(
@@ -20,10 +19,10 @@ export function problemWith(
   if (response.type === 'failed' && response.status !== 'invalid') return problem(response.detail)
   if (response.type !== 'member')
     return problem('this server does not accept clients: check the URL and its release')
-  if (response.level < minClusterVersion) {
+  if (response.level < oldestClusterVersion) {
     return problem(
-      `the cluster has version ${response.level}, and this client needs ${minClusterVersion}: upgrade all members to this release, ` +
-        'or finalize their upgrade to 0.7.0 with synod upgrade --confirm',
+      `the cluster has version ${response.level}, and this client needs ${oldestClusterVersion}: upgrade all members to this release, ` +
+        'or finalize their upgrade with synod upgrade --confirm',
     )
   }
   if (response.clusterId === undefined)

@@ -57,7 +57,7 @@ class FakeMember implements Link {
       type: 'member',
       node: nodeId(this.#name),
       clusterId: this.clusterId,
-      level: 7,
+      level: 8,
       groups: [{ name: group, shards, members: names, isLeader: this.#name === 'n1' }],
       idempotency: idempotencyLimits(),
       canWrite: true,

@@ -19,7 +19,7 @@ const info: MemberInfo = {
   type: 'member',
   node: nodeId('n1'),
   clusterId: 'one',
-  level: 7,
+  level: 8,
   groups: [],
   idempotency: idempotencyLimits(),
   canWrite: true,
@@ -207,14 +207,14 @@ test('[CN13] [CN14] a frozen member gets the release of an abandoned claim, and 
   expect(pool.shouldSkip(info.node, 'app.0')).toBe(false)
 })
 
-test('[CN4] a client waits for cluster version 7, and names the remedy at its deadline', async () => {
+test('[CN4] a client waits for cluster version 8, and names the remedy at its deadline', async () => {
   expect(await commit(['a'], () => failed('invalid'))).toMatch(/Unavailable.*a: .*does not accept clients/)
-  expect(await commit(['a'], () => ({ ...info, level: 6 }))).toMatch(
-    /Unavailable.*version 6.*upgrade --confirm/,
+  expect(await commit(['a'], () => ({ ...info, level: 7 }))).toMatch(
+    /Unavailable.*version 7.*upgrade --confirm/,
   )
-  const ready = poolOf(['a'], (_, connection) => ({ ...info, level: connection < 3 ? 6 : 7 })).ready(10_000)
+  const ready = poolOf(['a'], (_, connection) => ({ ...info, level: connection < 3 ? 7 : 8 })).ready(10_000)
   await vi.advanceTimersByTimeAsync(5_000)
-  expect(await ready).toMatchObject({ level: 7 })
+  expect(await ready).toMatchObject({ level: 8 })
 })
 
 test('[CN37] a confirmation needs a new handshake, and does not hasten the retries', async () => {

@@ -1,4 +1,4 @@
-/** Members of an application on folders that claim cluster version 6. test/releases opens the folders of real releases. */
+/** Members of an application on folders that claim cluster version 7. test/releases opens the folders of real releases. */
 import { once } from 'node:events'
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -53,9 +53,9 @@ async function olderCluster() {
   await Promise.all(first.map(({ stop }) => stop()))
   for (const name of names) {
     const database = new Database(inFolder(data(name), 'node.db'))
-    database.pragma('user_version = 12')
+    database.pragma('user_version = 13')
     database.close()
-    storeFacts(data(name), { written: 6 }, ['awaitsVersion'])
+    storeFacts(data(name), { written: 7 }, ['awaitsVersion'])
   }
   const contents = (name: string) =>
     globSync(['node.db*', 'node.commit', '*.json', 'state/*'], { cwd: data(name) })
@@ -69,15 +69,15 @@ test('[LV14, LV15, LV16] members change nothing until an empty folder replaces a
   const before = ['a', 'b'].map(contents)
   const [a, b] = [await start('a'), await start('b')]
   for (const path of ['/readyz', '/admin/now', '/admin/level'])
-    await expect.poll(() => a.get(path), waiting).toMatch(/0\.8\.0: c is unreachable.*lost permanently/)
+    await expect.poll(() => a.get(path), waiting).toMatch(/0\.9\.0: c is unreachable.*lost permanently/)
   await b.stop()
   expect(['a', 'b'].map(contents)).toEqual(before)
   await start('b')
   rmSync(data('c'), { recursive: true })
   const c = await start('c', base + 3)
   expect([await a.add(), await c.add()]).toEqual([2, 3])
-  await expect.poll(versions, waiting).toEqual([7, 7, 7])
-  expect(JSON.parse(await a.get('/admin/level'))).toMatchObject({ level: 7, next: { release: '0.8.0' } })
+  await expect.poll(versions, waiting).toEqual([8, 8, 8])
+  expect(JSON.parse(await a.get('/admin/level'))).toMatchObject({ level: 8, next: { release: '0.9.0' } })
 }, 180_000)
 
 test.for(['conversion', 'store', 'map.json', 'end'] as const)(
@@ -93,7 +93,7 @@ test.for(['conversion', 'store', 'map.json', 'end'] as const)(
     const { raiseFolder } = olderFolder
     vi.spyOn(conversion, 'convertData').mockImplementation(async (storage, own, log) => {
       // Until then, the others may need to hear from this member.
-      if (own.folder === data('a')) await expect.poll(() => versions().slice(1), waiting).toEqual([7, 7])
+      if (own.folder === data('a')) await expect.poll(() => versions().slice(1), waiting).toEqual([8, 8])
       crashAt('conversion', own.folder)
       return convertData(storage, own, log)
     })
@@ -109,11 +109,11 @@ test.for(['conversion', 'store', 'map.json', 'end'] as const)(
     const [a, b, c] = [await start('a'), await start('b'), await start('c')]
     expect(await a.failed).toMatchObject({ cause: crash })
     await a.stop()
-    expect(versions()).toEqual([point === 'end' ? 7 : 6, 7, 7])
+    expect(versions()).toEqual([point === 'end' ? 8 : 7, 8, 8])
     expect(await b.add()).toBe(2)
     await c.stop()
     vi.restoreAllMocks()
     expect(await (await start('a')).add()).toBe(3)
-    expect(versions()).toEqual([7, 7, 7])
+    expect(versions()).toEqual([8, 8, 8])
   },
 )

@@ -82,7 +82,7 @@ describe('foreign files', () => {
           copyFileSync(written().file, file)
           tamper(file, 'PRAGMA user_version = 99')
         },
-        /version 99, this program reads version 5 and 7 to 14/,
+        /version 99, this program reads version 5 and 7 to 15/,
       ],
     ]
     for (const [make, words] of cases) {
