@@ -2,6 +2,7 @@
  * `pnpm bench change`: how long requests wait while a node restarts as in an upgrade, while a backup is written, while groups
  * change their members, and while nothing happens, in turns. Requests do not wait for earlier ones, so a standstill delays many of them.
  */
+
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { orderAny } from '../cli/src/admin-client/ask-nodes.ts'
@@ -10,7 +11,7 @@ import { followPlan } from '../cli/src/admin-client/follow-plan.ts'
 import { joinNode } from '../cli/src/admin-client/join-node.ts'
 import { restartNode } from '../cli/src/admin-client/rolling-restart.ts'
 import { clusterProgram } from '../cli/src/cli-program.ts'
-import { connect } from '../cluster/src/client/index.ts'
+import { connectAsOwner } from '../test/as-owner.fixture.ts'
 import { type BenchReport, count } from './figures/figure.ts'
 import { Latencies } from './figures/latencies.ts'
 import type { Value } from './figures/value.ts'
@@ -47,7 +48,7 @@ export async function benchChange({
   const cluster = await startSynod()
   const { data, nodes } = cluster
   const urls = nodes.map(node => node.url)
-  const client = connect(urls)
+  const client = connectAsOwner(urls)
   const calm = new Turns('calm')
   const restart = new Turns('restart', { goal: 250 })
   const backup = new Turns('backup')

@@ -1,10 +1,11 @@
 /** Our own cluster under kills: processes are killed by id, and the launcher restarts them at once. */
+
 import { locate, type ShardMap } from '@synod/actors'
 import { answered, askAll, askAny } from '../cli/src/admin-client/ask-nodes.ts'
 import { answerOf, findCluster, getJson, request } from '../cli/src/admin-client/find-cluster.ts'
-import { connect } from '../cluster/src/client/index.ts'
 import type { ClusterView } from '../cluster/src/launcher/http.ts'
 import type { GroupRow } from '../cluster/src/node/admin/admin.ts'
+import { connectAsOwner } from '../test/as-owner.fixture.ts'
 import { startSynod } from './harness/synod-cluster.ts'
 import type { KillTarget, MemberView } from './kills.ts'
 
@@ -18,7 +19,7 @@ export async function startSynodTarget(): Promise<KillTarget> {
   const map = await askAny<ShardMap>(found, '/map')
   const group = locate(map, keyspace, key)?.group
   if (launcher === undefined || group === undefined) throw new Error(`no group holds ${keyspace}/${key}`)
-  const client = connect(cluster.nodes.map(node => node.url))
+  const client = connectAsOwner(cluster.nodes.map(node => node.url))
   const processOf = async (node: string) => {
     const { nodes } = (await getJson(`${launcher}/api/cluster`, token)) as ClusterView
     return nodes.find(one => one.id === node)?.pid ?? undefined

@@ -3,12 +3,12 @@
  * It is smaller than the noise between two runs of a load, so the hooks are timed separately, and compared with whole calls.
  */
 
-import { connect } from '../cluster/src/client/index.ts'
 import { callerTrace, detached, inSpan, isTracing } from '../cluster/src/client/tracing.ts'
 import { CallMeter, FunctionStats } from '../library/src/data/calls/function-stats.ts'
 import { callerOf } from '../library/src/data/model/environment.ts'
 import { methodName } from '../library/src/data/model/function-names.ts'
 import { actor, join } from '../library/src/index.ts'
+import { connectAsOwner } from '../test/as-owner.fixture.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile, type Value } from './figures/value.ts'
 import { scratchFolder } from './harness/cleanup.ts'
@@ -68,7 +68,7 @@ export async function benchTracing({ seconds, progress }: BenchOptions): Promise
   const library = await measureLibrary(seconds)
   progress('tracing: puts')
   const cluster = await startSynod({ config: { nodes: 1 } })
-  const db = connect(cluster.nodes.map(({ url }) => url))
+  const db = connectAsOwner(cluster.nodes.map(({ url }) => url))
   try {
     const client = await compare('tracing: client put', maxShare.tracing, seconds, clientHooks, key =>
       db.put('kv', key, 1),

@@ -52,7 +52,6 @@ services:
       - --nodes=n1:8001,n2:8001,n3:8001
       - --secret-file=/run/secrets/cluster
       - --token-file=/run/secrets/access
-      - --require-token
       - --host=0.0.0.0
       - --data=/data
       - --jaeger=http://127.0.0.1:16686

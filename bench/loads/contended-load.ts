@@ -1,14 +1,15 @@
 /**
  * The load of the contended bench, in its own process: each client reads two of a few lists, and adds an entry to both.
  */
+
 import {
   type Client,
-  connect,
   IndefiniteError,
   type Operation,
   Refused,
   Unavailable,
 } from '../../cluster/src/client/index.ts'
+import { connectAsOwner } from '../../test/as-owner.fixture.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 import { scriptArgument } from '../harness/children.ts'
@@ -65,7 +66,7 @@ async function load({ urls, clients, keys, seconds, retry }: ContendedLoad): Pro
   const until = performance.now() + seconds * 1_000
   let [done, gaveUp] = [0, 0]
   const run = async (index: number) => {
-    const client = connect(urls, { deadlineMs })
+    const client = connectAsOwner(urls, { deadlineMs })
     for (let round = index; performance.now() < until; round += 1) {
       const first = round % keys
       const second = (first + 1 + (index % (keys - 1))) % keys

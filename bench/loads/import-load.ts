@@ -1,8 +1,9 @@
 /** The rows of the import benchmark, a member that stores them, and the callers that write them one by one. */
+
 import { createServer } from 'node:http'
-import { connect } from '../../cluster/src/client/index.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { actor, connect as connectApp, join } from '../../library/src/index.ts'
+import { connectAsOwner } from '../../test/as-owner.fixture.ts'
 
 export type ImportKind = 'keys' | 'actors'
 export type ImportLoad =
@@ -56,7 +57,7 @@ async function run(load: ImportLoad): Promise<void> {
     const app = await join({ name, members, data, server, secret, deadlineMs, actors: [Customer] })
     await app.ready
   } else if (load.kind === 'keys') {
-    const db = connect(load.urls, { deadlineMs })
+    const db = connectAsOwner(load.urls, { deadlineMs })
     await writeAll(load.rows, (key, state) => db.put('kv', key, state))
   } else {
     const app = await connectApp({

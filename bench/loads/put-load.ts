@@ -4,7 +4,8 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, Unavailable } from '../../cluster/src/client/index.ts'
+import { Unavailable } from '../../cluster/src/client/index.ts'
+import { connectAsOwner } from '../../test/as-owner.fixture.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 import { scriptArgument } from '../harness/children.ts'
@@ -35,7 +36,7 @@ const backoffMs = 100
 async function load(options: PutLoad): Promise<PutResult> {
   const { urls, callers, keys, keyspace = 'kv' } = options
   const usedBefore = process.cpuUsage()
-  const client = connect(urls, { ca: options.ca })
+  const client = connectAsOwner(urls, { ca: options.ca })
   const value = 'v'.repeat(options.valueBytes)
   const latencies = new Latencies()
   let failed = 0

@@ -1,4 +1,5 @@
 /** Moves a shard out of a large group, under writes. It uses a cluster, because an application has fixed partitions. */
+
 import { createWriteStream, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -6,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { encode } from '@synod/runtime/protocol'
 import { backupOf } from '../../cli/src/export/export.fixture.ts'
 import { encodeFrame } from '../../cluster/src/backup/format.ts'
+import { asOwner } from '../../test/as-owner.fixture.ts'
 import { count } from '../figures/figure.ts'
 import { percentile, type Value } from '../figures/value.ts'
 import { scratchFolder } from '../harness/cleanup.ts'
@@ -97,7 +99,7 @@ async function requireValue(cluster: SynodCluster, key: string, expected: unknow
 /** Retries while the key is unavailable, for up to two minutes. */
 async function request({ nodes }: SynodCluster, key: string, init: RequestInit = {}): Promise<unknown> {
   for (const signal = AbortSignal.timeout(120_000); ; await sleep(writePauseMs)) {
-    const response = await fetch(`${nodes[0]?.url}/kv/kv/${key}`, { ...init, signal })
+    const response = await asOwner(`${nodes[0]?.url}/kv/kv/${key}`, { ...init, signal })
     const text = await response.text()
     if (response.ok) return JSON.parse(text)
     if (response.status !== 503 && response.status !== 504) throw new Error(`${key}: ${text}`)

@@ -6,6 +6,7 @@ export {
   isInstalled,
   quoted,
 } from '@synod/cluster/config/command.ts'
+export { isShopOpen } from '@synod/cluster/config/shop-access.ts'
 export {
   advertisedNodes,
   handshakeProblem,
@@ -50,6 +51,7 @@ export { door, type GuardedApplication, guardedServer } from '@synod/cluster/nod
 export { listen } from '@synod/cluster/node/http/listen.ts'
 export { addressedNode, Relay } from '@synod/cluster/node/http/relay.ts'
 export { callerOf } from '@synod/cluster/node/http/server.ts'
+export { isShopPath } from '@synod/cluster/node/http/shop-path.ts'
 export { TlsCredentials } from '@synod/cluster/node/http/tls-credentials.ts'
 export { serveTls } from '@synod/cluster/node/http/tls-server.ts'
 export type { Log } from '@synod/cluster/node/logging/log.ts'
@@ -62,7 +64,7 @@ export {
 export { type FunctionReport, functionsQuery } from '@synod/cluster/node/metrics/function-windows.ts'
 export { clusterInfo, counter, gauge, type Metric, prometheus } from '@synod/cluster/node/metrics/metric.ts'
 export { tlsMetrics } from '@synod/cluster/node/metrics/tls-metrics.ts'
-export { isShopPath, shopDeadlineMs } from '@synod/cluster/node/routes/shop.ts'
+export { shopDeadlineMs } from '@synod/cluster/node/routes/shop.ts'
 export type { ResourceUsage } from '@synod/cluster/node/status/resources.ts'
 export { writeDurably } from '@synod/cluster/process/durable-file.ts'
 export { parent } from '@synod/cluster/process/parent.ts'

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Server } from 'node:http'
 import { createRequire } from 'node:module'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import {
   adminToken,
@@ -14,6 +15,7 @@ import {
   exitAfterFailedStart,
   fail,
   isDashboardFile,
+  isShopOpen,
   leaveToken,
   listen,
   logToStderr,
@@ -80,7 +82,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     acceptedAdmin: settings.acceptedSecretFile && adminToken(secretIn(settings.acceptedSecretFile)),
     access: settings.tokenFile === undefined ? undefined : tokenIn(settings.tokenFile),
     hosts: settings.hosts,
-    requireToken: settings.requireToken,
+    isShopOpen: isShopOpen(settings.listen.host, settings.tokenFile, settings.requireToken),
     tokens: new RemoteTokens(() => [...new Set(members.urls().map(nextHop))], token),
     port: settings.listen.port,
     deadlineMs: settings.deadlineMs,
@@ -122,7 +124,7 @@ async function start(settings: DashboardSettings): Promise<void> {
   const installed = installedPages()
   if (installed !== undefined) pages.open(installed)
   await listen(tls.secure(server), base.host, base.port)
-  leaveToken(base.port, access.admin, logToStderr, settings.tls)
+  leaveToken(server.address() as AddressInfo, access.admin, logToStderr, settings.tls)
   if (otlpPort !== undefined) await alsoListen(tls.secure(otlpServer(access, traces)), base.host, otlpPort)
   parent.tell({ type: 'ready' })
   void sources.incidents.run(shown.nodes)

@@ -44,7 +44,6 @@ export function dashboardServer(
   const forAll = door(open.fetch, 'everybody')
   const forDiscovery = door(targetsRoute(sources.cluster).fetch, 'metrics')
   const ofTraces = tracesDoor(traces)
-  // Even local callers must sign in, because their requests are forwarded with the admin token.
   const forAdmins = door(administration(sources, pages, access, settings.audit).fetch, 'admins', () =>
     closedPage('Sign in to view this cluster.', settings.port),
   )
@@ -68,7 +67,7 @@ export function dashboardServer(
   return server
 }
 
-/** Any program on this machine may send traces, and read figures. Traces tell what others have done. */
+/** Any client may send traces. Reading them needs more, because they show what other clients have done. */
 function tracesDoor(traces: Pick<Hono, 'fetch'>) {
   const forClients = door(traces.fetch, 'clients')
   const forMetrics = door(traces.fetch, 'metrics')

@@ -38,7 +38,9 @@ async function basePort(nodes: readonly object[] | undefined) {
     nodes && (await listening(createServer((_, response) => response.end(JSON.stringify({ nodes })))))
   const sources = sourcesOf(new Cluster({ launcher, nodes: [] }, () => 'admin'))
   const traces = { fetch: () => new Response() }
-  const url = await listening(dashboardServer(sources, { admin: 'admin', port: 0 }, traces, new Pages()))
+  const url = await listening(
+    dashboardServer(sources, { admin: 'admin', isShopOpen: true, port: 0 }, traces, new Pages()),
+  )
   return async (path: string) => {
     const [reply] = (await once(request(url, { method: 'POST', path }).end(), 'response')) as [
       IncomingMessage,

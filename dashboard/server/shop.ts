@@ -25,7 +25,7 @@ export function shopApplication(cluster: Cluster, deadlineMs = 10_000): GuardedA
   // `synod dashboard` has its own address and access token, so it could expose nodes that listen only on loopback.
   if (launcher === undefined) {
     const detail = 'the shop API is served by the nodes; only the base port of "synod start" forwards it'
-    return door(new Hono().notFound(c => problem(c, 404, 'no-such-route', detail)).fetch, 'clients')
+    return door(new Hono().notFound(c => problem(c, 404, 'no-such-route', detail)).fetch, 'shop')
   }
   const list = async (): Promise<readonly Backend[]> => {
     const view = (await getJson(`${launcher}/api/cluster`, cluster.adminToken, listTimeoutMs)) as ClusterView
@@ -41,7 +41,7 @@ export function shopApplication(cluster: Cluster, deadlineMs = 10_000): GuardedA
     deadlineMs: ({ url = '' }) => shopDeadlineMs(url, deadlineMs),
   })
   return {
-    audience: 'clients',
+    audience: 'shop',
     listener: (request, response) =>
       forwarder.forward(request as IncomingMessage, response as ServerResponse),
   }

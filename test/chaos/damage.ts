@@ -5,10 +5,12 @@
  * less data, or with other data, reads and writes would show it. Every second trial damages all state files instead of
  * `node.db`. The node must then recover without help.
  */
+
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Client, connect } from '@synod/cluster/client'
+import type { Client } from '@synod/cluster/client'
+import { connectAsOwner } from '../as-owner.fixture.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Nodes } from '../processes/nodes.fixture.ts'
 import { random } from '../seed.ts'
@@ -133,7 +135,7 @@ class Model {
   #writes = 0
 
   constructor(nodes: Nodes) {
-    this.#client = connect(nodes.ids.map(id => nodes.url(id)))
+    this.#client = connectAsOwner(nodes.ids.map(id => nodes.url(id)))
   }
 
   async change(count: number): Promise<void> {

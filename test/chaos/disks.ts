@@ -1,8 +1,10 @@
 /** Slow disks and full disks, under load. */
+
 import assert from 'node:assert/strict'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { openSqlite } from '@synod/runtime/host'
+import { asOwner } from '../as-owner.fixture.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { historyFolder, startLoad } from '../processes/load.fixture.ts'
 import type { Nodes } from '../processes/nodes.fixture.ts'
@@ -82,7 +84,7 @@ async function writeUntilItEnds(nodes: Nodes, victim: string, url: string): Prom
   const body = JSON.stringify('x'.repeat(20_000))
   let key = 0
   await until('the disk is full', async () => {
-    await fetch(`${url}/kv/kv/large-${victim}-${key++}`, { method: 'PUT', headers, body })
+    await asOwner(`${url}/kv/kv/large-${victim}-${key++}`, { method: 'PUT', headers, body })
     return nodes.running(victim) === undefined
   })
 }

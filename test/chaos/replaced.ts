@@ -6,9 +6,10 @@
  * cannot recover, and there is no majority. A write that was acknowledged in this time would rest on a vote by a member
  * that has forgotten.
  */
+
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, rmSync } from 'node:fs'
-import { connect } from '@synod/cluster/client'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Nodes, Standing } from '../processes/nodes.fixture.ts'
 import { nodeIds, onNodes, type Stage } from './stage.ts'
@@ -89,14 +90,14 @@ async function expectNoVote(nodes: Nodes, left: string, cycle: number): Promise<
   const headers = { 'Content-Type': 'application/json' }
   const answers = await Promise.all(
     keys.map(key =>
-      fetch(`${nodes.url(left)}/kv/kv/vain-${cycle}-${key}`, { method: 'PUT', headers, body: '1' }),
+      asOwner(`${nodes.url(left)}/kv/kv/vain-${cycle}-${key}`, { method: 'PUT', headers, body: '1' }),
     ),
   )
   for (const { status } of answers) assert.ok(status === 503 || status === 504, `it was answered ${status}`)
 }
 
 async function writeAll(nodes: Nodes, value: string): Promise<void> {
-  const client = connect(nodes.ids.map(id => nodes.url(id)))
+  const client = connectAsOwner(nodes.ids.map(id => nodes.url(id)))
   await Promise.all(
     keys.map(key => until(`${key} is written`, async () => (await client.put('kv', key, value)) > 0)),
   )
@@ -104,7 +105,7 @@ async function writeAll(nodes: Nodes, value: string): Promise<void> {
 }
 
 async function expectAll(nodes: Nodes, value: string): Promise<void> {
-  const client = connect(nodes.ids.map(id => nodes.url(id)))
+  const client = connectAsOwner(nodes.ids.map(id => nodes.url(id)))
   for (const key of keys) assert.equal((await client.get('kv', key))?.value, value)
   client.close()
 }

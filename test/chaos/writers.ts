@@ -2,14 +2,10 @@
  * Counters with one writer each, which add 1 again and again. They compare the value with the numbers of requested and
  * of acknowledged additions. A lost addition is missing for good, whatever is written later.
  */
+
 import assert from 'node:assert/strict'
-import {
-  type Client,
-  type ConnectOptions,
-  connect,
-  IndefiniteError,
-  Unavailable,
-} from '@synod/cluster/client'
+import { type Client, type ConnectOptions, IndefiniteError, Unavailable } from '@synod/cluster/client'
+import { connectAsOwner } from '../as-owner.fixture.ts'
 
 const count = 16
 
@@ -29,7 +25,7 @@ export class Writers {
 
   /** Starts at once, on its own keys. */
   constructor(urls: readonly string[], prefix: string, options: ConnectOptions = {}) {
-    this.#client = connect(urls, options)
+    this.#client = connectAsOwner(urls, options)
     this.#counters = Array.from({ length: count }, (_, number) => {
       return { key: `${prefix}-${number}`, acknowledged: 0, asked: 0 }
     })
@@ -53,7 +49,7 @@ export class Writers {
    */
   async wrong(urls: readonly string[], options: ConnectOptions = {}): Promise<string[]> {
     assert.ok(this.#writes > 0, 'no write was acknowledged')
-    const client = connect(urls, options)
+    const client = connectAsOwner(urls, options)
     const found = await Promise.all(
       this.#counters.map(async ({ key, acknowledged, asked }) => {
         const value = Number((await client.get('kv', key))?.value ?? 0)

@@ -1,8 +1,10 @@
 /** For each kind of fault, with and without a launcher: what the Live page says, compared with what a client observes. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, type Page } from '@playwright/test'
 import type { FaultOrderInput, Overview } from '../../cli/src/overview/index.ts'
 import type { PastView } from '../../dashboard/server/history/past.view.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { type FaultyCluster, withLauncher, withoutLauncher } from './faulty-clusters.ts'
 
 interface Write {
@@ -15,7 +17,7 @@ interface Write {
 async function write(url: string): Promise<Write> {
   const sentMs = Date.now()
   const init = { method: 'PUT', body: '1', signal: AbortSignal.timeout(15_000) }
-  const status = await fetch(`${url}/kv/kv/${Math.random()}`, init).then(
+  const status = await asOwner(`${url}/kv/kv/${Math.random()}`, init).then(
     response => response.text().then(() => response.status),
     () => 0,
   )

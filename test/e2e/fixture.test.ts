@@ -1,8 +1,10 @@
 /** `synod/playwright` on the shop and on an application. Nothing polls for the effect of a call, which must hold when it resolves. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from '@playwright/test'
 import { isSuspended } from '../../cluster/src/process/process-id.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { type Cluster, publicTest as test } from './cluster.ts'
 
 const pidOf = (cluster: Cluster, node: string) => Number(cluster.nodes.find(({ id }) => id === node)?.pid)
@@ -123,7 +125,7 @@ for (const reuseCluster of [false, true]) {
 
     test('the next test inherits no fault, and the data only on request', async ({ cluster }) => {
       expect(await readiness(cluster)).toEqual([200])
-      expect((await fetch(`${cluster.nodes[0]?.url}/kv/kv/left`)).ok).toBe(reuseCluster)
+      expect((await asOwner(`${cluster.nodes[0]?.url}/kv/kv/left`)).ok).toBe(reuseCluster)
       expect(existsSync(data)).toBe(reuseCluster)
     })
   })

@@ -34,7 +34,7 @@ async function stableLeader(cluster: Cluster, group: string): Promise<string> {
 
 async function timedWrite(url: string): Promise<{ readonly isOk: boolean; readonly seconds: number }> {
   const sentMs = performance.now()
-  const isOk = await fetch(url, { method: 'PUT', body: '1' }).then(
+  const isOk = await asOwner(url, { method: 'PUT', body: '1' }).then(
     response => response.text().then(() => response.ok),
     () => false,
   )

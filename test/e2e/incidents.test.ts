@@ -17,7 +17,7 @@ const latest = async (cluster: Cluster) => (await get<IncidentsView>(cluster, 'v
 const fact = (page: Page, name: string) => page.locator(`dt:text-is("${name}") + dd`)
 
 async function put({ nodes }: Cluster, key: string): Promise<number> {
-  const response = await fetch(`${nodes[0]?.url}/kv/kv/${key}`, {
+  const response = await asOwner(`${nodes[0]?.url}/kv/kv/${key}`, {
     method: 'PUT',
     body: '1',
     headers: { 'Content-Type': 'application/json' },

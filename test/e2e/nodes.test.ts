@@ -1,7 +1,9 @@
 /** The node pages and the map of a cluster that has a launcher. */
+
 import { expect } from '@playwright/test'
 import { release } from '../../cluster/src/config/release.ts'
 import { pages } from '../../dashboard/web/app/pages.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { checkAppearance } from './appearance.ts'
 import { test } from './cluster.ts'
 
@@ -32,7 +34,7 @@ test('in a low window, the link labels stay above the controls', async ({ page }
 })
 
 test('pages warn of a dead node, and still list the requests that it served', async ({ page, cluster }) => {
-  const response = await fetch(`${cluster.nodes[0]?.url}/kv/kv/colour`, {
+  const response = await asOwner(`${cluster.nodes[0]?.url}/kv/kv/colour`, {
     method: 'PUT',
     body: '1',
     headers: { 'Content-Type': 'application/json' },

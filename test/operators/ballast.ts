@@ -1,6 +1,8 @@
 /** Large rows that fill the small disks, and give the slow links something to carry. */
+
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
+import { asOwner } from '../as-owner.fixture.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { send, type Target } from '../processes/counted-load.fixture.ts'
 import { diskBytes } from './constraints.ts'
@@ -51,7 +53,7 @@ export async function fillDisks(target: Target): Promise<void> {
 }
 
 function put(target: Target, row: number): Promise<Response> {
-  return fetch(target.url(row) + pathOf(row), { method: 'PUT', body: JSON.stringify(contentOf(row)) })
+  return asOwner(target.url(row) + pathOf(row), { method: 'PUT', body: JSON.stringify(contentOf(row)) })
 }
 
 export async function checkBallast(target: Target): Promise<void> {

@@ -1,4 +1,5 @@
 /** Backups of a real cluster that sells, and the clusters that begin with them. */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -9,6 +10,7 @@ import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { clusterProgram } from '../../cli/src/cli-program.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, RealCluster, until } from './cluster.fixture.ts'
 import { Load, put } from './load.fixture.ts'
 
@@ -33,9 +35,9 @@ afterAll(async () => {
 test('[BU1, BU3, BU4, BU5] everything that was confirmed is in a backup, and begins one node, and five', async () => {
   const key = { 'Idempotency-Key': 'once' }
   const order = async (url: string) =>
-    (await fetch(`${url}/kv/kv/a`, { method: 'PUT', body: '1', headers: key })).json()
+    (await asOwner(`${url}/kv/kv/a`, { method: 'PUT', body: '1', headers: key })).json()
   const first = await order(cluster.url(0))
-  await fetch(`${cluster.url(0)}/kv/presence/ann`, { method: 'PUT', body: '"here"' })
+  await asOwner(`${cluster.url(0)}/kv/presence/ann`, { method: 'PUT', body: '"here"' })
   await cluster.cli('order', 'demo')
   const load = new Load('shop', cluster.url(0), { create: true })
   await load.underWay()
@@ -53,7 +55,7 @@ test('[BU1, BU3, BU4, BU5] everything that was confirmed is in a backup, and beg
       expect(other.urls).toHaveLength(Number(nodes))
       expect(await other.cli('verify')).toMatchObject({ code: 0 })
       expect(await order(other.url(0))).toEqual(first)
-      const ann = await fetch(`${other.url(0)}/kv/presence/ann`)
+      const ann = await asOwner(`${other.url(0)}/kv/presence/ann`)
       expect(await ann.json()).toMatchObject({ value: 'here' })
     } finally {
       await other.destroy()
@@ -80,7 +82,7 @@ test('[BU7, BU9, BU11] what was deleted by mistake comes back as it was a moment
   // A restore point gets its time after its cut, so the first one may have been cut before the write.
   await moment()
   const at = new Date(await moment()).toISOString()
-  await fetch(`${cluster.url(0)}/kv/kv/order`, { method: 'DELETE' })
+  await asOwner(`${cluster.url(0)}/kv/kv/order`, { method: 'DELETE' })
   await moment()
   await load.end()
 
@@ -103,7 +105,7 @@ test('[BU7, BU9, BU11] what was deleted by mistake comes back as it was a moment
   })
   const other = await RealCluster.start('--restore', backups, '--at', at, '--nodes', '1')
   onTestFinished(() => other.destroy())
-  const order = await fetch(`${other.url(0)}/kv/kv/order`)
+  const order = await asOwner(`${other.url(0)}/kv/kv/order`)
   expect(await order.json()).toMatchObject({ value: 'two bicycles' })
   expect(await other.cli('verify')).toMatchObject({ code: 0 })
 })
@@ -174,8 +176,8 @@ test('[BU8] a backup from one folder has the quorum keys, and names what the nod
   const lost = await RealCluster.start('--config', config)
   onTestFinished(() => lost.destroy())
   for (const key of ['ann', 'bob'])
-    await fetch(`${lost.url(0)}/kv/presence/${key}`, { method: 'PUT', body: '1' })
-  await fetch(`${lost.url(0)}/kv/presence/bob`, { method: 'DELETE' })
+    await asOwner(`${lost.url(0)}/kv/presence/${key}`, { method: 'PUT', body: '1' })
+  await asOwner(`${lost.url(0)}/kv/presence/bob`, { method: 'DELETE' })
   await lost.stop()
   const last = join(folder, 'last.synod')
   const lacks = expect.stringContaining('incomplete keyspaces: lone, sparse')
@@ -183,6 +185,6 @@ test('[BU8] a backup from one folder has the quorum keys, and names what the nod
   expect(await cli('verify', last)).toMatchObject({ code: 1, stderr: lacks })
   const restored = await RealCluster.start('--restore', last, '--nodes', '1')
   onTestFinished(() => restored.destroy())
-  expect(await (await fetch(`${restored.url(0)}/kv/presence/ann`)).json()).toMatchObject({ value: 1 })
-  expect((await fetch(`${restored.url(0)}/kv/presence/bob`)).status).toBe(404)
+  expect(await (await asOwner(`${restored.url(0)}/kv/presence/ann`)).json()).toMatchObject({ value: 1 })
+  expect((await asOwner(`${restored.url(0)}/kv/presence/bob`)).status).toBe(404)
 })

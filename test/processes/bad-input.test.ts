@@ -1,7 +1,9 @@
 /** Sends input that no client should send. Each is answered or cut off, and the node goes on serving. */
+
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { asOwner, ownerHeaders, withOwnerToken } from '../as-owner.fixture.ts'
 import { pollTimeoutMs } from '../timeouts.ts'
 import { cli, RealCluster } from './cluster.fixture.ts'
 import { call, Shop } from './shop.fixture.ts'
@@ -50,7 +52,7 @@ test('endless headers are refused', async () => {
 })
 
 test('a huge body is refused as too large', async () => {
-  const response = await fetch(`${cluster.url(0)}/kv/kv/big`, {
+  const response = await asOwner(`${cluster.url(0)}/kv/kv/big`, {
     method: 'PUT',
     body: JSON.stringify('x'.repeat(3_000_000)),
   })
@@ -68,7 +70,9 @@ test.for(['Content-Length', 'Transfer-Encoding'])(
         ? [bytes, body]
         : ['chunked', `${bytes.toString(16)}\r\n${body}\r\n0\r\n\r\n`]
     const head = `PUT /kv/kv/big HTTP/1.1\r\nHost: here\r\nConnection: close\r\n${framing}: ${value}\r\n\r\n`
-    expect(await raw(head + framed)).toMatch(/^HTTP\/1\.1 413 .*a body may have at most 1048576 bytes/s)
+    expect(await raw(withOwnerToken(cluster.url(0), head) + framed)).toMatch(
+      /^HTTP\/1\.1 413 .*a body may have at most 1048576 bytes/s,
+    )
   },
 )
 
@@ -77,7 +81,10 @@ test('a client that goes on sending a huge body can still read the refusal', asy
   const socket = connect(Number(port), hostname)
   onTestFinished(() => void socket.destroy())
   socket.write(
-    `PUT /kv/kv/big HTTP/1.1\r\nHost: here\r\nContent-Length: 16777216\r\n\r\n${'x'.repeat(100_000)}`,
+    withOwnerToken(
+      cluster.url(0),
+      `PUT /kv/kv/big HTTP/1.1\r\nHost: here\r\nContent-Length: 16777216\r\n\r\n${'x'.repeat(100_000)}`,
+    ),
   )
   await hears(socket, /HTTP\/1\.1 413 .*a body may have at most 1048576 bytes/s)
   socket.write('x'.repeat(16_777_216 - 100_000))
@@ -124,7 +131,9 @@ test.for([
 test.for(['/client', '/mesh'])(
   'bytes that are not a frame close a socket on %s, not the node',
   async path => {
-    const socket = new WebSocket(cluster.url(0).replace('http', 'ws') + path)
+    const socket = new WebSocket(cluster.url(0).replace('http', 'ws') + path, {
+      headers: ownerHeaders(cluster.url(0)),
+    } as never)
     await new Promise((resolve, reject) => {
       socket.onopen = resolve
       socket.onerror = reject

@@ -39,9 +39,10 @@ function link(dependency: string, folder: string) {
 }
 
 const client = `
+import { readFileSync } from 'node:fs'
 import * as library from 'synod'
 import { connect, Refused } from 'synod/client'
-const db = connect(process.argv.slice(2))
+const db = connect(process.argv.slice(2), { token: readFileSync('cluster/operator-token', 'utf8').trim() })
 const greeting: string | undefined = (await db.get<string>('kv', 'greeting'))?.value
 const error = await db.run([{ op: 'check', keyspace: 'kv', key: 'greeting', exists: false }]).catch(error => error)
 const sameClass: typeof library.Refused = Refused

@@ -1,12 +1,14 @@
 /** Writes more data than nodes have memory for. Replicated data goes to disk; other data is limited to what they can load again. */
+
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, expect, test } from 'vitest'
-import { connect, DefiniteError } from '../../cluster/src/client/index.ts'
+import { DefiniteError } from '../../cluster/src/client/index.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { until } from './cluster.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
 
@@ -29,7 +31,7 @@ test('[FU1] nodes accept as much quorum data as they can load again together; de
   })
   nodes = running
   const key = (number: number) => `${running.url(number)}/kv/memory/${number}`
-  const put = (number: number) => fetch(key(number), { method: 'PUT', body })
+  const put = (number: number) => asOwner(key(number), { method: 'PUT', body })
   await running.startAll(heap)
   let accepted = 0
   let response = await put(accepted)
@@ -50,12 +52,12 @@ test('[FU1] nodes accept as much quorum data as they can load again together; de
   for (let number = 0; number < accepted; number++) {
     // With a full heap, garbage collection can delay a vote beyond its timeout.
     await until('all nodes respond', async () => {
-      response = await fetch(key(number))
+      response = await asOwner(key(number))
       return response.status !== 503
     })
     expect(await response.json()).toMatchObject({ value })
   }
-  const client = connect(running.ids.map(id => running.url(id)))
+  const client = connectAsOwner(running.ids.map(id => running.url(id)))
   const more = () => client.put('memory', 'more', value)
   const isCapacityError = (error: unknown) =>
     error instanceof DefiniteError && error.message.startsWith('insufficientStorage')

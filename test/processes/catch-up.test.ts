@@ -1,5 +1,7 @@
 /** Readiness of a node that returns after the others have compacted their logs. */
+
 import { expect, onTestFinished, test } from 'vitest'
+import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 
 test('[ND21] /readyz is 503 during a state transfer, and 200 on the other nodes', async () => {
@@ -11,7 +13,7 @@ test('[ND21] /readyz is 503 during a state transfer, and 200 on the other nodes'
   await fault('drop', '--type', 'replica.snapshotChunk')
   await cluster.fault({ kind: 'kill', node: 'n3' })
   const body = JSON.stringify('x'.repeat(200_000))
-  const put = async () => (await fetch(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body })).ok
+  const put = async () => (await asOwner(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body })).ok
   for (let count = 0; count < 60; count++) await until('a write succeeds', put)
   for (const node of [0, 1]) {
     await until('the log is compacted', async () =>

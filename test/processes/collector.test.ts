@@ -60,7 +60,7 @@ test("an export has the caller's tracestate, its remote parent and its method", 
   const { traceId } = askedTrace()
   const parentSpanId = '1'.repeat(16)
   const headers = { traceparent: `00-${traceId}-${parentSpanId}-01`, tracestate: 'shop=7,edge=eu' }
-  await fetch(`${cluster.url(0)}/kv/kv/absent`, { method: 'HEAD', headers })
+  await asOwner(`${cluster.url(0)}/kv/kv/absent`, { method: 'HEAD', headers })
   await until('the trace is exported', async () => (await asOwner(`${other.url}/api/traces/${traceId}`)).ok)
   const { result } = (await json(`${other.url}/api/v3/traces/${traceId}`)) as {
     result: { resourceSpans: ResourceSpans[] }
@@ -78,7 +78,7 @@ test("an export has the caller's tracestate, its remote parent and its method", 
 test('an unsampled request reaches only the built-in store', async () => {
   const { traceId } = askedTrace()
   const headers = { traceparent: `00-${traceId}-${'1'.repeat(16)}-00` }
-  await fetch(`${cluster.url(0)}/kv/kv`, { headers })
+  await asOwner(`${cluster.url(0)}/kv/kv`, { headers })
   await traceAt(cluster.dashboard, traceId)
   await traceAt(other.url, await checkout())
   expect((await asOwner(`${other.url}/api/traces/${traceId}`)).ok).toBe(false)
@@ -162,7 +162,7 @@ test('the status has the reason of a store that rejects spans, and the metrics t
   await until('the status says so', async () =>
     (await cluster.cli('status')).stdout.includes('rejected some spans: the tenant is unknown'),
   )
-  const metrics = await (await fetch(`${cluster.dashboard}/metrics`)).text()
+  const metrics = await (await asOwner(`${cluster.dashboard}/metrics`)).text()
   expect(metrics).toMatch(/^synod_traces_rejected_spans_total [1-9]/m)
   other.broken = undefined
 })

@@ -2,8 +2,10 @@
  * A load whose effect is known exactly. Each client repeats a request under one idempotency key until it succeeds, so a
  * lost write and a write that ran twice both show up in the totals.
  */
+
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { asOwner } from '../as-owner.fixture.ts'
 import { type RealCluster, until } from './cluster.fixture.ts'
 import { inParallel } from './shop.fixture.ts'
 
@@ -129,7 +131,7 @@ export async function send<Body>(
   let node = firstNode
   let last = { status: 0, text: '', isJson: false }
   await until(`${path} gets a definite response`, async () => {
-    const response = await fetch(cluster.url(node++) + path, init)
+    const response = await asOwner(cluster.url(node++) + path, init)
     const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
     last = { status: response.status, text: await response.text(), isJson }
     assert.ok(last.status !== 503 && last.status !== 504, last.text)

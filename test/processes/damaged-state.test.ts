@@ -1,8 +1,9 @@
 /** Damaged state files on real nodes, after the log has been truncated. (../chaos/ damages them at random.) */
+
 import { existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
-import { connect } from '@synod/cluster/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { connectAsOwner } from '../as-owner.fixture.ts'
 import { stateFilesIn } from '../chaos/damaging.ts'
 import { until, untilNewestLevel } from './cluster.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
@@ -17,7 +18,7 @@ async function startFilled(count: number) {
   onTestFinished(() => nodes.destroy())
   await nodes.startAll()
   await untilNewestLevel(nodes.ids.map(id => nodes.data(id)))
-  const client = connect(nodes.ids.map(id => nodes.url(id)))
+  const client = connectAsOwner(nodes.ids.map(id => nodes.url(id)))
   onTestFinished(() => client.close())
   const put = (key: string) =>
     until(`${key} is written`, async () => (await client.put('kv', key, valueFor(key))) > 0)

@@ -80,7 +80,7 @@ const traceId = 'ab'.repeat(16)
 async function sendSpan(basePort: string): Promise<void> {
   const now = `${BigInt(Date.now()) * 1_000_000n}`
   const span = { traceId, spanId: 'cd'.repeat(8), name: 'buy', startTimeUnixNano: now, endTimeUnixNano: now }
-  const sent = await fetch(`${basePort}/v1/traces`, {
+  const sent = await asOwner(`${basePort}/v1/traces`, {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify({ resourceSpans: [{ scopeSpans: [{ spans: [span] }] }] }),

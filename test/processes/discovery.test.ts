@@ -1,8 +1,10 @@
 /** Nodes whose configurations name only the founding members and themselves. The tests build on each other. */
+
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, until } from './cluster.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
 
@@ -33,7 +35,7 @@ async function loseDisk(id: string, offset: number) {
   start(id, offset)
   await nodes.ready(id)
   expect(await nodes.standing(id)).toMatchObject({ amnesiac: true })
-  expect(await (await fetch(`${nodes.url(id)}/kv/kv/a`)).json()).toMatchObject({ value: 7 })
+  expect(await (await asOwner(`${nodes.url(id)}/kv/kv/a`)).json()).toMatchObject({ value: 7 })
 }
 
 async function isListed(id: string, by: string) {

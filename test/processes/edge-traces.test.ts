@@ -1,15 +1,15 @@
 /** A request can be followed from the edge of a node: by its trace id, and by the events that it caused. */
-import { type Client, connect } from '@synod/cluster/client'
+import type { Client } from '@synod/cluster/client'
 import { type Handled, type RecordingEntry, type Requested, readBlocks } from '@synod/runtime/host'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { asOwner } from '../as-owner.fixture.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 
 let cluster: RealCluster
 let db: Client
 beforeAll(async () => {
   cluster = await RealCluster.start('--nodes', '1')
-  db = connect(cluster.urls)
+  db = connectAsOwner(cluster.urls)
 })
 afterAll(async () => {
   db?.close()
@@ -41,7 +41,7 @@ async function recorded(found: (request: Requested) => boolean) {
 test('over HTTP, a request continues the trace of its caller, and causes events', async () => {
   const [traceId, parentId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331']
   const headers = { traceparent: `00-${traceId}-${parentId}-01` }
-  const response = await fetch(`${cluster.url(0)}/kv/kv/a?`, { method: 'PUT', body: '"secret"', headers })
+  const response = await asOwner(`${cluster.url(0)}/kv/kv/a?`, { method: 'PUT', body: '"secret"', headers })
   const { request, events } = await recorded(entry => entry.traceId === traceId)
   expect(request).toMatchObject({ parentId, sampled: true, status: 200, path: '/kv/kv/a', outcome: 'ok' })
   expect(request?.subject.transaction).toBeDefined()
@@ -58,7 +58,7 @@ test('over the client socket, a request has a trace, and causes events', async (
 })
 
 test('an error names its trace, over HTTP and over the client socket', async () => {
-  const response = await fetch(`${cluster.url(0)}/kv/kv/nothing`)
+  const response = await asOwner(`${cluster.url(0)}/kv/kv/nothing`)
   const { trace } = (await response.json()) as { trace: string }
   expect((await recorded(({ traceId }) => traceId === trace)).request?.outcome).toBe('not-found')
   const refused = db.run([{ op: 'check', keyspace: 'kv', key: 'c', exists: true }])

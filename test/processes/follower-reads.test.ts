@@ -1,8 +1,10 @@
 /** Follower reads on real processes: the interfaces, and a register history checked against the stated ages. */
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { RegisterOperation } from '../../cli/src/verify/checkers/history.ts'
 import { checkLinearizability } from '../../cli/src/verify/checkers/linearizability.ts'
-import { connect, IndefiniteError, Unavailable } from '../../cluster/src/client/index.ts'
+import { IndefiniteError, Unavailable } from '../../cluster/src/client/index.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 
 const anyAge = { maxAgeMs: 600_000 }
@@ -10,11 +12,11 @@ let cluster: RealCluster
 let urls: string[]
 
 async function http(url: string) {
-  const response = await fetch(url)
+  const response = await asOwner(url)
   return { ...((await response.json()) as { local?: boolean; ageMs?: number }), status: response.status }
 }
 function clientOf(url: string, deadlineMs: number) {
-  const db = connect([url], { deadlineMs })
+  const db = connectAsOwner([url], { deadlineMs })
   onTestFinished(() => db.close())
   return db
 }

@@ -1,10 +1,11 @@
 /** Clients leave a leader that is stopped with SIGSTOP, and its buffered requests change nothing when it resumes. */
+
 import { join } from 'node:path'
 import type { Leadership } from '@synod/actors'
-import { connect } from '@synod/cluster/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { Connection } from '../../cluster/src/client/connection.ts'
 import { compareLeadership } from '../../cluster/src/client/leader-reports.ts'
+import { connectAsOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import { keyOf } from './load.fixture.ts'
 
@@ -18,7 +19,7 @@ test.each([
     onTestFinished(() => cluster.destroy())
     const urls = [0, 1, 2].map(node => cluster.url(node))
     const key = await keyOf(cluster, 'kv.0')
-    const client = connect(urls, { deadlineMs: 60_000 })
+    const client = connectAsOwner(urls, { deadlineMs: 60_000 })
     const reported: Leadership[] = []
     const subscribers = urls.map(
       url =>

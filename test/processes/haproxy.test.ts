@@ -25,7 +25,7 @@ const checks: Readonly<Record<string, readonly string[]>> = {
 }
 
 let whyNot: string | undefined
-const door = createNodeServer('n1', { admin: 'admin' })
+const door = createNodeServer('n1', { admin: 'admin', isShopOpen: true })
 const folder = mkdtempSync(join(tmpdir(), 'synod-haproxy-'))
 let front = ''
 let said = ''

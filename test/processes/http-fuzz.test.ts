@@ -2,11 +2,13 @@
  * Sends every route of a real node requests drawn from the node's own OpenAPI document. There must be no 500 and no
  * crash, and each answer must match the document.
  */
+
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { asOwner, withOwnerToken } from '../as-owner.fixture.ts'
 import { pollTimeoutMs } from '../timeouts.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import {
@@ -26,7 +28,7 @@ let document: OpenApi
 beforeAll(async () => {
   cluster = await RealCluster.start('--nodes', '1')
   pids = (await cluster.nodes()).map(({ pid }) => pid)
-  document = (await (await fetch(`${cluster.url(0)}/openapi.json`)).json()) as OpenApi
+  document = (await (await asOwner(`${cluster.url(0)}/openapi.json`)).json()) as OpenApi
   for (const path of ['/stock/batch_init/5/10/1', '/payment/batch_init/5/10', '/orders/batch_init/5/5/5/1']) {
     expect((await call('POST', cluster.url(0) + path)).status).toBe(200)
   }
@@ -62,7 +64,8 @@ function requestText(
 function exchange(port: number, host: string, bytes: string | Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const received: Buffer[] = []
-    const socket = connect(port, host, () => socket.write(bytes))
+    const request = typeof bytes === 'string' ? withOwnerToken(cluster.url(0), bytes) : bytes
+    const socket = connect(port, host, () => socket.write(request))
     socket.setTimeout(pollTimeoutMs, () => socket.destroy(new Error('the node neither answers nor closes')))
     socket.on('data', data => received.push(data))
     socket.on('error', error =>
@@ -100,11 +103,6 @@ async function judge(
   responses: Readonly<Record<string, { readonly content: object }>>,
 ): Promise<void> {
   const type = response.headers.get('content-type') ?? ''
-  if (type.startsWith('text/html')) {
-    // The answer of `/`, which a parameter made of dots may lead to.
-    expect(await response.text()).toContain('<h1>Node n1</h1>')
-    return
-  }
   expect(Object.keys(responses)).toContain(String(response.status))
   expect(response.status).not.toBe(500)
   // A strange parameter may change the path to another route, which this documentation does not describe.
@@ -240,7 +238,9 @@ describe('input that is not HTTP', () => {
     const waiting = Array.from({ length: 200 }, () => connect(Number(port), hostname))
     for (const socket of waiting) {
       socket.on('error', () => undefined)
-      socket.write('POST /tx HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{')
+      socket.write(
+        withOwnerToken(cluster.url(0), 'POST /tx HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{'),
+      )
     }
     await until(
       'a request is answered beside them',

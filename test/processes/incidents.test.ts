@@ -89,7 +89,7 @@ test('a real partition and a killed node are reported as far as the records expl
   // The dashboard is cut off too, so it learns of the outage only afterwards.
   isCut = true
   for (const index of [1, 2, 3]) {
-    const metrics = async () => (await fetch(`http://127.0.0.1:${base + index}/metrics`)).text()
+    const metrics = async () => (await asOwner(`http://127.0.0.1:${base + index}/metrics`)).text()
     await expect.poll(async () => (await metrics()).match(/^synod_link_up\{.*\} 0$/gm)).toHaveLength(2)
   }
   // An idle node closes a silent connection after 5 s, and the link counts as broken 3 s later.

@@ -23,7 +23,7 @@ const run = async (...args: readonly string[]) => {
 
 async function send(url: string, method: string, path: string, body?: unknown, key?: string) {
   const headers = { 'Content-Type': 'application/json', ...(key !== undefined && { 'Idempotency-Key': key }) }
-  const response = await fetch(url + path, {
+  const response = await asOwner(url + path, {
     method,
     headers,
     ...(body !== undefined && { body: JSON.stringify(body) }),

@@ -30,7 +30,7 @@ describe('a detached cluster', () => {
     })
     const put = await cluster.cli('kv', 'put', 'a', '1')
     expect(put).toMatchObject({ code: 0, stderr: '' })
-    const get = await fetch(`${cluster.url(1)}/kv/kv/a`)
+    const get = await asOwner(`${cluster.url(1)}/kv/kv/a`)
     expect(await get.json()).toMatchObject({ value: 1 })
     await cluster.cli('fault', 'kill', 'n3')
     await cluster.cli('fault', 'reset')
@@ -61,7 +61,7 @@ describe('a detached cluster', () => {
     const links = async () =>
       (await (await asOwner(`${cluster.url(2)}/admin/links`)).json()) as { reachable: boolean }[]
     await until('n3 suspects both', async () => (await links()).every(link => !link.reachable))
-    const across = await fetch(`${cluster.url(0)}/kv/kv/b`, {
+    const across = await asOwner(`${cluster.url(0)}/kv/kv/b`, {
       method: 'PUT',
       body: '2',
       headers: { 'Content-Type': 'application/json' },
@@ -71,7 +71,7 @@ describe('a detached cluster', () => {
       'all partitions healed\nno injected faults remain\n',
     )
     await until('n3 reads the value that was written without it', async () => {
-      const read = await fetch(`${cluster.url(2)}/kv/kv/b`)
+      const read = await asOwner(`${cluster.url(2)}/kv/kv/b`)
       return read.status === 200 && ((await read.json()) as { value: unknown }).value === 2
     })
   })

@@ -143,7 +143,11 @@ export async function keyOf(cluster: Reachable, group: string): Promise<string> 
 
 export async function put(url: string, key: string, value: unknown): Promise<void> {
   const headers = { 'Content-Type': 'application/json' }
-  const response = await fetch(`${url}/kv/kv/${key}`, { method: 'PUT', headers, body: JSON.stringify(value) })
+  const response = await asOwner(`${url}/kv/kv/${key}`, {
+    method: 'PUT',
+    headers,
+    body: JSON.stringify(value),
+  })
   assert.equal(response.status, 200, `PUT ${key}: ${await response.text()}`)
 }
 
@@ -161,7 +165,7 @@ export async function fill(
     const body = JSON.stringify({ operations: keys.map(key => ({ op: 'put', keyspace: 'kv', key, value })) })
     // A busy machine may keep a group without a leader for a while.
     await until(`rows from ${from} are put`, async () => {
-      const response = await fetch(`${url}/tx`, { method: 'POST', headers, body })
+      const response = await asOwner(`${url}/tx`, { method: 'POST', headers, body })
       assert.equal(response.status, 200, await response.text())
       return true
     })

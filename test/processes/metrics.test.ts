@@ -2,12 +2,13 @@
  * The metrics of real nodes: as `promtool` wants them, as docs/reference/metrics.md describes them, and as the shipped alerts and
  * board ask for them in a real Prometheus.
  */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { connect } from '../../cluster/src/client/index.ts'
 import { startOrders } from '../../library/src/hosts/join/admin.fixture.ts'
 import { actor, connect as connectApp, feed, query, queue, saga, serve } from '../../library/src/index.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { ensureServer } from '../server-package.ts'
 import { RealCluster, root, until } from './cluster.fixture.ts'
 import { Prometheus, promtool } from './prometheus.fixture.ts'
@@ -22,8 +23,8 @@ beforeAll(async () => {
   ofApplication = await applicationMetrics()
   cluster = await RealCluster.startWithDashboard()
   const url = cluster.url(0)
-  await fetch(`${url}/kv/kv/a`, { method: 'PUT', body: '1' })
-  const client = connect([url])
+  await asOwner(`${url}/kv/kv/a`, { method: 'PUT', body: '1' })
+  const client = connectAsOwner([url])
   await client.put('kv', 'b', 2)
   client.close()
   expect(await cluster.cli('token', 'create', 'web', '--read', 'kv', '--expires', '90d')).toMatchObject({
@@ -43,7 +44,7 @@ afterAll(async () => {
   await cluster?.destroy()
 })
 
-const textOf = async (url: string) => (await fetch(url)).text()
+const textOf = async (url: string) => (await asOwner(url)).text()
 
 const Reminder = actor({
   type: 'reminders',
@@ -144,7 +145,7 @@ interface Board {
 }
 
 test('a real Prometheus finds data for each query of the board, and can judge each alert', async () => {
-  const asked = new Prometheus(await ensureServer('prometheus'), cluster.port, cluster.port + 5)
+  const asked = new Prometheus(await ensureServer('prometheus'), cluster, cluster.port + 5)
   prometheus = asked
   await until('all nodes are asked', async () => (await asked.series('up{job="synod"} == 1')) === 3)
   await until(
@@ -179,7 +180,7 @@ test('a real Prometheus finds data for each query of the board, and can judge ea
 })
 
 test('Prometheus finds a node that joins, forgets the one that it replaces, and sees all leaders', async () => {
-  prometheus ??= new Prometheus(await ensureServer('prometheus'), cluster.port, cluster.port + 5)
+  prometheus ??= new Prometheus(await ensureServer('prometheus'), cluster, cluster.port + 5)
   const asked = prometheus
   await until('n3 is scraped', async () => (await asked.series('up{node="n3"} == 1')) === 1)
   expect(await cluster.cli('replace', 'n3')).toMatchObject({ code: 0 })

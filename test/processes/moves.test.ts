@@ -36,9 +36,9 @@ async function appendOnce(url: string): Promise<unknown> {
   await until(
     'it is answered',
     async () =>
-      (await fetch(`${url}/tx`, { method: 'POST', headers, body: JSON.stringify({ operations }) })).ok,
+      (await asOwner(`${url}/tx`, { method: 'POST', headers, body: JSON.stringify({ operations }) })).ok,
   )
-  return ((await (await fetch(`${url}/kv/kv/once`)).json()) as { value: unknown }).value
+  return ((await (await asOwner(`${url}/kv/kv/once`)).json()) as { value: unknown }).value
 }
 
 test('[MV1, MV3] the commands of the page do what it says, and leave the first groups', async () => {

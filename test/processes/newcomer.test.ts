@@ -14,9 +14,14 @@ beforeAll(async () => {
 })
 afterAll(() => cluster?.destroy())
 
+const withToken = () => ({
+  ...process.env,
+  SYNOD_TOKEN: readFileSync(join(cluster.data, 'operator-token'), 'utf8').trim(),
+})
+
 test('the example of the client library runs beside a cluster', async () => {
   const example = join(root, 'library', 'examples', 'apples.ts')
-  const run = () => promisify(execFile)(process.execPath, [example, cluster.url(0)])
+  const run = () => promisify(execFile)(process.execPath, [example, cluster.url(0)], { env: withToken() })
   expect((await run()).stdout).toBe('apples 1\n')
   expect((await run()).stdout).toBe('apples 2\n')
 })
@@ -26,7 +31,10 @@ test('the program in docs/reference/client.md runs unchanged', async () => {
   const [, shown = ''] = /```ts\n([\s\S]*?)```/.exec(page) ?? []
   const ours = shown.replace(/http:\/\/127\.0\.0\.1:800\d/g, cluster.url(0))
   const args = ['--input-type=module-typescript', '--eval', ours]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: join(root, 'library') })
+  const { stdout } = await promisify(execFile)(process.execPath, args, {
+    cwd: join(root, 'library'),
+    env: withToken(),
+  })
   expect(stdout).toMatch(/^\{ value: 1, version: \d+ \}\n$/)
 })
 

@@ -1,4 +1,5 @@
 /** A plaintext cluster moves to TLS. Its nodes reach each other through recording proxies. The tests build on each other. */
+
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
@@ -11,6 +12,7 @@ import type { TlsMode } from '../../cluster/src/config/tls-files.ts'
 import { createCa, issueCertificate } from '../../cluster/src/launcher/certificates.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import type { TlsStatus } from '../../cluster/src/node/metrics/tls-metrics.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, until } from './cluster.fixture.ts'
 import { CountedLoad, send } from './counted-load.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
@@ -158,7 +160,7 @@ test('the CA is replaced under load without a restart', async () => {
 })
 
 test('status and metrics report rejected files and a near expiry', async () => {
-  const metrics = async () => (await fetch(`${nodes.url('n2')}/metrics`)).text()
+  const metrics = async () => (await asOwner(`${nodes.url('n2')}/metrics`)).text()
   const notAfter = inDays(3)
   const { cert, key } = await issueCertificate(newCa, [host], { notBefore: inDays(-90), notAfter })
   write('n2', { cert })

@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { nodeFlags } from '../../cluster/src/process/node-flags.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { sourceProgram } from '../build/programs.ts'
 import { cli, until } from './cluster.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
@@ -74,7 +75,7 @@ describe('nodes without a launcher', () => {
 
   test('[ND6] [ND7] two of three lost their data: no second history, no node is ready, and status says why', async () => {
     await nodes.startAll()
-    const put = await fetch(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })
+    const put = await asOwner(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })
     expect(put.status).toBe(200)
     await nodes.stopAll()
     renameSync(nodes.data('n1'), `${nodes.data('n1')}.away`)
@@ -96,7 +97,7 @@ describe('nodes without a launcher', () => {
     renameSync(`${nodes.data('n1')}.away`, nodes.data('n1'))
     nodes.start('n1')
     await nodes.allReady()
-    expect(await (await fetch(`${url('n2')}/kv/kv/a`)).json()).toMatchObject({ value: 1 })
+    expect(await (await asOwner(`${url('n2')}/kv/kv/a`)).json()).toMatchObject({ value: 1 })
   })
 
   test('[LV3] an emptied node has the cluster version before its actors start', async () => {
@@ -105,7 +106,7 @@ describe('nodes without a launcher', () => {
     await expect
       .poll(() => nodes.ids.map(writtenVersion))
       .toEqual([newestClusterVersion, newestClusterVersion, newestClusterVersion])
-    expect((await fetch(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })).status).toBe(200)
+    expect((await asOwner(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })).status).toBe(200)
     for (const id of ['n2', 'n3']) await nodes.stop(id)
     rmSync(nodes.data('n3'), { recursive: true })
     const waiting = nodes.start('n3')
@@ -114,7 +115,7 @@ describe('nodes without a launcher', () => {
     await nodes.stop('n3', 'SIGKILL')
     for (const id of ['n2', 'n3']) nodes.start(id)
     await nodes.allReady()
-    expect(await (await fetch(`${url('n3')}/kv/kv/a`)).json()).toMatchObject({ value: 1 })
+    expect(await (await asOwner(`${url('n3')}/kv/kv/a`)).json()).toMatchObject({ value: 1 })
     await nodes.verified()
   })
 
@@ -155,12 +156,13 @@ describe('nodes without a launcher', () => {
     expect((await fetch(`${url('n3')}/readyz`)).status).toBe(503)
   })
 
-  test('on a public address a node needs a token, which all callers must send', async () => {
+  test('[ND9] on a public address, or with an access token, the shop needs a token too', async () => {
     nodes.configure('n1', { listen: `0.0.0.0:${base + 1}` })
-    const refused = nodes.start('n1')
-    expect(await refused.ended).toBe(2)
-    expect(refused.said()).toContain('allows remote connections, and no access token is set')
-    nodes.configure('n1', { listen: `0.0.0.0:${base + 1}`, access: { tokenFile: 'token' } })
+    nodes.start('n1')
+    await until('it listens', async () => (await fetch(`${url('n1')}/healthz`)).status === 200)
+    expect((await fetch(`${url('n1')}/stock/find/1`)).status).toBe(401)
+    await nodes.stop('n1')
+    nodes.configure('n1', { access: { tokenFile: 'token' } })
     nodes.start('n1')
     await until('it listens', async () => (await fetch(`${url('n1')}/healthz`)).status === 200)
     expect((await fetch(`${url('n1')}/stock/find/1`)).status).toBe(401)
@@ -233,7 +235,7 @@ describe('nodes without a launcher', () => {
         /stopped serving requests: n3 was replaced/.test(returned.said()),
       )
       for (const path of ['/readyz', '/kv/kv/a']) {
-        const response = await fetch(url('n3') + path)
+        const response = await asOwner(url('n3') + path)
         expect([response.status, await response.text()]).toEqual([
           503,
           expect.stringContaining('drain n3 --back'),

@@ -24,11 +24,11 @@ test('[ND1] with the disk of all logs full, one node that stops ends no other', 
   for (const id of others) {
     const url = nodes.url(id)
     await nodes.reaches(id, `${id} has told of the link that it lost, in vain`, async () => {
-      const metrics = await (await fetch(`${url}/metrics`)).text()
+      const metrics = await (await asOwner(`${url}/metrics`)).text()
       return Number(/^synod_log_lines_lost_total (\d+)$/m.exec(metrics)?.[1]) > 2
     })
   }
-  const put = await fetch(`${nodes.url('n2')}/kv/kv/a`, { method: 'PUT', body: '1' })
+  const put = await asOwner(`${nodes.url('n2')}/kv/kv/a`, { method: 'PUT', body: '1' })
   expect(put.status).toBe(200)
 })
 

@@ -1,4 +1,5 @@
 /** Checks the OpenAPI document against a real node's responses, and compiles and runs a client generated from it. */
+
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
+import { asOwner, ownerHeaders } from '../as-owner.fixture.ts'
 import { RealCluster, root } from './cluster.fixture.ts'
 import { type OpenApi, routesOf } from './openapi.fixture.ts'
 
@@ -13,7 +15,7 @@ let cluster: RealCluster
 let text: string
 beforeAll(async () => {
   cluster = await RealCluster.start('--nodes', '1')
-  text = await (await fetch(`${cluster.url(0)}/openapi.json`)).text()
+  text = await (await asOwner(`${cluster.url(0)}/openapi.json`)).text()
 })
 afterAll(() => cluster?.destroy())
 
@@ -42,7 +44,10 @@ test('the response of every operation matches its schema, with no undocumented f
     const route = routes.find(({ operation }) => operation.operationId === id)
     if (route === undefined) throw new Error(`there is no operation ${id}`)
     const path = route.path.replace(/\{(\w+)\}/g, (_, name) => String(values[name] ?? 1))
-    const response = await fetch(cluster.url(0) + path, { method: route.method, body: JSON.stringify(body) })
+    const response = await asOwner(cluster.url(0) + path, {
+      method: route.method,
+      body: JSON.stringify(body),
+    })
     const [media = ''] = response.headers.get('content-type')?.split(';') ?? []
     const result = media.endsWith('json') ? await response.json() : await response.text()
     expect(response.status, `${id}: ${JSON.stringify(result)}`).toBe(status)
@@ -69,7 +74,7 @@ test('the response of every operation matches its schema, with no undocumented f
 const program = `
 import createClient from 'openapi-fetch'
 import type { operations, paths } from './synod.js'
-const api = createClient<paths>({ baseUrl: 'NODE' })
+const api = createClient<paths>({ baseUrl: 'NODE', headers: HEADERS })
 const path = { keyspace: 'kv', key: 'greeting' }
 const missing = await api.GET('/kv/{keyspace}/{key}', { params: { path } })
 const problem: string | undefined = missing.error?.type
@@ -95,7 +100,10 @@ test('a generated client compiles and runs', async () => {
   const dependencies = { 'openapi-fetch': '0.17.0', 'openapi-typescript': '7.13.0', typescript: '5.9.3' }
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type: 'module', dependencies }))
   writeFileSync(join(cwd, 'openapi.json'), text)
-  writeFileSync(join(cwd, 'client.ts'), program.replace('NODE', cluster.url(0)))
+  writeFileSync(
+    join(cwd, 'client.ts'),
+    program.replace('NODE', cluster.url(0)).replace('HEADERS', JSON.stringify(ownerHeaders(cluster.url(0)))),
+  )
   await run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund')
   await run('node_modules/.bin/openapi-typescript', 'openapi.json', '--output', 'synod.ts')
   await run(join(root, 'node_modules/.bin/tsc'), '--noEmit', '--strict', '--module', 'nodenext', 'client.ts')

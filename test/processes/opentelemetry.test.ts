@@ -31,6 +31,7 @@ const program = `
 import { createServer } from 'node:http'
 import { trace } from '@opentelemetry/api'
 import { actor, join, saga } from 'synod'
+import { readFileSync } from 'node:fs'
 import { connect } from 'synod/client'
 const [port, data, mode] = process.argv.slice(2)
 const Seat = actor({ type: 'seats', state: () => ({ holds: 0 }), on: { hold: seat => ++seat.holds } })
@@ -51,7 +52,7 @@ const routes = {
     await app.run(Order, 'now')
   },
   async '/client'() {
-    const db = connect([mode], { deadlineMs: 60000 })
+    const db = connect([mode], { token: readFileSync('cluster/operator-token', 'utf8').trim(), deadlineMs: 60000 })
     await db.put('kv', 'a', 1)
     await db.transaction(async tx => tx.put('kv', 'b', await tx.get('kv', 'a')))
     await Promise.all([db.get('kv', 'b'), db.scan('kv', 'a/'), db.delete('kv', 'a')])

@@ -2,10 +2,12 @@
  * The short form of `node test/chaos/overload.ts`: many more requests at once than may wait. Refusals are definite, and
  * nothing is done twice. When the crowd is gone, everybody is answered.
  */
+
 import { rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import { inParallel, Shop } from './shop.fixture.ts'
 
@@ -48,7 +50,7 @@ test('a crowd is refused clearly, is served exactly once, and leaves nothing beh
   expect(refused).toBeGreaterThan(0)
   expect([await shop.stock(item), await shop.credit(user)]).toEqual([0, 0])
   await until('nobody waits any longer', async () => {
-    const metrics = await (await fetch(`${cluster.url(0)}/metrics`)).text()
+    const metrics = await (await asOwner(`${cluster.url(0)}/metrics`)).text()
     expect(Number(/^synod_admission_refused_total (\d+)$/m.exec(metrics)?.[1])).toBeGreaterThanOrEqual(
       refused,
     )

@@ -1,9 +1,8 @@
 /** Networks that are cut, lossy and slow on purpose. Cuts under load are in ../chaos/. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { connect } from '@synod/cluster/client'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { asOwner } from '../as-owner.fixture.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import { historyFolder, keyOf, put, startLoad } from './load.fixture.ts'
 import { call } from './shop.fixture.ts'
@@ -26,7 +25,7 @@ test('[EX14] clients leave a leader that hears nobody, even if they have asked n
   const others = ['n1', 'n2', 'n3'].filter(id => id !== leader)
   const watcher = Number(others[0]?.slice(1)) - 1
   const key = await keyOf(cluster, 'kv.0')
-  const client = connect(
+  const client = connectAsOwner(
     [0, 1, 2].map(node => cluster.url(node)),
     { deadlineMs: 1_000, startAt: Number(leader.slice(1)) - 1 },
   )

@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ensureServer, type ServerProgram } from '../server-package.ts'
-import { root } from './cluster.fixture.ts'
+import { type RealCluster, root } from './cluster.fixture.ts'
 
 export async function promtool(
   args: readonly string[],
@@ -22,12 +22,13 @@ export class Prometheus {
   readonly #child: ChildProcess
   readonly #ended: Promise<unknown>
 
-  /** Asks the nodes on the ports after `basePort`. */
-  constructor({ path, env }: ServerProgram, basePort: number, port: number) {
+  /** Scrapes a local cluster. */
+  constructor({ path, env }: ServerProgram, { data, port: basePort }: RealCluster, port: number) {
     const shipped = join(root, 'deploy', 'prometheus')
     cpSync(join(shipped, 'alerts.yml'), join(this.#folder, 'alerts.yml'))
     const config = readFileSync(join(shipped, 'local.yml'), 'utf8')
       .replaceAll(/127\.0\.0\.1:800(\d)/g, (_, node) => `127.0.0.1:${basePort + Number(node)}`)
+      .replaceAll('../../.synod', data)
       .replaceAll('interval: 5s', 'interval: 500ms')
     const file = join(this.#folder, 'prometheus.yml')
     writeFileSync(file, config)

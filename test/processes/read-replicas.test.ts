@@ -10,11 +10,11 @@ import { Nodes } from './nodes.fixture.ts'
 
 async function put(url: string, path: string, value: number) {
   const headers = { 'Content-Type': 'application/json' }
-  return (await fetch(`${url}/kv/${path}`, { method: 'PUT', headers, body: String(value) })).status
+  return (await asOwner(`${url}/kv/${path}`, { method: 'PUT', headers, body: String(value) })).status
 }
 
 async function read(url: string, path: string, maxAgeMs: number) {
-  return (await (await fetch(`${url}/kv/${path}?maxAgeMs=${maxAgeMs}`)).json()) as {
+  return (await (await asOwner(`${url}/kv/${path}?maxAgeMs=${maxAgeMs}`)).json()) as {
     value?: number
     local?: boolean
   }

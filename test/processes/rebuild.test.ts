@@ -1,7 +1,9 @@
 /** A node whose state files are lost while its log is intact. */
+
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until, untilNewestLevel } from './cluster.fixture.ts'
 
 const nodes = ['n1', 'n2', 'n3']
@@ -9,7 +11,7 @@ const nodes = ['n1', 'n2', 'n3']
 async function truncateLog(cluster: RealCluster) {
   await untilNewestLevel(nodes.map(node => join(cluster.data, node)))
   const body = JSON.stringify('x'.repeat(200_000))
-  const put = async () => (await fetch(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body })).ok
+  const put = async () => (await asOwner(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body })).ok
   for (let count = 0; count < 60; count++) await until('a write succeeds', put)
   const compacted = async (node: number) =>
     (await cluster.groups(node)).find(group => 'base' in group && Number(group.base) > 10)?.group

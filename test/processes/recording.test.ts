@@ -1,9 +1,11 @@
 /** Traces from the recordings of a real cluster, request by request. */
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Trace } from '../../cluster/src/recording/index.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import { historyFolder } from './load.fixture.ts'
 import { keptTraces, tracesOf } from './recording.fixture.ts'
@@ -144,7 +146,7 @@ test('a request that waits for a lock says so', async () => {
 test('an attempt that was aborted and its successor are in the same trace', async () => {
   const operations = ['a', 'b', 'c', 'd'].map(key => ({ op: 'put', keyspace: 'kv', key, value: 1 }))
   const transact = (node: number, list: readonly object[]) =>
-    fetch(`${cluster.url(node)}/tx`, {
+    asOwner(`${cluster.url(node)}/tx`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ operations: list }),
@@ -195,7 +197,7 @@ test('a checkout whose leader is killed shows the wait for the next one, and the
 
 test('the retained trace of a request without a quorum is short, and names the cause', async () => {
   for (const node of ['n1', 'n2']) await cluster.fault({ kind: 'kill', node })
-  const response = await fetch(`${cluster.url(2)}/kv/kv/a`, { method: 'PUT', body: '1' })
+  const response = await asOwner(`${cluster.url(2)}/kv/kv/a`, { method: 'PUT', body: '1' })
   expect(response.status).toBeGreaterThanOrEqual(503)
   let spans: Trace['spans'] = []
   await until('the trace is retained', async () => {

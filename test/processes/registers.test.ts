@@ -3,11 +3,10 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { connect } from '@synod/cluster/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { RegisterOperation } from '../../cli/src/verify/checkers/history.ts'
 import { checkLinearizability } from '../../cli/src/verify/checkers/linearizability.ts'
-import { asOwner } from '../as-owner.fixture.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import { historyFolder } from './load.fixture.ts'
 
@@ -48,7 +47,7 @@ class Users {
   }
 
   async #use(url: string, user: number): Promise<void> {
-    const client = connect([url])
+    const client = connectAsOwner([url])
     try {
       for (let step = 1; this.#goesOn; step++) await this.#step(client, user, step)
     } finally {
@@ -56,7 +55,7 @@ class Users {
     }
   }
 
-  async #step(client: ReturnType<typeof connect>, user: number, step: number): Promise<void> {
+  async #step(client: ReturnType<typeof connectAsOwner>, user: number, step: number): Promise<void> {
     const key = keys[(user + step) % keys.length] ?? ''
     const call = performance.now()
     const done = { client: `u${user}`, key, call, outcome: 'ok' } as const
@@ -95,7 +94,7 @@ test('a dead node makes no request fail or wait for an election, and gets everyt
   await users.goOn(1_000)
   const history = await users.end()
   // Nobody could be elected: the log of the other keyspace has no leader.
-  const client = connect([cluster.url(others[0] ?? 0)], { deadlineMs: 500 })
+  const client = connectAsOwner([cluster.url(others[0] ?? 0)], { deadlineMs: 500 })
   await expect(client.put('kv', 'a', 1)).rejects.toThrow()
   client.close()
   expect(checkLinearizability(history)).toMatchObject({ verdict: 'ok', keys: keys.length })

@@ -1,4 +1,5 @@
 /** Versions, idempotency records and existing data across restores of a real node. */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -7,6 +8,7 @@ import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { savedSettings } from '../../cluster/src/launcher/data/saved-settings.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, main, RealCluster, until } from './cluster.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'))
@@ -15,7 +17,7 @@ writeFileSync(at('secret'), 'a secret of the restore test', { mode: 0o600 })
 afterAll(() => rmSync(folder, { recursive: true }))
 
 async function put(url: string, headers = {}) {
-  const response = await fetch(url, { method: 'PUT', body: '"precious"', headers })
+  const response = await asOwner(url, { method: 'PUT', body: '"precious"', headers })
   expect(response.status).toBe(200)
   return ((await response.json()) as { version: number }).version
 }
@@ -67,7 +69,7 @@ test('[BU36] --fresh keeps the data if the backup is corrupt, and replaces it ot
   const cluster = await RealCluster.start('--nodes', '1')
   onTestFinished(() => cluster.destroy())
   const statuses = () =>
-    Promise.all(['early', 'late'].map(async key => (await fetch(`${cluster.url(0)}/kv/kv/${key}`)).status))
+    Promise.all(['early', 'late'].map(async key => (await asOwner(`${cluster.url(0)}/kv/kv/${key}`)).status))
   const file = join(cluster.data, 'inside.synod')
   await put(`${cluster.url(0)}/kv/kv/early`)
   await cluster.cli('backup', file)

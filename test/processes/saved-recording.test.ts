@@ -4,11 +4,10 @@ import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connect } from '@synod/cluster/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import type { FoundRequest } from '../../cluster/src/recording/find-requests.ts'
-import { asOwner } from '../as-owner.fixture.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { cli, main, RealCluster } from './cluster.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-saved-'))
@@ -31,14 +30,14 @@ beforeAll(async () => {
     tracestate: `a=${state}`,
   }
   const send = async (method: string, path: string, value?: unknown) =>
-    (await fetch(cluster.url(0) + path, { method, headers, body: JSON.stringify(value) ?? null })).text()
+    (await asOwner(cluster.url(0) + path, { method, headers, body: JSON.stringify(value) ?? null })).text()
   await send('PUT', '/kv/kv/ann', put)
   await send('PUT', `/kv/kv/ann?token=${query}`, { deep: [nested] })
   const put2 = { op: 'put', keyspace: 'kv', key: 'ann', value: body }
   await send('POST', '/tx', { operations: [put2] })
   await send('POST', '/tx', { operations: [{ ...put2, op: refused }] })
   await send('POST', `/stock/item/create/${price}`)
-  const db = connect(cluster.urls)
+  const db = connectAsOwner(cluster.urls)
   await db.put('kv', 'ann', { value: socket })
   db.close()
   await saved(file)

@@ -1,9 +1,11 @@
 /** The only founding member of a grown cluster loses its disk, and starts while the others are down. */
+
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, until } from './cluster.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
 
@@ -11,7 +13,7 @@ let nodes: Nodes
 let later: Readonly<Record<string, string>>
 const others = ['n2', 'n3']
 
-const get = (id: string, key: string) => fetch(`${nodes.url(id)}/kv/kv/${key}`)
+const get = (id: string, key: string) => asOwner(`${nodes.url(id)}/kv/kv/${key}`)
 const has = (id: string, key: string) => until(`${id} serves ${key}`, async () => (await get(id, key)).ok)
 const moveAside = (name: string) => renameSync(nodes.data('n1'), join(nodes.folder, name))
 

@@ -2,6 +2,9 @@
  * A client of the shop that works like the public ones: one request, one answer. After a lost connection it uses the
  * next node.
  */
+
+import { isShopPath } from '../../cluster/src/node/http/shop-path.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import type { RealCluster } from './cluster.fixture.ts'
 
 export interface ShopAnswer {
@@ -10,12 +13,13 @@ export interface ShopAnswer {
   readonly headers: Headers
 }
 
+/** Calls the shop anonymously, and any other route as the cluster's owner. */
 export async function call(
   method: 'GET' | 'POST' | 'DELETE',
   url: string,
   headers: Record<string, string> = {},
 ): Promise<ShopAnswer> {
-  const response = await fetch(url, { method, headers })
+  const response = await (isShopPath(new URL(url).pathname) ? fetch : asOwner)(url, { method, headers })
   const text = await response.text()
   const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
   return { status: response.status, body: isJson ? JSON.parse(text) : text, headers: response.headers }

@@ -1,5 +1,7 @@
 /** The shop over HTTP on a real cluster: the public functional test, and refused requests. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster } from './cluster.fixture.ts'
 import { Shop } from './shop.fixture.ts'
 
@@ -126,7 +128,7 @@ test('[GW11] one Idempotency-Key is one transaction, whichever groups the reques
   const elsewhere = { op: 'check', keyspace: 'stock', key: 'nothing/count', exists: false }
   let time = 0
   const run = (operations: readonly object[]) =>
-    fetch(`${cluster.url(time++)}/tx`, {
+    asOwner(`${cluster.url(time++)}/tx`, {
       method: 'POST',
       headers: { 'Idempotency-Key': 'one' },
       body: JSON.stringify({ operations }),
@@ -136,7 +138,7 @@ test('[GW11] one Idempotency-Key is one transaction, whichever groups the reques
   expect(await (await run([write])).json()).toEqual(first)
   expect((await run([elsewhere, write])).status).toBe(422)
   expect((await run([write, elsewhere])).status).toBe(422)
-  expect(await (await fetch(`${cluster.url(1)}/tx/${first.id}`)).json()).toMatchObject({
+  expect(await (await asOwner(`${cluster.url(1)}/tx/${first.id}`)).json()).toMatchObject({
     status: 'committed',
   })
   expect(await shop.must(shop.get('/kv/kv/keyed'))).toMatchObject({ value: 5 })

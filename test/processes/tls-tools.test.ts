@@ -4,10 +4,9 @@ import { once } from 'node:events'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { connect } from '../../cluster/src/client/index.ts'
 import { trustCaFile } from '../../cluster/src/config/tls-client.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import { asOwner } from '../as-owner.fixture.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { cli, main, RealCluster } from './cluster.fixture.ts'
 
 let cluster: RealCluster
@@ -57,7 +56,7 @@ async function checkDashboard(output: string) {
 }
 
 test('the client and the commands work, by data folder or by port', async () => {
-  const client = connect(cluster.urls, { ca: readFileSync(path('tls/ca.crt')) })
+  const client = connectAsOwner(cluster.urls, { ca: readFileSync(path('tls/ca.crt')) })
   onTestFinished(() => client.close())
   await client.put('kv', 'greeting', 'hello')
   for (const port of [cluster.port, cluster.port + 1]) {
@@ -74,7 +73,7 @@ test('the client and the commands work, by data folder or by port', async () => 
 test('a plaintext URL is rejected with the remedy', async () => {
   const url = cluster.url(0).replace('https', 'http')
   expect((await cli('status', '--url', url)).stderr).toContain('https')
-  const client = connect([url], { deadlineMs: 100 })
+  const client = connectAsOwner([url], { deadlineMs: 100 })
   onTestFinished(() => client.close())
   await expect.poll(() => client.get('kv', 'greeting').catch(String)).toContain('requires TLS')
 })
@@ -108,7 +107,7 @@ test('a token with keyspace permissions runs data commands with --url', async ()
 test('an emptied node and a joined node have certificates', async () => {
   await cluster.loseDisk('n2')
   await succeeds('join')
-  expect(await (await fetch(`https://127.0.0.1:${cluster.port + 4}/kv/kv/greeting`)).text()).toContain(
+  expect(await (await asOwner(`https://127.0.0.1:${cluster.port + 4}/kv/kv/greeting`)).text()).toContain(
     'hello',
   )
 })

@@ -2,9 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connect } from '@synod/cluster/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { asOwner } from '../as-owner.fixture.ts'
+import { asOwner, connectAsOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until, untilNewestLevel } from './cluster.fixture.ts'
 import { Shop } from './shop.fixture.ts'
 import { type JaegerSpan, type JaegerTrace, OtherStore, traceAt } from './trace.fixture.ts'
@@ -20,7 +19,7 @@ beforeAll(async () => {
   writeFileSync(config, `keyspaces: { ${keyspaces} }`)
   cluster = await RealCluster.startWithDashboard('--config', config, '--otlp', backend.url)
   for (const keyspace of ['kv', 'vr', 'quorum'])
-    await until(keyspace, async () => (await fetch(`${cluster.url(0)}/kv/${keyspace}`)).ok)
+    await until(keyspace, async () => (await asOwner(`${cluster.url(0)}/kv/${keyspace}`)).ok)
   // Until a new cluster has raised its version, the leader serves follower reads (FR6).
   await untilNewestLevel(['n1', 'n2', 'n3'].map(node => join(cluster.data, node)))
 })
@@ -34,7 +33,7 @@ const tag = ({ tags }: JaegerSpan, name: string) => tags.find(({ key }) => key =
 const sent: { name: string; traceId: string; roles: readonly string[] }[] = []
 
 async function send(node: number, method: string, path: string, roles: readonly string[], body?: unknown) {
-  const response = await fetch(cluster.url(node) + path, { method, body: JSON.stringify(body) ?? null })
+  const response = await asOwner(cluster.url(node) + path, { method, body: JSON.stringify(body) ?? null })
   const text = await response.text()
   expect(response.status, `${method} ${path}: ${text}`).toBe(200)
   const traceId = response.headers.get('traceparent')?.split('-')[1] ?? ''
@@ -138,7 +137,7 @@ test('every route has one root and the spans of its roles, through each node and
   }
   // A follower that stalls for a second is rightly marked as missing, so one complete trace of each route suffices.
   expect(complete).toEqual(routes)
-  const { paths } = (await (await fetch(`${cluster.url(0)}/openapi.json`)).json()) as { paths: object }
+  const { paths } = (await (await asOwner(`${cluster.url(0)}/openapi.json`)).json()) as { paths: object }
   const documented = Object.entries(paths)
     .filter(([path]) => /^\/(kv|tx|orders|stock|payment)\b/.test(path))
     .flatMap(([path, methods]) =>
@@ -160,7 +159,7 @@ test('concurrent quorum writes share their rounds, and each has the calls in its
 })
 
 test('calls on the client socket follow the RPC conventions', async () => {
-  const db = connect([cluster.url(1)])
+  const db = connectAsOwner([cluster.url(1)])
   for (const keyspace of ['kv', 'vr', 'quorum']) {
     await db.put(keyspace, 'socket', 1)
     await db.get(keyspace, 'socket')

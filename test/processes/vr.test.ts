@@ -1,6 +1,8 @@
 /** The shop and the operator's commands on Viewstamped Replication. The tests share one cluster, and run in order. */
+
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, RealCluster, until } from './cluster.fixture.ts'
 import { historyFolder, put, startLoad } from './load.fixture.ts'
 
@@ -51,7 +53,7 @@ test('a backup and the folder of a single node both restore on VR', async () => 
   for (const value of ['backup', 'salvage']) {
     const restored = await RealCluster.start('--restore', join(folder, `${value}.synod`), '--nodes', '1')
     onTestFinished(() => restored.destroy())
-    expect(await (await fetch(`${restored.url(0)}/kv/kv/last`)).json()).toMatchObject({ value })
+    expect(await (await asOwner(`${restored.url(0)}/kv/kv/last`)).json()).toMatchObject({ value })
     expect((await restored.cli('shards')).stdout).toMatch(/kv\.0 .* vr /)
     await restored.verified()
   }

@@ -1,7 +1,9 @@
 /** A cluster without the shop. */
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, RealCluster } from './cluster.fixture.ts'
 import { historyFolder } from './load.fixture.ts'
 
@@ -15,17 +17,14 @@ afterAll(() => cluster?.destroy())
 
 async function send(method: string, path: string, body?: unknown) {
   const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': path }
-  const response = await fetch(cluster.url(0) + path, { method, headers, body: JSON.stringify(body) })
+  const response = await asOwner(cluster.url(0) + path, { method, headers, body: JSON.stringify(body) })
   return { status: response.status, body: (await response.json()) as unknown }
 }
 const put = () => send('PUT', '/kv/kv/a', 1)
 const add = () =>
   send('POST', '/tx', { operations: [{ op: 'add', keyspace: 'kv', key: 'n', amount: 1, initial: 0 }] })
 
-test('it has no routes of the shop, and no page tries one', async () => {
-  const page = await fetch(cluster.url(0), { headers: { Accept: 'text/html' } })
-  const text = await page.text()
-  expect([text.includes('/kv/kv/greeting'), text.includes('/payment')]).toEqual([true, false])
+test('it has no routes of the shop', async () => {
   for (const path of ['/orders/create/1', '/stock/item/create/5', '/payment/create_user']) {
     expect(await send('POST', path)).toMatchObject({ status: 404 })
   }
@@ -41,6 +40,6 @@ test('writes under an Idempotency-Key happen once, also across a restart', async
   const again = await cli('start', '--detach', '--json', '--config', config, ...where)
   expect(again).toMatchObject({ code: 0, stderr: '' })
   expect([await put(), await add()]).toEqual(first)
-  const value = await fetch(`${cluster.url(0)}/kv/kv/n`)
+  const value = await asOwner(`${cluster.url(0)}/kv/kv/n`)
   expect(await value.json()).toMatchObject({ value: 1 })
 })

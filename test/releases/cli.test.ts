@@ -74,9 +74,6 @@ test('the configurations of the manual are valid', () => {
 
 test('the client library works', async () => {
   await outputOf(runProgram(join(import.meta.dirname, 'client.ts'), source, ...cluster.urls))
-  const apples = join(source, 'cluster/examples/apples.ts')
-  for (const count of [1, 2])
-    expect(await outputOf(runProgram(apples, ...cluster.urls))).toBe(`apples ${count}\n`)
 })
 
 test('with a URL, commands find their token', async () => {

@@ -1,14 +1,16 @@
 /** Uses the client library of a release as its guide shows: `node client.ts SOURCE URL…`. */
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type * as Library from '../../cluster/src/client/index.ts'
+import { ownerToken } from '../as-owner.fixture.ts'
 
 const [source = '', ...urls] = process.argv.slice(2)
 const { connect, DefiniteError, Refused } = (await import(
   join(source, 'cluster/src/client/index.ts')
 )) as typeof Library
 
-const db = connect(urls, { deadlineMs: 30_000 })
+const db = connect(urls, { token: ownerToken(...urls), deadlineMs: 30_000 })
 await db.put('kv', 'a', 1)
 const { value, version } = (await db.get('kv', 'a')) ?? {}
 assert.deepEqual([value, typeof version], [1, 'number'])

@@ -1,5 +1,8 @@
 /** What the clients of a released program knew when it was killed. It is packed with the folder that they wrote. */
+
 import type { Constraint } from '@synod/library'
+import { isShopPath } from '../../cluster/src/node/http/shop-path.ts'
+import { ownerHeaders } from '../as-owner.fixture.ts'
 import type { JobName } from './depot.ts'
 import type { WrittenJob } from './depot-jobs.ts'
 import type { WrittenRuns } from './forum-runs.ts'
@@ -14,7 +17,7 @@ export interface Exchange {
   readonly path: string
   /** The `Idempotency-Key`. */
   readonly key?: string
-  /** The bearer token. */
+  /** The bearer token. Default: none for the shop, and otherwise that of the cluster's owner. */
   readonly token?: string
   readonly body?: unknown
   readonly status: number
@@ -66,6 +69,7 @@ export const noKeepAlive = { Connection: 'close' } as const
 export async function ask(url: string, { method, path, key, token, body }: Asked): Promise<Exchange> {
   const headers = {
     ...noKeepAlive,
+    ...(!isShopPath(path.replace(/\?.*/, '')) && ownerHeaders(url)),
     ...(token !== undefined && { Authorization: `Bearer ${token}` }),
     ...(key !== undefined && { 'Idempotency-Key': key }),
     ...(body !== undefined && { 'Content-Type': 'application/json' }),

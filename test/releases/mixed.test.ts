@@ -1,4 +1,5 @@
 /** Nodes of the previous release and of the current code in one cluster. The tests of a suite continue each other. */
+
 import { execFile } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,6 +8,7 @@ import { clusterVersions, newestClusterVersion } from '@synod/runtime/host'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli, main, until } from '../processes/cluster.fixture.ts'
 import { CountedLoad } from '../processes/counted-load.fixture.ts'
 import { type Load, startLoad } from '../processes/load.fixture.ts'
@@ -115,19 +117,17 @@ describe('an upgrade', () => {
     await nodes.verified()
   })
 
-  test('scripts get the same from both, and only /admin needs a token', async () => {
-    await fetch(`${nodes.url(0)}/kv/kv/a`, { method: 'PUT', body: '1' })
-    const forClients = ['/', '/healthz', '/readyz', '/kv/kv/a', '/kv/kv', '/openapi.json']
+  test('scripts with a token get the same from both', async () => {
+    await asOwner(`${nodes.url(0)}/kv/kv/a`, { method: 'PUT', body: '1' })
+    const forClients = ['/healthz', '/readyz', '/kv/kv/a', '/kv/kv', '/openapi.json']
     const forAdmins = ['status', 'links', 'groups', 'map', 'log/kv.0'].map(name => `/admin/${name}`)
     for (const path of [...forClients, ...forAdmins]) {
-      const answers = [old, 'n1'].map(id => fetch(nodes.url(id) + path).then(({ status }) => status))
-      expect(await Promise.all(answers), path).toEqual(forAdmins.includes(path) ? [401, 401] : [200, 200])
       const fields = async (id: string) => fieldsOf(await nodes.admin(new URL(path, nodes.url(id))))
       // Some appear when a node has measured them.
       await expect.poll(async () => missing(await fields(old), await fields('n1'))).toEqual([])
     }
     const metrics = async (id: string) =>
-      new Set((await (await fetch(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
+      new Set((await (await asOwner(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
     expect(missing(await metrics(old), await metrics('n1'))).toEqual([
       '# TYPE synod_rollback_heap_bytes gauge',
     ])
@@ -230,7 +230,7 @@ describe('a disk that is lost during finalization', () => {
   test('[LV2, LV3] is replaced by an empty one, and no write is lost', async () => {
     const versionUrl = (id: string) => new URL('/admin/level', nodes.url(id))
     const clusterVersionOf = (id: string) => nodes.admin(versionUrl(id))
-    const put = (key: string) => fetch(`${nodes.url('n1')}/kv/kv/${key}`, { method: 'PUT', body: key })
+    const put = (key: string) => asOwner(`${nodes.url('n1')}/kv/kv/${key}`, { method: 'PUT', body: key })
     for (const id of nodes.ids)
       await expect.poll(() => clusterVersionOf(id)).toMatchObject({ level: previous.clusterVersion })
     expect((await put('1')).ok).toBe(true)
@@ -250,7 +250,7 @@ describe('a disk that is lost during finalization', () => {
       await expect.poll(() => clusterVersionOf(id)).toMatchObject({ level: newestClusterVersion })
     await leadAll(nodes, 'n3')
     for (const key of ['1', '2'])
-      expect(await (await fetch(`${nodes.url('n3')}/kv/kv/${key}`)).json()).toMatchObject({
+      expect(await (await asOwner(`${nodes.url('n3')}/kv/kv/${key}`)).json()).toMatchObject({
         value: Number(key),
       })
     await nodes.verified()

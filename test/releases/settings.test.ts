@@ -27,8 +27,7 @@ test('a folder of the last release keeps its settings without --config, and beco
 
   for (const flags of [[], ['--fresh', '--nodes', '1']]) {
     await cluster.start(...flags)
-    const forwarded = await fetch(`${cluster.url(0)}/kv/kv`, { headers: { 'x-forwarded-for': '192.0.2.1' } })
-    expect(forwarded.status).toBe(401)
+    expect((await fetch(`${cluster.url(0)}/stock/find/1`)).status).toBe(401)
     expect((await cluster.cli('status')).stdout).toMatch(/^backup /m)
     await cluster.stop()
     const own = [...readdirSync(data), ...readdirSync(join(data, 'n1')).map(name => join('n1', name))]

@@ -1,4 +1,5 @@
 /** Lets a released cluster with the shop work, kills it in the middle, and returns what its clients knew. */
+
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { connect } from '../../cluster/src/client/index.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { ownerToken } from '../as-owner.fixture.ts'
 import { RealCluster, until } from '../processes/cluster.fixture.ts'
 import { Shop } from '../processes/shop.fixture.ts'
 import { outputOf } from './commands.ts'
@@ -239,7 +241,7 @@ async function writeValues(cluster: RealCluster, shop: Shop, user: string): Prom
 /** A transaction of more than 2 MB, which only the client library can send. Its row is stored apart from the others. */
 async function writeLargeRow(cluster: RealCluster, library: string): Promise<Exchange[]> {
   const client = (await import(library)) as { connect: typeof connect }
-  const db = client.connect(cluster.urls)
+  const db = client.connect(cluster.urls, { token: ownerToken(...cluster.urls) })
   const keys = ['large/a', 'large/b', 'large/c']
   await db.run(keys.map(key => ({ op: 'put', keyspace: 'kv', key, value: key.repeat(130_000) })))
   db.close()

@@ -20,6 +20,12 @@ export class NotSent extends Error {
   }
 }
 
+export class NotRunning extends NotSent {
+  constructor() {
+    super('its process is not running')
+  }
+}
+
 /** The entry point responds, but its node ignores `Synod-Node`. */
 export class CannotRelay extends Error {
   constructor(entry: string) {

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { clusterLine } from '@synod/cluster/config/command.ts'
 import { isLoopback } from '@synod/cluster/config/endpoint.ts'
 import { advertisedNodes, handshakeProblem, trustCaFile } from '@synod/cluster/config/tls-client.ts'
-import { readRunning } from '@synod/cluster/launcher/running.ts'
+import { type RunningCluster, readRunning } from '@synod/cluster/launcher/running.ts'
 import { adminToken } from '@synod/cluster/node/http/auth/access.ts'
 import { relayHeaders } from '@synod/cluster/node/http/relay-headers.ts'
 import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
@@ -66,7 +66,6 @@ export async function findCluster(options: WhereOptions, { isDataOnly = false } 
     addRoutes(url, found.nodes)
     return found
   }
-  setEntryPoints([])
   const data = dataFolder(options)
   const running = readRunning(data)
   if (running === undefined) {
@@ -82,8 +81,18 @@ export async function findCluster(options: WhereOptions, { isDataOnly = false } 
     )
   }
   trustCaFile(caFile ?? running.caFile, caSetting)
+  setEntryPoints([], { isVacant: url => isVacant(readRunning(data) ?? running, url) })
   const launcher = running.launcherUrl ?? running.dashboard
   return { nodes: running.nodes, launcher, token: token ?? running.adminToken }
+}
+
+/** [ND12] Whether the URL is that of a process of this cluster that has exited. Any user may have taken its port. */
+function isVacant({ nodes, launcher, launcherUrl, adminToken }: RunningCluster, url: string): boolean {
+  const owner = [...nodes, { url: launcherUrl, process: launcher }].find(
+    server => URL.parse(server.url)?.host === new URL(url).host,
+  )
+  // With a full disk, the launcher cannot record that it has restarted a node.
+  return owner !== undefined && !isAlive(owner.process) && tokenOf(url) !== adminToken
 }
 
 async function tokenFrom(secretFile: string | undefined): Promise<string | undefined> {
@@ -98,11 +107,18 @@ export function tokenOf(url: string): string | undefined {
   return localServer(url)?.token
 }
 
+/** [ND12] Pass a URL from `serverUrl`, because `localhost` may also resolve to an address that another user has taken. */
 export function localServer(url: string): ReturnType<typeof serverAt> {
   const { hostname, port, protocol } = new URL(url)
-  if (!isLoopback(hostname.replace(/^\[|\]$/g, ''))) return undefined
-  return serverAt(Number(port) || (protocol === 'https:' ? 443 : 80))
+  const server = serverAt(Number(port) || (protocol === 'https:' ? 443 : 80))
+  const { address = '127.0.0.1' } = server ?? {}
+  const host = hostname === 'localhost' ? loopbackOf(address) : hostname.replace(/^\[|\]$/g, '')
+  const isWildcard = address === '::' || (address === '0.0.0.0' && host !== '::1')
+  return host === address || (isWildcard && isLoopback(host)) ? server : undefined
 }
+
+/** The address that `localhost` must mean to reach a server that listens on `address`. */
+const loopbackOf = (address: string | undefined): string => (address === '::1' ? address : '127.0.0.1')
 
 /** The options with which another command finds the same cluster. */
 export function sameCluster({ url, data, secretFile, caFile, tlsServerName }: WhereOptions): string[] {
@@ -127,11 +143,14 @@ export function urlOf(text: string): string {
 /** As `urlOf`, but the default scheme is that of a local TLS server, or else https with `preferTls`. */
 export function serverUrl(text: string, preferTls = false): string {
   const url = urlOf(text)
-  if (/^https?:\/\//.test(text)) return url
-  const tls = localServer(url)?.tls
+  const server = localServer(url)
+  const tls = server?.tls
   // In the mode `allow`, other nodes may not serve TLS yet.
   const isSecure = tls === undefined ? preferTls : tls.mode !== 'allow'
-  return isSecure ? url.replace(/^http:/, 'https:') : url
+  const full = isSecure && !/^https?:\/\//.test(text) ? url.replace(/^http:/, 'https:') : url
+  // With TLS, the certificate identifies the server, and it may cover only the name.
+  if (server === undefined || full.startsWith('https:')) return full
+  return full.replace(/(?<=^http:\/\/)localhost\b/i, server.address === '::1' ? '[::1]' : '127.0.0.1')
 }
 
 async function findByUrl(url: string, token: string | undefined, isDataOnly: boolean): Promise<FoundCluster> {
@@ -221,7 +240,8 @@ export function wasNotSent(failure: Failure): boolean {
 const remedies: Readonly<Record<string, string>> = {
   'urn:synod:problem:unavailable': '; no changes were applied; try again',
   'urn:synod:problem:overloaded': '; no changes were applied; try again later',
-  'urn:synod:problem:unauthorized': "; add --secret-file <file>, with the cluster's secret",
+  'urn:synod:problem:unauthorized':
+    "; pass it to commands in SYNOD_TOKEN, or add --secret-file <file>, with the cluster's secret",
 }
 
 /** These come from wrong input on the command line. */

@@ -21,7 +21,12 @@ beforeEach(() => {
 
 function publish(port: number, token: string, folder: string): string {
   const url = `http://127.0.0.1:${port}/_synod`
-  onTestFinished(leaveToken(port, token, expect.unreachable, undefined, { url, cwd: join(home, folder) }))
+  onTestFinished(
+    leaveToken({ address: '127.0.0.1', port }, token, expect.unreachable, undefined, {
+      url,
+      cwd: join(home, folder),
+    }),
+  )
   return url
 }
 

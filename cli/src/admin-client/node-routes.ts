@@ -18,6 +18,7 @@ import {
   isNodeLocal,
   jsonOf,
   type NodeRequest,
+  NotRunning,
   NotSent,
   onlyNodeAt,
   reasonOf,
@@ -95,6 +96,7 @@ class NodeRoutes {
 
   async clientNodes<Node extends NodeAt>(nodes: readonly Node[], headers: Headers): Promise<readonly Node[]> {
     const checks = nodes.map(async ({ url }): Promise<void> => {
+      if (isUnowned(url)) throw new NotRunning()
       const member = this.#members.get(normalized(url))
       if (member === undefined || this.#entries.includes(member.url)) return
       await firstRoute([probe => this.#probeDirect(member, probe)], headers)
@@ -108,6 +110,7 @@ class NodeRoutes {
 
   /** An entry point that is not a base port, which has no client socket. */
   async #entryNode(headers: Headers): Promise<string> {
+    if (this.#entries.length === 0) throw new Failure('no node of the cluster is running')
     const candidates = this.#entries.map(base => async (probe: NodeRequest): Promise<Route> => {
       const { node } = await jsonOf(await fetchBalanced(base, anyNode, probe))
       if (node === undefined) throw new Error(`${base} is not a node's port, which this operation requires`)
@@ -185,7 +188,7 @@ class NodeRoutes {
 
   /**
    * Checks the node's name and cluster ID before it sends the token. Behind a tunnel, a loopback address may belong to
-   * another cluster, which accepts local writes without a token. If either ID is unknown, the node must accept the token.
+   * another cluster. If either ID is unknown, the node must accept the token.
    */
   async #probeDirect({ id, url }: Member, probe: NodeRequest): Promise<Route> {
     const health = await fetchNode(url, anyNode, { ...probe, path: '/healthz', headers: new Headers() })
@@ -253,17 +256,20 @@ function normalized(url: string): string {
 }
 
 let routes = new NodeRoutes([], false)
+const never = (_url: string): boolean => false
+let isUnowned = never
 
 /**
  * Replaces the routes of this process. Without entry points, every request goes to its URL. `prefersDirect` suits a
- * long-running process, whose traffic should not depend on one node.
+ * long-running process, whose traffic should not depend on one node. Nothing is sent to a URL for which `isVacant` is true.
  */
 export function setEntryPoints(
   urls: readonly string[],
-  { prefersDirect = false, tlsServerName = process.env.SYNOD_TLS_SERVER_NAME } = {},
+  { prefersDirect = false, isVacant = never, tlsServerName = process.env.SYNOD_TLS_SERVER_NAME } = {},
 ): void {
   expectServerName(urls, tlsServerName)
   routes = new NodeRoutes(urls, prefersDirect)
+  isUnowned = isVacant
 }
 
 /** Adds the nodes that an entry point or a known node has listed. */
@@ -272,6 +278,7 @@ export function addRoutes(sourceUrl: string, nodes: readonly NodeAt[]): void {
 }
 
 export function routedFetch(url: string | URL, init: Omit<NodeRequest, 'path'>): Promise<Response> {
+  if (isUnowned(String(url))) return Promise.reject(new NotRunning())
   return routes.send(URL.parse(String(url))?.href ?? '', init) ?? fetch(url, init)
 }
 

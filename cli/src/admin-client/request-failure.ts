@@ -1,11 +1,11 @@
 /** A failed request to a node, with the facts on which callers decide. */
 import { Failure } from '@synod/cluster/process/failure.ts'
-import { NotSent } from './entry-point.ts'
+import { NotRunning, NotSent } from './entry-point.ts'
 
 export interface RequestFacts {
   /** The request failed before anything was sent. */
   readonly wasNotSent?: boolean
-  /** Nothing listens at the address. */
+  /** The server does not listen at the address. */
   readonly isConnectionRefused?: boolean
   /** A node reported an unknown outcome, or an earlier request of the same command had one. */
   readonly isOutcomeUnknown?: boolean
@@ -29,6 +29,7 @@ export function factsOf(error: unknown): RequestFacts {
 /** For an error of `fetch`, whose cause is the error of the socket. */
 export function networkFacts(error: unknown): RequestFacts {
   if (!(error instanceof Error)) return {}
+  if (error instanceof NotRunning) return { wasNotSent: true, isConnectionRefused: true }
   if (error instanceof NotSent) return { ...networkFacts(error.cause), wasNotSent: true }
   const { code } = error as NodeJS.ErrnoException
   if (code === 'ECONNREFUSED') return { wasNotSent: true, isConnectionRefused: true }

@@ -8,13 +8,11 @@ import type { DashboardSettings } from '@synod/cluster/launcher/dashboard-settin
 import { dashboardFiles } from '@synod/cluster/launcher/data/dashboard-files.ts'
 import { dashboardFolder } from '@synod/cluster/launcher/data/data-folder.ts'
 import { tryPort } from '@synod/cluster/launcher/port.ts'
-import { checkListenAddress } from '@synod/cluster/node/http/auth/listen-check.ts'
 import { logToStderr } from '@synod/cluster/text/printable.ts'
-import type { Command } from 'commander'
 import { localServer, serverUrl, urlOf } from '../admin-client/find-cluster.ts'
 import { localApplicationUrls } from '../admin-client/local-application.ts'
 import { tlsServerNameOption } from '../admin-client/tls-server-name.ts'
-import { within, withToken } from '../program/arguments.ts'
+import { within } from '../program/arguments.ts'
 import { type CommandDefinition, usageError } from '../program/command.ts'
 import {
   chooseDataFolder,
@@ -32,7 +30,6 @@ interface Options extends TlsOptions {
   readonly secretFile?: string
   readonly acceptedSecretFile?: string | undefined
   readonly tokenFile?: string
-  readonly requireToken?: true
   readonly host: string
   readonly port: number
   readonly otlpPort?: number
@@ -52,8 +49,7 @@ export const dashboard: CommandDefinition = {
       )
       .option('--secret-file <file>', 'file with the cluster secret; not needed for your own local nodes')
       .option('--accepted-secret-file <file>', 'file with a second secret to accept during a rotation')
-      .option('--token-file <file>', 'file with an access token; all clients then need a token')
-      .option('--require-token', 'require a token from all callers, also without --token-file')
+      .option('--token-file <file>', 'file with an access token for clients')
       .option('--host <address>', 'address to listen on', '127.0.0.1')
       .option('--port <port>', 'port to listen on', within(1, 65_535), firstPort)
       .option('--otlp-port <port>', 'additional port for receiving OpenTelemetry traces', within(1, 65_535))
@@ -62,7 +58,7 @@ export const dashboard: CommandDefinition = {
       .option('--otlp <url>', 'also export traces to this OTLP endpoint, such as Jaeger')
       .option('--jaeger <url>', 'URL of the Jaeger UI that the dashboard links to', urlOf)
       .option(...tlsServerNameOption)
-    tlsOptions(command).action((options: Options, command: Command) => act(options, withToken(command)))
+    tlsOptions(command).action((options: Options) => act(options))
   },
 }
 
@@ -76,12 +72,11 @@ const nodesOf = (text: string, preferTls: boolean): DashboardSettings['nodes'] =
     return { id: new URL(url).host, url }
   })
 
-async function act(options: Options, remedy: string): Promise<void> {
+async function act(options: Options): Promise<void> {
   const { host, port, otlpPort } = options
   const data = chooseDataFolder(options.data, logToStderr)
   const settings = settingsOf({ ...options, data })
   if (settings.tls !== undefined) await loadTls(settings.tls)
-  if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
   // A repeated command must fail before it replaces the settings of the dashboard that is running.
   await tryPort(host, port)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
@@ -134,7 +129,6 @@ function settingsOf({
   return {
     ...own,
     launcher: undefined,
-    requireToken: files.requireToken,
     nodes,
     secretFile,
     usesLocalTokens,

@@ -71,7 +71,7 @@ export function tokenFor(options: TokenOptions): string {
   if (options.url === undefined) {
     return adminToken(readFileSync(settingsIn(dataFolder(options)).secretFile, 'utf8').trim())
   }
-  const url = urlOf(options.url)
+  const url = serverUrl(options.url)
   const token = tokenOf(url)
   if (token !== undefined) return token
   throw new Failure(

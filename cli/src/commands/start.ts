@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
 import type { Restore } from '@synod/cluster/backup/restore.ts'
 import { isBucket } from '@synod/cluster/config/backup.ts'
-import { clusterLine, isInstalled, quoted } from '@synod/cluster/config/command.ts'
+import { clusterLine, isInstalled } from '@synod/cluster/config/command.ts'
 import { type ClusterConfig, loadClusterConfig } from '@synod/cluster/config/config.ts'
 import { ConfigError } from '@synod/cluster/config/config-error.ts'
 import { isLoopback } from '@synod/cluster/config/endpoint.ts'
@@ -18,6 +18,7 @@ import {
   launcherLog,
   readLayout,
   refuseStrangers,
+  tokenFile,
   usualPort,
 } from '@synod/cluster/launcher/data/data-folder.ts'
 import { Replacement } from '@synod/cluster/launcher/data/replacement.ts'
@@ -28,7 +29,6 @@ import type { FromDetached, ToDetached } from '@synod/cluster/launcher/main.ts'
 import { openOutput } from '@synod/cluster/launcher/output-file.ts'
 import { type RunningCluster, stillStarting } from '@synod/cluster/launcher/running.ts'
 import { endedEarly, runUntil, untilSignal } from '@synod/cluster/launcher/signals.ts'
-import { checkListenAddress } from '@synod/cluster/node/http/auth/listen-check.ts'
 import { loginLink } from '@synod/cluster/node/http/auth/signed-sessions.ts'
 import { exitCode, Failure, writableFolder } from '@synod/cluster/process/failure.ts'
 import { duration } from '@synod/cluster/text/format.ts'
@@ -47,7 +47,7 @@ import {
   usualData,
 } from '../admin-client/paths.ts'
 import { type AppFlags, appOf } from '../program/app-options.ts'
-import { moment, wholeNumber, within, withToken } from '../program/arguments.ts'
+import { moment, wholeNumber, within } from '../program/arguments.ts'
 import { outliveReader } from '../program/closed-pipe.ts'
 import type { CommandDefinition } from '../program/command.ts'
 import { colour, print, printError, printJson } from '../program/output.ts'
@@ -102,7 +102,7 @@ export const start: CommandDefinition = {
         wholeNumber,
       )
       .option('--host <address>', 'address to listen on (default: 127.0.0.1)')
-      .option('--token-file <file>', 'file with an access token; all clients then need a token')
+      .option('--token-file <file>', 'file with an access token for clients; the shop then needs a token too')
       .option('--otlp-port <port>', 'additional port for receiving OpenTelemetry traces', wholeNumber)
       .option('--data <folder>', dataHelp)
       .option('--config <file>', 'cluster configuration file (YAML)')
@@ -129,18 +129,17 @@ export const start: CommandDefinition = {
       .option('--json', 'print one line of JSON when ready')
       .option('--tls', 'use TLS; creates a local CA unless certificate files are configured')
       .option('--no-tls', 'turn off TLS, which is otherwise kept from the last start')
-    tlsOptions(command).action((options: Options, command: Command) => act(options, withToken(command)))
+    tlsOptions(command).action((options: Options) => act(options))
   },
 }
 
-async function act(options: Options, remedy: string): Promise<void> {
+async function act(options: Options): Promise<void> {
   const begun = performance.now()
   const config = configOf(options)
   if (config.app !== undefined && !isLoopback(config.host))
     printError(
-      `warning: every machine that reaches ${config.host} can call the application's routes, so the program must authenticate its callers; --token-file protects only Synod's own routes`,
+      `warning: every machine that reaches ${config.host} can call the application's routes, so the program must authenticate its callers; tokens protect only Synod's own routes`,
     )
-  if (!config.requireToken) checkListenAddress(config.host, config.tokenFile, remedy)
   if (!options.dashboard && (config.otlp !== undefined || config.otlpPort !== undefined))
     printError(
       'warning: the OTLP settings have no effect with --no-dashboard, because the dashboard handles traces',
@@ -223,7 +222,7 @@ async function chosen(restore: Restore | undefined): Promise<Restore | undefined
 
 /** Without a configuration file, a start uses the settings that the data was created with. */
 function configOf(options: Options): ClusterConfig {
-  const { nodes, port, host, tokenFile, otlpPort, otlp, jaeger, data, faults, restart } = options
+  const { nodes, port, host, otlpPort, otlp, jaeger, data, faults, restart } = options
   // A configuration file has its own data folder, beside the file unless it names another.
   const usual = options.config === undefined ? defaultData(options) : undefined
   const files = tlsSettingsOf(options)
@@ -234,7 +233,7 @@ function configOf(options: Options): ClusterConfig {
     nodes,
     port,
     host,
-    tokenFile,
+    tokenFile: options.tokenFile,
     otlpPort,
     otlp,
     jaeger,
@@ -247,7 +246,7 @@ function configOf(options: Options): ClusterConfig {
   const last = lastSettings(config.data)
   if (requiresToken(last.access) && !requiresToken(config) && config.requireToken !== false)
     throw new ConfigError([
-      `the last start required a token, but ${options.config} does not: set access.requireToken to true or false`,
+      `the last start required a token for the shop, but ${options.config} does not: set access.requireToken to true or false`,
     ])
   if (config.tls === undefined && options.tls !== false && last.tls !== undefined)
     throw new ConfigError([
@@ -285,8 +284,8 @@ function defaultData({ app }: Options): string {
 
 type AccessConfig = Partial<Pick<ClusterConfig, 'requireToken' | 'tokenFile'>>
 
-function requiresToken({ requireToken, tokenFile }: AccessConfig = {}): boolean {
-  return requireToken === true || tokenFile !== undefined
+function requiresToken(access: AccessConfig = {}): boolean {
+  return access.requireToken === true || access.tokenFile !== undefined
 }
 
 function lastSettings(data: string): {
@@ -311,18 +310,24 @@ function summary(running: RunningCluster) {
   const [page, link] = dashboardProblem === undefined ? [dashboard, linkOf(running)] : [null, null]
   // A node that died a moment ago has no process. Its 0 would mean the caller's own group to `kill`.
   const members = nodes.map(({ id, url, process: { pid } }) => ({ id, url, pid: pid === 0 ? null : pid }))
-  return { dashboard: page, link, shop, service, nodes: members, data, trouble, caFile }
+  return {
+    dashboard: page,
+    link,
+    shop,
+    service,
+    nodes: members,
+    data,
+    tokenFile: tokenFile(data),
+    trouble,
+    caFile,
+  }
 }
 
 function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): string {
-  const first = running.nodes[0]?.url ?? running.dashboard
-  const curl = running.caFile === undefined ? 'curl' : `curl --cacert ${quoted(running.caFile)}`
   const example =
     running.service !== undefined
       ? `curl ${running.service}`
-      : requiresToken(lastSettings(running.data).access)
-        ? clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
-        : `${curl} -X PUT ${first}/kv/kv/greeting -d '"hello"'`
+      : clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
   const nodes = running.nodes.map(
     ({ id, url, process: { pid } }) => `  ${id.padEnd(9)} ${url}   process ${pid}`,
   )
@@ -338,6 +343,7 @@ function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): 
     ...(running.service === undefined ? [] : [`  service   ${running.service}`]),
     ...nodes,
     `  data      ${running.data}`,
+    `  token     in ${tokenFile(running.data)}`,
     ...(running.caFile === undefined ? [] : [`  CA        ${running.caFile}`]),
     '',
     ...(running.trouble === undefined ? [`Try   ${example}`] : []),

@@ -1,8 +1,7 @@
 /** Options that are not plain text. An invalid value is refused as wrong usage. */
 
 import { expectedTime, parseTimestamp } from '@synod/cluster/backup/time-format.ts'
-import { clusterLine } from '@synod/cluster/config/command.ts'
-import { type Command, InvalidArgumentError } from 'commander'
+import { InvalidArgumentError } from 'commander'
 
 export function wholeNumber(text: string): number {
   const value = Number(text)
@@ -57,9 +56,4 @@ export function moment(text: string): number {
 /** A time, or a duration before now, in Unix milliseconds. */
 export function timeOrAge(text: string): number {
   return Math.max(0, /^\d+[a-z]*$/.test(text) ? Date.now() - past(text) : moment(text))
-}
-
-/** The command line as the user typed it, with an access token. */
-export function withToken({ parent }: Command): string {
-  return clusterLine(...(parent?.args ?? []), '--token-file', 'token')
 }

@@ -14,7 +14,7 @@ let remove: () => void
 beforeEach(() => {
   home = mkdtempSync(join(tmpdir(), 'synod-home-'))
   vi.stubEnv('HOME', home)
-  remove = leaveToken(8001, admin, reason => expect.unreachable(reason))
+  remove = leaveToken({ address: '127.0.0.1', port: 8001 }, admin, reason => expect.unreachable(reason))
 })
 afterEach(() => {
   remove()

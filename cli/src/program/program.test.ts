@@ -216,26 +216,22 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     expect([code, err]).toEqual([2, expect.stringContaining('not an age public key')])
   })
 
-  test('an address that other machines reach, without credentials', async () => {
-    writeFileSync(join(folder, 'secret'), 'a secret of the cluster')
-    for (const words of [
-      ['start', '--host', '0.0.0.0', '--data', data],
-      ['start', '--detach', '--host', '::', '--data', data],
-      ['dashboard', '--nodes', '127.0.0.1:1', '--secret-file', join(folder, 'secret'), '--host', '10.0.0.1'],
-    ]) {
-      const { code, err } = await cluster(...words)
-      expect(code).toBe(2)
-      expect(err).toMatch(/^listening on \S+ allows remote connections, and no access token is set\./)
-      expect(err).toContain(`\n  ${clusterCommand} ${words.join(' ')} --token-file token\n`)
-    }
-  })
-
-  test('an application on such an address, whose routes the token does not protect', async () => {
+  test('a warning about an application on a public address, whose routes no token protects', async () => {
     const program = join(folder, 'server.mjs')
     writeFileSync(program, '')
-    const { code, err } = await cluster('start', '--app', program, '--host', '0.0.0.0', '--data', data)
+    // --drill without --restore ends the command before anything listens.
+    const { code, err } = await cluster(
+      'start',
+      '--app',
+      program,
+      '--host',
+      '192.0.2.1',
+      '--drill',
+      '--data',
+      data,
+    )
     expect(code).toBe(2)
-    expect(err).toMatch(/^warning: .* can call the application's routes.* protects only Synod's own routes/)
+    expect(err).toMatch(/^warning: .* can call the application's routes.* protect only Synod's own routes/)
   })
 })
 
@@ -335,7 +331,7 @@ test('nodes that refuse the caller are not reported as down', async () => {
   const refusal = { status: 401, type: 'urn:synod:problem:unauthorized', detail }
   const node = await fakeNode({ 'GET /admin/links': refusal })
   try {
-    const err = `${detail}; add --secret-file <file>, with the cluster's secret`
+    const err = `${detail}; pass it to commands in SYNOD_TOKEN, or add --secret-file <file>, with the cluster's secret`
     expect(await cluster('status', '--url', node.url)).toEqual({ code: 2, out: '', err })
   } finally {
     node.close()

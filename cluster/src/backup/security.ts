@@ -142,7 +142,7 @@ export function securityWarnings(
   }
   if (security?.requireToken && !requireToken) {
     warnings.push(
-      'the original cluster required a token from local callers, but the restored one does not; configure access.requireToken to keep that',
+      'the original cluster required a token for the shop, but the restored one does not; configure access.requireToken to keep that',
     )
   }
   if (security?.accessToken && !accessToken) {

@@ -52,7 +52,7 @@ export function statusIn(error: Error): string | undefined {
 export function troubleWith(url: string, error: Error): string {
   const status = statusIn(error)
   if (status === '401')
-    return `${url}: the token is missing or invalid: use connect(urls, { token }), with a token that is not revoked, expired or disabled`
+    return `${url}: the token is missing or invalid: use connect(urls, { token }), with a token that is not revoked, expired or disabled; a local cluster has one in the file operator-token of its data folder`
   if (status === '400' && /^(http|ws):/i.test(url))
     return `${url}: HTTP status 400: if the node requires TLS, use an https:// URL`
   if (status === '403')

@@ -36,7 +36,7 @@ export type { Transaction, Versioned } from './transaction.ts'
  * resent to another node.
  *
  * @example
- * const db = connect(['http://127.0.0.1:8001', 'http://127.0.0.1:8002'])
+ * const db = connect(['http://127.0.0.1:8001', 'http://127.0.0.1:8002'], { token: process.env.SYNOD_TOKEN })
  * await db.put('kv', 'greeting', 'hello')
  * await db.transaction(async tx => tx.put('kv', 'copy', (await tx.get('kv', 'greeting')) ?? ''))
  * db.close()

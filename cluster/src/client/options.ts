@@ -16,8 +16,8 @@ export interface ConnectOptions {
   readonly deadlineMs?: number
   /** The index of the URL to use while the leader is unknown. Default: a random one. */
   readonly startAt?: number
-  /** The API token, which nodes require from clients on other machines. */
-  readonly token?: string
+  /** The API token, which every node requires. A local cluster has one in the file `operator-token` of its data folder. */
+  readonly token?: string | undefined
   /** The CA certificates to trust for `https:` URLs, in PEM format. Default: the CAs that Node.js trusts. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
   /** A client certificate, then any intermediate CAs, for a server or proxy that requires mutual TLS. PEM format. */
@@ -48,7 +48,7 @@ export const connectRules: OptionRules<ConnectOptions> = {
 export function checkedOptions(
   urls: readonly string[],
   options: ConnectOptions,
-): Required<Omit<ConnectOptions, TlsOptionName>> {
+): { readonly deadlineMs: number; readonly startAt: number; readonly token: string } {
   checkOptions('connect', options, connectRules)
   const { deadlineMs = 10_000, startAt = Math.floor(Math.random() * urls.length), token = '' } = options
   return { deadlineMs, startAt, token }

@@ -81,7 +81,7 @@ export interface ClusterConfig extends Settings {
   readonly tokenFile: string | undefined
   /** Names by which others may call, as a proxy passes them on. */
   readonly hosts: readonly string[]
-  /** Local callers need a token too. */
+  /** The demo shop needs a token too. */
   readonly requireToken?: boolean | undefined
   /** Where traces are sent, too. */
   readonly otlp: string | undefined
@@ -120,7 +120,7 @@ export interface NodeConfig extends Settings {
   readonly token: string | undefined
   /** Names by which others may call, besides those of the members. */
   readonly hosts: readonly string[]
-  /** Local callers need a token too. */
+  /** The demo shop needs a token too. */
   readonly requireToken?: boolean | undefined
   readonly tls?: TlsSettings | undefined
   readonly logFile: string | undefined

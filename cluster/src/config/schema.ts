@@ -128,9 +128,9 @@ const shared = {
   access: settings({
     /** A bearer token for clients. It implies `requireToken`. */
     tokenFile: text('the path of a file').optional(),
-    /** Local callers need a token too. */
+    /** The demo shop needs a token too. */
     requireToken: flag().optional(),
-    /** The names by which callers without a token may call, besides addresses and `localhost`. */
+    /** The names by which anonymous callers may reach the shop, besides addresses and `localhost`. */
     hosts: z.array(hostName, { error: 'must be a list of names' }).default([]),
   }).prefault({}),
 }

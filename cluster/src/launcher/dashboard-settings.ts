@@ -26,9 +26,9 @@ export interface DashboardSettings {
   /** The nodes get the token that they publish on this machine (ND12). `secretFile` then protects only the dashboard. */
   readonly usesLocalTokens?: boolean | undefined
   readonly acceptedSecretFile?: string | undefined
-  /** Callers from other machines send this token. Undefined: only this machine may call. */
+  /** The file with the access token. */
   readonly tokenFile: string | undefined
-  /** Local callers need a token too. */
+  /** The demo shop needs a token too. */
   readonly requireToken?: boolean | undefined
   /** Names by which others may call, besides addresses and `localhost`. */
   readonly hosts?: readonly string[] | undefined

@@ -1,9 +1,11 @@
 /** A real node beside a dashboard, which may fail to start: the node does not depend on it. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { asOwner, ownerHeaders } from '../../../test/as-owner.fixture.ts'
 import { type ClusterFlags, loadClusterConfig } from '../config/config.ts'
 import { Dashboard, dashboardProgram } from './dashboard.ts'
 import type { DashboardSettings } from './dashboard-settings.ts'
@@ -35,7 +37,7 @@ function program(text: string): string {
 }
 
 async function expectToServe(started: Launcher, problem: string): Promise<void> {
-  const put = await fetch(`${started.nodes[0]?.spec.url}/kv/kv/a`, { method: 'PUT', body: '1' })
+  const put = await asOwner(`${started.nodes[0]?.spec.url}/kv/kv/a`, { method: 'PUT', body: '1' })
   expect(put.status).toBe(200)
   await expect.poll(() => started.running().dashboardProblem).toContain(problem)
 }
@@ -101,7 +103,7 @@ test('traces are also taken at --otlp-port, which must be free', async () => {
   const send = async () => {
     const sent = await fetch(`http://127.0.0.1:${otlpPort}/v1/traces`, {
       method: 'POST',
-      headers: { 'Content-Type': 'application/json' },
+      headers: { 'Content-Type': 'application/json', ...ownerHeaders(`http://127.0.0.1:${port}`) },
       body: '{"resourceSpans":[]}',
     })
     return sent.status

@@ -85,6 +85,32 @@ describe('a local cluster', () => {
     expect(existsSync(join(data, 'launcher.lock'))).toBe(false)
   })
 
+  test('[ND9] needs the token from its private file, except for the health checks and the shop', async () => {
+    const running = await start()
+    const { url } = only(running).spec
+    const file = join(data, 'operator-token')
+    const headers = { Authorization: `Bearer ${readFileSync(file, 'utf8').trim()}` }
+    const statuses = (urls: readonly string[], init?: RequestInit) =>
+      Promise.all(urls.map(async one => (await fetch(one, init)).status))
+    const guarded = [
+      `${url}/kv/kv`,
+      `${url}/metrics`,
+      `${running.baseUrl}/metrics`,
+      `${running.url}/api/cluster`,
+    ]
+    expect(statSync(file).mode & 0o777).toBe(0o600)
+    expect(await statuses(guarded)).toEqual([401, 401, 401, 401])
+    expect(await statuses(guarded, { headers })).toEqual([200, 200, 200, 200])
+    expect(await statuses([url, `${url}/readyz`, `${running.baseUrl}/healthz`])).toEqual([200, 200, 200])
+    const shop = [url, running.baseUrl].map(base => `${base}/payment/create_user`)
+    expect(await statuses(shop, { method: 'POST' })).toEqual([200, 200])
+    await running.stop()
+    const holders = readdirSync(data, { recursive: true, encoding: 'utf8' })
+      .filter(name => statSync(join(data, name)).isFile())
+      .filter(name => readFileSync(join(data, name)).includes(running.adminToken))
+    expect(holders).toEqual(['operator-token'])
+  })
+
   test('restarts a node that died, and reports the reason', async () => {
     const onSignal = "process.once('SIGUSR2', () => { throw new Error('no such luck') })"
     vi.stubEnv('NODE_OPTIONS', `--import data:text/javascript,${encodeURIComponent(onSignal)}`)

@@ -151,11 +151,13 @@ export class Launcher {
         const tokens = this.secrets.tokens()
         access.rekey(tokens)
         this.adminToken = tokens.admin
+        this.#writeToken()
         this.#noteRunning()
       },
     })
     this.cluster = layout.cluster
     this.adminToken = this.secrets.tokens().admin
+    this.#writeToken()
     const settings = () => ({
       listen: { host: config.host, port: config.port },
       tls: processTls(config),
@@ -205,6 +207,10 @@ export class Launcher {
     )
     const access = new Access({ ...this.secrets.tokens(), tokens, audit })
     this.#server = guardedServer(access, () => own)
+  }
+
+  #writeToken(): void {
+    writeDurably(folder.tokenFile(this.config.data), `${this.adminToken}\n`)
   }
 
   #noteFor(subject: string): Note {

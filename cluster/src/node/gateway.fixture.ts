@@ -57,8 +57,6 @@ export function gateway(
   )
   const app = createGateway({
     node,
-    cluster: 'shop',
-    statusPage: 'http://127.0.0.1:8000',
     shop: true,
     deadlineMs: 10_000,
     metrics: () => [{ name: 'synod_turns_total', help: 'Turns.', type: 'counter', samples: [{ value: 3 }] }],

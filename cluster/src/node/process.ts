@@ -1,9 +1,11 @@
 /** The life of one node process: configuration, port, node, readiness, and the ways it ends. */
+import type { AddressInfo } from 'node:net'
 import { errorMessage } from '@synod/runtime/errors'
 import { DamagedRow } from '@synod/runtime/host'
 import { Replaced } from '../backup/head/active-writer.ts'
 import { loadNodeConfig, type NodeConfig } from '../config/config.ts'
 import { plaintextProblem } from '../config/plaintext.ts'
+import { isShopOpen } from '../config/shop-access.ts'
 import { loadNodeTls } from '../config/tls-material.ts'
 import { exitCode, Failure, PortTaken, writableFolder } from '../process/failure.ts'
 import { isIgnored } from '../process/hangup.ts'
@@ -12,7 +14,6 @@ import { leaveToken } from '../process/port-token.ts'
 import { exitAfterFailedStart, exitWithoutRestart, fail } from './exit.ts'
 import { type HostedNode, type Parts, startHost } from './host.ts'
 import { adminToken } from './http/auth/access.ts'
-import { checkListenAddress } from './http/auth/listen-check.ts'
 import { createNodeServer, type NodeServer } from './http/server.ts'
 import { TlsCredentials } from './http/tls-credentials.ts'
 import { serveTls } from './http/tls-server.ts'
@@ -36,7 +37,6 @@ export async function runNode(file: string, base: string, parts: Parts = {}): Pr
 }
 
 async function start(config: NodeConfig, parts: Parts): Promise<void> {
-  if (!config.requireToken) checkListenAddress(config.listen.host, config.token)
   // An IPC channel is no evidence of a launcher, because supervisors such as PM2 provide one too.
   const { hasLauncher = false } = parts
   // The nodes of a launcher share one machine, whatever its address is.
@@ -64,7 +64,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
       acceptedAdmin: config.acceptedSecret && adminToken(config.acceptedSecret),
       audit: log,
       hosts: hostsOf(config),
-      requireToken: config.requireToken,
+      isShopOpen: isShopOpen(config.listen.host, config.token, config.requireToken),
     },
     { ownsProcess: true, tls },
   )
@@ -83,7 +83,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   })
   const open = () => door.listen(config.listen.host, config.listen.port)
   await open()
-  leaveToken(config.listen.port, admin, reason => log('warn', reason, {}), config.tls)
+  leaveToken(door.server.address() as AddressInfo, admin, reason => log('warn', reason, {}), config.tls)
   log('info', 'listening', { host: config.listen.host, port: config.listen.port, pid: process.pid })
   parent.tell({ type: 'listening' })
   const onFatal = (error: unknown) => {

@@ -260,9 +260,6 @@ export function serve(
   }
   const gateway = createGateway({
     actors: config.isApplication ? actorPorts : undefined,
-    cluster,
-    statusPage,
-    isPrivate: config.requireToken === true || config.token !== undefined,
     deadlineMs,
     node,
     shop,

@@ -3,6 +3,7 @@
  * port. Only the user who runs the server can read it.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import type { AddressInfo } from 'node:net'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { withSpareDescriptors } from '@synod/runtime/descriptors'
@@ -25,6 +26,8 @@ export interface LocalApplication {
 }
 
 interface Entry {
+  /** The IP address on which it listens. Another user may listen on the same port of another one. Absent before 0.9.0. */
+  readonly address?: string
   readonly application?: LocalApplication | undefined
   readonly tls?: ServerTls | undefined
   readonly process: ProcessId
@@ -39,13 +42,13 @@ const fileOf = (port: number) => join(folder(), String(port))
  * server works without it.
  */
 export function leaveToken(
-  port: number,
+  { address, port }: Pick<AddressInfo, 'address' | 'port'>,
   token: string,
   tell: (reason: string) => void,
   tls?: ServerTls,
   application?: LocalApplication,
 ): () => void {
-  const own: Entry = { process: processId(process.pid), token, tls, application }
+  const own: Entry = { process: processId(process.pid), address, token, tls, application }
   try {
     mkdirSync(dirname(fileOf(port)), { recursive: true, mode: 0o700 })
     writeDurably(fileOf(port), JSON.stringify(own))

@@ -2,7 +2,9 @@
  * A WebSocket client that sends exactly the given bytes, and reports how the other side closed. The usual libraries
  * hide both. The mask is zero, so that the data can be read in a packet dump.
  */
+
 import { connect, type Socket } from 'node:net'
+import { withOwnerToken } from '../../as-owner.fixture.ts'
 
 export interface Closed {
   /** The code of the close frame. Undefined if the connection ended without one. */
@@ -46,10 +48,10 @@ export class RawSocket {
     const { hostname, port, host } = new URL(url)
     this.#hear = hear
     this.#socket = connect({ host: hostname, port: Number(port), noDelay: true })
-    this.#socket.write(
+    const upgrade =
       `GET ${path} HTTP/1.1\r\nHost: ${host}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
-        `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${key}\r\n\r\n`,
-    )
+      `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${key}\r\n\r\n`
+    this.#socket.write(path === '/client' ? withOwnerToken(url, upgrade) : upgrade)
     this.#socket.on('data', data => this.#receive(data))
     this.#socket.on('error', error => {
       this.#problem = error.message

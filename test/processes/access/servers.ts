@@ -34,7 +34,7 @@ function accept({ headers }: IncomingMessage, socket: Duplex): void {
   socket.end(`${lines.join('\r\n')}\r\nSec-WebSocket-Accept: ${proof}\r\n\r\n`)
 }
 
-const withoutAccessToken = { ...settings, access: undefined }
+const withoutAccessToken = { ...settings, access: undefined, isShopOpen: true }
 
 function node(access: AccessSettings) {
   const http = createNodeServer('n1', access)
@@ -70,8 +70,8 @@ const launcher = createServer(({ url }, response) => response.end(nodeLists.get(
 const servers = [
   node(withoutAccessToken).server,
   application(),
-  dashboardServer(sourcesOf(cluster), { ...settings, port: base + 2 }, traces, new Pages()),
-  otlpServer(settings, traces),
+  dashboardServer(sourcesOf(cluster), { ...settings, isShopOpen: true, port: base + 2 }, traces, new Pages()),
+  otlpServer({ ...settings, isShopOpen: true }, traces),
   node(settings).server,
   basePort(0),
   basePort(4),

@@ -17,7 +17,8 @@ export const ofNodes = {
   clients: `
     GET /openapi.json  UPGRADE /client   POST /tx              GET /tx/:id
     GET /kv/:keyspace     GET /kv/:keyspace/:key               PUT /kv/:keyspace/:key
-    DELETE /kv/:keyspace/:key                POST /kv/:keyspace/:key/cas
+    DELETE /kv/:keyspace/:key                POST /kv/:keyspace/:key/cas`,
+  shop: `
     POST /orders/create/:user_id             GET /orders/find/:order_id
     POST /orders/addItem/:order_id/:item_id  POST /orders/addItem/:order_id/:item_id/:quantity
     DELETE /orders/remove/:order_id          DELETE /orders/removeItem/:order_id/:item_id
@@ -119,7 +120,7 @@ type May = 'no' | 'look' | 'all'
 interface Caller {
   readonly headers: Readonly<Record<string, string>>
   readonly way?: Way
-  /** Clients of a node without an access token, clients where a token is required, readers, admins. Health is for everybody. */
+  /** The open shop, clients, readers, admins. Health is for everybody. */
   readonly may: readonly [May, May, May, May]
   /** If it differs from what the caller may do as a client. */
   readonly metrics?: May
@@ -163,7 +164,7 @@ export const callers: Readonly<Record<string, Caller>> = {
   "an operator's browser": { headers: cookie('operator'), may: ['all', 'all', 'all', 'all'] },
 }
 
-/** The last two are base ports that forward the shop to the first node, and to the one with an access token. */
+/** The last two are base ports that forward to the first node, and to the one with an access token. */
 const serverNames = [
   'node',
   'application',
@@ -174,9 +175,7 @@ const serverNames = [
   'shop with an access token',
 ]
 
-const shopRoutes = routesIn(ofNodes.clients)
-  .filter(route => / \/(orders|stock|payment)\//.test(route))
-  .join(' ')
+const disguisedAsShop = 'DELETE /orders/../kv/kv/a  GET /stock/%2e%2e/kv/kv/a  GET /payments/a'
 
 /** Starts the servers of `serverNames` on consecutive ports from `base`. */
 export function startServers(base: number, execPath: string): Promise<ChildProcess> {
@@ -227,7 +226,7 @@ const changes = (route: string) => !/^(GET|OPTIONS|UPGRADE \/api\/feed)\b/.test(
 
 /** The routes on which the servers from port `base` treat the caller differently from the table. */
 export async function violations(base: number, caller: Caller): Promise<string[]> {
-  const [clients, application, readers, admins] = caller.may
+  const [openShop, clients, readers, admins] = caller.may
   const wrong: string[] = []
   const check = async (at: number, routes: string | undefined, may: May, below?: string) => {
     await Promise.all(
@@ -238,29 +237,31 @@ export async function violations(base: number, caller: Caller): Promise<string[]
       }),
     )
   }
-  for (const [at, may] of [
-    [0, clients],
-    [4, application],
+  const hasAccessToken = caller.headers.authorization === 'Bearer access'
+  for (const [at, shop, data] of [
+    [0, openShop, hasAccessToken ? 'no' : clients],
+    [4, clients, clients],
   ] as const) {
     await check(at, `${ofNodes.health} ${ofNodes.mesh} ${ofNodes.home}`, 'all')
-    await check(at, ofNodes.clients, may)
-    await check(at, ofNodes.metrics, caller.metrics ?? may)
+    await check(at, ofNodes.shop, shop)
+    await check(at, `${ofNodes.clients} ${disguisedAsShop}`, data)
+    await check(at, ofNodes.metrics, caller.metrics ?? data)
     await check(at, ofNodes.admins, admins)
   }
   await check(1, 'GET /_synod POST /orders UPGRADE /own', 'all')
   await check(1, `${ofNodes.health} ${ofNodes.mesh}`, 'all', '/_synod')
-  await check(1, ofNodes.metrics, caller.metrics ?? application, '/_synod')
-  await check(1, `${ofNodes.home} ${ofNodes.clients} ${ofNodes.actors}`, application, '/_synod')
+  await check(1, ofNodes.metrics, caller.metrics ?? clients, '/_synod')
+  await check(1, `${ofNodes.home} ${ofNodes.clients} ${ofNodes.shop} ${ofNodes.actors}`, clients, '/_synod')
   await check(1, ofNodes.admins, admins, '/_synod')
   await check(2, ofDashboards.everybody, 'all')
-  await check(2, ofDashboards.discovery, caller.metrics ?? application)
+  await check(2, ofDashboards.discovery, caller.metrics ?? clients)
   await check(2, ofDashboards.admins, admins)
-  await check(2, shopRoutes, application)
-  await check(5, shopRoutes, clients)
-  await check(6, shopRoutes, application)
+  await check(2, ofNodes.shop, openShop)
+  await check(5, ofNodes.shop, openShop)
+  await check(6, ofNodes.shop, clients)
   for (const at of [2, 3]) {
-    await check(at, ofDashboards.clients, application)
-    await check(at, ofDashboards.metrics, caller.metrics ?? application)
+    await check(at, ofDashboards.clients, clients)
+    await check(at, ofDashboards.metrics, caller.metrics ?? clients)
     await check(at, ofDashboards.readers, readers)
   }
   return wrong

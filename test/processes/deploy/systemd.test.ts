@@ -1,4 +1,5 @@
 /** deploy/systemd/synod.service. No service manager runs here: the test executes the unit's command itself. */
+
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { temporaryFolder } from '../../../cluster/src/config/tls.fixture.ts'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
+import { adminToken } from '../../../cluster/src/node/http/auth/access.ts'
 import { installCommand } from '../../kubernetes/pod-runtime.ts'
 import { root, until } from '../cluster.fixture.ts'
 
@@ -33,6 +35,7 @@ test('the restart policy covers the exit after SIGHUP, and the node returns with
   const config = { cluster: 'shop', node: 'n1', members: { n1: address }, data: 'data', secretFile: 'secret' }
   writeFileSync(join(folder, 'node.yaml'), JSON.stringify(config))
   writeFileSync(join(folder, 'secret'), 'at least sixteen characters')
+  const headers = { Authorization: `Bearer ${adminToken('at least sixteen characters')}` }
   const command = `exec ${setting('ExecStart')?.replace('/etc/synod', '.')}`
   const env = { PATH: installCommand(join(folder, 'bin')), HOME: folder }
 
@@ -40,7 +43,7 @@ test('the restart policy covers the exit after SIGHUP, and the node returns with
     const node = spawn('sh', ['-c', command], { env, cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
     onTestFinished(() => void node.kill('SIGKILL'))
     await until('the node is ready', async () => (await fetch(`http://${address}/readyz`)).ok)
-    const body = await (await fetch(`http://${address}/kv/kv/greeting`, request)).text()
+    const body = await (await fetch(`http://${address}/kv/kv/greeting`, { ...request, headers })).text()
     node.kill('SIGHUP')
     expect(await once(node, 'exit')).toEqual([0, null])
     return body

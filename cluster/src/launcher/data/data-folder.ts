@@ -7,6 +7,7 @@
  *   port           the base port of the last start, which the next one uses again
  *   settings.json  the other settings of the last start (saved-settings.ts)
  *   secret         proves to nodes that they belong together (mode 0600)
+ *   operator-token the token that is derived from the secret, for curl and other clients (mode 0600)
  *   launcher.rec   the launcher's part of the cluster's story
  *   tls/           the local CA and its certificate (../local-ca.ts)
  *   backups/       the scheduled backups of a start without --real-backups
@@ -52,6 +53,7 @@ const files = {
   secret: 'secret',
   nextSecret: 'secret.next',
   previousSecret: 'secret.previous',
+  token: 'operator-token',
   auditLog: 'audit.log',
   port: 'port',
   backups: 'backups',
@@ -70,6 +72,7 @@ export const dataFiles: readonly string[] = [
   files.secret,
   files.nextSecret,
   files.previousSecret,
+  files.token,
   ownTape,
 ]
 const ownFiles = new Set<string>([replacementFolder, tlsFolder, ...Object.values(files), logFile, ownTape])
@@ -291,6 +294,10 @@ export function settleSecret(data: string): string {
   const path = join(data, files.secret)
   if (!existsSync(path)) createDurably(path, `${randomBytes(32).toString('hex')}\n`)
   return path
+}
+
+export function tokenFile(data: string): string {
+  return join(data, files.token)
 }
 
 export function nodeFolder(data: string, node: string): string {

@@ -51,8 +51,6 @@ test('[FU1] a request without room for its data is refused with 507, and reaches
       ...node,
       capacityErrorFor: request => (growthOf(request) === storageGrowth.rows ? 'n1 is full' : undefined),
     },
-    cluster: 'test',
-    statusPage: undefined,
     shop: true,
     deadlineMs: 1,
     metrics: () => [],

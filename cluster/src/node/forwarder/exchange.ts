@@ -8,8 +8,6 @@ import http, {
 import https from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { describeTlsError } from '@synod/runtime/tls-errors'
-import { isLocal } from '../http/auth/access.ts'
-import { callerOf } from '../http/server.ts'
 import { agentOptions, forwardedFor, hopHeaders, whenConnected, without } from '../http/upstream.ts'
 
 export type Attempt =
@@ -101,7 +99,7 @@ function failWhenDown(upstream: ClientRequest, isDown: () => Promise<boolean>): 
   upstream.once('close', () => clearTimeout(timer))
 }
 
-/** `Host`, `Origin` and credentials are unchanged, and a remote caller does not become a local one. */
+/** `Host`, `Origin` and credentials are unchanged. */
 function headersFor(request: IncomingMessage): OutgoingHttpHeaders {
   const { host: _sent, ...headers } = without(request.headersDistinct, droppedFromRequest)
   // The server has replaced `Host` if the target was a full URL.
@@ -109,6 +107,6 @@ function headersFor(request: IncomingMessage): OutgoingHttpHeaders {
   return {
     ...headers,
     ...(host !== undefined && { host }),
-    ...(!isLocal(callerOf(request)) && { 'x-forwarded-for': forwardedFor(request) }),
+    'x-forwarded-for': forwardedFor(request),
   }
 }

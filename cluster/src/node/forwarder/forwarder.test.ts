@@ -82,7 +82,7 @@ test('the headers of a local caller and of the response pass unchanged', async (
     headers: { traceparent: 'back', 'idempotency-key': 'a' },
     body: 'no',
   })
-  const added = { connection: 'keep-alive', 'content-length': '0' }
+  const added = { connection: 'keep-alive', 'content-length': '0', 'x-forwarded-for': '127.0.0.1' }
   expect(received[0]?.request.headers).toEqual({ ...headers, ...added, 'idempotency-key': 'a, b' })
   expect(received[0]?.request.headersDistinct['idempotency-key']).toEqual(['a', 'b'])
   expect(received[0]?.request.url).toBe('/pay/1?a=b')

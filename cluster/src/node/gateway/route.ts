@@ -22,8 +22,6 @@ export interface Route {
   readonly result: object
   /** The 200 response is text instead of JSON. */
   readonly text?: true
-  /** The 200 response is a page for clients that prefer one. */
-  readonly page?: true
   /** Load balancers also call it with OPTIONS, and read only the status. */
   readonly probe?: true
   /** Runs around the handler. */

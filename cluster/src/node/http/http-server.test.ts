@@ -9,7 +9,7 @@ import { answersIn, exchange, open } from './raw-client.fixture.ts'
 import { createNodeServer, type Fetch } from './server.ts'
 
 const { app, direct, asked } = gateway(() => ({ status: 'ok', body: 'done' }))
-const door = createNodeServer('n1', { admin: 'admin' })
+const door = createNodeServer('n1', { admin: 'admin', isShopOpen: true })
 let port = 0
 beforeAll(async () => {
   await door.listen('127.0.0.1', 0)
@@ -112,7 +112,10 @@ const methods: readonly [method: string, path: string, status: number, allow: st
   ['HEAD', checkout, 405, 'POST, OPTIONS'],
 ]
 test.each(methods)('%s %s is %i', async (method, path, status, allow) => {
-  const answer = await exchange(port, `${method} ${path} HTTP/1.1\r\nHost: n1\r\n${close}\r\n`)
+  const answer = await exchange(
+    port,
+    `${method} ${path} HTTP/1.1\r\nHost: n1\r\nAuthorization: Bearer admin\r\n${close}\r\n`,
+  )
   expect(answer).toContain(`HTTP/1.1 ${status} `)
   expect(/^allow: (.*)$/im.exec(answer)?.[1]).toBe(allow)
   if (method === 'HEAD') expect(answer).toMatch(/\r\n\r\n$/)
@@ -180,7 +183,7 @@ describe('input that is not HTTP is named as such, and never taken for the answe
     ],
     [
       'a chunk of no size',
-      `POST /tx HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: chunked\r\n\r\nzz`,
+      `POST /tx HTTP/1.1\r\nHost: n1\r\nAuthorization: Bearer admin\r\nTransfer-Encoding: chunked\r\n\r\nzz`,
       [[400, 'chunk size']],
     ],
     [
@@ -206,14 +209,14 @@ describe('input that is not HTTP is named as such, and never taken for the answe
   })
 
   test('a body that the client does not complete', async () => {
-    const bytes = 'POST /tx HTTP/1.1\r\nHost: n1\r\nContent-Length: 9\r\n\r\n{'
+    const bytes = 'POST /tx HTTP/1.1\r\nHost: n1\r\nAuthorization: Bearer admin\r\nContent-Length: 9\r\n\r\n{'
     const [refusal] = answersIn(await exchange(port, bytes, { half: true }))
     expect(refusal?.body).toContain('is incomplete')
   })
 })
 
 test('an unread answer is dropped, but an answer in preparation is not', async () => {
-  const own = createNodeServer('n1', { admin: 'admin' })
+  const own = createNodeServer('n1', { admin: 'admin', isShopOpen: true })
   await own.listen('127.0.0.1', 0)
   // The timeout starts after the request has arrived, however long that takes.
   own.server.prependListener('request', ({ socket }) => socket.setTimeout(20))
@@ -225,14 +228,14 @@ test('an unread answer is dropped, but an answer in preparation is not', async (
     if (request.url.endsWith('/slow')) await silent
     return new Response(request.url.endsWith('/slow') ? 'at last' : 'x'.repeat(64 * 1024 * 1024))
   })
-  expect(await exchange(at, 'GET /slow HTTP/1.1\r\nHost: n1\r\nConnection: close\r\n\r\n')).toContain(
+  expect(await exchange(at, 'GET /stock/slow HTTP/1.1\r\nHost: n1\r\nConnection: close\r\n\r\n')).toContain(
     'at last',
   )
   const client = open(at).pause()
   const closed = new Promise<void>(resolve => {
     own.server.once('connection', socket => socket.once('close', () => resolve()))
   })
-  client.write('GET /large HTTP/1.1\r\nHost: n1\r\n\r\n')
+  client.write('GET /stock/large HTTP/1.1\r\nHost: n1\r\n\r\n')
   await closed
   client.destroy()
   own.server.close()

@@ -7,7 +7,7 @@ import { createNodeServer, type NodeServer } from './server.ts'
 let door: NodeServer
 let url = ''
 beforeEach(async () => {
-  door = createNodeServer('n1', { admin: 'admin' })
+  door = createNodeServer('n1', { admin: 'admin', isShopOpen: true })
   await door.listen('127.0.0.1', 0)
   url = `http://127.0.0.1:${(door.server.address() as AddressInfo).port}`
 })
@@ -27,7 +27,7 @@ describe('the server of a node', () => {
 
   test('passes requests on, and refuses callers without access with a problem document', async () => {
     door.serve(() => new Response('served'))
-    expect(await (await fetch(`${url}/x`)).text()).toBe('served')
+    expect(await (await fetch(`${url}/stock/x`)).text()).toBe('served')
     const refused = await fetch(`${url}/admin/status`)
     expect([refused.status, refused.headers.get('www-authenticate')]).toEqual([401, 'Bearer'])
     expect(refused.headers.get('content-type')).toBe('application/problem+json')
@@ -41,7 +41,7 @@ describe('the server of a node', () => {
   test('passes on the answer of a route that does not allow a method', async () => {
     door.serve(() => new Response('served'))
     const headers = { Origin: 'https://evil.example' }
-    const refused = await fetch(`${url}/x`, { method: 'POST', headers })
+    const refused = await fetch(`${url}/stock/x`, { method: 'POST', headers })
     expect(await refused.json()).toMatchObject({
       type: 'urn:synod:problem:forbidden',
       title: 'The request is forbidden',
@@ -52,8 +52,8 @@ describe('the server of a node', () => {
   test('refuses unknown upgrades, and upgrades from strangers', async () => {
     door.serve(() => new Response('no such route', { status: 404 }))
     door.upgrades.add('/client')
-    expect(await upgradeStatus(`${url}/nowhere`, {})).toBe(404)
-    expect(await upgradeStatus(`${url}/client`, { Host: 'evil.example' })).toBe(403)
+    expect(await upgradeStatus(`${url}/stock/nowhere`, {})).toBe(404)
+    expect(await upgradeStatus(`${url}/client`, {})).toBe(401)
     expect(await upgradeStatus(`${url}/client`, { Origin: 'https://evil.example' })).toBe(403)
   })
 
@@ -69,7 +69,7 @@ describe('the server of a node', () => {
     expect(refused.headers.get('connection')).not.toBe('close')
     expect(await refused.json()).toMatchObject({ type: 'urn:synod:problem:overloaded', status: 503 })
     expect(served).toBe(0)
-    expect(await (await fetch(`${url}/calm`)).text()).toBe('served')
+    expect(await (await fetch(`${url}/stock/calm`)).text()).toBe('served')
   })
 
   test('drains: accepted requests are answered, and new ones are refused', async () => {
@@ -84,7 +84,7 @@ describe('the server of a node', () => {
         answer = resolve
       })
     })
-    const inFlight = fetch(`${url}/slow`)
+    const inFlight = fetch(`${url}/stock/slow`)
     await reached
     let drained = false
     const draining = door.drain(60_000).then(() => {

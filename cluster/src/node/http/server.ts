@@ -12,6 +12,7 @@ import { createHttpServer } from './http-server.ts'
 import { listenWide } from './listen.ts'
 import { addressedNode, type Relay } from './relay.ts'
 import { formProblem } from './request-form.ts'
+import { isShopPath } from './shop-path.ts'
 import type { TlsCredentials } from './tls-credentials.ts'
 import { tlsRejection } from './tls-server.ts'
 
@@ -165,6 +166,7 @@ function audienceOf(caller: Caller, isClosed: boolean): Audience {
   // Load balancers ask it by default.
   if (path === '/' && !isClosed) return open
   if (path === '/metrics') return 'metrics'
+  if (open === 'everybody' && isShopPath(path)) return 'shop'
   return isAdmin(path) ? 'admins' : 'clients'
 }
 
@@ -224,7 +226,6 @@ export function callerOf(request: IncomingMessage): Caller {
   return {
     method: request.method ?? 'GET',
     path: pathOf(request),
-    remoteAddress: request.socket.remoteAddress ?? '',
     headers: request.headers,
   }
 }

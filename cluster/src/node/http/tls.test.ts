@@ -47,7 +47,7 @@ async function start(settings: TlsSettings = writeTlsFiles(good)) {
   const material = await loadTls(settings, host)
   const tls = new TlsCredentials(material, (level, _, fields) => level === 'error' && errors.push(fields))
   const nodeTls = { credentials: tls, agent: tls.agent, status: () => tls.status() }
-  const node = createNodeServer('n1', { admin: 'admin' }, { tls: nodeTls })
+  const node = createNodeServer('n1', { admin: 'admin', isShopOpen: true }, { tls: nodeTls })
   serveTls(node.server, tls)
   node.serve(async request => new Response(await request.text()))
   node.upgrades.add(meshPath)
@@ -57,7 +57,7 @@ async function start(settings: TlsSettings = writeTlsFiles(good)) {
     tls,
     errors,
     port,
-    url: `http://${host}:${port}/echo`,
+    url: `http://${host}:${port}/stock/echo`,
     reload: () => tls.poll().then(() => tls.poll()),
   }
 }
@@ -80,7 +80,8 @@ test.for(['allow', 'prefer', 'require'] as const)('the port in mode %s', async m
 
 test('a TLS client may offer an unknown upgrade, pipeline requests and close its half', async () => {
   const { port } = await start()
-  const request = (more: string) => `PUT /echo HTTP/1.1\r\nHost: n1\r\n${more}Content-Length: 2\r\n\r\nhi`
+  const request = (more: string) =>
+    `PUT /stock/echo HTTP/1.1\r\nHost: n1\r\n${more}Content-Length: 2\r\n\r\nhi`
   const socket = connect({ host, port, ca: ca.cert })
   socket.write(request('Connection: Upgrade\r\nUpgrade: h2c\r\n'))
   await once(socket, 'readable')

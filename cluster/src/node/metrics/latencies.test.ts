@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createNodeServer } from '../http/server.ts'
 import { outcomeOfAnswer, outcomeOfStatus } from './latencies.ts'
 
-const door = createNodeServer('n1', { access: undefined, admin: 'admin' })
+const door = createNodeServer('n1', { admin: 'admin', isShopOpen: true })
 let url = ''
 beforeAll(async () => {
   await door.listen('127.0.0.1', 0)
@@ -38,7 +38,7 @@ test('the end of each HTTP request is told, also if the client left before its a
   const client = new AbortController()
   door.serve(
     request => {
-      if (!request.url.endsWith('/slow')) return new Response('', { status: 404 })
+      if (!request.url.endsWith('/stock/slow')) return new Response('', { status: 404 })
       client.abort()
       return new Response('x'.repeat(64 * 1024 * 1024))
     },
@@ -49,11 +49,13 @@ test('the end of each HTTP request is told, also if the client left before its a
       },
     },
   )
-  await (await fetch(`${url}/quick?with=query`)).text()
-  await expect(fetch(`${url}/slow`, { method: 'PUT', signal: client.signal })).rejects.toThrow('aborted')
+  await (await fetch(`${url}/stock/quick?with=query`)).text()
+  await expect(fetch(`${url}/stock/slow`, { method: 'PUT', signal: client.signal })).rejects.toThrow(
+    'aborted',
+  )
   await ended
   expect(told).toEqual([
-    ['GET', '/quick', 404],
-    ['PUT', '/slow', undefined],
+    ['GET', '/stock/quick', 404],
+    ['PUT', '/stock/slow', undefined],
   ])
 })

@@ -10,16 +10,15 @@ import { validateUrl } from '../gateway/url.ts'
 import type { Metric } from '../metrics/metric.ts'
 import { type ActorRoutePorts, actorRoutes, actorTag } from './actors.ts'
 import { type Health, healthRoutes } from './health.ts'
-import { type Home, homeRoute } from './home.ts'
 import { kvRoutes } from './kv.ts'
 import { openapi } from './openapi.ts'
 import { shopRoutes } from './shop.ts'
 import { txRoutes } from './tx.ts'
 
-export interface GatewayOptions
-  extends Pick<Home, 'cluster' | 'statusPage' | 'shop' | 'isPrivate' | 'notReady'>,
-    Pick<Health, 'restartReason'> {
+export interface GatewayOptions extends Pick<Health, 'notReady' | 'restartReason'> {
   readonly node: TransactingNode
+  /** Whether the node has the shop's services. */
+  readonly shop: boolean
   /** Only for the node of an application. */
   readonly actors?: ActorRoutePorts | undefined
   /** How long the node retries a request internally, in milliseconds. */
@@ -36,7 +35,6 @@ export function createGateway(options: GatewayOptions): Hono {
     ...kvRoutes(node, deadlineMs),
     ...txRoutes(node, deadlineMs),
     ...(options.actors ? actorRoutes(node, options.actors) : []),
-    homeRoute(options),
     ...healthRoutes(options),
   ]
   const document: Route = {

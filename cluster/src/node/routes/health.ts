@@ -1,5 +1,5 @@
 /**
- * `/healthz` (the process is alive), `/readyz` (the node can serve), `/metrics`
+ * `/healthz` (the process is alive), `/readyz` and `/` (the node can serve), `/metrics`
  * (Prometheus text).
  */
 import type { Context } from 'hono'
@@ -23,6 +23,24 @@ const maxRenewalWaitMs = 800
 
 export function healthRoutes({ node, metrics, notReady, restartReason }: Health): readonly Route[] {
   const tag = 'operations'
+  const readiness: Route = {
+    method: 'GET',
+    path: '/readyz',
+    tag,
+    operationId: 'getReadiness',
+    summary: 'Readiness probe',
+    result: responses.ready,
+    answers: {
+      200: 'The node votes in all its replication groups, has reached a leader, and has caught up.',
+      503: 'The node is not ready.',
+    },
+    probe: true,
+    handle: async c => {
+      await node.fence?.whenRenewed?.(maxRenewalWaitMs)
+      const why = notReady()
+      return why === undefined ? c.json({ status: 'ready', node: node.node }) : unready(c, why)
+    },
+  }
   return [
     {
       method: 'GET',
@@ -41,24 +59,8 @@ export function healthRoutes({ node, metrics, notReady, restartReason }: Health)
         return why === undefined ? c.json({ status: 'alive', node: node.node }) : unready(c, why)
       },
     },
-    {
-      method: 'GET',
-      path: '/readyz',
-      tag,
-      operationId: 'getReadiness',
-      summary: 'Readiness probe',
-      result: responses.ready,
-      answers: {
-        200: 'The node votes in all its replication groups, has reached a leader, and has caught up.',
-        503: 'The node is not ready.',
-      },
-      probe: true,
-      handle: async c => {
-        await node.fence?.whenRenewed?.(maxRenewalWaitMs)
-        const why = notReady()
-        return why === undefined ? c.json({ status: 'ready', node: node.node }) : unready(c, why)
-      },
-    },
+    readiness,
+    { ...readiness, path: '/', operationId: 'getNode', summary: 'The same as /readyz, for load balancers' },
     {
       method: 'GET',
       path: '/metrics',
@@ -74,6 +76,6 @@ export function healthRoutes({ node, metrics, notReady, restartReason }: Health)
   ]
 }
 
-export function unready(c: Context, why: string): Response {
+function unready(c: Context, why: string): Response {
   return problem(c, 503, 'unavailable', why, { headers: { 'Retry-After': '1' } })
 }

@@ -131,10 +131,10 @@ test('[GW31] a request with several keys is refused, also if they are the same',
 })
 
 /** The ID under which key `k` runs for this caller, or the status of its rejection. */
-async function idFor(name: string, token: string, recorded?: string) {
+async function idFor(name: string, token: string, recorded?: string, found = 'committed') {
   const node = {
     ...nodeWhere(async (_to, request) => {
-      const status = (request as Idempotency).id.session === recorded ? 'committed' : 'unavailable'
+      const status = (request as Idempotency).id.session === recorded ? found : 'unavailable'
       return { outcome: 'answered', result: { type: 'transacted', outcome: { status } } }
     }),
     operatorTokens: ['new', 'old'],
@@ -163,4 +163,11 @@ test('[GW39] only the operator finds the keys of the previous operator token', a
   expect(await idFor('operator', 'new', session)).toBe(session)
   const others = await Promise.all(['access', 'web'].map(name => idFor(name, 'own', session)))
   expect(new Set([...others, session, await idFor('operator', 'new')]).size).toBe(4)
+})
+
+test('[GW39] the operator finds the key of an identical request that was sent without a token', async () => {
+  const { session } = (await of('k')).id
+  expect(await idFor('operator', 'new', session)).toBe(session)
+  expect(await idFor('operator', 'new', session, 'conflictingRequest')).toBe(await idFor('operator', 'new'))
+  expect(await idFor('web', 'own', session)).not.toBe(session)
 })

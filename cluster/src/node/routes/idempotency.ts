@@ -71,8 +71,12 @@ export async function recordedIdempotency(
   // [GW39] It has three parts, so no header yields the same ID.
   if (caller === 'operator' || caller === 'access') ids.unshift(idOf('built-in', caller, key))
   const [newId = result.id, ...otherIds] = ids
-  for (const id of otherIds) {
-    const found = await hasRecord(c, node, id, deadlineMs)
+  // [GW39] Up to 0.8.0, the operator's programs needed no token. Anyone can record such a key through the open shop,
+  // so it counts only for the identical request.
+  const anonymousIds = caller === 'operator' ? [...new Set(spellings)].map(one => idOf('', one)) : []
+  for (const id of [...otherIds, ...anonymousIds]) {
+    const fingerprint = anonymousIds.includes(id) ? result.fingerprint : undefined
+    const found = await hasRecord(c, node, id, deadlineMs, fingerprint)
     if (found.status !== 'answered') return found
     if (found.result) return { status: 'answered', result: { ...result, id } }
   }
@@ -92,20 +96,23 @@ export async function isRetry(
     : { status: 'answered', result: false }
 }
 
+/** With `fingerprint`, the record of a different request does not count. */
 async function hasRecord(
   c: Context,
   node: TransactingNode,
   id: TxId,
   deadlineMs: number,
+  fingerprint?: string,
 ): Promise<ServiceReply<boolean>> {
   const lookup = { type: 'lookup', id, ...anchorKey(node.anchors, id), deadlineMs } as const
-  const asked = await askSession(node, lookup, requestOf(c))
+  const asked = await askSession(node, fingerprint ? { ...lookup, fingerprint } : lookup, requestOf(c))
   if (asked.status !== 'answered') return asked
   if (asked.result.type !== 'transacted') throw new Error(`a lookup was answered with ${asked.result.type}`)
   const { outcome } = asked.result
   switch (outcome.status) {
     // The group knows nothing of such a request.
     case 'unavailable':
+    case 'conflictingRequest':
       return { status: 'answered', result: false }
     case 'overloaded':
       return { status: 'overloaded', detail: outcome.detail }

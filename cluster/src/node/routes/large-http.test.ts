@@ -38,8 +38,6 @@ beforeEach(async () => {
   })
   const app = createGateway({
     node: { ...node, memory },
-    cluster: 'test',
-    statusPage: undefined,
     shop: true,
     deadlineMs: 60_000,
     metrics: () => [],

@@ -80,7 +80,8 @@ test('every operation has a unique ID, and names the bearer scheme unless it is 
   })
   for (const [, path, { operationId, security, responses }] of operations()) {
     expect(operationId, path).toMatch(/^[a-z][A-Za-z]+$/)
-    expect(security, path).toEqual('401' in responses ? [{ bearer: [] }, {}] : [])
+    const anonymous = /^\/(orders|stock|payment)\//.test(path) ? [{}] : []
+    expect(security, path).toEqual('401' in responses ? [{ bearer: [] }, ...anonymous] : [])
   }
   expect(new Set(operations().map(([, , { operationId }]) => operationId)).size).toBe(operations().length)
 })

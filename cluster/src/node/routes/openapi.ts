@@ -1,5 +1,6 @@
 /** The OpenAPI 3.1 document, generated from the routes themselves. */
 import type { Route } from '../gateway/route.ts'
+import { isShopPath } from '../http/shop-path.ts'
 import { actorTag } from './actors.ts'
 
 /** RFC 9457. Each route describes the meaning of its other members. */
@@ -59,7 +60,7 @@ const bearer = {
   type: 'http',
   scheme: 'bearer',
   description:
-    'The access token (`access.tokenFile`), or a token from `synod token`. All clients need one if an access token or `access.requireToken` is configured. A node embedded in an application always requires one.',
+    'The access token (`access.tokenFile`), or a token from `synod token`. Only the health checks need none, and the demo shop of a local cluster without access settings.',
 }
 
 const idempotencyKey = {
@@ -110,7 +111,7 @@ function operation(route: Route): object {
   return {
     operationId: route.operationId,
     // The empty alternative makes the token optional.
-    security: isPublic(route.path) ? [] : [{ bearer: [] }, {}],
+    security: isPublic(route.path) ? [] : [{ bearer: [] }, ...(isShopPath(route.path) ? [{}] : [])],
     summary: route.summary,
     tags: [route.tag],
     parameters: [
@@ -148,7 +149,6 @@ function content(route: Route, status: string): object {
   if (status === '200') {
     return {
       [route.text === true ? 'text/plain' : 'application/json']: { schema: route.result },
-      ...(route.page === true ? { 'text/html': { schema: { type: 'string' } } } : {}),
     }
   }
   return { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } }

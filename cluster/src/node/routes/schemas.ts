@@ -66,15 +66,6 @@ export const responses = {
   ),
   alive: record({ status: status('alive'), node: string }),
   ready: record({ status: status('ready'), node: string }),
-  home: record(
-    { status: status('ready'), node: string },
-    {
-      cluster: string,
-      routes: string,
-      metrics: string,
-      statusPage: described(string, 'The URL of the dashboard.'),
-    },
-  ),
 } as const
 
 const next = described(string, 'Pass it as `after` to read the next page.')

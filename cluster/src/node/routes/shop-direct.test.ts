@@ -22,7 +22,7 @@ const defects: Error[] = []
 const doorOf = (name: string) => ({
   name,
   ...gateway(reply, undefined, undefined, error => defects.push(error)),
-  door: createNodeServer('n1', { access: undefined, admin: 'admin' }),
+  door: createNodeServer('n1', { admin: 'admin', isShopOpen: true }),
 })
 const own = doorOf('with')
 const doors = [own, doorOf('without')]

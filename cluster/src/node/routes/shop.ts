@@ -237,13 +237,6 @@ export interface ShopRoute extends Route {
 
 const services: Readonly<Record<string, readonly Entry[]>> = { orders, stock, payment }
 
-/** Whether a path is below one of the services, also after its dot segments are resolved. It need not have a route. */
-export function isShopPath(path: string): boolean {
-  const serviceOf = (text = ''): string => /^\/(\w+)(?:\/|$)/.exec(text)?.[1] ?? ''
-  const service = serviceOf(path)
-  return Object.hasOwn(services, service) && serviceOf(URL.parse(path, 'http://node')?.pathname) === service
-}
-
 /** The deadline for a path of the shop. `deadlineMs` is the configured one. */
 export function shopDeadlineMs(path: string, deadlineMs: number): number {
   return /^\/\w+\/batch_init\//.test(path) ? bulkDeadlineMs : deadlineMs

@@ -28,7 +28,6 @@ spec:
             - --host=0.0.0.0
             - --port=8000
             - --data=/data/dashboard
-            - --require-token
             - --secret-file=/secrets/{{ .Values.secret.clusterKey }}
             {{- with .Values.secret.acceptedKey }}
             - --accepted-secret-file=/secrets/{{ . }}

@@ -16,7 +16,7 @@ export function publishToken(server: Server, admin: string, log: Log, tls: NodeC
     if (address === null || typeof address === 'string') return
     const isSecure = server instanceof TlsServer || (tls !== undefined && tls.mode !== 'allow')
     const application = applicationAt(address, isSecure)
-    remove = leaveToken(address.port, admin, reason => log('warn', reason), tls, application)
+    remove = leaveToken(address, admin, reason => log('warn', reason), tls, application)
   }
   if (server.listening) publish()
   else server.once('listening', publish)

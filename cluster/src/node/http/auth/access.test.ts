@@ -5,36 +5,32 @@ import { cookieName, type Role, signSession } from './signed-sessions.ts'
 
 const admin = adminToken('secret')
 const access = new Access({ admin, access: 'access-token', hosts: ['shop.example.org'] })
-const withoutToken = new Access({ admin, hosts: ['shop.example.org'] })
+const withOpenShop = new Access({ admin, isShopOpen: true, hosts: ['shop.example.org'] })
 const closed = new Access({ admin, isClosed: true })
 
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
 const cookie = (role: Role, key = admin) => ({
   cookie: `other=1; ${cookieName(key)}=${signSession(key, 'cookie', role, Date.now())}`,
 })
-const here: Partial<Caller> = { remoteAddress: '127.0.0.1' }
 const host = '10.0.0.5:8001'
 const own = { origin: `http://${host}` }
 const foreign = { origin: 'https://evil.example' }
 
 function caller(headers: Caller['headers'] = {}, more: Partial<Caller> = {}): Caller {
-  return { method: 'GET', path: '/', remoteAddress: '10.1.2.3', headers: { host, ...headers }, ...more }
+  return { method: 'GET', path: '/', headers: { host, ...headers }, ...more }
 }
 
 /** The status for each audience; 200 for those who are let in. */
 function answers(gate: Access, asking: Caller): number[] {
-  const audiences: Audience[] = ['everybody', 'clients', 'readers', 'admins']
+  const audiences: Audience[] = ['everybody', 'shop', 'readers', 'admins']
   return audiences.map(audience => gate.check(asking, audience)?.status ?? 200)
 }
 
-describe('[ND9] everybody, clients, readers, admins', () => {
+describe('[ND9] everybody, the shop, readers, admins', () => {
   const post = { method: 'POST' }
   test.each<[string, Caller, number[]]>([
-    ['a program on this machine', caller({}, here), [200, 401, 401, 401]],
-    ['over IPv6', caller({}, { remoteAddress: '::1' }), [200, 401, 401, 401]],
-    ['in IPv6 clothes', caller({}, { remoteAddress: '::ffff:127.0.0.1' }), [200, 401, 401, 401]],
-    ['that writes', caller({}, { ...here, ...post }), [200, 401, 401, 401]],
-    ['another machine', caller(), [200, 401, 401, 401]],
+    ['an anonymous caller', caller(), [200, 401, 401, 401]],
+    ['that writes', caller({}, post), [200, 401, 401, 401]],
     ['with the access token', caller(bearer('access-token')), [200, 200, 200, 401]],
     ['that writes with it', caller(bearer('access-token'), post), [200, 200, 200, 401]],
     ['with a wrong token', caller(bearer('access-tokem')), [200, 401, 401, 401]],
@@ -43,18 +39,21 @@ describe('[ND9] everybody, clients, readers, admins', () => {
     ['with the token of another cluster', caller(bearer(adminToken('other'))), [200, 401, 401, 401]],
     ['with the token of a viewer', caller(bearer(viewerToken(admin))), [200, 200, 200, 200]],
     ['that writes as a viewer', caller(bearer(viewerToken(admin)), post), [200, 403, 403, 403]],
-    ['a proxy that says so', caller({ 'x-forwarded-for': '1.2.3.4' }, here), [200, 401, 401, 401]],
-    ['a proxy that says so as in RFC 7239', caller({ forwarded: 'for=1.2.3.4' }, here), [200, 401, 401, 401]],
   ])('%s', (_who, asking, statuses) => {
     expect(answers(access, asking)).toEqual(statuses)
   })
 
-  test('without an access token, whoever reaches the server is a client', () => {
-    expect(answers(withoutToken, caller({}, post))).toEqual([200, 200, 401, 401])
+  test('an open shop opens nothing else, and the rejection says where a token is', () => {
+    expect(answers(withOpenShop, caller({}, post))).toEqual([200, 200, 401, 401])
+    for (const audience of ['clients', 'metrics'] as const) {
+      const { status, detail } = withOpenShop.check(caller(), audience) ?? {}
+      expect([status, detail]).toEqual([401, expect.stringMatching(/Authorization: Bearer.*operator-token/)])
+    }
+    expect(withOpenShop.check(caller(bearer(viewerToken(admin)), post), 'clients')?.status).toBe(403)
   })
 
   test('an application opens only its health', () => {
-    expect(answers(closed, caller({ host: 'localhost:3001' }, here))).toEqual([200, 401, 401, 401])
+    expect(answers(closed, caller({ host: 'localhost:3001' }))).toEqual([200, 401, 401, 401])
     expect(answers(closed, caller(bearer(viewerToken(admin))))).toEqual([200, 200, 200, 200])
     expect(answers(closed, caller({ ...bearer(viewerToken(admin)), upgrade: 'websocket' }))[1]).toBe(403)
     expect(answers(closed, caller(bearer(admin), post))).toEqual([200, 200, 200, 200])
@@ -76,27 +75,27 @@ describe('[ND10] a name that somebody has pointed at this machine', () => {
     ['shop.example.org', 200],
     ['Shop.example.org:443', 200],
   ])('%s: %i', (name, status) => {
-    expect(answers(withoutToken, caller({ host: name }, here))[1]).toBe(status)
+    expect(answers(withOpenShop, caller({ host: name }))[1]).toBe(status)
     // The next caller is judged anew.
-    expect(answers(withoutToken, caller({ host: 'evil.example' }, here))[1]).toBe(403)
+    expect(answers(withOpenShop, caller({ host: 'evil.example' }))[1]).toBe(403)
   })
 
   test('does not matter to a caller with a token, and the refusal says what to do', () => {
     expect(answers(access, caller({ host: 'n.example', ...bearer('access-token') }))[1]).toBe(200)
-    const denied = withoutToken.check(caller({ host: 'n.example' }, here), 'clients')
+    const denied = withOpenShop.check(caller({ host: 'n.example' }), 'shop')
     expect(denied?.detail).toContain('access: { hosts: [n.example] }')
   })
 })
 
 describe('[ND11] a page of another site', () => {
-  const post = { ...here, method: 'POST' }
+  const post = { method: 'POST' }
   test.each<[string, Caller, number]>([
     ['writes', caller(foreign, post), 403],
     ['writes with a token', caller({ ...foreign, ...bearer(admin) }, post), 403],
-    ['opens a socket', caller({ ...foreign, upgrade: 'websocket' }, here), 403],
+    ['opens a socket', caller({ ...foreign, upgrade: 'websocket' }), 403],
     ['has no origin', caller({ origin: 'null' }, post), 403],
-    ['fetches', caller({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }, here), 403],
-    ['links here', caller({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }, here), 200],
+    ['fetches', caller({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }), 403],
+    ['links here', caller({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }), 200],
     ['is in fact this one', caller(own, post), 200],
     ['is this one, by a name in the settings', caller({ origin: 'https://shop.example.org' }, post), 200],
     [
@@ -105,7 +104,7 @@ describe('[ND11] a page of another site', () => {
       200,
     ],
   ])('%s', (_what, asking, status) => {
-    expect(answers(withoutToken, asking)[1]).toBe(status)
+    expect(answers(withOpenShop, asking)[1]).toBe(status)
   })
 })
 
@@ -124,9 +123,7 @@ describe('a browser with a cookie', () => {
     ['fetches for another site', 'viewer', { 'sec-fetch-site': 'cross-site' }, 'GET', 403],
   ])('%s', (_what, role, headers, method, status) => {
     const shown = role === undefined ? {} : cookie(role)
-    for (const place of [{}, here]) {
-      expect(answers(access, caller({ ...shown, ...headers }, { method, ...place }))[3]).toBe(status)
-    }
+    expect(answers(access, caller({ ...shown, ...headers }, { method }))[3]).toBe(status)
   })
 
   test('is told how to get further, and has the role of its link', () => {

@@ -3,7 +3,7 @@
  * every server: of nodes, launchers and dashboards, and of the node within an application.
  *
  * A proxy with its defaults looks exactly like a program on this machine, so the place of a caller proves nothing.
- * Whatever tells or changes more than clients need is only for callers with a proof: a token, or the cookie for a link.
+ * Every request needs a token, or the cookie for a link, except for the health checks and the demo shop.
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto'
@@ -11,7 +11,6 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import type { Writable } from 'node:stream'
 import { clusterLine } from '../../../config/command.ts'
-import { isLoopback } from '../../../config/endpoint.ts'
 import { type Principal, principalOf, setPrincipal } from '../../gateway/principal.ts'
 import type { Log } from '../../logging/log.ts'
 import { RejectionLog } from './rejection-log.ts'
@@ -21,15 +20,14 @@ import { type Rejection, TokenVerifier, tokenPrefix } from './token-verifier.ts'
 export interface Caller {
   readonly method: string
   readonly path: string
-  readonly remoteAddress: string
   readonly headers: IncomingHttpHeaders
 }
 
 /**
- * For whom a path is. `clients`: the shop, keys, transactions, and sending traces. `metrics`: what Prometheus scrapes.
- * `readers`: what clients have done. `admins`: the cluster itself.
+ * For whom a path is. `clients`: keys, transactions, and sending traces. `shop`: clients, and anonymous callers if the
+ * shop is open. `metrics`: what Prometheus scrapes. `readers`: what clients have done. `admins`: the cluster itself.
  */
-export type Audience = 'everybody' | 'clients' | 'metrics' | 'readers' | 'admins'
+export type Audience = 'everybody' | 'shop' | 'clients' | 'metrics' | 'readers' | 'admins'
 
 export interface AccessSettings {
   readonly admin: string
@@ -41,13 +39,13 @@ export interface AccessSettings {
   readonly audit?: Log | undefined
   /** Replaces `audit`, for servers that share their counters. */
   readonly rejections?: RejectionLog | undefined
-  /** Clients need a token even if `access` is not set. Unlike with `isClosed`, `/` stays open for load balancers. */
-  readonly requireToken?: boolean | undefined
-  /** The token of clients and readers. It implies `requireToken`. */
+  /** The routes of the demo shop need no token. */
+  readonly isShopOpen?: boolean | undefined
+  /** The token of clients and readers. */
   readonly access?: string | undefined
-  /** Names by which clients without a token may call, besides addresses and the names of this machine. */
+  /** Names by which anonymous callers may reach the shop, besides addresses and the names of this machine. */
   readonly hosts?: readonly string[] | undefined
-  /** Clients need a token, too, also on this machine. */
+  /** `/` needs a token too, because load balancers use the application's own routes. */
   readonly isClosed?: boolean | undefined
 }
 
@@ -80,20 +78,20 @@ export class Access {
   readonly rejections: RejectionLog
   readonly #hosts: ReadonlySet<string>
   readonly #accessToken: string | undefined
-  readonly #requireToken: boolean
+  readonly #isShopOpen: boolean
   #builtIn: readonly (readonly [Buffer, Principal])[] = []
   #cookies: readonly { readonly start: string; readonly key: string }[] = []
   /** The last `Host` that was one of our own. Most clients send the same one. */
   #ownHost: string | undefined
 
   constructor(settings: AccessSettings) {
-    const { access, hosts = [], isClosed = false, requireToken = false } = settings
+    const { access, hosts = [], isClosed = false, isShopOpen = false } = settings
     this.isClosed = isClosed
     this.tokens = settings.tokens ?? new TokenVerifier()
     this.rejections = settings.rejections ?? new RejectionLog(() => this.tokens.names, settings.audit)
     this.#hosts = new Set(hosts.map(nameIn))
     this.#accessToken = access
-    this.#requireToken = isClosed || requireToken || access !== undefined
+    this.#isShopOpen = isShopOpen
     this.rekey(settings)
   }
 
@@ -111,8 +109,9 @@ export class Access {
   }
 
   /** Undefined if the caller is admitted. Records who it is, for `principalOf`. */
-  check(caller: Caller, audience: Audience): Rejection | undefined {
-    if (audience === 'everybody') return undefined
+  check(caller: Caller, pathAudience: Audience): Rejection | undefined {
+    if (pathAudience === 'everybody') return undefined
+    const audience = pathAudience === 'shop' ? 'clients' : pathAudience
     if (this.#isForeign(caller)) return lacksPort(caller) ? portMissing : foreign
     const principal = this.#authenticate(caller)
     if (principal !== undefined) {
@@ -127,12 +126,12 @@ export class Access {
     const role = principal?.role
     if (role === 'operator') return undefined
     if (role === 'client' && audience !== 'admins') return undefined
-    if ((audience === 'clients' || audience === 'metrics') && !this.#requireToken) {
-      const denied = this.#denyClient(caller)
+    if (pathAudience === 'shop' && this.#isShopOpen) {
+      const denied = this.#denyAnonymous(caller)
       if (denied === undefined || role === undefined) return denied
     }
     if (role === 'viewer') return changes(caller, audience) ? mayOnlyLook() : undefined
-    return unauthenticated(caller, audience)
+    return unauthenticated(caller)
   }
 
   /** If it returns a promise, `check` must wait for it. */
@@ -156,8 +155,7 @@ export class Access {
       : 'operator'
   }
 
-  /** Without a token. */
-  #denyClient(caller: Caller): Rejection | undefined {
+  #denyAnonymous(caller: Caller): Rejection | undefined {
     const { host } = caller.headers
     if (host === undefined || host === this.#ownHost) return undefined
     // Somebody may have pointed a name at this machine, so that a page of theirs can read it (DNS rebinding).
@@ -243,21 +241,14 @@ function nameIn(host: string): string {
   return name.toLowerCase().replace(/\.$/, '')
 }
 
-/** Whether the caller is on this machine. A request forwarded by a proxy that says so comes from elsewhere. */
-export function isLocal({ remoteAddress, headers }: Caller): boolean {
-  const forwarded = headers['x-forwarded-for'] ?? headers.forwarded ?? headers['x-real-ip']
-  return forwarded === undefined && isLoopback(remoteAddress.replace(/^::ffff:/, ''))
-}
+/** It names no path of this machine, because anyone can read it. */
+const needsToken =
+  'this request needs a valid token, in the header "Authorization: Bearer TOKEN"; a local cluster has one in the file ' +
+  `operator-token of its data folder, and this prints one on any server's machine: ${clusterLine('token', '--role', 'operator', '--url', 'PORT')}`
 
-function unauthenticated({ headers }: Caller, audience: Audience): Rejection {
+function unauthenticated({ headers }: Caller): Rejection {
   const reason = bearerScheme.test(headers.authorization ?? '') ? 'invalid' : 'missing'
-  return { status: 401, reason, detail: needsToken(audience) }
-}
-
-function needsToken(audience: Audience): string {
-  const how = 'send a bearer token in the Authorization header'
-  if (audience === 'clients' || audience === 'metrics') return how
-  return `${how}; to print one, run this on the cluster host: ${clusterLine('token')}`
+  return { status: 401, reason, detail: needsToken }
 }
 
 function mayOnlyLook(): Denied {
