@@ -1,4 +1,6 @@
 /** Formats the result of a statement, line by line. */
+
+import { needsEscape, needsQuotes } from '@synod/cluster/text/csv.ts'
 import { counted } from '@synod/cluster/text/format.ts'
 import { printable } from '@synod/cluster/text/printable.ts'
 import type { Result } from './copy.ts'
@@ -79,21 +81,20 @@ function widthOf(text: string): number {
   return text.replace(/[\p{Mn}\p{Cf}]/gu, '').replace(wideCharacters, '  ').length
 }
 
-/** Spreadsheets skip leading white space, and some accept the full-width signs. */
-const formulaStart = /^(?:[\t\r\n]|[\s\0]*[=+\-@＝＋－＠])/
-
-function csvCell(value: SqlValue): string {
+function csvCell(value: SqlValue, quotesText: boolean): string {
   if (value === null) return ''
   if (isNumeric(value)) return String(value)
   const text = textOf(value)
-  const safe = formulaStart.test(text) ? `'${text}` : text
-  // The quotes distinguish empty text from NULL.
-  return /^$|[",;\t\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
+  const safe = needsEscape(text) ? `'${text}` : text
+  return quotesText || needsQuotes(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }
 
 function* csv({ columns, rows }: Result): Generator<string> {
-  yield `${columns.map(csvCell).join()}\n`
-  for (const row of rows) yield `${row.map(csvCell).join()}\n`
+  yield `${columns.map(name => csvCell(name, false)).join()}\n`
+  for (const row of rows) {
+    const hasEscape = row.some(value => typeof value === 'string' && needsEscape(value))
+    yield `${row.map(value => csvCell(value, hasEscape)).join()}\n`
+  }
 }
 
 function jsonValue(value: SqlValue): string {

@@ -34,7 +34,7 @@ export function columnsOf(
     if (name === key) return { type: 'string', source: 'key' }
     if (named !== undefined) return { type: named, source: 'option' }
     if (defined !== undefined) return { type: defined, source: 'definition' }
-    if (isQuotedText(profile, table)) return { type: 'string', source: 'quoted' }
+    if (profile.has('escaped') || isQuotedText(profile, table)) return { type: 'string', source: 'quoted' }
     const isStrict = profile.isLate || (isDatabase && options.decimal !== ',')
     return { type: isStrict ? commonType(profile, dialect) : inferType(profile.sample), source: 'inferred' }
   }

@@ -1,6 +1,7 @@
 /** Splits CSV into rows, and records which cells are quoted. */
 
 import { codeOf } from '@synod/cluster/process/failure.ts'
+import { allowsEscapes, escapesIn, looksEscaped } from '@synod/cluster/text/csv.ts'
 import { Parser } from 'csv-parse'
 import { invalidInput, maxRowLength } from '../input.ts'
 import type { Dialect, TableRow } from './types.ts'
@@ -13,11 +14,14 @@ class RowParser extends Parser {
   /** The text from that line on. The parser reports quotes only to `cast`, for which it builds several objects per cell. */
   source = ''
   readonly #dialect: Dialect
+  /** Undefined until the header has been read. */
+  #allowsEscapes: boolean | undefined
 
-  constructor(dialect: Dialect, line: number) {
+  constructor(dialect: Dialect, line: number, hasHeader: boolean) {
     super({ delimiter: dialect.delimiter, record_delimiter: '\n', relax_column_count: true, trim: true })
     this.#dialect = dialect
     this.line = line
+    if (!hasHeader || dialect.delimiter !== ',') this.#allowsEscapes = false
   }
 
   override push(cells: string[] | null): boolean {
@@ -41,11 +45,22 @@ class RowParser extends Parser {
           .split(delimiter)
           .map(cell => cell.includes('"'))
       : undefined
+    const isHeader = this.#allowsEscapes === undefined
+    this.#allowsEscapes ??= allowsEscapes(cells, quoted)
+    const mayHaveEscapes = this.#allowsEscapes && quoted !== undefined
+    const escaped = mayHaveEscapes
+      ? isHeader
+        ? cells.map(looksEscaped)
+        : escapesIn(cells, quoted)
+      : undefined
     const isComplete = (line: string): boolean => line === '' || line.split(delimiter).length === cells.length
     return {
       line: this.line,
-      cells: cells.map((cell, at) => (cell === nullText && !quoted?.[at] ? null : cell)),
+      cells: cells.map((cell, at) =>
+        cell === nullText && !quoted?.[at] ? null : escaped?.[at] ? cell.slice(1) : cell,
+      ),
       quoted,
+      escaped,
       mayBeMerged: lines > 1 && source.split('\n').every(isComplete),
     }
   }
@@ -56,8 +71,9 @@ export async function* readCsvRows(
   text: AsyncIterable<string>,
   dialect: Dialect,
   line: number,
+  hasHeader: boolean,
 ): AsyncGenerator<TableRow[]> {
-  const parser = new RowParser(dialect, line)
+  const parser = new RowParser(dialect, line, hasHeader)
   const feed = (chunk?: string): Promise<void> =>
     new Promise((resolve, reject) => {
       parser

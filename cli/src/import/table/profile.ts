@@ -1,10 +1,9 @@
 /** Summarizes every row of a table in bounded memory, so that its columns can be typed before a row is converted. */
+import { looksEscaped, nullMarkers } from '@synod/cluster/text/csv.ts'
 import type { TableRow } from './types.ts'
 import { isBooleanWord, isExactNumber, isNumeric } from './values.ts'
 
 const sampleLimits = { rows: 10_000, length: 2 << 20, lateValues: 100, exampleLength: 100 } as const
-/** As databases and R write a missing value. */
-const nullMarkers = ['NULL', '\\N', 'NA']
 /** A column of amounts has only a few different placeholders, such as `n/a`. */
 export const maxPlaceholders = 3
 
@@ -26,6 +25,9 @@ type Trait =
   | 'quotedToken'
   | 'quotedWord'
   | 'quotedRespelled'
+  | 'escaped'
+  // It starts as an escape does, but is read as it is.
+  | 'apostrophe'
   | 'number'
   | 'notExactNumber'
   | 'notBoolean'
@@ -67,6 +69,11 @@ export class ColumnProfile {
     else if (this.words.size <= maxPlaceholders && !this.words.has(cell)) this.words.add(exampleOf(cell))
     if (isQuoted) this.#addQuoted(cell, isNumber || isBoolean, delimiter)
     else this.#addBare(cell, isNumber || isBoolean)
+  }
+
+  addEscape(cell: string, wasEscaped: boolean): void {
+    if (wasEscaped) this.#note('escaped', cell)
+    else if (looksEscaped(cell)) this.#note('apostrophe', cell)
   }
 
   #addNumber(cell: string): void {
@@ -139,7 +146,7 @@ export async function profileTable(
   let sampledLength = header.cells.join().length
   let mergedLine: number | undefined
   for await (const rows of chunks) {
-    for (const { line, cells, quoted, mayBeMerged } of rows) {
+    for (const { line, cells, quoted, escaped, mayBeMerged } of rows) {
       const isSampled = sampledRows < sampleLimits.rows && sampledLength <= sampleLimits.length
       if (isSampled) {
         sampledRows += 1
@@ -147,7 +154,9 @@ export async function profileTable(
       }
       if (mayBeMerged) mergedLine ??= line
       for (const [at, cell] of cells.entries()) {
-        if (header.cells[at]) columns[at]?.add(cell, quoted?.[at] === true, isSampled, delimiter)
+        if (!header.cells[at]) continue
+        columns[at]?.add(cell, quoted?.[at] === true, isSampled, delimiter)
+        columns[at]?.addEscape(cell ?? '', escaped?.[at] === true)
       }
     }
   }

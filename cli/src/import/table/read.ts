@@ -29,8 +29,7 @@ export async function readTable(
   const hasHeader = options.header === undefined
   const open = (dialect: Dialect, chunks: AsyncIterator<string>): Promise<OpenTable> => {
     const all = prepend(text, chunks)
-    const rows =
-      dialect.format === 'csv' ? readCsvRows(all, dialect, line) : readTextRows(all, dialect, line, hasHeader)
+    const rows = (dialect.format === 'csv' ? readCsvRows : readTextRows)(all, dialect, line, hasHeader)
     return takeHeader(rows, dialect, options)
   }
   const profile = async (dialect: Dialect): Promise<TableProfile> => {
@@ -123,7 +122,7 @@ async function* convertRows(
   yield last.map(row => ({ line: row.line, fields: () => lastFieldsOf(row, columns) }))
 }
 
-function fieldsOf({ cells, quoted, problem }: TableRow, columns: readonly Column[]): Fields {
+function fieldsOf({ cells, quoted, escaped, problem }: TableRow, columns: readonly Column[]): Fields {
   if (problem !== undefined) throw new InvalidRow(problem)
   if (cells.length < columns.length)
     throw new InvalidRow(
@@ -138,8 +137,14 @@ function fieldsOf({ cells, quoted, problem }: TableRow, columns: readonly Column
     )
   const fields: Record<string, unknown> = {}
   for (const [at, column] of columns.entries()) {
+    // An escape declares that the cell is exactly this text.
+    const isExact = escaped?.[at] === true && column.type === 'string'
     const value =
-      column.name === '' ? undefined : fieldValue(cells[at] ?? null, quoted?.[at] === true, column)
+      column.name === ''
+        ? undefined
+        : isExact
+          ? cells[at]
+          : fieldValue(cells[at] ?? null, quoted?.[at] === true, column)
     if (value !== undefined) fields[column.name] = value
   }
   return fields

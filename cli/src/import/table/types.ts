@@ -39,6 +39,8 @@ export interface TableRow {
   readonly cells: readonly (string | null)[]
   /** For each cell. Undefined if none is quoted. */
   readonly quoted?: readonly boolean[] | undefined
+  /** For each cell, whether its escape was removed (cluster/src/text/csv.ts). Undefined if none had one. */
+  readonly escaped?: readonly boolean[] | undefined
   /** The row has several lines, and each would have as many cells if its quotes were text. */
   readonly mayBeMerged?: boolean
   /** Why the row cannot be read. */

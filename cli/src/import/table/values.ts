@@ -1,5 +1,7 @@
 /** Infers the types of CSV columns, and converts their cells. */
+
 import { isIPv4 } from 'node:net'
+import { abbreviated, formulaError } from '@synod/cluster/text/csv.ts'
 import { parseJson } from '../input.ts'
 import { excerpt, InvalidRow } from '../record.ts'
 
@@ -21,9 +23,6 @@ const hexadecimal = /^\d{2,}e\d+$/i
 const telephoneNumber = /^\+?\d{1,3}( \d{3}){2,}$/
 /** What a cell format adds to a number. */
 const decoration = /[\p{Sc}%()]|^'|-$/gu
-/** How a spreadsheet saves a number of 12 digits or more. */
-const abbreviated = /^-?\d([.,]\d{1,5})?E\+(1[1-9]|2\d)$/
-const formulaError = /^#(N\/A|REF!|VALUE!|DIV\/0!|NAME\?|NUM!|NULL!|#{4,})$/
 const booleans: ReadonlyMap<string, boolean> = new Map([
   ...['true', 't', 'yes', '1', 'wahr', 'vrai', 'verdadero'].map(word => [word, true] as const),
   ...['false', 'f', 'no', '0', 'falsch', 'faux', 'falso'].map(word => [word, false] as const),

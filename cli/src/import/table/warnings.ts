@@ -10,7 +10,8 @@ import { inferType, isNumeric } from './values.ts'
 type Check = (column: Column, table: TableProfile, dialect: Dialect) => string | undefined
 
 export function warningsFor(column: Column, table: TableProfile, dialect: Dialect): string[] {
-  const checks: Check[] = column.source === 'option' ? [emptyCells] : [emptyCells, dates, doubtfulType]
+  const checks: Check[] =
+    column.source === 'option' ? [emptyCells] : [emptyCells, apostrophes, dates, doubtfulType]
   return checks.flatMap(check => about(column, check(column, table, dialect)))
 }
 
@@ -54,8 +55,17 @@ function emptyCells(
   return undefined
 }
 
+function apostrophes({ type, profile, isFromDatabase }: Column): string | undefined {
+  const example = type === 'string' && !isFromDatabase ? profile.examples.get('apostrophe') : undefined
+  return (
+    example &&
+    `keeps the apostrophe in ${excerpt(example)}: if it only prevents a formula, remove it from the file`
+  )
+}
+
 function doubtfulType(column: Column, table: TableProfile, dialect: Dialect): string | undefined {
   const { type, source, profile } = column
+  if (profile.has('escaped')) return undefined
   const marker = dialect.nullText === undefined ? profile.examples.get('nullMarker') : undefined
   // NA is also a common code for a country or a region.
   if (type === 'string' && marker !== undefined && marker !== 'NA')
