@@ -59,9 +59,6 @@ importers:
       yaml:
         specifier: ^2.9.1
         version: 2.9.1
-      zod:
-        specifier: ^4.6.7
-        version: 4.6.7
     optionalDependencies:
       '@msgpackr-extract/msgpackr-extract-darwin-arm64':
         specifier: 3.0.7

@@ -53,15 +53,6 @@ test("installing the package cannot change an application's OpenTelemetry versio
 })
 
 test('the libraries that users can update stay installed', () => {
-  const updatable = [
-    '@hono/node-server',
-    'fastest-levenshtein',
-    'hono',
-    'nanoid',
-    'pino',
-    'ws',
-    'yaml',
-    'zod',
-  ]
+  const updatable = ['@hono/node-server', 'fastest-levenshtein', 'hono', 'nanoid', 'pino', 'ws', 'yaml']
   expect(Object.keys(require('./package.json').dependencies)).toEqual(expect.arrayContaining(updatable))
 })

@@ -36,11 +36,14 @@ export const bundledMsgpackr: Plugin = {
       : null,
 }
 
-/** All copies of zod share their configuration and registry through `globalThis`. The bundled one keeps its own. */
-export const privateZod: Plugin = {
-  name: 'private-zod',
-  transform: (code, id) =>
-    /[\\/]zod[\\/]/.test(id) && code.includes('__zod_global')
-      ? `const zodState = {};\n${code.replace(/globalThis(?=\)?\.__zod_global)/g, 'zodState')}`
-      : null,
+/** All copies of Zod share their configuration and registry through these globals. The S3 client creates that of AWS Lambda. */
+const sharedGlobals = /globalThis(?=\)?\.(__zod_global|awslambda\b))/g
+
+/** A bundled module keeps its own state in place of those globals. */
+export const privateGlobals: Plugin = {
+  name: 'private-globals',
+  transform(code, id) {
+    const changed = /[\\/]node_modules[\\/]/.test(id) ? code.replace(sharedGlobals, 'privateGlobals') : code
+    return changed === code ? null : `const privateGlobals = {};\n${changed}`
+  },
 }

@@ -10,7 +10,7 @@ import { esmExternalRequirePlugin } from 'rolldown/plugins'
 import { compile } from './compile.ts'
 import { installedFirst } from './installed-first.ts'
 import { ownPackage } from './manifest.ts'
-import { bundledMsgpackr, privateZod } from './private-modules.ts'
+import { bundledMsgpackr, privateGlobals } from './private-modules.ts'
 import { sourcePath, sourcePaths } from './source-paths.ts'
 
 export const entries = {
@@ -57,7 +57,7 @@ const bundled = {
   plugins: [
     installedFirst(),
     bundledMsgpackr,
-    privateZod,
+    privateGlobals,
     certificateSideEffects,
     sourcePaths('synod-cli', isProgramCode),
     esmExternalRequirePlugin({ external: builtinModules.flatMap(name => [name, `node:${name}`]) }),

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { compile, root } from '../../cli/packages/compile.ts'
 import { ownPackage } from '../../cli/packages/manifest.ts'
-import { bundledMsgpackr, privateZod } from '../../cli/packages/private-modules.ts'
+import { bundledMsgpackr, privateGlobals } from '../../cli/packages/private-modules.ts'
 import { lateOptimizationFlags } from '../build/programs.ts'
 import { type Handlers, openChannel, type Request } from './channel.ts'
 import { applyPatches, type Patch } from './patches.ts'
@@ -42,7 +42,7 @@ export async function buildProgram(patches: readonly Patch[]): Promise<Program> 
     plugins: [
       { name: 'patches', transform: (source, path) => applyPatches(patches, path, source) },
       bundledMsgpackr,
-      privateZod,
+      privateGlobals,
     ],
   })
   const bundled = new Set(chunks.flatMap(({ moduleIds }) => moduleIds))

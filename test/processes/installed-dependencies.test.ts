@@ -1,7 +1,8 @@
 /** Modifies the installed dependencies of the built package, as an update does, and checks which copies run. */
+
 import {
-  appendFileSync,
   cpSync,
+  mkdirSync,
   mkdtempSync,
   readFileSync,
   realpathSync,
@@ -12,7 +13,8 @@ import {
 } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { compile, importedBy, packageName, root } from '../../cli/packages/compile.ts'
 import { manifest } from '../../cli/packages/manifest.ts'
@@ -34,7 +36,6 @@ const probes: Readonly<Record<string, string>> = {
   pino: '',
   ws: 'WebSocketServer',
   yaml: 'parseDocument',
-  zod: 'z.string',
 }
 const modified = Object.keys(probes)
 
@@ -88,7 +89,11 @@ beforeAll(async () => {
     }
   }
   for (const [name, path] of Object.entries(probes)) addProbe(name, path)
-  appendFileSync(installed('zod/index.cjs'), ';(process.zodConfigs ??= []).push(exports.config())')
+  for (const name of ['zod', 'msgpackr', '@opentelemetry/api']) {
+    const source = realpathSync(join(root, name === 'msgpackr' ? 'runtime' : 'cluster', 'node_modules', name))
+    mkdirSync(dirname(installed(name)), { recursive: true })
+    symlinkSync(source, installed(name))
+  }
   writeFiles(project, { 'main.mjs': program, 'misspelled.yaml': 'nodse: []' })
   cpSync(join(root, 'dashboard/package.json'), installed('synod/dist/synod-cli/dashboard/package.json'))
 })
@@ -103,19 +108,47 @@ test('the package runs the installed copy of each declared dependency', async ()
   expect(declared.filter(name => !importedBy(chunks).includes(name))).toEqual(modified)
 })
 
-test.each(['before', 'after'])(
-  "the application's zod stays separate if it loads it %s Synod",
-  async order => {
-    const program = `
-    ${order === 'after' ? "require('synod')" : ''}
-    const { z } = require('zod')
-    require('synod')
-    assert.equal(globalThis.__zod_globalConfig, z.config())
-    console.log(new Set(process.zodConfigs).size, 'configurations')`
-    writeFiles(project, { 'shared.cjs': `const assert = require('node:assert')${program}` })
-    expect(await node('shared.cjs')).toContain('2 configurations')
-  },
-)
+test("importing Synod and joining change neither the globals nor the application's modules", async () => {
+  const hostState = pathToFileURL(join(import.meta.dirname, 'application/host-state.ts'))
+  const names = ['zod', 'msgpackr', 'protobufjs', 'pino', 'ws', '@opentelemetry/api', '@hono/node-server']
+  const watched = program.replace(
+    "import { actor, join } from 'synod'",
+    `import assert from 'node:assert/strict'
+    import { createRequire } from 'node:module'
+    import { differences, snapshot } from '${hostState}'
+    const require = createRequire(import.meta.url)
+    const own = Object.fromEntries(${JSON.stringify(names)}.map(name => [name, require(name)]))
+    own.zod.config({ customError: () => 'my own message' })
+    // The first snapshot loads Node's lazy modules.
+    snapshot(own)
+    const [before, cached] = [snapshot(own), Object.entries(require.cache)]
+    const edit = () => assert.fail('require.cache was edited')
+    for (const [file, value] of cached) Object.defineProperty(require.cache, file, { get: () => value, set: edit, configurable: false })
+    const { actor, join } = await import('synod')
+    await import('synod/client')
+    await import('./node_modules/synod/dist/synod/chunk-s3-client.js')
+    console.log('import:', differences(before, snapshot(own)).join())`,
+  )
+  writeFiles(project, {
+    'watched.mjs': watched.replace(
+      'await app.leave()',
+      "console.log('join:', differences(before, snapshot(own)).join())\n$&",
+    ),
+  })
+  const output = await node('watched.mjs')
+  expect(output.match(/^(import|join):.*/gm)).toEqual(['import: ', 'join: process on exit'])
+})
+
+test('a CommonJS module that re-exports Zod works after an import of Synod', async () => {
+  // Node.js finds the exports of this form before it evaluates any module, and keeps Zod in its cache for that.
+  writeFiles(project, {
+    'schemas.cjs': `const __exportStar = (from, to) => Object.assign(to, from)
+      __exportStar(require('zod'), exports)
+      exports.Name = require('zod').z.string()`,
+    'schemas.mjs': "import 'synod'\nimport { Name } from './schemas.cjs'\nconsole.log(Name.parse('valid'))",
+  })
+  expect(await node('schemas.mjs')).toContain('valid')
+})
 
 test('the fallback copy replaces a missing dependency, and with a warning one of another major version', async () => {
   const file = installed('ws/package.json')
