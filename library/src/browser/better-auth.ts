@@ -50,8 +50,11 @@ export function followSession(client: ClientControl): { readonly id: 'synod' } {
     if (isPending || isRefetching) return
     clearTimeout(timer)
     failures = error ? failures + 1 : 0
-    if (error) timer = setTimeout(refetch, backoffMs(failures))
-    else {
+    if (error) {
+      timer = setTimeout(refetch, backoffMs(failures))
+      // These retries outlast the client, so they must not keep Node.js alive.
+      Object(timer).unref?.()
+    } else {
       const previous = userId
       userId = data?.user.id ?? null
       own.verifyUser = verifyUser

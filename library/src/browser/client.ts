@@ -40,8 +40,8 @@ export class Client {
   #isFlushDue = false
 
   constructor(transport: Transport, { token, timeoutMs = 30_000 }: SessionOptions) {
-    if (!(timeoutMs > 0 && timeoutMs < 2 ** 31))
-      throw new RangeError('timeoutMs must be from 1 to 2,147,483,647')
+    if (!(Number.isFinite(timeoutMs) && timeoutMs >= 1 && timeoutMs < 2 ** 31))
+      throw new RangeError(`timeoutMs is ${timeoutMs} (${typeof timeoutMs}): use 1 to 2147483647`)
     this.#timeoutMs = timeoutMs
     this.#tabs = transport.tabs
     this.#stopListening = transport.tabs?.listen(message => this.#onOtherTab(message))

@@ -21,6 +21,7 @@ interface Mutation extends Pick<MutateRequest, 'key' | 'name' | 'args' | 'sequen
   phase: 'queued' | 'sent' | 'backoff'
   isInDoubt: boolean
   retries: number
+  resendTimer?: ReturnType<typeof setTimeout>
   settle(outcome: Outcome, isReflected?: boolean): void
 }
 
@@ -88,6 +89,7 @@ export class Mutations {
         retries: 0,
         settle: ({ data, error }, isReflected) => {
           clearTimeout(timer)
+          clearTimeout(mutation.resendTimer)
           this.#open.delete(key)
           this.#subscriptions.onSettled(sequence, error, isReflected)
           this.#onChange()
@@ -129,7 +131,8 @@ export class Mutations {
       if (mutation.phase === 'backoff') mutation.phase = 'queued'
       this.#onChange()
     }
-    setTimeout(resend, backoffMs(mutation.retries++))
+    clearTimeout(mutation.resendTimer)
+    mutation.resendTimer = setTimeout(resend, backoffMs(mutation.retries++))
   }
 
   /** [LQ61] The user may have signed in elsewhere, so this attempt would no longer show who has called. */

@@ -30,3 +30,13 @@ test.each([
 test.each(['blur', 'pagehide', 'visibilitychange'])('[LQ61] %s ends the focus period', async event => {
   expect(await keepsFocus({ location, document: { hasFocus: () => true } }, event)).toBe(false)
 })
+
+test('the channel between tabs does not keep Node.js alive', async () => {
+  const ports = (): number => process.getActiveResourcesInfo().filter(name => name === 'MessagePort').length
+  vi.stubGlobal('location', location)
+  vi.resetModules()
+  const { tabs } = await import('./tabs.ts')
+  const before = ports()
+  tabs.listen(() => {})()
+  expect(ports()).toBe(before)
+})

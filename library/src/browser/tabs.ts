@@ -16,7 +16,7 @@ const page = globalThis as Partial<EventTarget> & { readonly document?: { hasFoc
 /** A page can return from the back/forward cache, or from behind another app, without a `blur`. */
 const leaveEvents = ['blur', 'pagehide', 'visibilitychange']
 /** One for the page, so that its own clients do not receive its messages. A server has no `location`, and no tabs. */
-let channel: InstanceType<typeof BroadcastChannel> | undefined
+let channel: (InstanceType<typeof BroadcastChannel> & { unref?(): unknown }) | undefined
 let period = 0
 const endPeriod = (): number => ++period
 
@@ -26,6 +26,8 @@ export const tabs: Tabs = {
     const onMessage = (event: Event): void => listener((event as MessageEvent).data)
     if (Reflect.get(globalThis, 'location') && 'BroadcastChannel' in globalThis)
       channel ??= new BroadcastChannel('synod.session')
+    // A test environment can give Node.js a `location`. The channel would then keep the process alive.
+    channel?.unref?.()
     channel?.addEventListener('message', onMessage)
     return () => channel?.removeEventListener('message', onMessage)
   },

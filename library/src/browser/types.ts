@@ -82,7 +82,7 @@ export type Received<Value> = Value extends readonly (infer Item)[] & { readonly
 export interface ClientControl {
   /** Authenticates again, in all tabs. Call it after a sign-in or a sign-out, unless you use `followSession`. */
   $reconnect(): void
-  /** Closes the connection for good, and rejects the open mutations. */
+  /** Closes the connection for good, and rejects the open mutations. In Node.js, the socket remains until the server responds. */
   $close(): void
 }
 
