@@ -59,7 +59,6 @@ export {
   type TimerContext,
   type ValueOf,
 } from './data/model/actors/definition.ts'
-export { IncompatibleDefinition } from './data/model/actors/misfits.ts'
 export {
   RecordExists,
   type RecordFields,
@@ -70,6 +69,7 @@ export { DefinitionConflict } from './data/model/actors/registry.ts'
 export { NewerState } from './data/model/actors/row.ts'
 export { Invalid, type Schema } from './data/model/actors/schema.ts'
 export type { MigrationStep } from './data/model/actors/steps.ts'
+export { IncompatibleDefinition } from './data/model/actors/unreadable.ts'
 export type { Aggregate, AggregateGroup, AggregateOptions, Period, Totals } from './data/model/aggregates.ts'
 export type { CallOptions } from './data/model/function-names.ts'
 export type { Constraint } from './data/model/indexes/constraints.ts'

@@ -92,6 +92,7 @@ const upgradesOfModel = [
   'upgrade/flat-journal.ts',
   'upgrade/journals.ts',
   'upgrade/queue-leases.ts',
+  'upgrade/recorded-defaults.ts',
   'upgrade/retention.ts',
   'upgrade/step-list.ts',
   'upgrade/workflow-state.ts',

@@ -1,4 +1,4 @@
-/** The records of a type that the previous release has written, including those of changes about which it only warned. */
+/** The records and the rows of a type, in an upgrade from the previous release and in a rollback to it. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,42 +9,54 @@ import { libraryIn, previousSources } from './previous.fixture.ts'
 
 type Library = typeof current
 
-test('[SC5, SC9, SC12] the code that ran on the previous release starts, and its next change is checked', async () => {
+test('[SC5, SC9, SC12, SC14] the code that ran on the previous release starts, and its next change is checked', async () => {
   const released = libraryIn(await previousSources())
   const data = mkdtempSync(join(tmpdir(), 'synod-definitions-'))
   onTestFinished(() => rmSync(data, { recursive: true }))
   const logger = { info: () => undefined, warn: () => undefined, error: console.error }
-  const run = async (library: Library, fields: object, options: object = {}): Promise<unknown> => {
+  const run = async (
+    library: Library,
+    fields: object,
+    options: object = {},
+    values = {},
+  ): Promise<unknown> => {
     const type = library.actor({
       type: 'users',
       state: () => ({ ...fields, id: Math.random(), nick: undefined, visits: library.counter(0) }),
-      index: { email: library.unique('email') },
+      index: { undeclared: 'email' },
       ...options,
     } as never) as unknown as LooseActor
     const app = await library.join({ actors: [type], data, logger, deadlineMs: 60_000 })
     try {
       const ann = app.get(type, 'ann')
-      return (await ann.get()) ?? (await ann.create({}))
+      return await ((await ann.get()) === undefined ? ann.create(values) : ann.update(values))
     } finally {
       await app.leave()
     }
   }
-  const retyped = { total: 0, box: { size: 0, width: undefined } }
-  const [withDefault, second] = [{ ...retyped, isPublic: false }, { version: 2 }]
-  const next = [
-    { ...retyped, isPublic: true },
-    { ...second, removed: ['phone'], index: {} },
-  ] as const
+  const [first, plain] = [{ total: 0, phone: '' }, { index: {} }]
+  await run(released, first, {}, { total: '20', phone: '1' })
+  await run(released, { ...first, isPublic: false })
+  const fields = { ...first, isPublic: true }
+  await expect(run(current, fields)).rejects.toThrow('users "ann" cannot be read: total is a string')
+  // A refused start has recorded nothing, so the release can repair the actor.
+  await run(released, first, {}, { total: 20 })
+  expect(await run(current, fields)).toMatchObject({ total: 20, phone: '1', isPublic: false })
+  await expect(run(current, { total: 0, isPublic: true, mobile: '' }, plain)).rejects.toThrow(
+    "removed: ['phone']",
+  )
 
-  await run(released, { total: '', box: {}, phone: '1' })
-  await run(released, { total: '', box: {}, phone: '1' }, second)
-  await run(released, withDefault, second)
-  expect(await run(current, withDefault, second)).toMatchObject({ phone: '1', isPublic: false })
-  await expect(run(current, { ...withDefault, age: 0 }, second)).rejects.toThrow("removed: ['phone']")
-  const hidden = await run(current, ...next)
-  expect([hidden, Object.hasOwn(hidden as object, 'phone')]).toMatchObject([{ isPublic: false }, false])
-
-  // The previous release can use the record, and what it starts after a rollback is accepted too.
-  for (const library of [current, released, current]) await run(library, withDefault, second)
-  for (const library of [released, current]) await run(library, { sum: 0 }, second)
+  // The release starts each definition that has run here, and keeps the pairs in the record.
+  const [misspelt, corrected] = [
+    { ...fields, titel: '' },
+    { ...fields, title: '' },
+  ]
+  await run(current, misspelt, plain)
+  for (const library of [current, released, current])
+    expect(await run(library, corrected, plain, { title: 'Dr' })).toMatchObject({
+      title: 'Dr',
+      isPublic: false,
+    })
+  await run(released, corrected, plain, { title: 'Prof' })
+  await expect(run(current, misspelt, plain)).rejects.toThrow('it has title instead of titel')
 })

@@ -5,9 +5,10 @@ import { prepend } from '@synod/cluster/process/async.ts'
 import { counted } from '@synod/cluster/text/format.ts'
 import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import type { VersionDefaults } from '@synod/library/data/model/actors/earlier-defaults.ts'
+import { historyAfter } from '@synod/library/data/model/actors/field-history.ts'
 import { initialStateOf } from '@synod/library/data/model/actors/initial-state.ts'
-import { isRecorded, misfitsOf } from '@synod/library/data/model/actors/misfits.ts'
 import { declaredBy } from '@synod/library/data/model/actors/shapes.ts'
+import { historyIn } from '@synod/library/upgrade/recorded-defaults.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
 import { decodeInput, type Fields, type InputRow, invalidInput, readNdjson, readStart } from './input.ts'
 import { readJsonArray } from './json-array.ts'
@@ -266,14 +267,14 @@ async function stagePlain(
   return { invalid, ...omitted, table: summary }
 }
 
-/** Even a type without rows is compared, because the application would then misread the imported ones. */
-function requireFit(actor: Actor, versions: readonly VersionDefaults[], revision = 1): void {
-  const declared = declaredBy(actor, initialStateOf(actor))
-  if (versions.length === 0 || isRecorded(actor, declared, versions)) return
-  const [misfit] = misfitsOf(actor, declared, { versions, revision, constraints: [] }, true)
-  if (misfit !== undefined)
+/** [SC14] An import records no definition, so the application would give its rows defaults in place of the renamed fields. */
+function requireNoNewPair(actor: Actor, versions: readonly VersionDefaults[]): void {
+  const start = { actor, declared: declaredBy(actor, initialStateOf(actor)), isClient: true }
+  const { names } = historyIn(versions)
+  const [added, gone] = historyAfter(versions, start).pairs.find(([name]) => !names.includes(name)) ?? []
+  if (added !== undefined)
     throw invalidInput(
-      `--module does not fit the cluster's definition of ${actor.type}: ${misfit.message}. Otherwise, pass the module that is deployed`,
+      `--module declares ${added} instead of ${gone} for ${actor.type}, which looks like a rename: deploy that module first, or pass the one that is deployed`,
     )
 }
 
@@ -288,7 +289,7 @@ async function plainRowsFor(
     rejectOptions({ value }, 'actors')
     const record = await cluster.initialState(type)
     const versions = await cluster.defaults(type)
-    if (actor !== undefined) requireFit(actor, versions, record?.revision)
+    if (actor !== undefined) requireNoNewPair(actor, versions)
     const definition = actor ?? recordedActor(type, record)
     const { version = 1 } = definition.definition
     if (record !== undefined && record.version < version)

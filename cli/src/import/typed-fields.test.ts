@@ -1,8 +1,8 @@
-import { withDefinition } from '@synod/library/data/calls/version-record.ts'
 import { collection } from '@synod/library/data/collections/model/collection.ts'
 import { counter } from '@synod/library/data/model/actors/counter.ts'
 import { type Actor, actor } from '@synod/library/data/model/actors/definition.ts'
 import { initialStateOf } from '@synod/library/data/model/actors/initial-state.ts'
+import { withDefinition } from '@synod/library/data/model/actors/recorded-defaults.ts'
 import type { Row } from '@synod/library/data/model/actors/row.ts'
 import { decodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
 import { declaredBy } from '@synod/library/data/model/actors/shapes.ts'
@@ -125,7 +125,11 @@ test.for<Case>([
 const release = (fields: object) => actor({ type: 'orders', state: () => fields }) as Actor
 
 function clusterAfter(deployed: Actor) {
-  const versions = withDefinition([], deployed, declaredBy(deployed, initialStateOf(deployed)))
+  const versions = withDefinition([], {
+    actor: deployed,
+    declared: declaredBy(deployed, initialStateOf(deployed)),
+    isClient: false,
+  })
   return { ...clusterWith('app'), defaults: async () => versions }
 }
 

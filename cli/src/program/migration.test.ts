@@ -22,7 +22,7 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   const run = (...args: string[]) => runWith(site.token, 'app', ...args, ...module)
   const reader = (await runWith(site.token, 'token', 'create', 'ci', '--read', 'app')).out.trim()
   await insert(app, Old, { ...oldStates(['ann', 'bob']), cem: { mail: 'ANN' } })
-  await expect.poll(() => dump(app)).toContainEqual(expect.objectContaining({ key: '/~initial-state/users' }))
+  await expect.poll(() => dump(app)).toContainEqual(expect.objectContaining({ key: '/~member-types' }))
 
   const before = await dump(app)
   for (const token of [reader, site.token]) {

@@ -5,10 +5,11 @@ import { errorMessage } from '@synod/runtime/protocol'
 import { checkInitialStates } from '../data/calls/initial-state.ts'
 import { loadDefaults } from '../data/calls/version-record.ts'
 import type { Groups } from '../data/groups/groups.ts'
+import { recordMemberTypes } from '../data/migration/renamed-types.ts'
 import type { Actor } from '../data/model/actors/definition.ts'
 import { withEarlierDefaults } from '../data/model/actors/earlier-defaults.ts'
-import { IncompatibleDefinition } from '../data/model/actors/misfits.ts'
 import type { Registry } from '../data/model/actors/registry.ts'
+import { IncompatibleDefinition } from '../data/model/actors/unreadable.ts'
 import type { Caller } from '../data/model/environment.ts'
 import { AccessDenied } from '../data/store/access-errors.ts'
 import type { ConstraintRecord } from '../data/transactions/constraint-record.ts'
@@ -54,8 +55,8 @@ export function manageDefinitions(
   const attempt = (timeoutMs = checkTimeoutMs): Caller => ({ dueAt: environment.nowMs() + timeoutMs })
 
   function record(actors: Actor[], isClient: boolean, report: (message: string) => void): Promise<void> {
-    const { needsEmptyType } = definitions
-    return checkInitialStates(store, { actors, isClient, needsEmptyType, report }, attempt())
+    const { samplesOf } = definitions
+    return checkInitialStates(store, { actors, isClient, samplesOf, report }, attempt())
   }
 
   /** [SC2] A transaction can write such a type. A read must not depend on the record, so after a while it continues in the background. */
@@ -119,7 +120,8 @@ export function manageDefinitions(
       const actors = [...registry.actors.values()]
       await definitions.checkRegistered(attempt())
       await record(actors, access !== undefined, report)
-      // That check takes any row for existing data, so the records of feeds follow it.
+      // That check takes any row for existing data, so the other records follow it.
+      if (access === undefined) await recordMemberTypes(store, actors, attempt())
       data.feeds.declare()
     },
     declareConstraints: () => constraints.declareAll([...registry.actors.values()], checkTimeoutMs),

@@ -23,6 +23,8 @@ import type { BackgroundPorts } from './background.ts'
 export interface ApplicationPorts extends WorkerOptions {
   /** [SC11] Whether calls wait until their definitions are known to fit. A simulation has no data of earlier code. */
   readonly checksDefinitions?: boolean | undefined
+  /** [SC16] A client whose token cannot write records nothing, and scans no rows when it starts. */
+  readonly isReadOnly?: boolean | undefined
   /** [WF4] Whether each replay of a workflow is compared with a fresh one, as in a simulation. */
   readonly verifiesReplay?: boolean | undefined
   /** [SG54] Writes the queued requests to the network without waiting for the event loop. */

@@ -142,7 +142,14 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
   const readPoints = new ReadPoints({ store, groups, members: remote })
   const omissions = new Omissions(log, environment)
   const lists = { store, groups, members: remote, barriers, readPoints, omissions, clusterVersion }
-  const definitions = new DefinitionCheck(lists, registry.actors)
+  const definitions = new DefinitionCheck({
+    lists,
+    slicer: pacer.functions,
+    registered: registry.actors,
+    role: access === undefined ? 'member' : ports.isReadOnly ? 'reader' : 'client',
+    log,
+    warn,
+  })
 
   const constraints = new ConstraintRecord(lists, () => defineRecordedIndexes(registry, constraints, groups))
   for (const { indexes } of groups.all)

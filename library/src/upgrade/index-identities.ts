@@ -17,13 +17,12 @@ export function isFingerprintOf({ versions, declared }: IndexIdentity, stored: s
  * Otherwise such a query would scan during a rolling upgrade. No later release reads it.
  */
 export function sourceHash(actor: Actor, name: string): number {
-  const { version = 1, indexVersions, initialStateRevision = 1 } = actor.definition
+  const { version = 1, indexVersions } = actor.definition
   const index = declaredIndex(actor, name)
   const own = indexVersions?.[name] ?? 1
   const suffixes = [
     takesKey(index) ? ' keyed' : '',
     own === 1 ? '' : ` ${own}`,
-    initialStateRevision === 1 ? '' : ` revision ${initialStateRevision}`,
     index.isMultiEntry ? ' each' : '',
   ]
   return hash32(`${version} ${countersOf(actor)} ${index.fields ?? index.target}${suffixes.join('')}`)
@@ -42,7 +41,6 @@ export function withRecordedDigests(own: IndexIdentity, recorded: IndexIdentity)
  * did so for every index of a type with `migrate`, and the steps that replace that function name only the fields that it changed.
  */
 export function wasComputed(recorded: IndexIdentity, own: IndexIdentity, { definition }: Actor): boolean {
-  const { version = 1, initialStateRevision = 1 } = definition
-  const computed = own.versions.replace(/^fields(?=$| each)/, `fields ${version} ${initialStateRevision}`)
+  const computed = own.versions.replace(/^fields(?=$| each)/, `fields ${definition.version ?? 1} 1`)
   return computed !== own.versions && recorded.versions === computed && recorded.source === own.source
 }

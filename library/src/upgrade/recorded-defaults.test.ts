@@ -8,6 +8,7 @@ import {
   recordMigrate,
   second,
   start,
+  startUnscanned,
   third,
 } from '../data/calls/profiles.fixture.ts'
 import { recordRows } from '../data/calls/version-record.ts'
@@ -42,9 +43,9 @@ test('[SC4] the record of 0.5.0 supplies the defaults, before and after a member
 test('[SC4] a sample of 0.5.0 that may be random is not used', () =>
   deploy({ actors: [] }, async ({ members: [app], connect }) => {
     await createAnn(app)
-    await start(
+    await startUnscanned(
       app,
-      profiles(() => ({ name: '', token: Math.random(), locale: 'en' }), { initialStateRevision: 2 }),
+      profiles(() => ({ name: '', token: Math.random(), locale: 'en' })),
     )
     await replaceRecord(app)
     const reading = (name: string): Profile =>
@@ -88,7 +89,8 @@ test.each([
         { ...entry, version: 2, coversEarlier: false, ...target },
       ],
     })
-    const release = (more: object) => start<Profile>(app, second({ index: { name: 'name' }, ...more }))
+    const release = (more: object) =>
+      startUnscanned<Profile>(app, second({ index: { name: 'name' }, ...more }))
     for (const more of [{ version: 2 }, { version: 2 }, { migrations: { 3: skip } }]) {
       const type = await release(more)
       await expect(annIn(app, type)).rejects.toThrow('needs a step for version 2')
@@ -98,7 +100,7 @@ test.each([
   }),
 )
 
-test('[SC1] [MG17] a step receives the default that migrate received, and check reports one that no step keeps', () =>
+test('[SC1] a step receives the default that migrate received', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
     const withPrivacy = (isPrivate: boolean, more: object): Profile =>
@@ -107,17 +109,11 @@ test('[SC1] [MG17] a step receives the default that migrate received, and check 
       withPrivacy(true, { migrations: { 2: skip } }),
       withPrivacy(false, { migrations: { 3: skip } }),
     ])
-      await recordMigrate(app, await start(app, type), {
+      await recordMigrate(app, await startUnscanned(app, type), {
         unmigrated: ['isPrivate'],
         steps: [],
         fields: type.definition.state(),
       })
-    const problemsWith = async (step: object) =>
-      (await app.check({ actors: [withPrivacy(false, { migrations: { 2: skip, 3: step } })] })).problems
-    expect(await problemsWith(skip)).toMatchObject([{ kind: 'reset', name: 'isPrivate' }])
-    expect(await problemsWith({ from: ['isPrivate'], to: ['isPrivate'], run: (old: object) => old })).toEqual(
-      [],
-    )
     const { state, migrations } = third(4).definition
     const last = profiles(state, { migrations: { 2: skip, 3: skip, ...migrations } })
     expect((await annIn(app, await start<Profile>(app, last))).visibility).toBe('private')

@@ -1,7 +1,14 @@
-/** Completes the record of a type's versions with what releases before 0.8.0 have stored in another form. */
-import { type Fields, only, type VersionDefaults, without } from '../data/model/actors/earlier-defaults.ts'
+/** Completes the record of a type's versions with what earlier releases have stored in another form. */
+import {
+  type Fields,
+  only,
+  type Shapes,
+  type VersionDefaults,
+  without,
+} from '../data/model/actors/earlier-defaults.ts'
+import type { FieldHistory } from '../data/model/actors/field-history.ts'
 import { type InitialStateRecord, isBlank } from '../data/model/actors/initial-state.ts'
-import { digestOf, mergeShapes, shapesOf } from '../data/model/actors/shapes.ts'
+import { mergeShapes, shapesOf } from '../data/model/actors/shapes.ts'
 import { valuesEqual } from '../data/model/values/value.ts'
 
 /** Only 0.6.0 reads these lists, for its warnings. */
@@ -25,8 +32,30 @@ export function completeVersions(
   }))
 }
 
+/** [SC14] The recorded history, with what 0.8.0 has recorded instead. That release may also have started since, after a rollback. */
+export function historyIn(versions: readonly VersionDefaults[]): FieldHistory {
+  const recorded = versions.flatMap(({ shapes = {}, steps = [] }) => [
+    ...Object.keys(shapes),
+    ...steps.flatMap(({ from, to }) => [...from, ...to]),
+  ])
+  const history = versions.find(entry => entry.history !== undefined)?.history ?? {
+    names: [],
+    pairs: [],
+    starts: versions.map(({ version, shapes = {}, retired = [], optional = [] }) => ({
+      version,
+      shapes: {
+        ...without(shapes, retired),
+        ...Object.fromEntries(optional.map(name => [name, 'undefined'])),
+      } as Shapes,
+    })),
+    definitions: [],
+    samples: [],
+  }
+  return { ...history, names: [...new Set([...history.names, ...recorded])] }
+}
+
 /**
- * [SC5] Describes the definition that an earlier release has started last, which must stay accepted. 0.7.0 keeps the properties
+ * Describes the fields that 0.7.0 and earlier releases have recorded. 0.7.0 keeps the properties
  * that it does not know, and always writes `unmigrated`, so that property also shows a start after a rollback to it.
  */
 function withShapes(entry: VersionDefaults, initialState: InitialStateRecord | null): VersionDefaults {
@@ -39,13 +68,9 @@ function withShapes(entry: VersionDefaults, initialState: InitialStateRecord | n
     Object.hasOwn(samples?.counters ?? {}, name) ? 'counter' : 'unknown',
   ])
   const recorded = shapesOf({ ...only(samples?.fields ?? {}, excluded), ...fields })
-  const started = { ...shapesOf(without(fields, retired)), ...absent }
   return {
     ...entry,
     shapes: mergeShapes(shapes ?? {}, { ...absent, ...Object.fromEntries(unknown), ...recorded }),
-    partialDigest: digestOf(
-      Object.fromEntries(Object.entries(started).filter(([name]) => !excluded.includes(name))),
-    ),
     ...(samples && { counters: { ...entry.counters, ...samples.counters } }),
     // [SC13] Its programs may use such a field as an optional one.
     visible: [...retired, ...excluded],

@@ -3,6 +3,7 @@ import type { Operation } from '@synod/actors'
 import { Refused } from '@synod/cluster/client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '@synod/cluster/client/optimistic-retry.ts'
 import { checkValueSizes } from '@synod/cluster/client/size-limits.ts'
+import { historyIn } from '../../upgrade/recorded-defaults.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { only } from '../model/actors/earlier-defaults.ts'
 import {
@@ -14,19 +15,20 @@ import {
   varyingFields,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
-import { isRecorded } from '../model/actors/misfits.ts'
+import { versionsToRecord } from '../model/actors/recorded-defaults.ts'
 import { declaredBy } from '../model/actors/shapes.ts'
+import type { StepSample } from '../model/actors/step-samples.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
 import { valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 import {
+  isDefinedByMember,
   recordedVersions,
   recordRows,
   type VersionRecord,
   versionRecordOf,
   versionRecordPrefix,
-  withDefinition,
 } from './version-record.ts'
 
 /** A default such as `new Date()` differs from its sample after this time. */
@@ -40,28 +42,28 @@ interface Start {
   /** An earlier evaluation of its initial state. */
   readonly sample: InitialState
   readonly isClient: boolean
-  readonly isEmpty: boolean
+  readonly samples?: readonly StepSample[] | undefined
 }
 
 export interface InitialStateCheck {
   readonly actors: readonly Actor[]
   /** [SC2] A client only adds fields to the types that a member has defined. */
   readonly isClient: boolean
-  /** [SC5] Whether the definition was accepted only because its type had no rows. */
-  needsEmptyType(actor: Actor): boolean
+  /** [SC10] What the steps of a definition have returned during its check. */
+  samplesOf(actor: Actor): readonly StepSample[] | undefined
   report(message: string): void
 }
 
 export async function checkInitialStates(
   store: Store,
-  { actors, isClient, needsEmptyType, report }: InitialStateCheck,
+  { actors, isClient, samplesOf, report }: InitialStateCheck,
   caller: Caller,
 ): Promise<void> {
   const starts = actors.map(actor => ({
     actor,
     sample: initialStateOf(actor),
     isClient,
-    isEmpty: needsEmptyType(actor),
+    samples: samplesOf(actor),
   }))
   const hasRows = async (start: string): Promise<boolean> =>
     (await store.scan(start, undefined, caller, 1)).entries.length > 0
@@ -70,8 +72,7 @@ export async function checkInitialStates(
   await store.environment.sleep(sampleDelayMs)
   const check = async (start: Start): Promise<Attempt<undefined>> => {
     const found = (await store.read(recordRows(start.actor.type), caller)) as Records
-    const stored = decodeRecord<InitialStateRecord | null>(found[0].value)
-    if (isClient && stored !== null && stored.isFromClient !== true) {
+    if (isClient && isDefinedByMember(found)) {
       return { result: undefined, operations: planClientStart(start, found, report) }
     }
     hasOlderData ??= hasRows('').then(async hasData => hasData && !(await hasRows(initialStateKey(''))))
@@ -82,12 +83,8 @@ export async function checkInitialStates(
   await Promise.all(starts.map(start => untilCommitted(() => check(start), store.committer(caller))))
 }
 
-/**
- * [SC2] A client stores its own fields in each actor that it writes, so it adds them to the record of a member's type. It adds no version
- * and no step, because it may run code that is never released, and it never replaces a field.
- */
 function planClientStart(
-  { actor, sample, isEmpty }: Start,
+  { actor, sample }: Start,
   [initialState, versions]: Records,
   report: InitialStateCheck['report'],
 ): Operation[] {
@@ -98,13 +95,10 @@ function planClientStart(
     report(
       `this client defines version ${version} of actor type ${actor.type}, which no member has recorded. Deploy it on the members.`,
     )
-  const last = known.at(-1)
-  if (isEmpty || last?.version !== version || isRecorded(actor, declared, known)) return []
-  const { shapes = {}, clientFields = [] } = last
-  const next = withDefinition(known, actor, declared).at(-1) ?? last
-  const added = Object.keys(declared.shapes).filter(name => !Object.hasOwn(shapes, name))
-  const entry = { ...next, shapes: { ...next.shapes, ...shapes }, clientFields: [...clientFields, ...added] }
-  const value = encodeRecord(versionRecordOf(known.with(-1, entry)))
+  const next = versionsToRecord(known, { actor, declared, isClient: true })
+  // Clients can start very often, so one that has run before writes nothing.
+  if (valuesEqual(historyIn(next), historyIn(known))) return []
+  const value = encodeRecord(versionRecordOf(next))
   const put: Operation = { op: 'put', ...recordRows(actor.type)[1], value, version: versions.version }
   return [put].filter(isStorable)
 }
@@ -120,7 +114,7 @@ function isStorable(put: Operation): boolean {
 }
 
 function planStart(
-  { actor, sample, isClient, isEmpty }: Start,
+  { actor, sample, isClient, samples }: Start,
   found: Records,
   hasOlderData: boolean,
 ): { readonly warnings: readonly string[]; readonly operations: Operation[] } {
@@ -134,7 +128,9 @@ function planStart(
   const record = withUniqueIndexes(next.record, actor, stored)
   const records: readonly [InitialStateRecord, VersionRecord] = [
     isClient ? clientRecord(record, stored, varyingFields(record.latest, sample)) : record,
-    versionRecordOf(withDefinition(known, actor, declaredBy(actor, sample), isEmpty)),
+    versionRecordOf(
+      versionsToRecord(known, { actor, declared: declaredBy(actor, sample), isClient: false, samples }),
+    ),
   ]
   // [SC4] One commit replaces both rows, because the first one may have the only record of the previous version.
   const operations = recordRows(actor.type).flatMap((row, at): Operation[] => {
@@ -148,8 +144,7 @@ function planStart(
     warnings.push(
       `the initial state of actor type ${actor.type} changed: ${comparison.changes.slice(0, maxReportedFields).join(', ')}. ` +
         'Actors whose state equalled the old initial state were not stored, and now have the new values. To keep their ' +
-        'values, restore the old initial state, and set the new values in a method. To accept the change, set ' +
-        `initialStateRevision: ${comparison.record.revision + 1} in the definition. alwaysStore: true protects later writes.`,
+        'values, restore the old initial state, and set the new values in a method. alwaysStore: true protects later writes.',
     )
   // The record of the initial state has each default twice, but only the other one decides whether a definition fits.
   const omitted = operations.filter(put => !isStorable(put))
@@ -183,5 +178,5 @@ function clientRecord(
 /** The warnings that a process would log if it started with this definition. It records nothing. */
 export function previewWarnings(actor: Actor, sample: InitialState, found: Records): readonly string[] {
   // Unlike a member, a client compares with any record, including that of another client.
-  return planStart({ actor, sample, isClient: true, isEmpty: false }, found, false).warnings
+  return planStart({ actor, sample, isClient: true }, found, false).warnings
 }

@@ -1,6 +1,8 @@
 /** Three releases of one actor type, and the start of a member with one of them. */
+import { vi } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { type Actor, actor, collection } from '../../index.ts'
+import { RowCheck } from '../model/actors/row-check.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
 import { recordRows, type VersionRecord } from './version-record.ts'
 
@@ -38,6 +40,16 @@ export async function start<Type extends Actor>(
   await app.wiring.reload([type])
   await app.wiring.checkInitialStates(warning => warnings.push(warning))
   return type
+}
+
+/** Like `start`, but as if the rows lay beyond the part of their type that a start has time for. */
+export async function startUnscanned<Type extends Actor>(app: Application, type: Type): Promise<Type> {
+  const visit = vi.spyOn(RowCheck.prototype, 'visit').mockImplementation(() => undefined)
+  try {
+    return await start(app, type)
+  } finally {
+    visit.mockRestore()
+  }
 }
 
 /** Changes the record as if the code of this version had converted the earlier ones with a `migrate` function. */

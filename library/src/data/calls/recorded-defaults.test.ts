@@ -100,7 +100,7 @@ test('[SC13] a removed field is hidden from all reads, and stays stored for olde
     ).toEqual({ ...state, phone: '1' })
   }))
 
-test('[SC13] deleting the field that was added last hides it, unless an index or the schema still names it', () =>
+test('[SC13] deleting the field that was added last hides it, unless the schema still names it', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const read = async (state: LooseState, more = {}) =>
       app.get(await start(app, release(state, more)), 'ann').update({ name: 'Ann' })
@@ -109,8 +109,7 @@ test('[SC13] deleting the field that was added last hides it, unless an index or
     expect(await read({ name: '' })).toEqual({ name: 'Ann' })
     expect(await app.check()).toMatchObject({ problems: [], notes: [] })
     const schema = { state: z.object({ phone: z.string().optional() }) }
-    for (const more of [{ schema, initialStateRevision: 2 }, { index: { phone: 'phone' } }])
-      expect(await read({ name: '' }, more)).toEqual({ name: 'Ann', phone: '1' })
+    expect(await read({ name: '' }, { schema })).toEqual({ name: 'Ann', phone: '1' })
     expect(await read({ name: '', phone: '' })).toEqual({ name: 'Ann', phone: '1' })
   }))
 
@@ -131,7 +130,9 @@ test('[SC5, SC9] the step that a refusal shows keeps the default of a field that
     await app.get(await start(app, release(state('2030-01-01'))), 'ann').create({})
     await start(app, release(state('2030-01-02', { isPrivate: true })))
     const optional = state('2030-01-03', { isPrivate: undefined })
-    await expect(start(app, release(optional))).rejects.toThrow('isPrivate no longer has a default')
+    await expect(start(app, release(optional))).rejects.toThrow(
+      'it lacks isPrivate, and would lose the default',
+    )
     const migrations = { 2: { from: ['isPrivate'], to: ['isPrivate'], run: Object } }
     const type = await start(app, release(optional, { migrations }))
     expect((await app.read(type, 'ann')).state.isPrivate).toBe(true)
@@ -168,7 +169,7 @@ test('[SC9] a stored actor keeps the value with which a counter was added', () =
     expect(await creditOf('eve', Sparse)).toBe(7)
   }))
 
-test('[SC9] a release that only an empty type accepts keeps the defaults, for the rows that older code then writes', () =>
+test('[SC9] a release replaces only those parts of the recorded defaults whose types it changes', () =>
   deploy({ actors: [] }, async ({ members: [app], connect }) => {
     const [older, oldest] = [connect({ actors: [] }), connect({ actors: [] })]
     const [first, second] = [{ name: '' }, { name: '', rank: 1, note: '', age: null, home: { a: 1 } }]
@@ -182,6 +183,6 @@ test('[SC9] a release that only an empty type accepts keeps the defaults, for th
       rank: 1,
       note: 0,
       age: 0,
-      home: { b: 2 },
+      home: { a: 1, b: 2 },
     })
   }))

@@ -3,7 +3,7 @@ import type { Application } from '../../application/application.ts'
 import { collection, type MigrationStep } from '../../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { define, keysOf, type LooseActor, type LooseState } from '../queries/loose-types.fixture.ts'
-import { emptyStep, start } from './profiles.fixture.ts'
+import { emptyStep, start, startUnscanned } from './profiles.fixture.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -20,7 +20,7 @@ async function stateAfter(stored: LooseState, first: LooseActor, ...later: Loose
   let result: unknown
   await deploy({ actors: [] }, async ({ members: [app] }) => {
     await app.get(await start(app, first), 'a').create(stored)
-    for (const type of later) await start(app, type)
+    for (const type of later) await startUnscanned(app, type)
     result = await app
       .get(later.at(-1) as LooseActor, 'a')
       .get()
@@ -95,10 +95,7 @@ test('[MT2] a field that the row lacks has the default with which it was added',
 })
 
 test('[MT2] without a recorded default, the step fails and names the field, unless it declares one', async () => {
-  const [first, random] = [
-    release({ name: '' }),
-    release(() => ({ name: '', credit: Math.random() }), { initialStateRevision: 2 }),
-  ]
+  const [first, random] = [release({ name: '' }), release(() => ({ name: '', credit: Math.random() }))]
   const last = (step: object) =>
     release({ name: '', cents: 0 }, { migrations: { 2: { ...toCents, ...step } } })
   const message = 'needs the field credit, which the state lacks'
@@ -153,7 +150,7 @@ test.each([
 test('[MT4, MT5] a row that needs a deleted step is unreadable, also to an index, until the step is back', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const current = (more: object) =>
-      start(
+      startUnscanned(
         app as Application,
         release({ name: '', cents: 0 }, { version: 2, index: { name: 'name', cents: 'cents' }, ...more }),
       )
@@ -195,7 +192,8 @@ test('[MT5] a client that has the step takes an actor that the members cannot re
     const Old = await start(first, release({ credit: 0 }))
     for (const credit of [1, 2]) await first.get(Old, `k${credit}`).create({ credit })
     await start(first, Client)
-    for (const member of members) await start(member, current({ version: 3, migrations: { 3: unrelated } }))
+    for (const member of members)
+      await startUnscanned(member, current({ version: 3, migrations: { 3: unrelated } }))
     const client = connect({ actors: [Client] })
     const take = (cents: number) =>
       client.transaction(async tx => (await tx.take(Client, 'cents', cents))?.key)

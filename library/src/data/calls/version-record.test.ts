@@ -1,7 +1,16 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { emptyStep, first, type Profile, profiles, second, start, third } from './profiles.fixture.ts'
+import {
+  emptyStep,
+  first,
+  type Profile,
+  profiles,
+  second,
+  start,
+  startUnscanned,
+  third,
+} from './profiles.fixture.ts'
 
 async function createAnn(app: Application): Promise<void> {
   await app.get(await start<Profile>(app, first()), 'ann').create({ name: 'Ann' })
@@ -84,9 +93,9 @@ test('[SC1] a version with an empty step adds its defaults to earlier states too
 test('[SC1] a random default is not recorded', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
-    await start(
+    await startUnscanned(
       app,
-      profiles(() => ({ name: '', token: Math.random() }), { initialStateRevision: 2 }),
+      profiles(() => ({ name: '', token: Math.random() })),
     )
     const type = await start<Profile>(
       app,
@@ -102,10 +111,7 @@ test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the 
     await start(app, second())
     const client = connect({ actors: [] })
     const { problems } = await client.check({ actors: [profiles(() => ({ name: 0, isPrivate: true }))] })
-    expect(problems).toMatchObject([
-      { kind: 'fieldType', name: 'name', count: 1 },
-      { kind: 'definition', examples: [{ message: expect.stringContaining('name has changed') }] },
-    ])
+    expect(problems).toMatchObject([{ kind: 'fieldType', name: 'name', count: 1 }])
     const isPrivate = {
       '~standard': {
         version: 1,
@@ -130,7 +136,7 @@ test('[AP35] an async step fails the call, instead of giving the initial state',
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
     const migrations = { 2: { from: ['name'], to: ['name'], run: async (old: object) => old } }
-    const type = await start<Profile>(app, second({ migrations }))
+    const type = await startUnscanned<Profile>(app, second({ migrations }))
     await expect(app.get(type, 'ann').update({})).rejects.toThrow('version 2 of profiles is synchronous')
   }))
 
@@ -142,12 +148,9 @@ test('[SC2, SC5] clients record and check a type until a member defines it', () 
     await createAnn(client())
     await start(client(), second())
     expect(await visibilityIn(client(), third())).toBe('private')
-    expect((await client().check({ actors: [changed()] })).problems).toMatchObject([
-      { kind: 'fieldType' },
-      { kind: 'definition' },
-    ])
-    await expect(start(client(), changed())).rejects.toThrow('name has changed')
-    await expect(start(app, changed())).rejects.toThrow('name has changed')
+    expect((await client().check({ actors: [changed()] })).problems).toMatchObject([{ kind: 'fieldType' }])
+    await expect(start(client(), changed())).rejects.toThrow('name is a string, but its default is a number')
+    await expect(start(app, changed())).rejects.toThrow('name is a string, but its default is a number')
 
     await start(app, second())
     for (const type of [first(), second(), profiles(() => ({ name: '', isPrivate: false }))])
@@ -158,7 +161,7 @@ test('[SC2, SC5] clients record and check a type until a member defines it', () 
     await start(app, second({ migrations: { 2: emptyStep } }))
   }))
 
-test('[SC2, SC5, SC9] a field that only a client declares keeps its type and its default', () =>
+test('[SC2, SC5, SC9] a field that only a client declares keeps its default, unless another type replaces it', () =>
   deploy({ actors: [] }, async ({ members: [app], connect }) => {
     const use = async (total: unknown) => {
       const client = connect({ actors: [] })
@@ -171,7 +174,8 @@ test('[SC2, SC5, SC9] a field that only a client declares keeps its type and its
     await createAnn(app)
     for (const total of ['20', '30']) expect(await use(total)).toMatchObject({ total: '20' })
     await start(app, first())
-    await expect(use(0)).rejects.toThrow('total has changed')
+    expect(await use(0)).toMatchObject({ total: 0 })
+    expect(await use('30')).toMatchObject({ total: '20' })
   }))
 
 test('[SC2, SC5] a type is checked even if its initial state is too large to record twice', () =>
@@ -179,7 +183,7 @@ test('[SC2, SC5] a type is checked even if its initial state is too large to rec
     const release = (name: unknown) => profiles(() => ({ name, text: 'x'.repeat(600_000) }))
     const warnings: string[] = []
     await app.get(await start<Profile>(app, release(''), warnings), 'ann').create({})
-    await expect(start(app, release(0))).rejects.toThrow('name has changed')
+    await expect(start(app, release(0))).rejects.toThrow('name is a string, but its default is a number')
     expect(warnings).toEqual([])
   }))
 
@@ -192,14 +196,14 @@ test("[SC2, SC5] a member replaces a client's record of a higher version, and ch
         app,
         profiles(() => ({ name: 0 })),
       ),
-    ).rejects.toThrow('name has changed')
+    ).rejects.toThrow('name is a string, but its default is a number')
   }))
 
 test('[SC2] an unchanged default is stored once, and a record that would be too large causes a warning', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const warnings: string[] = []
     const release = (version: number, letter: string) =>
-      profiles(() => ({ [letter]: letter.repeat(300_000) }), { version, initialStateRevision: version })
+      profiles(() => ({ [letter]: letter.repeat(300_000) }), { version })
     for (const version of [1, 2, 3, 4, 5]) await start(app, release(version, 'a'), warnings)
     await start(app, release(6, 'b'), warnings)
     await start(app, release(7, 'c'), warnings)
@@ -239,8 +243,9 @@ test('[SC2] the fields of a script neither stop the next deployment nor become h
     const client = connect({ actors: [] })
     const script = await start<Profile>(client, release({ note: 'a', box: { size: 0, mark: undefined } }))
     await client.get(script, 'ann').create({})
-    await start(connect({ actors: [] }), release({ rank: 0 }))
+    await start(connect({ actors: [] }), release({ rank: 0, note: 'a' }))
     const next = await start<Profile>(app, release({ rank: 0, age: 0 }))
     expect(await app.get(next, 'ann').get()).toMatchObject({ note: 'a' })
-    await expect(start(app, release({ age: 0 }))).rejects.toThrow("removed: ['rank']")
+    await app.get(next, 'ann').update({ name: 'Ann' })
+    await expect(start(app, release({ age: 0, level: 0 }))).rejects.toThrow("removed: ['rank']")
   }))

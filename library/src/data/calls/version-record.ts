@@ -3,20 +3,12 @@
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { completeVersions } from '../../upgrade/recorded-defaults.ts'
-import { collectionsOf } from '../collections/model/fields.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { only, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
-import {
-  clockFieldsOf,
-  type InitialStateRecord,
-  initialStateKey,
-  initialStateOf,
-} from '../model/actors/initial-state.ts'
+import { type InitialStateRecord, initialStateKey, initialStateOf } from '../model/actors/initial-state.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import { type History, isRecorded } from '../model/actors/misfits.ts'
-import { loadVersions, recordedDefaults } from '../model/actors/recorded-defaults.ts'
-import { type Declared, digestOf, mergeShapes, storedShapes } from '../model/actors/shapes.ts'
-import { recordOfSteps } from '../model/actors/steps.ts'
+import { loadVersions } from '../model/actors/recorded-defaults.ts'
+import type { TypeRecord } from '../model/actors/row-check.ts'
 import type { Caller } from '../model/environment.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { decodeRecord } from '../model/values/tags.ts'
@@ -29,8 +21,6 @@ export type VersionRecord = {
 }
 
 export const versionRecordPrefix = '/~versions/'
-/** Of one version. An older definition is compared with the record like a new one. */
-const maxDigests = 200
 
 /** The rows whose values `recordedVersions` needs. */
 export function recordRows(type: string): readonly [initialState: OnKey, versions: OnKey] {
@@ -73,65 +63,6 @@ export function versionRecordOf(versions: readonly VersionDefaults[]): VersionRe
   }
 }
 
-/** The versions once this definition has started. With `isEmpty`, no row has the fields of the earlier definitions. */
-export function withDefinition(
-  versions: readonly VersionDefaults[],
-  actor: Actor,
-  declared: Declared,
-  isEmpty = false,
-): readonly VersionDefaults[] {
-  const { version = 1, removed, alwaysStore = true } = actor.definition
-  const { initial, varying, shapes } = declared
-  const known = versions.find(entry => entry.version === version)
-  const inherits = !isEmpty || isRecorded(actor, declared, versions)
-  const base = inherits ? known : undefined
-  // [SC9] An empty type keeps the defaults of its unchanged fields, because older code may still write rows that lack them.
-  const stored = storedShapes(actor, versions) ?? {}
-  const changed = inherits ? [] : Object.keys(stored).filter(name => !valuesEqual(stored[name], shapes[name]))
-  const retained = without(recordedDefaults(actor, versions, initial.fields), changed)
-  const clockFields = clockFieldsOf(versions, initial.fields, varying)
-  const unfixed = [...varying, ...clockFields].filter(name => !Object.hasOwn(retained, name))
-  // [SC2] A field stays when a definition lacks it, because that may be the previous release during a deployment.
-  const earlier = base?.excluded.filter(name => !Object.hasOwn(initial.fields, name)) ?? []
-  const excluded = [
-    ...new Set([...unfixed, ...Object.keys(initial.counters), ...collectionsOf(actor), ...earlier]),
-  ].sort()
-  const fields = without({ ...base?.fields, ...initial.fields, ...retained }, excluded)
-  const retired = Object.keys(without(fields, Object.keys(initial.fields))).sort()
-  const optional = Object.keys(shapes).filter(name => shapes[name] === 'undefined')
-  const digest = digestOf(shapes, removed)
-  const clientFields = versions.at(-1)?.clientFields?.filter(name => !Object.hasOwn(shapes, name))
-  const recordedCounters = inherits ? versions.at(-1)?.counters : undefined
-  // Without `alwaysStore`, a new actor can lack a counter too, and must get the current default.
-  const counters = { ...recordedCounters, ...initial.counters, ...(alwaysStore && recordedCounters) }
-  const {
-    unmigrated: _,
-    counters: _counters,
-    partialDigest,
-    digests = [],
-    ...others
-  }: Partial<VersionDefaults> = known ?? {}
-  // The full digest replaces a partial one of the same definition.
-  const isCompleted = !digests.includes(digest) && isRecorded(actor, declared, versions)
-  const entry = {
-    ...others,
-    version,
-    fields,
-    ...(Object.keys(counters).length > 0 && { counters }),
-    excluded,
-    coversEarlier: true,
-    clockFields,
-    retired,
-    ...((optional.length > 0 || known?.optional) && { optional }),
-    ...(clientFields && { clientFields }),
-    ...recordOfSteps(actor, known),
-    shapes: mergeShapes(inherits ? stored : {}, shapes),
-    digests: digests.includes(digest) ? digests : [...digests, digest].slice(-maxDigests),
-    ...(partialDigest !== undefined && !isCompleted && { partialDigest }),
-  }
-  return [...versions.filter(other => other !== known), entry]
-}
-
 /** [SC3, SC11] Returns a promise if this definition cannot read stored states yet. */
 export function loadDefaults(
   store: Pick<Store, 'readRows'>,
@@ -170,14 +101,19 @@ export function loadNewerVersions(
   return undefined
 }
 
-export function historyOf(
+/** [SC2] Whether a member has defined the type, so that a client only adds to its record. */
+export function isDefinedByMember([initialState]: readonly Found[]): boolean {
+  const stored = decodeRecord<InitialStateRecord | null>(initialState?.value ?? null)
+  return stored !== null && stored.isFromClient !== true
+}
+
+export function typeRecordOf(
   actor: Actor,
   [initialState, versions]: readonly Found[],
   constraints: readonly StoredConstraint[],
-): History {
+): TypeRecord {
   return {
     versions: recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor),
-    revision: decodeRecord<InitialStateRecord | null>(initialState?.value ?? null)?.revision ?? 1,
     constraints: constraints.filter(({ type }) => type === actor.type),
   }
 }
@@ -187,5 +123,5 @@ async function readRecord(
   actor: Actor,
   caller: Caller,
 ): Promise<readonly VersionDefaults[]> {
-  return historyOf(actor, await store.readRows(recordRows(actor.type), caller), []).versions
+  return typeRecordOf(actor, await store.readRows(recordRows(actor.type), caller), []).versions
 }

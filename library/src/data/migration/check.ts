@@ -15,18 +15,18 @@ import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
 import { initialStateOf } from '../model/actors/initial-state.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import { isRow } from '../model/actors/row.ts'
+import { isRow, type Row } from '../model/actors/row.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { hasRows } from '../queries/stored-rows.ts'
 import { checkConstraints } from './constraints.ts'
-import { type CurrentRow, currentRow, kindOfUnreadable, requireValidState } from './current-row.ts'
+import { type CurrentRow, currentRow, requireValidState, subjectOfUnreadable } from './current-row.ts'
 import type { DeploymentEffects } from './deployment.ts'
 import { DuplicateSearch } from './duplicates.ts'
 import { compareIndexes } from './edited-indexes.ts'
 import { EntryCheck } from './entries.ts'
-import { memberDefinitions } from './members.ts'
+import { memberDefinitions, runsOtherStep } from './members.ts'
 import { type DataProblem, Problems } from './problems.ts'
 import { incompatibility, openJournalIn } from './runs.ts'
 import {
@@ -52,7 +52,7 @@ export interface DataCheckOptions extends DataScanOptions {
 export interface DataCheck {
   /** Empty if the code can use all the data that was checked. */
   readonly problems: readonly DataProblem[]
-  /** Findings that may be intended, such as a stored field that the initial state lacks. */
+  /** Findings that may be intended, such as a stored field that the code no longer declares. */
   readonly notes?: readonly DataProblem[]
   /** For each actor type, the indexes that a deployment builds, and whether it can be rolled back. */
   readonly deployment?: readonly DeploymentEffects[]
@@ -133,8 +133,7 @@ class Checker {
     try {
       const sample = initialStateOf(actor)
       await store.environment.sleep(sampleDelayMs)
-      const findings = { problems: this.#problems, notes: this.#notes }
-      this.#types.set(type, new TypeCheck(actor, sample, records as Records, constraints, findings))
+      this.#types.set(type, new TypeCheck(actor, sample, records as Records, constraints))
     } catch (error) {
       this.#problems.add({ kind: 'definition', type }, [], error)
     }
@@ -152,7 +151,9 @@ class Checker {
     for (const [type, one] of types) {
       const isStored = await this.#scanner.call(caller => hasRows(lists, type, caller))
       try {
-        effects.push(one.finish(members, isStored))
+        const isInUse = (version: number): boolean =>
+          runsOtherStep(members, this.#actors.get(type) as Actor, version)
+        effects.push(one.finish({ problems: this.#problems, notes: this.#notes }, members, isStored, isInUse))
       } catch (error) {
         this.#problems.add({ kind: 'definition', type }, [], error)
       }
@@ -164,8 +165,10 @@ class Checker {
     const { type = '', key = '' } = actorIn(row.key) ?? {}
     const actor = this.#actors.get(type)
     if (actor !== undefined) this.#checkActor(actor, key, row)
-    else if (type.includes('#')) return this.#checkEntries(row)
-    else if (type === chunkType) this.#checkChunk(row)
+    else if (type.includes('#')) {
+      this.#checkCounter(type, key)
+      return this.#checkEntries(row)
+    } else if (type === chunkType) this.#checkChunk(row)
     // The library's metadata starts with a slash, and no actor's key does.
     else if (!row.key.startsWith('/') && !isConstraintKey(row.key) && !internalTypes.includes(type))
       this.#checkOther(type, key, openJournalIn(row.value), row.value)
@@ -177,13 +180,18 @@ class Checker {
     this.#scanner.done += 1
     let current: CurrentRow | undefined
     try {
+      this.#types.get(type)?.visit(key, found.value as unknown as Row)
       current = currentRow(actor, key, found, () => '')
     } catch (error) {
-      this.#problems.add({ kind: kindOfUnreadable(error), type }, [key], error)
+      this.#problems.add(subjectOfUnreadable(actor, error), [key], error)
     }
     this.#count(type, current !== undefined && current.puts.length > 0)
     if (current === undefined || current.row.isPlaceholder) return
-    this.#checkState(actor, key, current)
+    try {
+      requireValidState(actor, key, current.row)
+    } catch (error) {
+      this.#problems.add({ kind: 'state', type }, [key], error)
+    }
     for (const name of Object.keys(actor.definition.index ?? {})) {
       try {
         this.#duplicates.add(
@@ -200,20 +208,12 @@ class Checker {
       if (put.op === 'put') this.#entries.checkNew(actor, parseEntryKey(put.key) as EntryName, put.value)
   }
 
-  #checkState(actor: Actor, key: string, current: CurrentRow): void {
-    const { type } = actor
-    let validated: unknown
-    try {
-      validated = requireValidState(actor, key, current.row)
-    } catch (error) {
-      this.#problems.add({ kind: 'state', type }, [key], error)
-    }
-    try {
-      this.#types.get(type)?.visit(key, current, validated)
-    } catch (error) {
-      // The migration runs again here, and need not behave as it did before.
-      this.#problems.add({ kind: 'migration', type }, [key], error)
-    }
+  #checkCounter(rowType: string, key: string): void {
+    const [type = '', name = ''] = rowType.split(/#(.*)/s)
+    const rows = this.#types.get(type)?.rows
+    if (rows?.lostCounters.includes(name) !== true) return
+    const error = rows.counterError(key, name)
+    this.#problems.add({ kind: error.kind, type, name }, [key], error)
   }
 
   #checkEntries({ key, value }: ScannedRow): Promise<void> | undefined {

@@ -1,25 +1,16 @@
 /** [MG2, MG6] Converts a stored row to the form that this code writes. It runs no method and no timer. */
 import type { Operation } from '@synod/actors'
 import { checkValueSizes } from '@synod/cluster/client/size-limits.ts'
-import { type Json, usageError } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import { CollectionWrites } from '../collections/model/writes.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { migratedRow } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
-import {
-  hideRemoved,
-  isPresent,
-  isRow,
-  migratedState,
-  missingIn,
-  NewerState,
-  type Row,
-  rowOf,
-  storableState,
-} from '../model/actors/row.ts'
+import { hideRemoved, isPresent, migratedState, NewerState, type Row, rowOf } from '../model/actors/row.ts'
 import { decodeRow, encodeRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import { checked } from '../model/actors/schema.ts'
-import type { DataProblemKind } from './problems.ts'
+import { UnreadableState } from '../model/actors/unreadable.ts'
+import type { Subject } from './problems.ts'
 import type { ScannedRow } from './scanner.ts'
 
 export interface CurrentRow {
@@ -37,17 +28,9 @@ export function currentRow(actor: Actor, key: string, found: ScannedRow, unique:
   const storedRow = decodeRow(found.value as unknown as Row)
   if (isPresent(actor, storedRow)) return { storedRow, row: storedRow, puts: [], bytes: 0 }
   const collections = new CollectionWrites(actor, key, unique)
-  const migrated = isOlderPlaceholder(actor, storedRow)
+  const row = isOlderPlaceholder(actor, storedRow)
     ? { ...storedRow, ...rowOf(actor, migratedState(actor, found.key, undefined) as Json, {}) }
     : migratedRow(actor, found.key, storedRow, collections)
-  // If `migrate` changes its argument in place, nothing has checked the result yet.
-  const row = { ...migrated, state: storableState(actor, migrated.state as object) }
-  const missing = isRow(row) ? missingIn(actor, row.state as object) : undefined
-  if (missing !== undefined)
-    throw usageError(
-      `migrate of ${actor.type} returns undefined for ${missing}: the stored state may lack a field that it reads, so give that parameter a default`,
-    )
-  if (!isPresent(actor, row)) throw usageError(`migrate of ${actor.type} must return an object`)
   const value = encodeRow(row) as unknown as Json
   const puts: Operation[] = [
     ...collections.entryPuts(row.collections),
@@ -61,16 +44,17 @@ function isOlderPlaceholder({ definition }: Actor, row: Row | null): boolean {
   return row?.isPlaceholder === true && stateVersionOf(row) <= (definition.version ?? 1)
 }
 
-/** For an error of `currentRow`. */
-export function kindOfUnreadable(error: unknown): DataProblemKind {
-  return error instanceof NewerState ? 'newer' : 'migration'
+/** For an error of a read or of `currentRow`. */
+export function subjectOfUnreadable({ type }: Actor, error: unknown): Subject {
+  if (error instanceof UnreadableState) return { kind: error.kind, type, name: error.field }
+  return { kind: error instanceof NewerState ? 'newer' : 'migration', type }
 }
 
-/** Throws if the state of a current row violates the schema. Returns the schema's output, if there is a schema. */
-export function requireValidState(actor: Actor, key: string, row: Row): unknown {
+/** Throws if the state of a current row violates the schema. */
+export function requireValidState(actor: Actor, key: string, row: Row): void {
   const schema = actor.definition.schema?.state
-  if (schema === undefined || row.isPlaceholder) return undefined
-  return checked(
+  if (schema === undefined || row.isPlaceholder) return
+  checked(
     schema,
     hideRemoved(actor, migratedState(actor, rowKey(actor.type, key), row)),
     `the state of ${actor.type}`,

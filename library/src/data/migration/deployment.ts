@@ -3,8 +3,9 @@
 import { collectionsOf } from '../collections/model/fields.ts'
 import type { DefinitionSummary } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import type { History } from '../model/actors/misfits.ts'
-import type { Row } from '../model/actors/row.ts'
+import { unbound } from '../model/actors/earlier-defaults.ts'
+import { isRow, type Row } from '../model/actors/row.ts'
+import type { TypeRecord } from '../model/actors/row-check.ts'
 import { shapeIn } from '../model/actors/shapes.ts'
 import { lacksField, pathOf } from '../model/indexes/field-values.ts'
 import { declaredIndex, uniqueIndexesOf } from '../model/indexes/markers.ts'
@@ -39,11 +40,12 @@ export class DeploymentCheck {
   }
 
   visit(row: Row): void {
+    if (!isRow(row)) return
     for (const [field, count] of this.#lacking)
       if (lacksField(row, pathOf(field))) this.#lacking.set(field, count + 1)
   }
 
-  effects(members: MemberDefinitions, history: History): DeploymentEffects {
+  effects(members: MemberDefinitions, history: TypeRecord): DeploymentEffects {
     const { type, definition } = this.#actor
     const running = [...members.values()].flatMap(all => all?.filter(one => one.type === type) ?? [])
     const isKnown = ![...members.values()].includes(undefined)
@@ -65,7 +67,7 @@ export class DeploymentCheck {
     isKnown: boolean,
   ): DeploymentEffects['indexes'][number]['change'] | undefined {
     // A member that starts compares its stored indexes before it has loaded the kept defaults.
-    const own = indexDefinitionOf({ type: this.#actor.type, definition: this.#actor.definition }, name)
+    const own = indexDefinitionOf(unbound(this.#actor), name)
     const { fields = [] } = declaredIndex(this.#actor, name)
     const count = (at: string): number => this.#lacking.get(fields[Number(at)] ?? '') ?? 0
     const reported = running.map(({ indexes }) => indexes)
@@ -84,7 +86,7 @@ export class DeploymentCheck {
 function rollbackObstacles(
   actor: Actor,
   running: readonly DefinitionSummary[],
-  { versions, constraints }: History,
+  { versions, constraints }: TypeRecord,
 ): string[] {
   const { version = 1 } = actor.definition
   const oldest = Math.min(...(running.length > 0 ? running : versions.slice(-1)).map(one => one.version))

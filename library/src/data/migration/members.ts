@@ -57,3 +57,11 @@ export function oldestMemberVersion(members: MemberDefinitions, type: string): n
   )
   return Math.min(...versions.flat())
 }
+
+/** [SC10] Whether a member may write rows of this version with another step than that of the definition. */
+export function runsOtherStep(members: MemberDefinitions, actor: Actor, version: number): boolean {
+  const own = summaryOf(actor).steps?.[version]
+  return [...members.values()]
+    .flatMap(definitions => definitions ?? [])
+    .some(one => one.type === actor.type && one.version >= version && one.steps?.[version] !== own)
+}

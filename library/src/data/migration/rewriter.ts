@@ -18,7 +18,7 @@ import { storedSizeOf } from '../model/values/tags.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import type { ConstraintRecord } from '../transactions/constraint-record.ts'
 import { uniqueLookup } from '../transactions/unique-lookup.ts'
-import { currentRow, kindOfUnreadable, requireValidState } from './current-row.ts'
+import { currentRow, requireValidState, subjectOfUnreadable } from './current-row.ts'
 import type { DataProblemKind } from './problems.ts'
 import { inBackground, isDataError, type ScannedRow, type Scanner } from './scanner.ts'
 
@@ -128,7 +128,7 @@ export class Rewriter {
         isSmaller: growth < 0,
       }
     } catch (error) {
-      return { kind: kind ?? kindOfUnreadable(error), error }
+      return { kind: kind ?? subjectOfUnreadable(actor, error).kind, error }
     }
   }
 

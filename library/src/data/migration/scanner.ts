@@ -14,6 +14,7 @@ import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { NewerState } from '../model/actors/row.ts'
+import { UnreadableState } from '../model/actors/unreadable.ts'
 import type { Caller } from '../model/environment.ts'
 import { count } from '../queries/count.ts'
 import { listQuery } from '../queries/query.ts'
@@ -174,7 +175,7 @@ function isTransient(error: unknown): error is Error {
 export function isDataError(error: unknown): boolean {
   if (isTransient(error) || error instanceof AccessDenied) return false
   if (error instanceof Refused) return error.reason !== 'unsupported'
-  return error instanceof DefiniteError || error instanceof NewerState
+  return error instanceof DefiniteError || error instanceof NewerState || error instanceof UnreadableState
 }
 
 /** For a promise that is awaited later, or not at all after another error. Its rejection must not end the process. */

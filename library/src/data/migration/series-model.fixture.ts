@@ -1,5 +1,6 @@
 /** Random releases of one actor type, and a model of what each one makes of a stored row. */
 import type { Random } from '@synod/runtime/simulation'
+import { z } from 'zod'
 import { type Actor, actor, each, unique } from '../../index.ts'
 
 export type State = Record<string, unknown>
@@ -42,7 +43,6 @@ export interface Index {
 export interface Release {
   readonly change: string
   readonly version: number
-  readonly revision: number
   readonly names: Partial<Record<Role, string>>
   readonly rank: number | null
   /** The default of `rank` that the cluster has recorded first. A restore can change it. */
@@ -59,7 +59,6 @@ export function firstRelease(random: Random): Release {
   return {
     change: 'first',
     version: 1,
-    revision: 1,
     names,
     rank: 1,
     recordedRank: 1,
@@ -80,7 +79,7 @@ function randomIndex(random: Random, names: Release['names']): Index {
 }
 
 export function nextRelease(random: Random, release: Release): Release {
-  const { version, revision, names, steps, deletedUpTo, indexes } = release
+  const { version, names, steps, deletedUpTo, indexes } = release
   const name = random.pick(['a', 'b', 'c'])
   const { [name]: index, ...others } = indexes
   const added = random.pick(['extra', 'rank'] as const)
@@ -88,7 +87,6 @@ export function nextRelease(random: Random, release: Release): Release {
     field: () => ({ names: { ...names, [added]: names[added] ?? added } }),
     default: () => ({
       rank: random.pick([1, 2, 3, null]),
-      revision: revision + 1,
       names: { ...names, rank: 'rank' },
     }),
     version: () => ({ version: version + 1 }),
@@ -167,7 +165,12 @@ export function define(release: Release, declaresDefaults: boolean): Actor {
   return actor({
     type: 'things',
     version: release.version,
-    initialStateRevision: release.revision,
+    // The fields hold values of all types, so that the indexes must order them.
+    schema: {
+      state: z.object(
+        Object.fromEntries(Object.values(release.names).map(name => [name, z.unknown().optional()])),
+      ),
+    },
     alwaysStore: true,
     state: () => initialState(release, release.rank),
     migrations: Object.fromEntries([...emptySteps, ...migrations]),

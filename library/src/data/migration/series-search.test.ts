@@ -14,6 +14,7 @@ test.each([undefined, 3])(
     expect([...events].sort()).toEqual([
       'a complete result beside newer rows',
       'a migrated row',
+      'a refused start',
       'a rejected duplicate',
       'a replaced step',
       'a restore',

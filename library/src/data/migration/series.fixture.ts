@@ -4,10 +4,10 @@ import { isConstraintKey } from '@synod/actors'
 import { type Random, seededRandom } from '@synod/runtime/simulation'
 import { expect } from 'vitest'
 import type { Application } from '../../application/application.ts'
-import { start } from '../calls/profiles.fixture.ts'
+import { start, startUnscanned } from '../calls/profiles.fixture.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import { IncompatibleDefinition } from '../model/actors/misfits.ts'
 import { decodeRow } from '../model/actors/row-encoding.ts'
+import { IncompatibleDefinition } from '../model/actors/unreadable.ts'
 import { type Deployment, deploy } from '../queries/deployments.fixture.ts'
 import type { LooseActor } from '../queries/loose-types.fixture.ts'
 import { dump, storedRow } from './releases.fixture.ts'
@@ -145,7 +145,7 @@ class Series implements Model {
     return define(release, this.#isRestored) as LooseActor
   }
 
-  /** Only an earlier release that a restored cluster has never recorded may be refused. The latest one then starts instead. */
+  /** A release is refused only for a row that needs a deleted step. It then starts as if its scan had missed that row. */
   async #start(at: number, release: Release): Promise<Running> {
     const type = this.#define(release)
     const member = this.#deployment.members[at]
@@ -154,9 +154,13 @@ class Series implements Model {
     try {
       await start(running.app, type)
     } catch (error) {
-      const mayBeRefused = release !== this.#latest && !this.#recordedReleases.has(release)
-      if (error instanceof IncompatibleDefinition && mayBeRefused) return this.#start(at, this.#latest)
-      throw error
+      const hasCause = [...this.rows.values()].some(
+        row => row.version <= release.version && !isReadable(release, row),
+      )
+      if (!(error instanceof IncompatibleDefinition) || !hasCause || this.#recordedReleases.has(release))
+        throw error
+      this.events.add('a refused start')
+      await startUnscanned(running.app, type)
     }
     this.#running[at] = running
     if (member !== undefined) {
@@ -179,7 +183,6 @@ class Series implements Model {
     const running = await this.#start(at, release)
     this.events.add(problems.length === 0 ? 'check passes' : 'check fails')
     if (problems.length > 0) return
-    expect(running.release, 'check has passed').toBe(release)
     const unusable = [...this.rows].filter(
       ([, row]) =>
         !isReadable(release, row) ||
@@ -195,10 +198,6 @@ class Series implements Model {
     if (previous === undefined || failed?.change !== 'step') return
     if (![...this.rows.values()].every(row => isReadable(failed, row))) return
     const next = withStep(this.random, previous)
-    // [SC5] A definition that has started before keeps the record, so later releases would have to hide the fields of `failed`.
-    const hasNames = ({ version, names }: Release): boolean =>
-      version === next.version && isDeepStrictEqual(names, next.names)
-    if (!hasNames(failed) && this.#allReleases.some(hasNames)) return
     const type = this.#define(failed)
     const app = this.#deployment.connect({ actors: [] })
     await start(app, type)

@@ -1,29 +1,32 @@
-/** The part of `check` that compares one actor type with its recorded releases and its stored states. */
+/** The part of `check` that tries one actor type on its record and on all its rows, as a start does on some of them. */
 import { previewWarnings, type Records, sampleDelayMs } from '../calls/initial-state.ts'
-import { historyOf, withDefinition } from '../calls/version-record.ts'
+import { typeRecordOf } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { InitialState } from '../model/actors/initial-state.ts'
-import { type History, misfitsOf } from '../model/actors/misfits.ts'
 import { loadVersions } from '../model/actors/recorded-defaults.ts'
-import { type Declared, declaredBy } from '../model/actors/shapes.ts'
+import type { Row } from '../model/actors/row.ts'
+import { RowCheck, type TypeRecord } from '../model/actors/row-check.ts'
+import { declaredBy } from '../model/actors/shapes.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
-import type { CurrentRow } from './current-row.ts'
 import { DeploymentCheck, type DeploymentEffects } from './deployment.ts'
-import { FieldCheck, type Findings } from './fields.ts'
-import { TypeHistory } from './history.ts'
 import type { MemberDefinitions } from './members.ts'
+import type { Problems } from './problems.ts'
 
 /** A default that holds the current second differs after this time. */
 const longSampleDelayMs = 1_000 + sampleDelayMs
 
+export interface Findings {
+  readonly problems: Problems
+  /** They do not affect the exit code. */
+  readonly notes: Problems
+}
+
 export class TypeCheck {
+  readonly rows: RowCheck
   readonly #actor: Actor
   readonly #sample: InitialState
-  readonly #declared: Declared
   readonly #records: Records
-  readonly #recorded: History
-  readonly #findings: Findings
-  readonly #fields: FieldCheck
+  readonly #recorded: TypeRecord
   readonly #deployment: DeploymentCheck
 
   /** `sample` is an evaluation of the initial state, from at least `sampleDelayMs` ago. */
@@ -32,22 +35,20 @@ export class TypeCheck {
     sample: InitialState,
     records: Records,
     constraints: readonly StoredConstraint[],
-    findings: Findings,
   ) {
     this.#actor = actor
     this.#sample = sample
-    this.#declared = declaredBy(actor, sample)
     this.#records = records
-    this.#recorded = historyOf(actor, records, constraints)
-    this.#findings = findings
-    loadVersions(actor, withDefinition(this.#recorded.versions, actor, this.#declared))
-    this.#fields = new FieldCheck(actor, sample, new TypeHistory(actor, this.#recorded), findings)
+    this.#recorded = typeRecordOf(actor, records, constraints)
+    this.rows = new RowCheck({ actor, declared: declaredBy(actor, sample), isClient: false }, this.#recorded)
+    loadVersions(actor, this.rows.versions)
     this.#deployment = new DeploymentCheck(actor)
   }
 
-  visit(key: string, current: CurrentRow, validated: unknown): void {
-    this.#deployment.visit(current.storedRow)
-    this.#fields.visit(key, current, validated)
+  /** Throws if the definition cannot read the row. */
+  visit(key: string, row: Row): void {
+    this.rows.visit(key, row)
+    this.#deployment.visit(row)
   }
 
   /** How long to wait before `finish`, so that its sample of the initial state shows which defaults vary. */
@@ -55,14 +56,17 @@ export class TypeCheck {
     return this.#warnings().length > 0 ? longSampleDelayMs : 0
   }
 
-  finish(members: MemberDefinitions, hasRows: boolean): DeploymentEffects {
-    const actor = this.#actor
-    for (const { kind, message } of misfitsOf(actor, this.#declared, this.#recorded, hasRows))
-      this.#findings.problems.add({ kind, type: actor.type }, [], message)
-    for (const warning of this.#warnings())
-      this.#findings.problems.add({ kind: 'definition', type: actor.type }, [], warning)
-    const { recorded: defaults = {} } = actor.earlierDefaults ?? {}
-    this.#fields.reportLacking(this.#declared.varying.filter(name => !Object.hasOwn(defaults, name)))
+  finish(
+    { problems, notes }: Findings,
+    members: MemberDefinitions,
+    hasRows: boolean,
+    isInUse: (version: number) => boolean,
+  ): DeploymentEffects {
+    const { type } = this.#actor
+    for (const { kind, message } of this.rows.misfits(hasRows, isInUse))
+      problems.add({ kind, type }, [], message)
+    for (const warning of this.#warnings()) problems.add({ kind: 'definition', type }, [], warning)
+    for (const warning of this.rows.warnings) notes.add({ kind: 'undeclared', type }, [], warning)
     return this.#deployment.effects(members, this.#recorded)
   }
 

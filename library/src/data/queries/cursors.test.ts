@@ -22,7 +22,7 @@ test.each<[string, Actor, Actor]>([
 })
 
 test('[OQ37] a cursor survives a change that keeps its index', () => {
-  const later = define('a', { state: () => ({ a: 0, b: 0, c: 0 }), initialStateRevision: 2 })
+  const later = define('a', { state: () => ({ a: 0, b: 0, c: 0 }) })
   expect(resume(later, cursorOf(define('a')))).toBe('b1\0key\0')
 })
 

@@ -144,7 +144,7 @@ test('[FI2] a null is exempt from unique, and a function still rejects it', () =
 
 test('[FI3] a value without an encoding fails the write, and names the field', () => {
   const Loose = define({
-    state: () => ({ a: 0, b: [] }),
+    state: () => ({ a: null, b: undefined }),
     index: { a: 'a', deep: 'c.d', b: each(['a', 'b']) },
     on: { update: (one: object, fields: object) => void Object.assign(one, fields) },
   })
@@ -155,7 +155,7 @@ test('[FI3] a value without an encoding fails the write, and names the field', (
     )
     await expect(set({ a: [1] })).rejects.toThrow('a is an array')
     await expect(set({ a: 'x'.repeat(901) })).rejects.toThrow('901 characters')
-    await expect(set({ b: 'x' })).rejects.toThrow('each needs an array in one of the fields a, b')
+    await expect(set({ a: 1, b: 'x' })).rejects.toThrow('each needs an array in one of the fields a, b')
     await expect(set({ c: 1 })).rejects.toThrow('c is not an object, so it has no field d')
   })
 })
@@ -164,7 +164,6 @@ test('[FI4] the identity is the list of fields, and the stored index is pure', (
   const renamed = define({
     state,
     version: 2,
-    initialStateRevision: 2,
     index: { other: unique(['project', 'updatedAt']) },
   })
   const identity = identityOf(Issue, 'recent').identity

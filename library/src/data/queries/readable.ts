@@ -4,6 +4,7 @@ import { errorMessage } from '@synod/runtime/errors'
 import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { type Change, NewerState, stateOf } from '../model/actors/row.ts'
+import { UnreadableState } from '../model/actors/unreadable.ts'
 import type { Listed, Unreadable } from '../model/reads.ts'
 
 /** Throws if the state cannot be read. */
@@ -26,11 +27,16 @@ export function causeOf(result: Unreadable): unknown {
 
 /** If newer code has written one of these actors, that becomes the `cause` of the error. */
 export function causedBy<Failure extends Error>(error: Failure, actors: readonly Unreadable[]): Failure {
-  const value = actors.map(causeOf).find(cause => cause instanceof NewerState)
+  const value = actors.map(causeOf).find(isFromOtherCode)
   return value ? Object.defineProperty(error, 'cause', { value, writable: true, configurable: true }) : error
 }
 
 /** Whether a read has failed on the data of newer code, and can therefore succeed in another process. */
 export function needsNewerCode(error: unknown): boolean {
-  return error instanceof NewerState || (error instanceof Error && error.cause instanceof NewerState)
+  return isFromOtherCode(error) || (error instanceof Error && isFromOtherCode(error.cause))
+}
+
+/** A release that widens a type, or renames a field, needs no new version to write rows that this one cannot read. */
+function isFromOtherCode(error: unknown): boolean {
+  return error instanceof NewerState || error instanceof UnreadableState
 }

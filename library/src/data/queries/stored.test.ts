@@ -75,7 +75,7 @@ test('[OQ9] the fingerprint covers the declared identity, but no code', () => {
     return definitions.all.at(-1)?.fingerprint
   }
   const versioned = { indexVersions: { above: 2 } }
-  const changes = [{}, versioned, { version: 2 }, { initialStateRevision: 2 }, { indexIds: { above: 'one' } }]
+  const changes = [{}, versioned, { version: 2 }, { indexIds: { above: 'one' } }]
   expect(new Set(changes.map(fingerprintOf)).size).toBe(changes.length)
   expect(fingerprintOf({ on: {}, index: { above: String }, indexVersions: { above: 1 } })).toBe(
     fingerprintOf({}),
@@ -114,19 +114,18 @@ test('[OQ14] queries from before and after a reload both complete, each with its
     expect(found.map(({ length }) => length)).toEqual([299, 9])
   }))
 
-test('[AP74] a query does not use the index of a member with another revision of the initial state', () => {
-  const withPlan = (plan: string, initialStateRevision: number) =>
+test('[AP74] a query does not use the index of a member whose function has other results because of a default', () => {
+  const withPlan = (plan: string) =>
     above(0, {
       state: () => ({ n: -1, tags: [], plan }),
       index: { above: (item: { plan: string }) => item.plan === 'paid' },
-      initialStateRevision,
     })
   return playGroups(
     () => [Item],
     async ({ apps }) => {
       const [app] = apps
       for (const group of app.wiring.groups.all.keys()) await fill(app, 1, keyIn(group))
-      for (const one of apps) one.wiring.define([one === app ? withPlan('paid', 2) : withPlan('free', 1)])
+      for (const one of apps) one.wiring.define([one === app ? withPlan('paid') : withPlan('free')])
       expect(await app.find(Item, 'above', true)).toHaveLength(5)
     },
   )

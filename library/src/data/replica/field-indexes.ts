@@ -1,8 +1,10 @@
 /** [FI4 to FI7] What a replica stores for the field indexes of a type, and what its counters say about the rows. */
-import type { IndexDefinition, IndexReader, Tally } from '@synod/actors'
+import { hash32, type IndexDefinition, type IndexReader, type Tally } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
+import { knownNames } from '../model/actors/pairs.ts'
 import { holdsActor, isRow, type Row } from '../model/actors/row.ts'
 import { stateVersionOf } from '../model/actors/row-encoding.ts'
+import { stepsOf } from '../model/actors/steps.ts'
 import { haveSameFields, type ResolvedFieldIndex } from '../model/indexes/field-index.ts'
 import { lacksField } from '../model/indexes/field-values.ts'
 import { coversType, type RowIndex, rowIndex } from '../model/indexes/row-index.ts'
@@ -45,35 +47,68 @@ export function versionIndex({ type }: Actor): IndexDefinition {
   return { ...definition, covers: coversType(type) }
 }
 
+/** All that the entries of a pure field index depend on, apart from the rows. It is stored. */
+interface Fingerprint {
+  readonly kinds: string
+  /** These two concern only the rows that lack a field. */
+  readonly defaults: readonly number[]
+  readonly pairs: number
+  /** [SC15] It concerns only the rows that also list a pair with that field. */
+  readonly names: number
+}
+
+const listsPair = 'paired'
+
 /**
  * A field index that is not computed. For each field, it counts the rows that lack it. Only their entries depend on its default,
  * so a default that differs at each start, such as the current day, usually causes no rebuild.
  */
 export function pureFieldIndex(
   name: string,
-  type: string,
+  actor: Actor,
   index: ResolvedFieldIndex,
   positionsOf: (row: string, kept: Row) => readonly string[],
 ): IndexDefinition {
-  const { paths, defaultHashes } = index
+  const { paths, defaultHashes, kinds } = index
   const entries: RowIndex['entries'] = (row, kept) => {
     const positions = positionsOf(row, kept)
     if (!holdsActor(kept) || !isRow(kept) || !paths.some(path => lacksField(kept, path)))
       return { positions, tally: noTally }
-    return {
-      positions,
-      tally: paths.flatMap((path, at): Tally => (lacksField(kept, path) ? [[String(at), 1]] : [])),
-    }
+    const tally = paths.flatMap((path, at): Tally => {
+      if (!lacksField(kept, path)) return []
+      return kept.pairs?.some(pair => pair.includes(path[0]))
+        ? [
+            [String(at), 1],
+            [listsPair, 1],
+          ]
+        : [[String(at), 1]]
+    })
+    return { positions, tally }
+  }
+  const pairs =
+    actor.earlierDefaults?.history?.pairs.filter(pair => paths.some(([field]) => pair.includes(field))) ?? []
+  const steps = stepsOf(actor).map(({ version, from, to }) => [version, from, to])
+  const own: Fingerprint = {
+    kinds: JSON.stringify(kinds),
+    defaults: defaultHashes,
+    pairs: pairs.length === 0 ? 0 : hash32(JSON.stringify([pairs, steps])),
+    names: hash32(JSON.stringify([knownNames(actor).toSorted(), steps])),
   }
   const isUnchanged: RowIndex['isUnchanged'] = (before, after) => haveSameFields(index, before, after)
   return {
-    ...rowIndex({ name, version: JSON.stringify(defaultHashes), entries, isUnchanged }),
-    covers: coversType(type),
-    // The fingerprint of a computed index with the same fields is a digest, not a list.
-    accepts: (stored, count) =>
-      count !== undefined &&
-      stored.startsWith('[') &&
-      haveSameEntries(defaultHashes, JSON.parse(stored), count),
+    ...rowIndex({ name, version: JSON.stringify(own), entries, isUnchanged }),
+    covers: coversType(actor.type),
+    accepts(stored, count) {
+      // The fingerprint of a computed index with the same fields is a digest.
+      if (count === undefined || !stored.startsWith('{')) return false
+      const other: Fingerprint = JSON.parse(stored)
+      return (
+        other.kinds === own.kinds &&
+        haveSameEntries(defaultHashes, other.defaults, count) &&
+        (other.pairs === own.pairs || paths.every((_, at) => count(String(at)) === 0)) &&
+        (other.names === own.names || count(listsPair) === 0)
+      )
+    },
   }
 }
 

@@ -4,7 +4,7 @@ import { feedOfMark, type IndexDefinition } from '@synod/actors'
 import { isFingerprintOf } from '../../upgrade/index-identities.ts'
 import { onceType } from '../idempotency/model/records.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import type { Fields } from '../model/actors/earlier-defaults.ts'
+import { type Fields, unbound } from '../model/actors/earlier-defaults.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { holdsActor, type Row } from '../model/actors/row.ts'
 import { afterElements } from '../model/indexes/encoding.ts'
@@ -148,10 +148,10 @@ export function indexDefinitionOf(actor: Actor, name: string): IndexDefinition {
   const fieldIndex = fieldIndexOf(actor, name)
   // [SC9] The entries of a pure index must agree with its fingerprint, even after the kept defaults have been loaded.
   const isProvisional = fieldIndex?.isComputed === false && actor.earlierDefaults?.recorded === undefined
-  const reader = isProvisional ? { type, definition: actor.definition } : actor
+  const reader = isProvisional ? unbound(actor) : actor
   const positionsOf = (row: string, kept: Row): readonly string[] =>
     positionsIn(reader, name, { row, kept }) ?? [unknownPrefix + keyOf(row)]
-  if (fieldIndex?.isComputed === false) return pureFieldIndex(storedName, type, fieldIndex, positionsOf)
+  if (fieldIndex?.isComputed === false) return pureFieldIndex(storedName, reader, fieldIndex, positionsOf)
   const { identity, key } = identityOf(actor, name)
   return {
     ...rowIndex({

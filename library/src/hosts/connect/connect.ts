@@ -165,6 +165,7 @@ async function openClient(settings: ClientSettings, code: ClientCode): Promise<O
       warn,
       started: started.promise,
       checksDefinitions: true,
+      isReadOnly: !info.canWrite,
     })
     const wiring: ClientWiring = app.wiring
     await wiring.requireFit(code.actors).catch(async (error: unknown) => {

@@ -34,7 +34,7 @@ import type { CountsListener } from '../../data/calls/function-stats.ts'
 import { refuseOtherLayout } from '../../data/groups/layout.ts'
 import { remoteServer } from '../../data/groups/remote/server.ts'
 import { idempotencyLimits } from '../../data/idempotency/model/records.ts'
-import { IncompatibleDefinition } from '../../data/model/actors/misfits.ts'
+import { IncompatibleDefinition } from '../../data/model/actors/unreadable.ts'
 import type { SessionNode } from '../../data/model/environment.ts'
 import {
   defineIndexes,

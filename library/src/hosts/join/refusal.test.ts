@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { freeBasePort } from '@synod/cluster/launcher/ports.fixture.ts'
 import { adminToken } from '@synod/cluster/node/http/auth/access.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { IncompatibleDefinition } from '../../data/model/actors/misfits.ts'
+import { IncompatibleDefinition } from '../../data/model/actors/unreadable.ts'
 import { define, keysOf, type LooseState } from '../../data/queries/loose-types.fixture.ts'
 import { connect, counter, type JoinOptions, join } from '../../index.ts'
 
@@ -53,7 +53,7 @@ test('[SC11] a refused start or reload records nothing, and leaves the running c
   for (const type of [Text, Other]) await app.get(type, 'a').create({})
   const unfit = [Sum, other({ name: '', age: 0 })]
   await expect(start(unfit)).rejects.toThrow(
-    /issues: the type of total.*migrations: { 2:.*\n.*delete their data folders/,
+    /issues "a" cannot be read: total is a string.*migrations: { 2:.*\n.*delete their data folders/,
   )
   expect(await app.get(Text, 'a').update({ total: '20' })).toEqual({ total: '20' })
   await app.leave()
@@ -64,7 +64,7 @@ test('[SC11] a refused start or reload records nothing, and leaves the running c
     'it is not registered',
   ).rejects.toThrow(IncompatibleDefinition)
   expect((await next.check({ actors: [Sum] })).problems).toContainEqual(
-    expect.objectContaining({ kind: 'definition' }),
+    expect.objectContaining({ kind: 'fieldType' }),
   )
   await next.transaction(tx => tx.get(Text, 'a').delete())
   await start([Sum])
@@ -87,8 +87,8 @@ test('[SC5] an actor that has only counters counts as stored', async () => {
   const [Views, Visits] = [counting('views'), counting('visits')]
   const app = await start([Views])
   await app.get(Views, 'a').create({})
-  expect((await app.check({ actors: [Visits] })).problems).toMatchObject([{ kind: 'definition' }])
-  await expect(start([Visits])).rejects.toThrow('A counter cannot be renamed')
+  expect((await app.check({ actors: [Visits] })).problems).toMatchObject([{ kind: 'renamed' }])
+  await expect(start([Visits])).rejects.toThrow('A counter or a collection cannot be renamed')
 })
 
 test('[SC11] a client is refused, and so is a definition that is added to it', async () => {
@@ -122,7 +122,7 @@ test('[SC11] a member that starts without a quorum runs no call, and shuts down 
   await before[0].get(Text, 'a').create({ total: '20' })
   await expect
     .poll(async () => (await before[0].check({ actors: [Sum] })).problems.at(-1)?.kind)
-    .toBe('definition')
+    .toBe('fieldType')
   for (const app of before) await app.leave()
 
   const Other = release({}, { type: 'others' })

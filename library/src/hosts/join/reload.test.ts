@@ -89,9 +89,7 @@ test('[AP82] a changed initial state is reported at startup, also after a restor
   const restore = `${folder}/backup.synod`
   await (await start([counts(1, 100)])).backup(restore)
   await start([counts(1, 0)], { data: `${folder}/restored`, restore })
-  expect(warnings).toEqual([
-    expect.stringMatching(/counts changed: n from 100 to 0.*initialStateRevision: 2/),
-  ])
+  expect(warnings).toEqual([expect.stringMatching(/counts changed: n from 100 to 0/)])
 })
 
 test('[AP83, AP84] throwing, renamed and unregistered timers are logged and kept', async () => {

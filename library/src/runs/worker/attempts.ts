@@ -4,6 +4,7 @@ import type { Log } from '@synod/cluster/node/logging/log.ts'
 import { isStorageFull, type StoragePause } from '../../data/budget/storage-pause.ts'
 import { CapacityExceeded } from '../../data/idempotency/model/records.ts'
 import { NewerState } from '../../data/model/actors/row.ts'
+import { IncompatibleDefinition } from '../../data/model/actors/unreadable.ts'
 import { MissingConstraint } from '../../data/model/indexes/constraints.ts'
 import { UniqueViolation } from '../../data/model/indexes/uniqueness.ts'
 import { AccessDenied } from '../../data/store/access-errors.ts'
@@ -287,6 +288,7 @@ export function isInterruption(error: unknown): boolean {
     Unavailable,
     IndefiniteError,
     NewerState,
+    IncompatibleDefinition,
     CapacityExceeded,
     AccessDenied,
     Fenced,

@@ -6,6 +6,8 @@ import { collectionsOf } from '../../collections/model/fields.ts'
 import type { EntryRange } from '../../collections/model/format.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import type { Change } from '../../model/actors/row.ts'
+import { textOf } from '../../model/actors/step-samples.ts'
+import { stepsOf } from '../../model/actors/steps.ts'
 import { countersOf } from '../../model/actors/stored-actor.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import type { IndexedValue } from '../../model/indexes/encoding.ts'
@@ -80,6 +82,8 @@ export function indexName(actor: Actor, name: string, value: IndexedValue): Inde
 export interface DefinitionSummary {
   readonly type: string
   readonly version: number
+  /** [SC10] By version, a hash of the text of each step. 0.8.0 sends none. */
+  readonly steps?: Readonly<Record<number, number>>
   readonly collections: readonly string[]
   readonly uniqueIndexes: readonly string[]
   /** [MG21] What decides whether a replica keeps each index. */
@@ -96,7 +100,15 @@ export function summaryOf(actor: Actor): DefinitionSummary {
     const { name: storedName, fingerprint } = indexDefinitionOf(actor, name)
     return { name, storedName, fingerprint }
   })
-  return { type, version, collections: collectionsOf(actor), uniqueIndexes: uniqueIndexesOf(actor), indexes }
+  const steps = Object.fromEntries(stepsOf(actor).map(step => [step.version, textOf(step)]))
+  return {
+    type,
+    version,
+    steps,
+    collections: collectionsOf(actor),
+    uniqueIndexes: uniqueIndexesOf(actor),
+    indexes,
+  }
 }
 
 /** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */

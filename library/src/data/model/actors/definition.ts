@@ -107,8 +107,8 @@ export interface Definition<
    */
   readonly type: string
   /**
-   * Returns the initial state, of JSON, dates, bigints, counters and collections. A stored state that lacks a top-level field
-   * gets the default with which that field was added.
+   * Returns the initial state, of JSON, dates, bigints, counters and collections. A field has the type of its default, or null, unless
+   * `schema.state` declares its type. A stored state that lacks a top-level field gets the default with which that field was added.
    */
   readonly state: () => State
   /**
@@ -122,13 +122,8 @@ export interface Definition<
    */
   readonly enumerableCounters?: boolean
   /**
-   * Raise it to accept a change of the initial state that Synod cannot tell from a mistake, such as another key in a nested map.
-   * It does not accept a field with another name or type. Default: 1.
-   */
-  readonly initialStateRevision?: number
-  /**
-   * The top-level fields that earlier releases have stored, and that this one hides from methods, reads and indexes. Their values
-   * stay stored, so it needs no new `version`, and older code keeps working.
+   * The stored top-level fields that this release no longer declares, and that none of its new fields replaces. Their values are
+   * hidden and preserved, like those of any omitted field.
    */
   readonly removed?: readonly string[]
   /**
@@ -172,7 +167,8 @@ export interface Definition<
    */
   readonly migrations?: Readonly<Record<number, MigrationStep>>
   /**
-   * Validates the state after each change, and the argument of a method before it runs. A mismatch throws `Invalid`.
+   * Validates the state after each change, and the argument of a method before it runs. A mismatch throws `Invalid`. A stored
+   * state with a value of another type is unreadable.
    */
   readonly schema?: {
     readonly state?: Schema
@@ -219,6 +215,8 @@ export interface Actor<
    * defaults of that schema, so `check` does not compare stored fields with it. @internal
    */
   readonly hasExternalSchema?: true
+  /** With an external schema: the top-level field that stores each field of that schema (SC14). @internal */
+  readonly columns?: Readonly<Record<string, string>>
   /** If present, other fields may hold credentials, and the dashboard masks them. @internal */
   readonly publicFields?: readonly string[]
   /** Deletes the actors that belong to an erased tenant, but have other keys. It receives the application. @internal */
@@ -323,7 +321,6 @@ const checkDefinition = optionCheck<AnyDefinition>(
     state: true,
     alwaysStore: true,
     enumerableCounters: true,
-    initialStateRevision: true,
     removed: true,
     on: true,
     timers: true,
@@ -399,13 +396,10 @@ function validateDefinition(definition: AnyDefinition): void {
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)
   }
-  const { alwaysStore = true, enumerableCounters = true, initialStateRevision = 1 } = definition
+  const { alwaysStore = true, enumerableCounters = true } = definition
   if (typeof alwaysStore !== 'boolean') throw usageError(`actor type ${type}: alwaysStore must be a boolean`)
   if (typeof enumerableCounters !== 'boolean')
     throw usageError(`actor type ${type}: enumerableCounters must be a boolean`)
-  if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
-    throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
-  }
   const { removed = [] } = definition
   if (!Array.isArray(removed) || !removed.every(name => typeof name === 'string' && !name.includes('.')))
     throw usageError(`actor type ${type}: removed must be a list of top-level fields, like ['phone']`)

@@ -129,7 +129,7 @@ test('[AP4] a schema gets copies, and what it returns may be a constant', () => 
       tag(post, { tags }: { tags: string[] }) {
         tags.push('new')
         post.tags = tags
-        for (const { tags: others } of seen) others.push('from a schema')
+        for (const { tags: others } of seen) if (Array.isArray(others)) others.push('from a schema')
       },
       look: post => post,
     },
@@ -210,7 +210,7 @@ test('[AP22] a timer that fires may cancel another one that is due, too', () => 
   })
 })
 
-test('a write reads a stored field once to copy it and once to compare it, and needs no initial state', () => {
+test('a write reads a stored field once each to check, copy and compare it, and needs no initial state', () => {
   const [state, read] = [vi.fn(() => ({ count: 0 })), vi.fn(() => 1)]
   const Tally = actor({ type: 'tallies', alwaysStore: true, state, on: { add: tally => ++tally.count } })
   const row = { state: Object.defineProperty({}, 'count', { enumerable: true, get: read }) }
@@ -227,5 +227,5 @@ test('a write reads a stored field once to copy it and once to compare it, and n
   write()
   for (const spy of [state, read]) spy.mockClear()
   expect(write()).toEqual([true, 1, { state: { count: 2 } }])
-  expect([state.mock.calls.length, read.mock.calls.length]).toEqual([0, 2])
+  expect([state.mock.calls.length, read.mock.calls.length]).toEqual([0, 3])
 })

@@ -7,6 +7,7 @@ import { Unavailable } from '@synod/cluster/client/errors.ts'
 import type { Json } from '@synod/runtime/protocol'
 import type { Caller } from '../environment.ts'
 import type { Actor } from './definition.ts'
+import type { FieldHistory } from './field-history.ts'
 import type { RecordedStep } from './steps.ts'
 
 export type Fields = Readonly<Record<string, Json>>
@@ -38,18 +39,26 @@ export type VersionDefaults = {
   readonly steps?: readonly RecordedStep[]
   /** [MT5] The highest version to which a `migrate` function of this version has converted states. */
   readonly migratesTo?: number
-  /** [SC5] The fields that rows of this version may have. */
+  /** [SC13] The fields that rows of this version may have. */
   readonly shapes?: Shapes
-  /** [SC5] Of the latest definitions that have started with this version. */
+  /** Of the latest definitions that have started with this version. Only 0.8.0 reads them, and would refuse any other. */
   readonly digests?: readonly number[]
-  /** Of the definition that an earlier release started last. It omits the excluded fields and those of the schema, which that release did not record. */
-  readonly partialDigest?: number
+  /** At most one entry has it. */
+  readonly history?: FieldHistory
   /** [SC13] The fields that an earlier release has shown, although its last definition may have lacked them. */
   readonly visible?: readonly string[]
   /** [SC2] The fields that only clients have declared for the type of a member. Only the last entry counts. */
   readonly clientFields?: readonly string[]
   /** [MT5] An earlier release has run this version. It treated each version without a step as an empty step. */
   readonly impliesEmptySteps?: true
+}
+
+/** What one definition derives from the record. */
+interface Loaded {
+  readonly recorded: Fields
+  readonly hidden: readonly string[]
+  readonly varying: readonly string[]
+  readonly history: FieldHistory
 }
 
 export class EarlierDefaults {
@@ -64,6 +73,10 @@ export class EarlierDefaults {
   recordedCounters: Fields = {}
   /** [SC13] The fields of `removed`, and those that only other definitions declare. Undefined if there are none. */
   hidden: readonly string[] | undefined
+  /** [SC9] The fields that have a default, but no fixed one. */
+  varying: readonly string[] = []
+  /** [SC14] Undefined until `load`. */
+  history: FieldHistory | undefined
   isLoaded = false
   /** [SC11] In a member or a client: loads the record if the definition fits it, and otherwise throws. */
   check: ((caller: Caller) => Promise<void>) | undefined
@@ -76,13 +89,20 @@ export class EarlierDefaults {
   }
 
   /** Only the first call counts, because a migration must have one result for the life of an index entry. */
-  load(versions: readonly VersionDefaults[], recorded: Fields, hidden: readonly string[]): void {
+  load(versions: readonly VersionDefaults[], { recorded, hidden, varying, history }: Loaded): void {
     if (this.recorded !== undefined) return
     this.#versions = versions
     this.recorded = recorded
     this.recordedCounters = versions.at(-1)?.counters ?? {}
     if (hidden.length > 0) this.hidden = hidden
+    this.varying = varying
+    this.history = history
     this.isLoaded = true
+  }
+
+  /** Empty until the record is loaded. */
+  get loadedVersions(): readonly VersionDefaults[] {
+    return this.#versions ?? []
   }
 
   /** The caller must copy the values. */
@@ -162,4 +182,9 @@ export function withEarlierDefaults<Type extends Actor>(
   const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults(isNeeded) }
   copies.set(source, own.set(actor, copy).set(copy, copy))
   return copy as Type
+}
+
+/** A copy of a definition that knows no record. */
+export function unbound({ earlierDefaults: _, ...actor }: Actor): Actor {
+  return actor
 }

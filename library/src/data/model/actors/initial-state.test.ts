@@ -15,7 +15,7 @@ const cents = (value: number) => ({
 const lowered = 'credit from 100 to 0'
 
 test.each<[string, { state: () => object }[], string[]]>([
-  ['until accepted', [credit(0), credit(0), credit(0, { initialStateRevision: 2 })], [lowered, lowered, '']],
+  ['once', [credit(0), credit(0)], [lowered, '']],
   ['rollback', [credit(0), credit(100), credit(100)], [lowered, 'credit from 0 to 100', '']],
   ['switch to alwaysStore', [credit(100, always), credit(0, always)], ['', lowered]],
   ['migration', [cents(10_000), credit(100), cents(0)], ['', '', 'cents from 10000 to 0']],

@@ -7,25 +7,21 @@ import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
 import { copyValue, isDate, valuesEqual } from '../values/value.ts'
 import type { Actor } from './definition.ts'
-import { type Fields, type VersionDefaults, without } from './earlier-defaults.ts'
+import { type Fields, unbound, type VersionDefaults, without } from './earlier-defaults.ts'
 import { firstState, isFields, storableState } from './row.ts'
 import { fieldsOfSteps, runSteps, stepsBetween, stepsOf } from './steps.ts'
 
 export type InitialState = { readonly fields: Fields; readonly counters: Fields }
 
-type Release = { readonly version: number; readonly revision: number; readonly latest: InitialState }
-
 export type InitialStateRecord = {
   readonly version: number
-  readonly revision: number
   /** Whether a written state may have been left unstored. */
   readonly mayOmit: boolean
-  /** The first value of each field in this revision. */
-  readonly accepted: InitialState
-  /** Of the process that started last, to detect a rollback. */
+  /** Of the process that started last. */
   readonly latest: InitialState
-  /** Only 0.7.0 writes and reads it, for its warnings. */
-  readonly rollback?: Release
+  /** Only 0.8.0 reads these two, for its warnings. */
+  readonly revision: number
+  readonly accepted: InitialState
   /** [UQ3] Those that every definition of the type has had. */
   readonly uniqueIndexes?: readonly string[]
   /** [SC2] No member has defined the type. */
@@ -96,27 +92,18 @@ export function compare(
   hasOlderData: boolean,
   versions: readonly VersionDefaults[] = [],
 ): Comparison {
-  const { version = 1, initialStateRevision: revision = 1, alwaysStore = true } = actor.definition
+  const { version = 1, alwaysStore = true } = actor.definition
   const latest = initialStateOf(actor)
   const mayOmit = !alwaysStore || (stored?.mayOmit ?? hasOlderData)
-  const record = { version, revision, mayOmit, accepted: latest, latest }
-  if (stored === null || revision > stored.revision || !stored.mayOmit) return { record, changes: [] }
-  const before = comparable(actor, stored.accepted, stored.version, versions)
+  const record = { version, revision: stored?.revision ?? 1, mayOmit, accepted: latest, latest }
+  if (stored === null || !stored.mayOmit) return { record, changes: [] }
   const fixed = without(latest.fields, clockFieldsOf(versions, latest.fields, varyingFields(latest, sample)))
   const changesFrom = ({ fields, counters }: InitialState): Map<string, string> =>
     new Map([...differences(fields, fixed), ...differences(counters, latest.counters)])
-  const changed = new Map([
-    ...changesFrom(comparable(actor, stored.latest, stored.version, versions)),
-    ...changesFrom(before),
-  ])
+  const changed = changesFrom(comparable(actor, stored.latest, stored.version, versions))
   for (const path of changesFrom(sample).keys()) changed.delete(path)
   const changes = Array.from(changed, ([path, change]) => `${path} ${change}`)
-  if (version < stored.version || revision < stored.revision) return { record: stored, changes }
-  const accepted = {
-    fields: { ...latest.fields, ...before.fields },
-    counters: { ...latest.counters, ...before.counters },
-  }
-  return { record: { ...record, accepted }, changes }
+  return { record: version < stored.version ? stored : record, changes }
 }
 
 /** The part of a recorded initial state that the definition should still have. A step may change its fields. */
@@ -137,9 +124,8 @@ function comparable(
 /** [AP82] What the steps would make of an actor that was not stored, had it been. Undefined if there is no step, or if one rejects it. */
 function convertUnstored(actor: Actor, fields: Fields, form: number): Fields | undefined {
   if (!stepsOf(actor).some(({ version }) => version > form)) return undefined
-  const { earlierDefaults: _, ...unbound } = actor
   try {
-    return runSteps(unbound, copyValue(fields) as object, { state: fields, form }, []) as Fields
+    return runSteps(unbound(actor), copyValue(fields) as object, { state: fields, form }, '') as Fields
   } catch {
     return undefined
   }
@@ -147,13 +133,6 @@ function convertUnstored(actor: Actor, fields: Fields, form: number): Fields | u
 
 function show(value: Json): string {
   return JSON.stringify(asJson(value)).slice(0, maxValueLength)
-}
-
-export function typeOf(value: unknown): string {
-  if (value === null || value === undefined) return String(value)
-  if (Array.isArray(value)) return 'an array'
-  if (isDate(value)) return 'a Date'
-  return typeof value === 'object' ? 'an object' : `a ${typeof value}`
 }
 
 /** The path and the change of each field that both have. */

@@ -1,5 +1,6 @@
 /** Schemas of any library that follows Standard Schema (https://standardschema.dev), such as Zod, Valibot and ArkType. */
-import { isErrorOfClass, placeAt, usageError, withCode } from '@synod/runtime/protocol'
+import { hash32 } from '@synod/actors'
+import { getOrCreate, isErrorOfClass, placeAt, usageError, withCode } from '@synod/runtime/protocol'
 import { asJson } from '../values/tags.ts'
 import { copyValue } from '../values/value.ts'
 import { validateWithinLimit } from './bounded-validation.ts'
@@ -78,21 +79,65 @@ export function validValue(result: Validated, what: string): unknown {
   throw invalid(issue, what)
 }
 
-/** [AP101] Like `checked`, but accepts issues at the paths where the value was already invalid. */
-export function requireNoNewIssue(schema: Schema, value: unknown, before: () => unknown, what: string): void {
-  const { issues = [] } = validate(schema, value, what)
+export function issuesOf(schema: Schema, value: unknown, what: string): readonly Issue[] {
+  return validate(schema, value, what).issues ?? []
+}
+
+/** The codes of Zod and of ArkType. */
+const limitCodes: readonly unknown[] = [
+  ...[
+    'too_big',
+    'too_small',
+    'invalid_format',
+    'invalid_string',
+    'not_multiple_of',
+    'unrecognized_keys',
+    'custom',
+  ],
+  ...[
+    'min',
+    'max',
+    'minLength',
+    'maxLength',
+    'exactLength',
+    'before',
+    'after',
+    'divisor',
+    'pattern',
+    'predicate',
+    'intersection',
+  ],
+]
+
+/** [SC5] Standard Schema does not classify issues, but the common libraries do. Valibot has `kind`, and expects no value of an unknown key. */
+export function labelOf(issue: Issue): 'limit' | 'type' | undefined {
+  const { code, kind, expected }: Issue & { code?: unknown; kind?: unknown; expected?: unknown } = issue
+  if (limitCodes.includes(code) || kind === 'validation' || (kind === 'schema' && expected === 'never'))
+    return 'limit'
+  return kind === 'schema' || code === 'invalid_union' || code === 'union' ? 'type' : undefined
+}
+
+/** [AP101] Like `checked`, but accepts a limit at a path where the value was already invalid. */
+export function requireNoNewIssue(
+  schema: Schema,
+  value: unknown,
+  before: () => unknown,
+  what: string,
+  isLimit: (issue: Issue) => boolean,
+): void {
+  const issues = issuesOf(schema, value, what)
   if (issues.length === 0) return
-  const known = new Set(validate(schema, before(), what).issues?.map(fieldOf))
-  const added = issues.find(issue => !known.has(fieldOf(issue)))
+  const known = new Set(issuesOf(schema, before(), what).map(fieldOf))
+  const added = issues.find(issue => !known.has(fieldOf(issue)) || !isLimit(issue))
   if (added !== undefined) throw invalid(added, what)
 }
 
 /** [AP100] Like `checked`, but accepts a partial repair: fewer issues, all with values that were already invalid. */
 export function requireRepair(schema: Schema, value: unknown, before: () => unknown, what: string): void {
-  const { issues = [] } = validate(schema, value, what)
+  const issues = issuesOf(schema, value, what)
   if (issues.length === 0) return
   const previous = before()
-  const { issues: earlier = [] } = validate(schema, previous, what)
+  const earlier = issuesOf(schema, previous, what)
   const known = new Set(earlier.map(issue => identityOf(issue, previous)))
   const added = issues.find(issue => !known.has(identityOf(issue, value)))
   const rejected = added ?? (issues.length < earlier.length ? undefined : issues[0])
@@ -100,7 +145,7 @@ export function requireRepair(schema: Schema, value: unknown, before: () => unkn
 }
 
 /**
- * [SC5, SC12] Whether a schema has a rule for this field of `sample`. A Standard Schema does not list its fields, so the field gets a value
+ * [SC12] Whether a schema has a rule for this field of `sample`. A Standard Schema does not list its fields, so the field gets a value
  * that no state can hold, and the schema must object to it.
  */
 export function knowsField(schema: Schema | undefined, sample: object, path: readonly string[]): boolean {
@@ -116,9 +161,21 @@ export function knowsField(schema: Schema | undefined, sample: object, path: rea
   }
 }
 
-/** [SC5] The top-level fields that `sample` lacks, and for which the schema has a rule. It must look each of them up to validate it. */
-export function optionalFieldsOf(schema: Schema | undefined, sample: object): string[] {
+/** [SC5] The top-level fields that a schema declares. It must look each of them up, even in a state that lacks it. */
+export function fieldsOfSchema(schema: Schema | undefined, defaults: object): string[] {
   if (schema === undefined) return []
+  const sample = copyValue(defaults) as Record<string, unknown>
+  const present = Object.keys(sample).filter(name => {
+    const { [name]: _, ...others } = sample
+    return namesLookedUp(schema, others).includes(name) || knowsField(schema, sample, [name])
+  })
+  const absent = namesLookedUp(schema, sample).filter(
+    name => !(name in sample) && knowsField(schema, sample, [name]),
+  )
+  return [...present, ...absent]
+}
+
+function namesLookedUp(schema: Schema, sample: object): string[] {
   const names = new Set<string | symbol>()
   const noting =
     <Result>(lookUp: (target: object, name: string | symbol) => Result) =>
@@ -138,10 +195,50 @@ export function optionalFieldsOf(schema: Schema | undefined, sample: object): st
   }
   // A library looks this one up to recognize a promise.
   names.delete('then')
-  return [...names].filter(
-    (name): name is string =>
-      typeof name === 'string' && !(name in sample) && knowsField(schema, sample, [name]),
-  )
+  return [...names].filter(name => typeof name === 'string')
+}
+
+/** The part of a JSON Schema that names the kinds of values. */
+interface JsonSchema {
+  readonly type?: string | readonly string[]
+  readonly anyOf?: readonly JsonSchema[]
+  readonly properties?: Readonly<Record<string, JsonSchema>>
+}
+
+const jsonSchemas = new WeakMap<Schema, JsonSchema>()
+
+/** The Standard JSON Schema of its input. It is empty if the library offers none. */
+function jsonSchemaOf(schema: Schema): JsonSchema {
+  return getOrCreate(jsonSchemas, schema, () => {
+    const { jsonSchema }: Schema['~standard'] & { jsonSchema?: { input(options: object): JsonSchema } } =
+      schema['~standard']
+    try {
+      return jsonSchema?.input({ target: 'draft-2020-12', libraryOptions: { unrepresentable: 'any' } }) ?? {}
+    } catch {
+      // The standard has no other way to say that a schema cannot be converted.
+      return {}
+    }
+  })
+}
+
+/** [SC16] Defaults and bounds do not count, because they can come from the clock, and never make a row unreadable. */
+export function schemaDigestOf(schema: Schema | undefined): number {
+  const types = (name: string, value: unknown): unknown =>
+    name === 'default' || typeof value === 'number' ? undefined : value
+  return schema === undefined ? 0 : hash32(JSON.stringify(jsonSchemaOf(schema), types))
+}
+
+/** [FI3] The kinds that a schema allows at a path. Undefined if its JSON Schema does not name all of them. */
+export function kindsInSchema(schema: Schema, path: readonly string[]): readonly string[] | undefined {
+  const kindsIn = ({ type, anyOf, properties }: JsonSchema, depth: number): (string | undefined)[] => {
+    if (anyOf !== undefined) return anyOf.flatMap(one => kindsIn(one, depth))
+    const name = path[depth]
+    if (name === undefined || type === 'null')
+      return [type].flat().map(one => (one === 'integer' ? 'number' : one))
+    return kindsIn(properties?.[name] ?? {}, depth + 1)
+  }
+  const kinds = kindsIn(jsonSchemaOf(schema), 0)
+  return kinds.every(kind => kind !== undefined) ? kinds : undefined
 }
 
 function validate(schema: Schema, value: unknown, what: string): Validated {

@@ -1,12 +1,12 @@
-/** [SC5] The types of the fields that a definition declares, as far as its initial state shows them. They are stored. */
+/** [SC9, SC16] The stored description of the fields that a definition declares, as far as its initial state shows them. */
 import { hash32 } from '@synod/actors'
 import { Collection } from '../../collections/model/collection.ts'
-import { isDate, valuesEqual } from '../values/value.ts'
+import { valuesEqual } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { type Shape, type Shapes, type VersionDefaults, without } from './earlier-defaults.ts'
 import { hasFields, type InitialState, initialStateOf, varyingFields } from './initial-state.ts'
-import { optionalFieldsOf } from './schema.ts'
+import { kindOf, typesOf } from './state-types.ts'
 import { stepsBetween } from './steps.ts'
 
 /** One evaluation of a definition's initial state. */
@@ -14,8 +14,6 @@ export interface Declared {
   readonly initial: InitialState
   /** Unlike `initial`, it has the optional fields and the collections. */
   readonly shapes: Shapes
-  /** Those of `shapes` that only the schema declares. */
-  readonly schemaFields: readonly string[]
   /** The top-level fields whose defaults differ between evaluations. */
   readonly varying: readonly string[]
 }
@@ -28,12 +26,8 @@ export function declaredBy(actor: Actor, sample: InitialState): Declared {
   // The keys of an object can be random too.
   for (const name of varying)
     if (!valuesEqual(shapeOf(initial.fields[name]), shapeOf(sample.fields[name]))) shapes[name] = 'unknown'
-  const { schema, removed = [] } = actor.definition
-  const schemaFields = optionalFieldsOf(schema?.state, initial.fields).filter(
-    name => !Object.hasOwn(shapes, name) && !removed.includes(name),
-  )
-  for (const name of schemaFields) shapes[name] = 'undefined'
-  return { initial, shapes, schemaFields, varying }
+  for (const name of typesOf(actor).schemaFields) shapes[name] ??= 'undefined'
+  return { initial, shapes, varying }
 }
 
 export function shapesOf(fields: object): Shapes {
@@ -49,13 +43,7 @@ export function shapeOf(value: unknown): Shape {
   if (value instanceof Counter) return 'counter'
   if (value instanceof Collection) return 'collection'
   if (hasFields(value)) return shapesOf(without(value, Object.keys(value).filter(isMapKey)))
-  if (value === null) return 'null'
-  if (Array.isArray(value)) return 'array'
-  return isDate(value) ? 'Date' : typeof value
-}
-
-export function typeName(shape: Shape): string {
-  return typeof shape === 'object' ? 'object' : shape
+  return kindOf(value)
 }
 
 export function shapeIn(parent: Shape | undefined, name: string): Shape | undefined {

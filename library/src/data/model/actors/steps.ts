@@ -6,7 +6,9 @@ import { headIn } from '../../collections/model/format.ts'
 import { capture, copyValue } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import { type Fields, shownDefaults, type VersionDefaults } from './earlier-defaults.ts'
+import { requireNoRename } from './pairs.ts'
 import type { Row } from './row.ts'
+import { typesOf } from './state-types.ts'
 
 /** An entry of `migrations`: it converts a state of the previous version. */
 export interface MigrationStep {
@@ -130,7 +132,7 @@ export function stepsBetween(
  * [MT5] The first version above `stored` for which neither the definition nor the record has a step. The record of a restored backup
  * lacks the steps that were deployed later, so such a step may have been deleted.
  */
-export function unknownVersion(
+function unknownVersion(
   actor: Actor,
   versions: readonly VersionDefaults[],
   stored: number,
@@ -159,20 +161,13 @@ export function recordOfSteps(
   return steps.length > 0 ? { steps } : {}
 }
 
-/** [MG17, SC10] The fields that a step above this version reads for another field, and that no later step names. They lose their values. */
+/** [SC10] The fields that a step above this version reads for another field, and that no later step names. They lose their values. */
 export function consumedFields(actor: StepsOwner, stored: number): string[] {
   const steps = stepsOf(actor).filter(({ version }) => version > stored)
   return steps.flatMap(({ from, to, run }, at) =>
     run === undefined
       ? []
       : from.filter(name => ![...to, ...fieldsOfSteps(steps.slice(at + 1))].includes(name)),
-  )
-}
-
-export function describeConsumed(name: string): string {
-  return (
-    `a step has ${name} only in from, which resets it to its default: to keep it, add it to to, and return it. ` +
-    'To reset it, return its default, or remove it in a step without run'
   )
 }
 
@@ -203,7 +198,7 @@ function unportedVersion(actor: Actor, stored: number): number | undefined {
 }
 
 /** [SC1] The defaults that a `migrate` function has received for the rows of this version. */
-export function migratedDefaults(actor: Actor, stored: number): Fields {
+function migratedDefaults(actor: Actor, stored: number): Fields {
   const target = Math.max(0, ...migratedVersions(actor, stored))
   const versions = actor.earlierDefaults?.versions(actor) ?? []
   return shownDefaults(
@@ -226,8 +221,8 @@ export function changedFields(actor: Actor, stored: number): readonly string[] |
   return fieldsOfSteps(recordedSteps(versions, own, stored))
 }
 
-/** Converts the state of an older row. It returns `original` if no step applies. */
-export function runSteps(actor: Actor, original: object, row: Row, required: readonly string[]): object {
+/** Converts the state of an older row, but adds no defaults. The steps may change `original`. `key`: of the row. */
+export function runSteps(actor: Actor, original: object, row: Row, key: string): object {
   const { form: stored = 1 } = row
   const [deleted] = deletedSteps(actor, stored)
   if (deleted !== undefined)
@@ -244,8 +239,9 @@ export function runSteps(actor: Actor, original: object, row: Row, required: rea
   let state = original as State
   for (const step of stepsOf(actor)) {
     if (step.version <= stored) continue
+    if (step.run !== undefined) requireNoRename(actor, key, row, state, step.from)
     const input = step.from.map(name => [name, step.run && inputOf(actor, step, state, row, name)])
-    const output = step.run === undefined ? {} : outputOf(actor, step, Object.fromEntries(input), required)
+    const output = step.run === undefined ? {} : outputOf(actor, step, Object.fromEntries(input))
     const passed = Object.entries(state).filter(
       ([name]) => !step.from.includes(name) && !step.to.includes(name),
     )
@@ -285,12 +281,14 @@ function inputOf(
   )
 }
 
-/** [MT1] `required`: the fields of the initial state, whose defaults would hide a mistake in the step. */
-function outputOf({ type }: Actor, step: Step, input: State, required: readonly string[]): State {
-  const subject = `the step for version ${step.version} of ${type}`
+/** [MT1] Only a field without a default may be undefined, because a default would hide a mistake in the step. */
+function outputOf(actor: Actor, step: Step, input: State): State {
+  const subject = `the step for version ${step.version} of ${actor.type}`
   const output = Object(synchronous(step.run?.(input), '', subject)) as State
   const missing = step.to.find(
-    name => output[name] === undefined && (required.includes(name) || !Object.hasOwn(output, name)),
+    name =>
+      output[name] === undefined &&
+      (typesOf(actor).required.some(field => field.name === name) || !Object.hasOwn(output, name)),
   )
   if (missing !== undefined)
     throw usageError(`${subject} must return the field ${missing}, which is in its to`)

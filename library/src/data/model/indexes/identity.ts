@@ -7,7 +7,7 @@ import { declaredIndex } from './markers.ts'
 
 /** It is sent and stored. */
 export interface IndexIdentity {
-  /** `version`, `initialStateRevision` and the entry of `indexVersions`, followed by `each` for a multi-entry index. */
+  /** `version`, a constant 1 and the entry of `indexVersions`, followed by `each` for a multi-entry index. */
   readonly versions: string
   /** The entry of `indexIds`. */
   readonly declared: string | undefined
@@ -41,17 +41,16 @@ export function identityOf(actor: Actor, name: string): IdentifiedIndex {
 function identityOfFields(actor: Actor, name: string): IndexIdentity | undefined {
   const index = fieldIndexOf(actor, name)
   if (index === undefined) return undefined
-  const { version = 1, initialStateRevision = 1 } = actor.definition
-  const computed = index.isComputed ? ` ${version} ${initialStateRevision}` : ''
+  const computed = index.isComputed ? ` ${actor.definition.version ?? 1} 1` : ''
   const versions = `${fieldsMark}${computed}${eachSuffix(actor, name)}`
   const declared = versions === fieldsMark ? adapterIndexId(index.paths) : undefined
   return { versions: declared ? '1 1 1' : versions, declared, source: index.fields.join(', ') }
 }
 
 function identityOfFunction(actor: Actor, name: string): IndexIdentity {
-  const { indexVersions, version = 1, initialStateRevision = 1 } = actor.definition
+  const { indexVersions, version = 1 } = actor.definition
   return {
-    versions: `${version} ${initialStateRevision} ${indexVersions?.[name] ?? 1}${eachSuffix(actor, name)}`,
+    versions: `${version} 1 ${indexVersions?.[name] ?? 1}${eachSuffix(actor, name)}`,
     declared: declaredId(actor, name),
     source: '',
   }

@@ -1,0 +1,151 @@
+/**
+ * [SC5] The types that a definition declares for the fields of its state. A field has the type of its default, or null, unless
+ * `schema.state` declares it. Every read and every write compares a state with these types, so no order of releases can make
+ * a method compute with a value of another type.
+ */
+import { getOrCreate, placeAt } from '@synod/runtime/protocol'
+import { Collection } from '../../collections/model/collection.ts'
+import { isDate } from '../values/value.ts'
+import { Counter } from './counter.ts'
+import type { Actor } from './definition.ts'
+import { fieldsOfSchema, type Issue, issuesOf, keysOf, kindsInSchema, labelOf } from './schema.ts'
+
+type State = Readonly<Record<string, unknown>>
+
+interface FieldType {
+  readonly name: string
+  /** Undefined if the default is null, or if the schema decides. */
+  readonly kind: string | undefined
+  readonly nested: readonly FieldType[]
+}
+
+export interface StateTypes {
+  /** The initial state without its counters and collections. An optional field is undefined. */
+  readonly defaults: State
+  /** The top-level fields that have a default. Every state has them. */
+  readonly required: readonly FieldType[]
+  /** The top-level fields that the schema declares. */
+  readonly schemaFields: readonly string[]
+  /** All declared top-level fields, including the optional ones, the counters and the collections. */
+  readonly names: readonly string[]
+}
+
+export interface Mismatch {
+  readonly path: readonly PropertyKey[]
+  /** It names kinds instead of values, unless a schema's message quotes one. */
+  readonly reason: string
+}
+
+const typesByDefinition = new WeakMap<Actor['definition'], StateTypes>()
+
+export function typesOf({ definition, columns, isInternal, isOutbox }: Actor): StateTypes {
+  return getOrCreate(typesByDefinition, definition, () => {
+    const { schema, removed = [] } = definition
+    const state = definition.state()
+    const defaults = Object.fromEntries(
+      Object.entries(state).filter(([, value]) => !(value instanceof Counter || value instanceof Collection)),
+    )
+    const schemaFields = fieldsOfSchema(schema?.state, defaults).filter(name => !removed.includes(name))
+    // The records of the library have formats of their own. An outbox is the row of an application's actor.
+    const isOpen = (name: string): boolean =>
+      schemaFields.includes(name) || (isInternal === true && !isOutbox)
+    const required = fieldTypesOf(defaults).map(type =>
+      isOpen(type.name) ? { name: type.name, kind: undefined, nested: [] } : type,
+    )
+    const names = new Set([...Object.keys(state), ...schemaFields, ...Object.values(columns ?? {})])
+    return { defaults, required, schemaFields, names: [...names] }
+  })
+}
+
+function fieldTypesOf(defaults: State): FieldType[] {
+  return Object.entries(defaults).flatMap(([name, value]) => {
+    const kind = kindOf(value)
+    if (kind === 'undefined') return []
+    return {
+      name,
+      kind: kind === 'null' ? undefined : kind,
+      nested: kind === 'object' ? fieldTypesOf(value as State) : [],
+    }
+  })
+}
+
+export function kindOf(value: unknown): string {
+  if (typeof value !== 'object') return typeof value
+  if (value === null) return 'null'
+  if (Array.isArray(value)) return 'array'
+  return isDate(value) ? 'Date' : 'object'
+}
+
+export function describeKind(kind: string): string {
+  if (kind === 'null' || kind === 'undefined') return kind
+  return `${kind === 'array' || kind === 'object' ? 'an' : 'a'} ${kind}`
+}
+
+/** [FI3] The kinds that a value at this path may have, apart from null. Undefined if the definition does not say. */
+export function kindsAt(actor: Actor, path: readonly [string, ...string[]]): readonly string[] | undefined {
+  const { required, schemaFields } = typesOf(actor)
+  const schema = actor.definition.schema?.state
+  if (schema !== undefined && schemaFields.includes(path[0])) return kindsInSchema(schema, path)
+  const root: FieldType = { name: '', kind: 'object', nested: required }
+  const type = path.reduce<FieldType | undefined>(
+    (parent, name) => parent?.nested.find(one => one.name === name),
+    root,
+  )
+  return type?.kind === undefined ? undefined : [type.kind]
+}
+
+/** The first top-level field that is missing, or the first value of another kind than its default. */
+export function kindMismatchIn(actor: Actor, state: object): Mismatch | undefined {
+  return mismatchAmong(typesOf(actor).required, state as State, true)
+}
+
+/** A nested field may be missing, because the variants of a union and the keys of a map differ from their default. */
+function mismatchAmong(types: readonly FieldType[], state: State, isRequired: boolean): Mismatch | undefined {
+  for (const { name, kind, nested } of types) {
+    const value = state[name]
+    const actual = kindOf(value)
+    if (actual === kind) {
+      const inner = nested.length === 0 ? undefined : mismatchAmong(nested, value as State, false)
+      if (inner !== undefined) return { ...inner, path: [name, ...inner.path] }
+    } else if (actual === 'undefined' || actual === 'function') {
+      // No state holds a function, so that is an inherited property, such as `constructor`.
+      if (isRequired) return { path: [name], reason: ' is missing' }
+    } else if (kind !== undefined && actual !== 'null') {
+      return { path: [name], reason: ` is ${describeKind(actual)}, but its default is ${describeKind(kind)}` }
+    }
+  }
+  return undefined
+}
+
+/** The type errors that `schema.state` finds. The caller must own `state`, which has no hidden fields, counters or collections. */
+export function schemaMismatchesIn(actor: Actor, state: object): Mismatch[] {
+  const schema = actor.definition.schema?.state
+  const issues = schema === undefined ? [] : issuesOf(schema, state, `the state of ${actor.type}`)
+  return issues
+    .filter(issue => !isLimit(actor, state, issue))
+    .map(issue => ({ path: keysOf(issue), reason: ` does not match schema.state (${issue.message})` }))
+}
+
+/**
+ * Whether an issue concerns only the range of a value, such as its length or its membership in an enum. A method can compute with such a
+ * value, and may repair it (AP100).
+ */
+export function isLimit(actor: Actor, state: object, issue: Issue): boolean {
+  const label = labelOf(issue)
+  if (label === 'limit') return true
+  const path = keysOf(issue)
+  const kind = kindOf(path.reduce((part, key) => Object(part)[key], state))
+  // The kind of an array or an object says nothing about its contents, which a union reports as one issue.
+  if (label === 'type' && (kind === 'array' || kind === 'object')) return false
+  let initial: unknown = typesOf(actor).defaults
+  for (const key of path) {
+    if (kindOf(initial) !== 'object' || !Object.hasOwn(initial as object, key)) return false
+    initial = Reflect.get(initial as object, key)
+  }
+  return kind === kindOf(initial)
+}
+
+/** For example, `address.zip is a string, but its default is a number`. */
+export function describeMismatch({ path, reason }: Mismatch): string {
+  return `${placeAt(path) || 'the state'}${reason}`
+}
