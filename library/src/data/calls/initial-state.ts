@@ -12,6 +12,7 @@ import {
   type InitialStateRecord,
   initialStateKey,
   initialStateOf,
+  sampleDelayMs,
   varyingFields,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
@@ -31,8 +32,6 @@ import {
   versionRecordPrefix,
 } from './version-record.ts'
 
-/** A default such as `new Date()` differs from its sample after this time. */
-export const sampleDelayMs = 2
 const maxReportedFields = 10
 
 export type Records = readonly [initialState: Found, versions: Found]

@@ -134,6 +134,13 @@ describe('[SC5] types', () => {
     ['a validation of Valibot', 'long', withSchema({ value: null }, labelled({ kind: 'validation' })), true],
     ['a type of Valibot', '20', withSchema({ value: null }, labelled({ kind: 'schema' })), false],
     ['an issue without a label', '20', withSchema({ value: null }, labelled({})), false],
+    ['a fraction', 1.5, valued(z.int()), true],
+    [
+      'the type of another variant',
+      { kind: 'label', size: 1 },
+      valued(shape, { kind: 'dot', size: 0 }),
+      false,
+    ],
     ['a type', '20', valued(z.number()), false],
     ['the type of an element', ['20'], valued(z.array(z.number()), []), false],
     ['the elements of a union', ['20'], valued(z.array(z.number()).or(z.array(z.boolean())), []), false],

@@ -1,8 +1,8 @@
 /** The part of `check` that tries one actor type on its record and on all its rows, as a start does on some of them. */
-import { previewWarnings, type Records, sampleDelayMs } from '../calls/initial-state.ts'
+import { previewWarnings, type Records } from '../calls/initial-state.ts'
 import { typeRecordOf } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import type { InitialState } from '../model/actors/initial-state.ts'
+import { type InitialState, sampleDelayMs } from '../model/actors/initial-state.ts'
 import { loadVersions } from '../model/actors/recorded-defaults.ts'
 import type { Row } from '../model/actors/row.ts'
 import { RowCheck, type TypeRecord } from '../model/actors/row-check.ts'

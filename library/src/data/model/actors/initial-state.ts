@@ -31,6 +31,15 @@ export type InitialStateRecord = {
 const prefix = '/~initial-state/'
 const maxValueLength = 80
 
+/** A value such as `new Date()` differs from its sample after this time. */
+export const sampleDelayMs = 2
+
+/** It blocks, because indexes are defined, and steps run, synchronously. */
+export function afterSampleDelay<Value>(evaluate: () => Value): Value {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, sampleDelayMs)
+  return evaluate()
+}
+
 export function initialStateKey(type: string): string {
   return prefix + type
 }

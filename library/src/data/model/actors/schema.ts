@@ -83,38 +83,24 @@ export function issuesOf(schema: Schema, value: unknown, what: string): readonly
   return validate(schema, value, what).issues ?? []
 }
 
-/** The codes of Zod and of ArkType. */
-const limitCodes: readonly unknown[] = [
-  ...[
-    'too_big',
-    'too_small',
-    'invalid_format',
-    'invalid_string',
-    'not_multiple_of',
-    'unrecognized_keys',
-    'custom',
-  ],
-  ...[
-    'min',
-    'max',
-    'minLength',
-    'maxLength',
-    'exactLength',
-    'before',
-    'after',
-    'divisor',
-    'pattern',
-    'predicate',
-    'intersection',
-  ],
-]
+/** The codes of Zod, and then those of ArkType. */
+const limitCode =
+  /^(too_(big|small)|invalid_(format|string)|not_multiple_of|unrecognized_keys|custom|(min|max)(Length)?|exactLength|before|after|divisor|pattern|predicate|intersection|undeclared)$/
 
-/** [SC5] Standard Schema does not classify issues, but the common libraries do. Valibot has `kind`, and expects no value of an unknown key. */
-export function labelOf(issue: Issue): 'limit' | 'type' | undefined {
-  const { code, kind, expected }: Issue & { code?: unknown; kind?: unknown; expected?: unknown } = issue
-  if (limitCodes.includes(code) || kind === 'validation' || (kind === 'schema' && expected === 'never'))
-    return 'limit'
-  return kind === 'schema' || code === 'invalid_union' || code === 'union' ? 'type' : undefined
+/**
+ * [SC5] Standard Schema does not classify issues, but Zod, Valibot and ArkType do. `kind` is that of the offending value. Undefined
+ * if the issue has no label, or if it may concern the members of an enum.
+ */
+export function labelOf(issue: Issue, kind: string): 'limit' | 'type' | undefined {
+  const { code, kind: group, expected }: Issue & { code?: string; kind?: string; expected?: unknown } = issue
+  // Valibot expects no value of an unknown key, and Zod counts a fraction as another type than an integer.
+  const isNarrower =
+    (group === 'schema' && expected === 'never') || (kind === 'number' && /^int/.test(`${expected}`))
+  if (limitCode.test(code ?? '') || group === 'validation' || isNarrower) return 'limit'
+  // A union reports a mismatch within an array or an object as one issue.
+  if (kind === 'array' || kind === 'object') return (code ?? group) === undefined ? undefined : 'type'
+  const expectsKind = /^(an? )?(string|number|boolean|bigint|date|array|object)$/i.test(`${expected}`)
+  return expectsKind && kind !== 'null' && kind !== 'undefined' ? 'type' : undefined
 }
 
 /** [AP101] Like `checked`, but accepts a limit at a path where the value was already invalid. */

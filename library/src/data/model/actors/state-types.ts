@@ -131,12 +131,10 @@ export function schemaMismatchesIn(actor: Actor, state: object): Mismatch[] {
  * value, and may repair it (AP100).
  */
 export function isLimit(actor: Actor, state: object, issue: Issue): boolean {
-  const label = labelOf(issue)
-  if (label === 'limit') return true
   const path = keysOf(issue)
   const kind = kindOf(path.reduce((part, key) => Object(part)[key], state))
-  // The kind of an array or an object says nothing about its contents, which a union reports as one issue.
-  if (label === 'type' && (kind === 'array' || kind === 'object')) return false
+  const label = labelOf(issue, kind)
+  if (label !== undefined) return label === 'limit'
   let initial: unknown = typesOf(actor).defaults
   for (const key of path) {
     if (kindOf(initial) !== 'object' || !Object.hasOwn(initial as object, key)) return false

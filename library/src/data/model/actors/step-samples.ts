@@ -6,8 +6,8 @@ import { hash32 } from '@synod/actors'
 import { tag } from '../values/tags.ts'
 import { copyValue } from '../values/value.ts'
 import type { Actor } from './definition.ts'
-import type { MigrationStep, Step } from './steps.ts'
-import { stepsOf } from './steps.ts'
+import { afterSampleDelay } from './initial-state.ts'
+import { type MigrationStep, type Step, stepsOf } from './steps.ts'
 
 /** It is stored. It holds only hashes, so that an erased actor leaves no value behind. */
 export type StepSample = {
@@ -67,10 +67,11 @@ export class StepSampler {
     const run = (fields: object): object => {
       const input = results.size < maxResults || isRewritten ? hashOf(fields) : undefined
       if (input !== undefined && !results.has(input) && (results.size < maxResults || earlier.has(input))) {
-        const [result, again] = [1, 2].map(() => hashOf(step.run?.(copyOfInput(fields))))
-        // A step that generates IDs differs from itself.
-        if (result === again) results.set(input, result as number)
-        if (result === again && isRewritten && (earlier.get(input) ?? result) !== result)
+        const resultOf = (): number => hashOf(step.run?.(copyOfInput(fields)))
+        const result = resultOf()
+        results.set(input, result)
+        // A step that reads the clock, or generates IDs, also differs from itself.
+        if (isRewritten && (earlier.get(input) ?? result) !== result && afterSampleDelay(resultOf) === result)
           this.edited.add(step.version)
       }
       return step.run?.(fields) as object
