@@ -26,10 +26,6 @@ export const newestClusterVersion: number = 9
 export const featureVersions = {
   /** The cursor of a range identifies its index (OQ37). */
   cursorIdentity: 8,
-  /** Jobs share chunks, and an admission claims jobs for their workers (JB70, QU15). */
-  chunks: 8,
-  /** A small journal is stored as a head and a text (SG61). */
-  journalHeads: 8,
   /** Groups mark the writes of the types that have a feed (TX82, TX83). */
   feeds: 8,
   /** An outbox holds messages to other actors (OB6). */

@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = '490ccf8610782fa4b68def05d2f02ad357c8b49cfd237e2e27b95a165e725282'
+const checksumAtRelease = '8853cf049c449198276b35058652461b1c0a5fa5ae03e5d252cbb55be108707a'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

@@ -314,19 +314,9 @@ test('[RP3] a slow disk delays the next request without a timeout, and chunks ma
   expect([entries(replica), replica.state.host.store.size]).toEqual([entries(other), 5])
 })
 
-test('[RP32] a replica asks for blocks, and ignores an offer of rows', () => {
-  const replica = aMap({})
-  expect(tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 }).sent).toMatchObject([
-    { message: { blocks: true } },
-  ])
-  const rows = { ...fiveRows().chunks[0], blockBytes: undefined, entries: encode([['t/', 'a', 1]]), count: 1 }
-  expect(tell(replica, rows, at('n2', 'learner'))).toMatchObject({ writes: [], sent: [] })
-  expect(replica.state.incoming).toMatchObject({ staging: undefined })
-})
-
 test('[RP32] a replica that has applied nothing gives a backup an empty list of rows', () => {
   const resultFor = (slot: number): unknown =>
-    aMap({}).request({ type: 'group.rows', slot, offset: 0, blocks: true } as never).replies[0]?.result
+    aMap({}).request({ type: 'group.rows', slot, offset: 0 } as never).replies[0]?.result
   expect(resultFor(0)).toMatchObject({ slot: 0, total: 0, count: 0, entries: encode([]) })
   expect(resultFor(1)).toBeNull()
 })

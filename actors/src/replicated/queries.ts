@@ -36,8 +36,6 @@ export interface ChunkAsked {
   /** Goes on with this snapshot, from this byte. */
   readonly capture?: string
   readonly offset: number
-  /** Without it, a member of 0.7.0 would send rows instead of blocks. */
-  readonly blocks?: true
   /** Limits the size of the response, for slow links. 0 only keeps the capture alive. */
   readonly maxBytes?: number
 }

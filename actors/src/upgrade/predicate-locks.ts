@@ -1,7 +1,7 @@
 /**
  * [CC9] Predicate locks (Eswaran, Gray, Lorie, Traiger, 1976) on one value of a secondary index. They serve the validated
- * takes of 0.4.0 and 0.5.0, whose logs and prepared transactions hold them. A writer of 0.7.0 also sends them while it
- * does not know the cluster version yet. All other writers lock ranges (../concurrency/ranges.ts).
+ * takes of 0.4.0 to 0.7.0, whose logs and prepared transactions hold them.
+ * Later writers lock ranges (../concurrency/ranges.ts).
  */
 import { entriesIn, type IndexLabels, scopeOf } from '../concurrency/ranges.ts'
 

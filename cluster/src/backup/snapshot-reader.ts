@@ -45,19 +45,14 @@ export async function openSnapshot(
   const latest = Math.max(...found.map(({ applied }) => applied))
   // [BU23] If no member has capacity for a new capture, slot 0 shares an existing one, and the log supplies the rest.
   for (const slot of [latest, 0]) {
-    const request = { slot, offset: 0, maxBytes: pieces.minBytes, blocks: true } as const
+    const request = { slot, offset: 0, maxBytes: pieces.minBytes }
     for (const { node, applied } of found) {
       if (node === asker.localNode && applied < slot) await waitForSlot(asker, node, group, slot)
       const chunk = await requestChunk(asker, node, group, request, maxAttempts.first)
-      if (chunk && isReadable(chunk)) return new SnapshotReader(asker, node, group, chunk, options)
+      if (chunk) return new SnapshotReader(asker, node, group, chunk, options)
     }
   }
   throw new Failure(`no member of ${group} can provide a snapshot`)
-}
-
-/** A member of 0.7.0 without capacity for another capture may offer one of rows, and send a long list in pieces (`of`). */
-function isReadable(first: SnapshotChunk): boolean {
-  return first.blockBytes !== undefined || (first.count >= first.total && !('of' in first))
 }
 
 /** A follower usually lags by one round trip, which is cheaper to wait for than a transfer. */
@@ -154,7 +149,7 @@ export class SnapshotReader {
 
   #request(maxBytes: number): ChunkRequest {
     const { capture, slot } = this.first
-    return { slot, capture, offset: this.#offset, maxBytes, blocks: true }
+    return { slot, capture, offset: this.#offset, maxBytes }
   }
 
   async #nextPiece(): Promise<SnapshotChunk> {

@@ -3,8 +3,8 @@ import type { NodeConfig } from './config.ts'
 import { isLoopback } from './endpoint.ts'
 
 /**
- * Returns why the node must not start, if anything. The consent of a standalone node is a variable, because 0.7.0 rejects
- * unknown settings in its file, which would prevent a rollback. `consent` names the remedy in the caller's terms.
+ * Returns why the node must not start, if anything. The consent of a standalone node is an environment variable.
+ * `consent` names the remedy in the caller's terms.
  */
 export function plaintextProblem(
   { members, later = [], tls }: Pick<NodeConfig, 'members' | 'later' | 'tls'>,

@@ -122,7 +122,7 @@ test('[SG53] a journal of a later form is rejected', () =>
     expect(await service.ledger()).toEqual([])
   }))
 
-test('[SG53] a poll reports the journal version that a leader of 0.7.0 requires', () =>
+test('[SG53] a poll reports the journal version that a leader of 0.8.0 requires', () =>
   withService(async service => {
     const poll = vi.spyOn(WorkOffers.prototype, 'poll')
     onTestFinished(() => poll.mockRestore())

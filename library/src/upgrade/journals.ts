@@ -2,7 +2,7 @@
 import type { Row } from '../data/model/actors/row.ts'
 import type { StoredJournal } from '../runs/journal/journal-format.ts'
 
-/** The newest `form` that 0.7.0 gives the row of a journal. Its leaders send a run only to workers whose polls report it (SG53). */
+/** The newest `form` that 0.7.0 gave the row of a journal. A leader of 0.8.0 requires it in a poll (SG53). */
 export const lastJournalForm = 4
 
 /** [SG53] Up to 0.7.0, the forms 2 to 4 hid a journal from older workers. They have the same schema as form 1. */

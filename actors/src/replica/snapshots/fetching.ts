@@ -130,7 +130,6 @@ function request(state: ReplicaState, incoming: Incoming, kind: 'acknowledge' | 
     slot,
     offset: staging?.bytes ?? 0,
     window: chunksPerWindow * state.place.tuning.chunkBytes,
-    blocks: true,
     ...(staging && { capture: staging.capture }),
     ...(kind === 'resend' && { resend: true }),
   }
@@ -253,7 +252,6 @@ function onOffer(
   out: Outbox,
 ): void {
   const { slot, capture, blockBytes: estimatedBytes } = chunk
-  // A member of 0.7.0 without capacity for another capture may offer one of rows.
   if (estimatedBytes === undefined || chunk.offset !== 0 || slot < incoming.slot) return
   if (incoming.staging !== undefined) {
     if (node !== incoming.node) {

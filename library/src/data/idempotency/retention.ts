@@ -1,7 +1,6 @@
 /** [IK3, IK4, IK6] Keeps the records of an application within their limits, without forgetting a key. */
 
 import type { Log } from '@synod/cluster/node/logging/log.ts'
-import { supports } from '@synod/runtime/protocol'
 import type { Group, Groups } from '../groups/groups.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { ClusterTime } from '../model/environment.ts'
@@ -36,10 +35,6 @@ export class Retention implements RecordSettings {
 
   get hasDefaultRetention(): boolean {
     return this.#ports.limits.hasDefaultRetention === true
-  }
-
-  get storesHeads(): boolean {
-    return supports(this.#ports.clusterVersion(), 'journalHeads')
   }
 
   /** Each group's share of the limits. */

@@ -100,7 +100,7 @@ export interface ClusterTime {
   readonly latestMs: number
   /** The cluster's wall clock (WT2), in Unix milliseconds. */
   readonly wallMs: number
-  /** [WT27] The steady clock, which includes downtime, minus the group's clock. Members of 0.7.0 do not report it. */
+  /** [WT27] The steady clock, which includes downtime, minus the group's clock. Undefined while the clock is unknown. */
   readonly steadyOffsetMs?: number | undefined
 }
 

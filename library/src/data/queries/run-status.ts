@@ -4,9 +4,6 @@ import { chunkedJournal, rowsOfRun } from '../../runs/jobs/model/chunks.ts'
 import { typeOf } from '../../runs/jobs/model/definition.ts'
 import { decodeJournal, type StoredJournal } from '../../runs/journal/journal-format.ts'
 import { type RunSnapshot, snapshotOf } from '../../runs/journal/run-outcome.ts'
-import { preview } from '../../runs/journal/transitions.ts'
-import { slotsRow, stateIn } from '../../runs/queues/model/queue-actor.ts'
-import { leasedClaim, leasingQueue } from '../../upgrade/queue-leases.ts'
 import { checkKey, keyspace } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import { decodeRow } from '../model/actors/row-encoding.ts'
@@ -32,8 +29,5 @@ export async function readRunStatus(
       journal
     if (journal?.failure && journal.supersededBy !== undefined) keys.add(journal.supersededBy)
   }
-  if (journal === undefined) return undefined
-  const queue = leasingQueue(journal)
-  const claim = queue === undefined ? [] : leasedClaim(journal, stateIn((await read([slotsRow(queue)]))[0]))
-  return snapshotOf(preview(journal, ...claim) ?? journal)
+  return journal && snapshotOf(journal)
 }

@@ -63,8 +63,6 @@ export interface QueueCounts extends Readonly<Record<QueuedStep['status'], numbe
 export interface TicketFilter {
   /** The lanes for which no worker has a free slot. */
   readonly starved: readonly string[]
-  /** Only from 0.7.0: the rows that are leased, although they look as if they wait (QU25). */
-  readonly leased?: readonly string[]
   /** Selects either the retries or the first attempts. */
   readonly isRetry?: boolean
 }
@@ -284,11 +282,10 @@ export class RunIndex {
 
   /** The flows with waiting steps in a range of positions of one priority. It costs one seek for each flow and lane. */
   flows(queue: string, from: string, to: string, limit: number, filter?: TicketFilter): string[] {
-    const leased = new Set(filter?.leased)
     const flows = new Set<string>()
     for (const line of this.#linesOf(queue, from, filter)) {
       for (let [start, count] = [from, 0]; count < limit; count++) {
-        const [position] = this.#unleased(byArrival(queue, line), start, to, leased)
+        const [position] = this.#scan(byArrival(queue, line), 1, start, to)
         if (position === undefined) break
         const flow = position.slice(0, position.indexOf('/'))
         flows.add(flow)
@@ -298,7 +295,7 @@ export class RunIndex {
     return [...flows].sort().slice(0, limit)
   }
 
-  /** `perKey` is the limit of steps in progress, if any. It keeps the order of a key, so the filter then excludes only leased jobs. */
+  /** `perKey` is the limit of steps in progress, if any. It keeps the order of a key, so the filter then does not apply. */
   head(queue: string, flow: string, depth: number, perKey: number | null, filter?: TicketFilter): FlowHead {
     const key = flow.slice(priorityLength)
     const isOrdered = perKey !== null && key !== ''
@@ -306,10 +303,9 @@ export class RunIndex {
       this.#index.count(`k/${queue}/${key}`) + (isOrdered ? this.#retriesAbove(queue, flow, perKey) : 0)
     const limit = isOrdered ? Math.min(depth, perKey - held) : depth
     if (limit <= 0) return { held, steps: [] }
-    const leased = new Set(filter?.leased)
     const steps = this.#linesOf(queue, flow, isOrdered ? undefined : filter).flatMap(
       (line): WaitingStep[] => {
-        if (isOrdered || !filter?.isRetry) return this.#firstIn(queue, line, flow, limit, leased)
+        if (isOrdered || !filter?.isRetry) return this.#firstIn(queue, line, flow, limit)
         return Array.from(this.#scan(`t/${queue}/${line.lane}/${flow}/`, limit), position => ({
           ...stepAt(position.slice(sortableLength), line),
           endMs: leadingNumber(position),
@@ -320,17 +316,16 @@ export class RunIndex {
   }
 
   /** At least the first `limit` steps of a flow in one line, by arrival. The tickets of chunks can interleave with others. */
-  #firstIn(
-    queue: string,
-    line: Line,
-    flow: string,
-    limit: number,
-    leased: ReadonlySet<string>,
-  ): WaitingStep[] {
+  #firstIn(queue: string, line: Line, flow: string, limit: number): WaitingStep[] {
     const key = flow.slice(priorityLength)
     const steps: WaitingStep[] = []
     let entries = 0
-    for (const entry of this.#unleased(byArrival(queue, line), `${flow}/`, afterFlow(flow), leased)) {
+    for (const entry of this.#scan(
+      byArrival(queue, line),
+      Number.POSITIVE_INFINITY,
+      `${flow}/`,
+      afterFlow(flow),
+    )) {
       const step = stepAt(entry.slice(flow.length + 1), line)
       if (
         steps.length >= limit &&
@@ -382,11 +377,6 @@ export class RunIndex {
         !filter?.starved.includes(lane) &&
         (filter?.isRetry ?? isRetry) === isRetry,
     )
-  }
-
-  *#unleased(prefix: string, from: string, to: string, leased: ReadonlySet<string>): Generator<string> {
-    for (const position of this.#scan(prefix, Number.POSITIVE_INFINITY, from, to))
-      if (!leased.has(position.slice(position.indexOf('/') + sortableLength + 2))) yield position
   }
 
   /** The positions have no `prefix`. */

@@ -76,16 +76,6 @@ test('[JB70] an option, large arguments or a definition that cannot be granted n
     expect([chunksOf(runs), rowsOf(cluster, chunkType)]).toEqual([new Set([undefined]), []])
   }))
 
-test('[JB70] before cluster version 8, every job has a journal', () =>
-  withCluster(
-    async cluster => {
-      cluster.deploy(Echo)
-      const runs = await cluster.app.startMany(Echo, numbered(3))
-      expect([await resultsOf(runs), journalsOf(cluster).length]).toEqual([[0, 1, 2], 3])
-    },
-    { clusterVersion: () => 7 },
-  ))
-
 test('[JB70] an invalid start fails alone, and a rolled-back start stores nothing', () =>
   withCluster(async cluster => {
     const app = await paused(cluster, Echo)

@@ -168,5 +168,5 @@ async function cancelIfWaiting(
       ({ step, ticket, status }) =>
         status === 'waiting' && ticket.name === queue && step.queuedAt === queuedAt,
     )
-  return isWaiting && (await journals.leasedClaim(tx, journal)).length === 0 ? cancel(name, journal.id) : 0
+  return isWaiting ? cancel(name, journal.id) : 0
 }

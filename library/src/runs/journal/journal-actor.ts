@@ -132,8 +132,7 @@ export function journalActor(
       delete journal.trace
     }
     if (journal.workflow?.movedArgs === undefined) (state as Collections).input?.clear()
-    const head = settings.storesHeads ? headOf(type, journal) : undefined
-    store(state, { ...encodeJournal(journal, head), ...markOf(state) })
+    store(state, { ...encodeJournal(journal, headOf(type, journal)), ...markOf(state) })
   }
   const effectsOn = (
     state: object,

@@ -16,7 +16,7 @@ export function isCompensationLane(lane: string): boolean {
 /** Resolves to some of the steps that wait in these lanes. */
 export async function stepsIn(source: TicketSource, wanted: readonly string[]): Promise<WaitingStep[]> {
   const { lanes, priorities } = await source.counts()
-  const filter = { starved: lanes.flatMap(([lane]) => (wanted.includes(lane) ? [] : lane)), leased: [] }
+  const filter = { starved: lanes.flatMap(([lane]) => (wanted.includes(lane) ? [] : lane)) }
   for (const priority of priorities) {
     const flows = await source.flows(priority, `${priority}~`, batchSize, filter)
     if (flows.length === 0) continue

@@ -2,7 +2,6 @@
 
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import type { QueueStatus } from '@synod/cluster/node/admin/saga-messages.ts'
-import { supports } from '@synod/runtime/protocol'
 import type { Group, Points } from '../../data/groups/groups.ts'
 import type { RecordSettings } from '../../data/idempotency/model/records.ts'
 import type { Actor, Ref } from '../../data/model/actors/definition.ts'
@@ -50,7 +49,6 @@ export interface QueueStorePorts extends TicketSourcePorts {
   readonly isWorker: boolean
   readonly journals: ChunkActors
   readonly settings: RecordSettings
-  clusterVersion(): number
   /** [AP90] The latest registered definition of a queue. It throws for one that conflicts. */
   latest(queue: Queue): Queue
   /** A linearizable read, also from within a transaction. */
@@ -153,7 +151,7 @@ export class QueueStore {
     workers: Workers,
     caller: Caller,
   ): Promise<ExchangeResult | undefined> {
-    const { store, groups, remote, transact, clusterVersion } = this.#ports
+    const { store, groups, remote, transact } = this.#ports
     const nothing = { grants: [], recorded: [] }
     const home = groups.of(slotsRow(name))
     if (home !== group) {
@@ -187,7 +185,7 @@ export class QueueStore {
       await Promise.all(sources.sources.map(one => this.#park(one, abandoned, caller)))
     if (admission === undefined) return nothing
     // The rate log needs the time at which each attempt starts, which only the claim of its worker shows.
-    const mayGrant = limitsOf(state).rate === undefined && supports(clusterVersion(), 'chunks')
+    const mayGrant = limitsOf(state).rate === undefined
     const grantees = mayGrant ? workers.grantees({ ...state, grants: admission.update.grants }) : []
     try {
       const exchanged = { ...admission, completed, grantees, wallMs: home.now().wallMs }

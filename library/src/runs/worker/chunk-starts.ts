@@ -1,19 +1,16 @@
 /** Starts jobs in chunks. The starts of a transaction share them, and so do the single starts of one turn of the event loop (JB70). */
-import { supports } from '@synod/runtime/protocol'
 import { copyOf } from '../../data/model/actors/copy.ts'
 import { type Caller, callerOf, type Defer, shareTransactionId } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { batchesOf } from '../../data/store/commit-batcher.ts'
 import type { RunTarget } from '../../data/transactions/drafts.ts'
 import { chunkLimits, placeOf } from '../jobs/model/chunks.ts'
-import type { StartOptions } from '../jobs/model/definition.ts'
 import type { Saga } from '../journal/definition.ts'
-import { ChunkWriter, type ChunkWriterPorts, mayShareChunk, type NewJob } from './chunk-writer.ts'
+import { ChunkWriter, type ChunkWriterPorts, type NewJob } from './chunk-writer.ts'
 import { inCallOrder } from './start-order.ts'
 
 export interface ChunkStartPorts extends ChunkWriterPorts {
   readonly defer: Defer
-  clusterVersion(): number
   /** Resolves once the queue of a job has its limits, and the clock of its group is known. */
   prepare(runType: Saga): Promise<void>
   transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
@@ -34,10 +31,6 @@ export class ChunkStarts {
 
   constructor(ports: ChunkStartPorts) {
     this.#ports = ports
-  }
-
-  accepts(runType: Saga, options: StartOptions): boolean {
-    return mayShareChunk(runType, options) && supports(this.#ports.clusterVersion(), 'chunks')
   }
 
   /** Resolves to the key of the job. */

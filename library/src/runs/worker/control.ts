@@ -194,7 +194,7 @@ export function runControl(ports: ControlPorts, run: RunCall): SagaControl {
     status: ({ type }, key) =>
       run(`${type} status`, key, async caller => {
         checkKey(type, key)
-        const journal = await store.readForStatus({ type, key })
+        const journal = await store.readWithArgs({ type, key })
         return (
           journal && ports.queues.missingWorkers(caller).explainStatus(statusOf(type, key, journal), journal)
         )

@@ -14,12 +14,10 @@ import { foundIn } from '../../data/model/actors/stored-actor.ts'
 import type { Caller } from '../../data/model/environment.ts'
 import { storedSizeOf } from '../../data/model/values/tags.ts'
 import type { Store } from '../../data/store/store.ts'
-import { leasedClaim, leasingQueue } from '../../upgrade/queue-leases.ts'
 import { type ChunkPlace, chunkedJournal, placeOf, rowsOfRun } from '../jobs/model/chunks.ts'
 import { type Obstacle, obstacleOf, owesCompensation } from '../journal/deletion.ts'
 import { isTerminal, type StepSpec } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
-import { slotsRow, stateIn } from '../queues/model/queue-actor.ts'
 import type { HistoryEntry } from '../workflows/model/state.ts'
 import { isWorkflow, type WorkflowJournal } from '../workflows/model/transitions.ts'
 import type { JournalStore, RunName } from './journal-store.ts'
@@ -154,7 +152,7 @@ async function examine(ports: DeletionPorts, { name, journal }: Candidate): Prom
   return undefined
 }
 
-/** Deletes the candidates that still have the version that was examined, and that 0.7.0 has not leased (QU25). */
+/** Deletes the candidates that still have the version that was examined. */
 async function commit(
   { store, journals }: DeletionPorts,
   candidates: readonly Candidate[],
@@ -166,39 +164,23 @@ async function commit(
   }
   const groupOf = ({ name }: Candidate) => journals.locate(name).group
   for (const group of new Set(candidates.map(groupOf))) await group.timeFor(undefined, caller)
-  const queueRows = [...new Set(candidates.flatMap(run => leaseRowOf(run) ?? []))]
   let isRepeated = false
   const attempt = async (claimed: PrefetchedRows): Promise<Attempt<(DeletionOutcome | 'changed')[]>> => {
     const keys = candidates.map(({ key }) => key)
     const current = isRepeated ? await read(keys, claimed) : candidates
     isRepeated = true
-    // The row of a busy queue changes often, so it is read last.
-    const queues = await read(queueRows, claimed)
-    const leases = queues.flatMap(({ value }) => stateIn(value)?.leases ?? [])
-    const result = candidates.map((run, at) => {
-      if (current[at]?.version !== run.version) return 'changed'
-      return leasedClaim(run.journal, { leases }).length > 0 ? 'running' : 'deleted'
-    })
-    const deletions = candidates
+    const result = candidates.map((run, at) => (current[at]?.version === run.version ? 'deleted' : 'changed'))
+    const operations = candidates
       .filter((_, at) => result[at] === 'deleted')
       .flatMap(run => deletionOf(run, groupOf(run).now().earliestMs))
-    const checks = queueRows.map(
-      (key, at): Operation => ({ op: 'check', keyspace, key, version: (queues[at] as Found).version }),
-    )
-    return { result, operations: deletions.length === 0 ? [] : [...checks, ...deletions] }
+    return { result, operations }
   }
-  // The queue may be in another group, and such a commit cannot share a transaction with other calls.
+  // The runs may be in several groups, and such a commit cannot share a transaction with other calls.
   const committer: Committer = {
     ...store.committer(caller),
     commit: (operations, hasClaims) => store.commitAlone(operations, caller, hasClaims),
   }
   return untilCommitted(attempt, committer)
-}
-
-/** The row that may have the only record of the run's claim. */
-function leaseRowOf({ journal }: Candidate): string | undefined {
-  const queue = leasingQueue(journal)
-  return queue && slotsRow(queue)
 }
 
 function deletionOf({ name, key, version, row }: Candidate, nowMs: number): Operation[] {

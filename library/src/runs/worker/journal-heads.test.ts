@@ -14,28 +14,24 @@ const row = rowKey('orders', 'a')
 const changeStreamOf = (service: Service) => service.app().wiring.groups.all[0].changeStream
 
 test.each([
-  { size: 'small', args: { note: 'a', at: new Date(5), total: 7n }, version: 8, field: '$sagaText' },
-  { size: 'large', args: { note: '"'.repeat(600_000) }, version: 8, field: '$saga' },
-  { size: 'small', args: { note: 'a' }, version: 7, field: '$saga' },
-])('[SG61] a $size journal is stored in $field at cluster version $version', ({ args, version, field }) =>
-  withService(
-    async service => {
-      service.deploy({ debit: append('debited'), charge: { call: () => new Date(9) } })
-      expect(await service.run('a', { args })).toMatchObject({ charge: new Date(9) })
-      await service.sleep(100)
-      expect(changeStreamOf(service).stored(row)?.row?.state).toHaveProperty([field])
-      expect((await service.status('a', 1))?.args).toEqual(args)
-      const stored = { value: changeStreamOf(service).stored(row)?.row, version: 1 }
-      const { state } = summarize(
-        { type: 'orders', key: 'a' },
-        stored,
-        service.app().wiring.groups.all[0].now(),
-      )
-      expect(state).toMatchObject({ $saga: { args: asJson(args) } })
-      expect(state).not.toHaveProperty(['$sagaText'])
-    },
-    { clusterVersion: () => version },
-  ),
+  { size: 'small', args: { note: 'a', at: new Date(5), total: 7n }, field: '$sagaText' },
+  { size: 'large', args: { note: '"'.repeat(600_000) }, field: '$saga' },
+])('[SG61] a $size journal is stored in $field', ({ args, field }) =>
+  withService(async service => {
+    service.deploy({ debit: append('debited'), charge: { call: () => new Date(9) } })
+    expect(await service.run('a', { args })).toMatchObject({ charge: new Date(9) })
+    await service.sleep(100)
+    expect(changeStreamOf(service).stored(row)?.row?.state).toHaveProperty([field])
+    expect((await service.status('a', 1))?.args).toEqual(args)
+    const stored = { value: changeStreamOf(service).stored(row)?.row, version: 1 }
+    const { state } = summarize(
+      { type: 'orders', key: 'a' },
+      stored,
+      service.app().wiring.groups.all[0].now(),
+    )
+    expect(state).toMatchObject({ $saga: { args: asJson(args) } })
+    expect(state).not.toHaveProperty(['$sagaText'])
+  }),
 )
 
 test('[SG61] each stored head gives the entries that its text would give', () =>

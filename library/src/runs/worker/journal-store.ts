@@ -13,7 +13,6 @@ import type { Transaction } from '../../data/model/transaction.ts'
 import { decodeRecord } from '../../data/model/values/tags.ts'
 import type { JournalListener } from '../../data/replica/journal-index.ts'
 import type { Update } from '../../data/watch/update.ts'
-import { leasedClaim, leasingQueue } from '../../upgrade/queue-leases.ts'
 import {
   type ChunkActor,
   type ChunkChange,
@@ -22,12 +21,9 @@ import {
   chunkActor,
 } from '../jobs/model/chunk-actor.ts'
 import { chunkedJournal, chunkIn, isOpenIn, placeOf, rowsOfRun } from '../jobs/model/chunks.ts'
-import type { RunEvent } from '../journal/events.ts'
 import { isFinished, type StepSpec } from '../journal/journal.ts'
 import { type Applied, type EventBatch, type JournalActor, journalActor } from '../journal/journal-actor.ts'
 import { decodeJournal, type StoredJournal } from '../journal/journal-format.ts'
-import { preview } from '../journal/transitions.ts'
-import { queueActor, slotsKey, slotsRow, stateIn } from '../queues/model/queue-actor.ts'
 import { lacksArgs } from '../workflows/model/moved-args.ts'
 import { ChunkWatches } from './chunk-watches.ts'
 
@@ -161,11 +157,7 @@ export class JournalStore {
       if (found.failure === null && isFinished(found)) return { journal: found, isAccepted: false }
       await this.promote(name)
     }
-    if (leasingQueue(found) === undefined) return this.apply(name, batch)
-    return this.#ports.transact(async tx => {
-      const journal = await tx.get(this.actor(name.type), name.key).read()
-      return this.apply(name, { ...batch, deferred: journal && (await this.leasedClaim(tx, journal)) }, tx)
-    })
+    return this.apply(name, batch)
   }
 
   /** [JB75] Gives a job its journal, if it is still in a chunk. The batches of one chunk would conflict, so they take turns. */
@@ -195,20 +187,8 @@ export class JournalStore {
     return this.#ports.transact(tx => changeChunk(tx, this, chunkKey, change) as Promise<ChunkChanged>)
   }
 
-  /** [QU25] The claim that a leader of 0.7.0 has recorded only in the queue's row, as events for the journal. */
-  async leasedClaim(tx: Transaction, journal: StoredJournal): Promise<RunEvent[]> {
-    const queue = leasingQueue(journal)
-    return queue === undefined ? [] : leasedClaim(journal, await tx.get(queueActor, slotsKey(queue)).leases())
-  }
-
-  /** Like `readWithArgs`, but a job that 0.7.0 has leased appears as claimed (QU25). */
-  async readForStatus(name: RunName): Promise<StoredJournal | undefined> {
-    const journal = await this.readWithArgs(name)
-    const queue = journal && leasingQueue(journal)
-    if (journal === undefined || queue === undefined) return journal
-    const claim = leasedClaim(journal, stateIn((await this.#ports.read([slotsRow(queue)]))[0]))
-    // The claim may have moved to the journal between the two reads.
-    return claim.length === 0 ? this.readWithArgs(name) : preview(journal, ...claim)
+  readForStatus(name: RunName): Promise<StoredJournal | undefined> {
+    return this.readWithArgs(name)
   }
 
   /** Saves the next commit of a pinned row its read. */

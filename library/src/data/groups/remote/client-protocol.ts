@@ -42,7 +42,7 @@ export interface CallReport {
   readonly outcome: string
   readonly tookMs: number
   readonly sharedBy: number
-  /** Its last commit, which other calls may have shared. Members of 0.7.0 ignore this field and the following ones. */
+  /** Its last commit, which other calls may have shared. */
   readonly transaction?: { readonly session: string; readonly sequence: number } | undefined
   readonly error?: string | undefined
   readonly traceState?: string | undefined
@@ -107,7 +107,7 @@ export interface WorkQuery {
   readonly lanes?: readonly LaneCapacity[]
   /** A poll replaces the previous one of the same worker. */
   readonly worker?: string
-  /** [SG53] A poll without it gets no work. */
+  /** [SG53] Only a leader of 0.8.0 reads it, and gives no work to a poll without it. */
   readonly journalVersion?: number
   /** Present if the worker accepts grants (QU15). */
   readonly grantee?: {

@@ -59,7 +59,6 @@ async function responseTo(
   if (replica.leads && query.completed !== undefined)
     return { items: [], recorded: (await offers.exchange?.complete(query.completed)) ?? [] }
   const isPoll = query.limit > 0 || query.lanes !== undefined
-  if (isPoll && query.journalVersion === undefined) return undefined
   if (isPoll && replica.leads) return await offers.poll(query)
   offers.announce(query.types)
   return undefined

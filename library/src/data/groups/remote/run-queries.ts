@@ -4,10 +4,9 @@ import { heapSizeOf } from '@synod/actors'
 import { withoutUndefined } from '@synod/runtime/protocol'
 import { runState, type SagaFailure, type SagaState } from '../../../runs/journal/journal.ts'
 import type { StoredJournal } from '../../../runs/journal/journal-format.ts'
-import { type AwaitedLane, awaitedLanes, currentJournalIn } from '../../../runs/journal/lanes.ts'
+import { type AwaitedLane, awaitedLanes } from '../../../runs/journal/lanes.ts'
 import { type RunPhase, runPhase } from '../../../runs/journal/phase.ts'
 import { waitingFor } from '../../../runs/journal/status.ts'
-import { type LeasedJob, unrecordedAmong } from '../../../upgrade/queue-leases.ts'
 import { actorIn } from '../../model/actors/keys.ts'
 import {
   type FlowHead,
@@ -49,8 +48,6 @@ export type RunQuery = { readonly point: number } & (
       readonly type: 'queueCounts'
       readonly queues: readonly string[]
       readonly withAge: boolean
-      /** Only from 0.7.0 (QU25). */
-      readonly leased?: readonly LeasedJob[]
     }
   | { readonly type: 'queueTickets'; readonly queue: string; readonly before: string; readonly limit: number }
   | {
@@ -85,8 +82,6 @@ export interface RunResponses {
   }
   readonly queueCounts: {
     readonly items: readonly QueueCounts[]
-    /** The journal IDs of those `leased` jobs that the counts include as waiting. */
-    readonly unrecorded: readonly string[]
     /** The log position of the replica. */
     readonly readAt: number
   }
@@ -121,9 +116,6 @@ export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunRes
     case 'queueCounts':
       return {
         items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)),
-        unrecorded: unrecordedAmong(query.leased ?? [], row =>
-          currentJournalIn(group.changeStream.read(row).kept),
-        ),
         readAt: group.changeStream.point,
       }
     case 'queueTickets':

@@ -29,7 +29,7 @@ export interface IdempotencyOptions {
 
 type Limits = Readonly<Record<keyof IdempotencyOptions, number>>
 
-/** Members send these to their clients, including those of 0.7.0, which apply `retentionMs` to every record. */
+/** Members send these to their clients. */
 export interface IdempotencyLimits extends Limits {
   /** Whether `defaultPeriodsMs` applies. `retentionMs` is then the shortest of those periods. */
   readonly hasDefaultRetention?: boolean
@@ -68,8 +68,6 @@ export interface RecordSettings {
   /** The shortest period that a record without a retention of its own can have. */
   readonly retentionMs: number
   readonly hasDefaultRetention: boolean
-  /** [SG61] Whether all replicas can read the head of a journal. */
-  readonly storesHeads?: boolean
   /** [IK4] Throws `CapacityExceeded`. */
   requireCapacity(type: string, key: string): void
   /** By the clock of the record's group. */

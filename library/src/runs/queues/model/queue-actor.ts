@@ -118,7 +118,6 @@ const cleanupDelayMs = 1_000
 
 export const queueActor: Actor<{
   sequence(state: QueueState): number
-  leases(state: QueueState): Pick<QueueState, 'leases'>
   /** [QU25] Removes the oldest lease, and returns it. The caller records its claims in the same transaction. */
   takeLease(state: QueueState): Pick<QueueState, 'leases'>
   /** Returns the state for `moveIn`, or undefined if no process has published the queue. */
@@ -150,7 +149,6 @@ export const queueActor: Actor<{
     timers: { refill(): void {}, cleanup(): void {} },
     on: {
       sequence: ({ sequence }): number => sequence,
-      leases: ({ leases }): Pick<QueueState, 'leases'> => ({ leases }),
       takeLease(state): Pick<QueueState, 'leases'> {
         const { leases: all = [] } = state
         const leases = all.length > 1 ? all.slice(1) : undefined
