@@ -1,8 +1,6 @@
 /** Checks through the public API that the data of auction.ts keeps its meaning. */
-import type { GroupStatus, ShardMap } from '@synod/actors'
 import type { SagaState } from '@synod/library'
 import { expect, onTestFinished } from 'vitest'
-import { asOwner } from '../as-owner.fixture.ts'
 import type { AuctionSettings, RunName } from './auction.ts'
 import { type Auction, bills, constraints, type SaleCase, sales, statusOf } from './auction-data.ts'
 import type { ConfirmedByAuction } from './confirmed.ts'
@@ -106,17 +104,6 @@ export async function expectRunState(app: Offices, run: RunName, state: SagaStat
   await expect.poll(stateOrStatus, { message: run.key, interval }).toBe(state)
 }
 
-/** [QU25] If a leader of 0.7.0 hands over just after it has leased a job, the job waits for that lease to expire. */
-async function awaitPreferredLeaders(app: Offices): Promise<void> {
-  const read = async (path: string) => (await asOwner(`${app.url(0)}/_synod/admin/${path}`)).json()
-  const { groups } = (await read('map')) as ShardMap
-  const unsettled = async () =>
-    ((await read('groups')) as GroupStatus[]).filter(
-      ({ group, leader }) => group in groups && leader !== groups[group]?.preferred,
-    )
-  await expect.poll(unsettled, { interval }).toEqual([])
-}
-
 async function expectJobsRunOnce({ app, provider }: Auction): Promise<void> {
   const fees = ['retrying', 'dated-fee', 'delayed'].map(key => ({ type: 'fees', key }) as const)
   const queued = Object.keys(bills).map(key => ({ type: 'bills', key }) as const)
@@ -124,7 +111,6 @@ async function expectJobsRunOnce({ app, provider }: Auction): Promise<void> {
   for (const run of fees) await expectRunState(app, run, 'completed')
   const queuedCalls = () => provider.calls.map(({ args }) => args.order).filter(order => order in bills)
   expect(queuedCalls(), 'the queue is paused').toEqual([])
-  await awaitPreferredLeaders(app)
   await app.call(0, '/resume')
   for (const run of queued) await expectRunState(app, run, 'completed')
   expect(queuedCalls()).toEqual(['urgent', 'first', 'second', 'dated'])

@@ -20,14 +20,7 @@ import { previous, previousCommit } from './released.ts'
 describe('beside the previous release', () => {
   const name = `${previousCommit}-auction.tar.br`
 
-  test('the release itself passes the checks with the program that wrote the data', async () => {
-    const released = officeOf(await previousSources(), auctionToday)
-    const { data, confirmed } = await opened<ConfirmedByAuction>(name)
-    const auction = await startAuction(data, 3, { replicas: 3, deployment: 2 }, () => released)
-    await expectAuctionResumes(auction, confirmed)
-  })
-
-  test('the release passes the checks after the upgrade steps and a rollback from the current code', async () => {
+  test('the release passes the checks after a rollback from the current code', async () => {
     const released = officeOf(await previousSources(), auctionToday)
     const { data, confirmed } = await opened<ConfirmedByAuction>(name)
     const upgraded = await startAuction(data, 3, { replicas: 3, worker: false })

@@ -35,10 +35,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(source, { recursive: true }))
 
 function open(release: Release, app: Offices, token: string | undefined): Client {
-  const entry =
-    release === 'the previous release'
-      ? join(source, 'cluster/src/browser/index.ts')
-      : join(root, 'library/src/browser/index.ts')
+  const entry = join(release === 'the previous release' ? source : root, 'library/src/browser/index.ts')
   const { createClient }: typeof Browser = createRequire(import.meta.url)(entry)
   const url = app.names.map((_, member) => `${app.url(member)}/live`)
   const client = createClient<DepotApi>({ url, token, timeoutMs: pollTimeoutMs })

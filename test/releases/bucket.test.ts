@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
@@ -102,7 +103,7 @@ test('[BU106, HD24] on disposable machines, the previous release can take over a
   const platform = new Platform('s3://backups/app')
   const backup = { ...platform.options.backup, leaseMs: 10_000, handover: true }
   platform.options = { ...platform.options, backup, secret, deadlineMs: 120_000 }
-  const released = join(checkout, 'cluster/src/app/index.ts')
+  const released = join(checkout, 'library/src/index.ts')
   const port = await freeBasePort()
   const urlOf = (at: number): string => `http://127.0.0.1:${port + at}/_synod`
   const clusterVersionOf = async (at: number): Promise<number> =>
@@ -132,7 +133,10 @@ test('[BU106, HD24] on disposable machines, the previous release can take over a
   const exited = tooOld.whenExited()
   // The pause limits the size of the journal.
   for (; tooOld.isRunning(); await sleep(200)) await platform.write(current)
-  expect([await exited, tooOld.stderr]).toEqual([1, expect.stringContaining('needs Synod 0.8.0 or later')])
+  expect([await exited, tooOld.stderr]).toEqual([
+    1,
+    expect.stringContaining(`needs Synod ${release} or later`),
+  ])
   await replace(current, undefined, 5)
   expect(await clusterVersionOf(5)).toBe(newestClusterVersion)
 })

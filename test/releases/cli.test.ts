@@ -10,7 +10,7 @@ import { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { RealCluster, runProgram } from '../processes/cluster.fixture.ts'
 import { outputOf } from './commands.ts'
-import { installationOf, previousCommit } from './released.ts'
+import { installationOf, previous, previousCommit } from './released.ts'
 
 /** The examples of these commands need no cluster, or take too long here. */
 const others = new Set([
@@ -39,7 +39,7 @@ let cluster: RealCluster
 
 beforeAll(async () => {
   source = await installationOf(previousCommit)
-  program = join(source, 'cluster/src/cli/main.ts')
+  program = join(source, 'cli/src/main.ts')
   // Commands find it there if they run in this folder.
   cluster = new RealCluster(join(folder, '.synod'), await freeBasePort())
   const config = join(folder, 'cluster.yaml')
@@ -59,7 +59,7 @@ test('the current CLI says how to upgrade the cluster, and starts it with the cu
   await cluster.start('--faults')
   await expect
     .poll(() => outputOf(cluster.cli('upgrade')))
-    .toContain('You can roll back to release 0.7.0 until you finalize')
+    .toContain(`You can roll back to release ${previous.version} until you finalize`)
 })
 
 test('the configurations of the manual are valid', () => {

@@ -1,6 +1,7 @@
 /** The `connect` clients and the CLI of the previous release, with an application during and after its upgrade. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { release } from '../../cluster/src/config/release.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import * as current from '../../library/src/index.ts'
 import { cli, runProgram } from '../processes/cluster.fixture.ts'
@@ -55,7 +56,7 @@ async function startUpgraded() {
 test.each(['caller', 'worker'])('a released %s and CLI run workflows on an upgraded cluster', async role => {
   const { source, released, members, url } = await startUpgraded()
   const command = (...args: string[]): Promise<string> =>
-    outputOf(runProgram(join(source, 'cluster/src/cli/main.ts'), ...args, '--url', `${url}/_synod`))
+    outputOf(runProgram(join(source, 'cli/src/main.ts'), ...args, '--url', `${url}/_synod`))
   const keys: string[] = []
   const worker = await connectWith(role === 'worker' ? released : current, url, true, keys)
   const { app, Sale } = await connectWith(role === 'caller' ? released : current, url, false, keys)
@@ -77,7 +78,7 @@ test.each(['caller', 'worker'])('a released %s and CLI run workflows on an upgra
   expect(await command('app', 'get', 'tills', 'a')).toMatch(/sales\W+1/)
 })
 
-test('[TX44] a released client and a current one detect the matches that the other writes', async () => {
+test('[VD3] a released client and a current one detect the matches that the other writes', async () => {
   const { released, url } = await startUpgraded()
   const open = async (library: typeof current): Promise<Dispatcher> => {
     const Driver = driverOf(library)
@@ -169,12 +170,7 @@ test('[CN4, LV19, LV20] clients of both releases lose and repeat nothing during 
     program = next
     for (const name of members.names)
       await sellDuring(() => members.stop('SIGKILL', name).then(() => members.start(name)))
-    const status = runProgram(
-      join(source, 'cluster/src/cli/main.ts'),
-      'status',
-      '--url',
-      `${members.url(0)}/_synod`,
-    )
+    const status = runProgram(join(source, 'cli/src/main.ts'), 'status', '--url', `${members.url(0)}/_synod`)
     expect(await outputOf(status)).toContain('n3')
   }
   await sellDuring(async () => {
@@ -185,7 +181,7 @@ test('[CN4, LV19, LV20] clients of both releases lose and repeat nothing during 
   await sellDuring(() => finalize(members))
   await expect(connectSeller(libraryIn(source), members, 'late')).rejects.toMatchObject({
     name: 'AccessDenied',
-    message: expect.stringContaining('upgrade its synod package to 0.8.0'),
+    message: expect.stringContaining(`upgrade its synod package to ${release}`),
   })
   await members.verified()
 })

@@ -3,7 +3,7 @@
  * release's manual. They need none of the upgrade steps in the changelog, so they run unchanged.
  */
 import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -17,21 +17,21 @@ let folder: string
 beforeAll(async () => {
   source = await installationOf(previousCommit)
   folder = mkdtempSync(join(tmpdir(), 'synod-examples-'))
-  cpSync(join(source, 'cluster/examples'), join(folder, 'cluster/examples'), { recursive: true })
+  cpSync(join(source, 'library/examples'), join(folder, 'library/examples'), { recursive: true })
   // This test ignores `SEEDS`.
-  const booking = join(folder, 'cluster/examples/booking/booking.test.ts')
+  const booking = join(folder, 'library/examples/booking/booking.test.ts')
   writeFileSync(booking, readFileSync(booking, 'utf8').replace('seeds: 300', 'seeds: 10'))
   symlinkSync(join(source, 'docs'), join(folder, 'docs'))
   // The examples find the current code where their own release has it.
-  mkdirSync(join(folder, 'cluster/src'))
-  const links = {
-    'cluster/src/app': 'library/src',
-    'cluster/src/client': 'cluster/src/client',
-    'cluster/node_modules': 'library/node_modules',
-    'cluster/package.json': 'library/package.json',
-    node_modules: 'node_modules',
-  }
-  for (const [path, target] of Object.entries(links)) symlinkSync(join(root, target), join(folder, path))
+  for (const path of [
+    'library/src',
+    'library/node_modules',
+    'library/package.json',
+    'cli',
+    'cluster',
+    'node_modules',
+  ])
+    symlinkSync(join(root, path), join(folder, path))
 })
 afterAll(() => rmSync(folder, { recursive: true }))
 
@@ -51,15 +51,13 @@ test('the examples compile with the current types', async () => {
   const { exports } = JSON.parse(readFileSync(join(root, 'library/src/package.json'), 'utf8'))
   const paths = Object.entries<string>(exports).map(([subpath, file]) => [
     join('synod', subpath),
-    [`./${join('cluster/src/app', file)}`],
+    [`./${join('library/src', file)}`],
   ])
-  // Its entry point imports from outside the library, where the link does not lead.
-  paths.push(['synod/playwright', [join(root, 'cli/src/playwright/index.ts')]])
   const settings = {
     extends: join(root, 'tsconfig.json'),
     compilerOptions: { paths: Object.fromEntries(paths) },
-    include: ['cluster/examples/**/*.ts'],
-    exclude: ['cluster/examples/*/web'],
+    include: ['library/examples/**/*.ts'],
+    exclude: ['library/examples/*/web'],
   }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(settings))
   expect(await node(join(root, 'node_modules/typescript/bin/tsc'), '--noEmit')).toBe('')
@@ -67,7 +65,7 @@ test('the examples compile with the current types', async () => {
 
 test('the program of the README continues with the data of the release', async () => {
   const buy = (sources: string, seat: string, user: string): Promise<string> =>
-    node(join(sources, 'cluster/examples/seats.ts'), seat, user)
+    node(join(sources, 'library/examples/seats.ts'), seat, user)
   expect(await buy(source, 'a1', 'ann')).toBe('ann has seat a1\n')
   await expect(buy(folder, 'a1', 'bob')).rejects.toThrow('ann has this seat')
   expect(await buy(folder, 'a2', 'ann')).toBe('ann has seat a2\n')
@@ -78,7 +76,7 @@ test('the template of `synod new-app` passes its own tests', async () => {
     '--test',
     '--test-force-exit',
     '--test-reporter=tap',
-    'cluster/examples/new-app/server.test.ts',
+    'library/examples/new-app/server.test.ts',
   )
   expect(output).toMatch(/^# pass [1-9]/m)
 })

@@ -14,8 +14,7 @@ import type { TrackerCommand, TrackerStart } from './tracker.ts'
 import { issueOf, type Schema } from './tracker-schema.ts'
 
 const secret = 'the secret of the tracker'
-const libraryIn = (source: string): string =>
-  join(source, source === root ? 'library/src/index.ts' : 'cluster/src/app/index.ts')
+const libraryIn = (source: string): string => join(source, 'library/src/index.ts')
 
 async function startTracker(start: TrackerStart) {
   const program = join(import.meta.dirname, 'tracker.ts')

@@ -9,7 +9,7 @@ interface Command {
 }
 
 const [source = ''] = process.argv.slice(2)
-const { program } = (await import(join(source, 'cluster/src/cli/program.ts'))) as {
+const { program } = (await import(join(source, 'cli/src/program/program.ts'))) as {
   program(argv: readonly string[]): Command | Promise<Command>
 }
 for (const listed of (await program([])).commands) {

@@ -8,7 +8,7 @@ import { parseExport } from '../../cli/src/export/export.fixture.ts'
 import { opened } from './archives.fixture.ts'
 import { startCluster } from './cluster.fixture.ts'
 import { outputOf } from './commands.ts'
-import { checkOut } from './released.ts'
+import { checkOut, cliIn } from './released.ts'
 
 function valuesIn(exported: string): Record<string, unknown> {
   return Object.fromEntries(
@@ -16,7 +16,7 @@ function valuesIn(exported: string): Record<string, unknown> {
   )
 }
 
-test.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106', 'b9e0fc3f'])(
+test.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106', 'b9e0fc3f', 'b4058cae'])(
   'an export of %s loads into a new cluster',
   async commit => {
     const source = await checkOut(commit)
@@ -24,12 +24,7 @@ test.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106', 'b9e0fc3f'])(
     const { data } = await opened(`${commit}-backup.tar.br`)
     const file = join(source, 'export.ndjson')
     const options = ['--timeline', 'original', '--keyspace', 'kv,orders,stock,payment', '--output', file]
-    await promisify(execFile)(process.execPath, [
-      join(source, 'cluster/src/cli/main.ts'),
-      'export',
-      data,
-      ...options,
-    ])
+    await promisify(execFile)(process.execPath, [cliIn(source), 'export', data, ...options])
     const cluster = await startCluster(join(dirname(data), 'imported'), '--nodes', '1')
     expect(await outputOf(cluster.cli('import', file))).toMatch(/\d created/)
     expect(valuesIn(await outputOf(cluster.cli('export')))).toEqual(valuesIn(readFileSync(file, 'utf8')))

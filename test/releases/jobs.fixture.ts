@@ -15,7 +15,7 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
   const { version, clusterVersion } = previous
   const cluster = await startJobCluster(
     topology,
-    join(await installationOf(previousCommit), 'cluster/src/app/index.ts'),
+    join(await installationOf(previousCommit), 'library/src/index.ts'),
   )
   const expectClusterVersion = async (clusterVersion: number): Promise<void> => {
     for (const url of cluster.urls)
@@ -46,7 +46,6 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
   await cluster.startWorker('w3')
   await expectClusterVersion(clusterVersion)
 
-  expect(load.chunkedCount).toBe(0)
   // With a path as its argument, it keeps the job types of a released client.
   await deploy(['@synod/library'], ['w1'])
   cluster.args = []

@@ -55,7 +55,7 @@ function useReleasedCluster(keyspaces: object = {}): void {
   beforeAll(async () => {
     replaced.clear()
     source = await checkOut(previousCommit)
-    const released = join(source, 'cluster/src/cli/main.ts')
+    const released = join(source, 'cli/src/main.ts')
     nodes = new Nodes({
       members: localMembers(await freeBasePort()),
       config: { faults: true, keyspaces },
@@ -73,7 +73,7 @@ function useReleasedCluster(keyspaces: object = {}): void {
 async function verifyBackupWithRelease(name: string): Promise<string> {
   const file = join(nodes.folder, name)
   await outputOf(cli('backup', file, '--url', nodes.url('n1')))
-  const args = [join(source, 'cluster/src/cli/main.ts'), 'verify', file]
+  const args = [join(source, 'cli/src/main.ts'), 'verify', file]
   return (await promisify(execFile)(process.execPath, args)).stdout
 }
 
@@ -128,9 +128,7 @@ describe('an upgrade', () => {
     }
     const metrics = async (id: string) =>
       new Set((await (await asOwner(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
-    expect(missing(await metrics(old), await metrics('n1'))).toEqual([
-      '# TYPE synod_rollback_heap_bytes gauge',
-    ])
+    expect(missing(await metrics(old), await metrics('n1'))).toEqual([])
   })
 
   test('an application goes on with a process of the released library', async () => {
@@ -184,7 +182,7 @@ describe('an upgrade', () => {
     await runs('n1', 'today')
     await runs(old, 'today')
     await goesOn(load)
-    const wayBack = `All nodes run ${release}.\nYou can roll back to release 0.7.0 until you finalize`
+    const wayBack = `All nodes run ${release}.\nYou can roll back to release ${previous.version} until you finalize`
     await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
     expect((await cli('status', '--url', nodes.url('n1'))).stdout).toContain('upgrade  not finalized')
     await load.end()

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+import { basename, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { applicationFlags } from '../build/programs.ts'
 import { cli, until } from '../processes/cluster.fixture.ts'
@@ -27,8 +27,6 @@ export const forumToday = join(import.meta.dirname, 'forum.ts')
 export const auctionToday = join(import.meta.dirname, 'auction.ts')
 export const harbourToday = join(import.meta.dirname, 'harbour.ts')
 
-const releaseFlags = [...applicationFlags, '--import', import.meta.resolve('./without-lease-hook.ts')]
-
 type Settings =
   | AuctionSettings
   | WarehouseSettings
@@ -38,8 +36,8 @@ type Settings =
   | ForumSettings
   | HarbourSettings
 
-/** Copies a program into a checkout, where it imports `library`. The default is the entry point in the manual of 0.7.0. */
-export function officeOf(source: string, file: string = officeToday, library = 'synod/strict'): string {
+/** Copies a program into a checkout, where it imports `library`. */
+export function officeOf(source: string, file: string = officeToday, library = 'synod'): string {
   const modules = join(source, 'programs/node_modules')
   if (mkdirSync(modules, { recursive: true }) !== undefined) {
     symlinkSync(libraryFolderIn(source), join(modules, 'synod'))
@@ -101,8 +99,7 @@ export class Offices {
       const program = this.#programOf(name)
       // The test build lacks the forum's adapter for Better Auth, which would load a second copy of the library.
       const build = program === forumToday && { SYNOD_TEST_BUILD: '' }
-      const flags = dirname(program) === import.meta.dirname ? applicationFlags : releaseFlags
-      const child = spawn(process.execPath, [...flags, program, JSON.stringify(start)], {
+      const child = spawn(process.execPath, [...applicationFlags, program, JSON.stringify(start)], {
         stdio: 'inherit',
         // Most of a start is spent on compiling the library.
         env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env, ...build },

@@ -33,7 +33,7 @@ async function expectWaiting(offices: Offices, reason: string): Promise<void> {
   await expect.poll(readiness).toMatch(new RegExp(`^503 .*stays unchanged.*${reason}.*${remedies}`, 's'))
 }
 
-test.each(['d7cd9f5c', '759e6106'] as const)(
+test.each(['d7cd9f5c', 'b9e0fc3f'] as const)(
   '[LV14, LV15, LV16] a member changes no folder of %s until all members run the current code',
   async commit => {
     const source = await checkOut(commit)
@@ -43,8 +43,8 @@ test.each(['d7cd9f5c', '759e6106'] as const)(
       officeToday,
       pathToFileURL(join(source, 'cluster/src/app/index.ts')).href,
     )
-    // 0.6.0 writes a folder of its own, because it would keep the cluster version of the archive.
-    const data = commit === '759e6106' ? join(source, 'data') : (await opened(archive)).data
+    // 0.7.0 writes a folder of its own, because it would keep the cluster version of the archive.
+    const data = commit === 'b9e0fc3f' ? join(source, 'data') : (await opened(archive)).data
     let program = released
     const offices = new Offices(() => program, data)
     onTestFinished(() => offices.stop('SIGKILL'))

@@ -13,7 +13,7 @@ export async function previousSources(): Promise<string> {
   return source
 }
 
-/** Loads the entry point that the manual of the release imports. */
+/** Loads the package `synod` of the release. */
 export function libraryIn(source: string): typeof current {
-  return createRequire(join(source, 'cluster/src/app/index.ts'))('synod/strict')
+  return createRequire(join(source, 'library/src/index.ts'))('synod')
 }

@@ -33,7 +33,7 @@ export const releases = {
 export type ReleasedCommit = keyof typeof releases
 
 /** A rolling upgrade and a rollback span only this release and the current code. */
-export const previousCommit: ReleasedCommit = 'b9e0fc3f'
+export const previousCommit: ReleasedCommit = 'b4058cae'
 export const previous: Release = releases[previousCommit]
 
 /** Fetches a commit from `origin` unless the clone has it. Throws a `MissingProgramError` if it is unavailable. */

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { root, until } from '../processes/cluster.fixture.ts'
-import { checkOut } from './released.ts'
+import { checkOut, cliIn } from './released.ts'
 
 test('[BU20] backups of 0.2.0 expire after the upgrade, but not through a new cluster of the same name', async () => {
   const released = await checkOut('d7cd9f5c')
@@ -26,7 +26,7 @@ test('[BU20] backups of 0.2.0 expire after the upgrade, but not through a new cl
       config,
       JSON.stringify({ cluster: 'shop', node: 'n1', members, data, secretFile: 'secret', backup }),
     )
-    const program = join(source, source === root ? 'cli/src/main.ts' : 'cluster/src/cli/main.ts')
+    const program = cliIn(source)
     const args = [program, 'node', '--config', config]
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] })
     const exited = once(child, 'exit')

@@ -15,7 +15,7 @@ import { previous } from './released.ts'
 test('[LV1, LV2] Paxos and VR lose no write in a rolling upgrade and a rollback', async () => {
   const source = await previousSources()
   const { version, clusterVersion } = previous
-  const released = { version, program: join(source, 'cluster/src/cli/main.ts') }
+  const released = { version, program: join(source, 'cli/src/main.ts') }
   const current = { version: release, program: main }
   let program = released.program
   const nodes = new Nodes({

@@ -34,7 +34,7 @@ const {
   startNumber,
   cluster,
 }: TrackerStart = JSON.parse(process.argv[2] as string)
-const library: typeof current = createRequire(path)('synod/strict')
+const library: typeof current = createRequire(path)('synod')
 const Issue: LooseActor = issueOf(library, schema, startNumber)
 const Padding = library.actor({ type: 'padding', state: () => ({ text: '' }) })
 const server = createServer()

@@ -1,4 +1,4 @@
-/** Two browsers use a board on three processes, through a deployment from 0.7.0, a kill and the expiry of their tokens. */
+/** Two browsers use a board on three processes, through a deployment from the previous release, a kill and the expiry of their tokens. */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -50,7 +50,7 @@ test.beforeEach(async () => {
     resolve: { modules: ['node_modules', join(root, 'library/node_modules')] },
     output: { file: join(folder, 'page.js') },
   })
-  const released = join(await installationOf(previousCommit), 'cluster/src/app/strict.ts')
+  const released = join(await installationOf(previousCommit), 'library/src/index.ts')
   await Promise.all(indexes.map(index => start(index, released)))
 })
 test.afterEach(async ({ browser }) => {

@@ -6,7 +6,6 @@ import { heal, isolate } from './isolation.fixture.ts'
 import { type Definition, define, jobTypes, kinds, type Role, sagaTypes } from './model.fixture.ts'
 
 const released = process.argv[2]
-if (released !== undefined) await import('../../releases/without-lease-hook.ts')
 const library: typeof Synod = await import(released ?? '@synod/library')
 
 function optionsOf(role: Role): { actors: []; runs: Definition[]; worker: true; leaseMs: number } {
