@@ -47,10 +47,9 @@ import { Aggregation } from '../data/queries/aggregate.ts'
 import { count } from '../data/queries/count.ts'
 import { fetchEntries } from '../data/queries/entries.ts'
 import { filteredOptions, find, list, resultOf } from '../data/queries/list.ts'
-import type { OffsetPorts } from '../data/queries/offset.ts'
 import { countQuery, findQuery } from '../data/queries/query.ts'
 import { exists, readState } from '../data/queries/read.ts'
-import { select } from '../data/queries/sources.ts'
+import { readSnapshot } from '../data/queries/single-reads.ts'
 import type { Searchable, SearchOptions, SearchResult } from '../data/search/model/definition.ts'
 import { type SearchScope, searchScope } from '../data/snapshots/search.ts'
 import { type ConstraintControl, constraintControl } from '../data/transactions/constraint-control.ts'
@@ -321,8 +320,8 @@ export class Application {
 
   /**
    * Lists the stored actors whose keys start with `prefix`, in key order. The prefix ends with a slash
-   * (`abba/`), or is `''` for the whole type. The result includes every change that was acknowledged before the call,
-   * unless `maxAgeMs` allows older data.
+   * (`abba/`), or is `''` for the whole type. The result is one snapshot, and includes every change that was
+   * acknowledged before the call, unless `maxAgeMs` allows older data.
    *
    * Throws a `RangeError` if the states exceed 32 MiB, or if there is no `limit` and more than 10,000 actors match.
    */
@@ -369,8 +368,8 @@ export class Application {
   }
 
   /**
-   * Counts the stored actors whose keys start with `prefix`, by default all. The result is of one snapshot of each
-   * replication group, and includes every change that was acknowledged before the call. It reads no state.
+   * Counts the stored actors whose keys start with `prefix`, by default all. The result is of one snapshot,
+   * and includes every change that was acknowledged before the call. It reads no state.
    */
   count(actor: Actor, prefix?: string): Promise<number>
   /** Counts the entries of an index that match a value or a range. It reads no state. */
@@ -380,28 +379,21 @@ export class Application {
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
   ): Promise<number>
   count(actor: Actor, scope = '', ...match: unknown[]): Promise<number> {
-    const { calls, registry, pacer, listPorts } = this.#wiring
-    // Each step has its own deadline.
-    const read: OffsetPorts['read'] = (query, limit, skip) =>
-      calls.run(
-        `${actor.type} count`,
-        scope,
-        async caller => {
-          const { selections } = await select(listPorts, { query, limit, skip, bound: undefined, caller })
-          if (caller.usage !== undefined) {
-            caller.usage.rowsRead = selections.reduce((sum, { items }) => sum + items.length, 0)
-            caller.usage.rowsReturned = 1
-          }
-          return selections
-        },
-        { function: readName(actor, 'count', match.length > 0 ? scope : undefined) },
+    const { calls, registry, listPorts, deadlineMs } = this.#wiring
+    const read = (caller: Caller): Promise<number> => {
+      const query = countQuery(registry, actor, scope, match)
+      if (caller.usage !== undefined) caller.usage.rowsReturned = 1
+      return readSnapshot(listPorts, { query, reads: 'entries', caller, stepMs: deadlineMs }, reader =>
+        count(query, reader.read, caller.usage),
       )
-    return withCallSite(() => pacer.pace(() => count(countQuery(registry, actor, scope, match), read)))
+    }
+    const name = readName(actor, 'count', match.length > 0 ? scope : undefined)
+    return withCallSite(() => calls.run(`${actor.type} count`, scope, read, { function: name }))
   }
 
   /**
-   * Counts and adds up the entries of a field index that match a value or a range, in groups. Like `count`, it is of one snapshot of each
-   * replication group, and reads no state. Throws a `RangeError` above 250,000 entries or 10,000 groups.
+   * Counts and adds up the entries of a field index that match a value or a range, in groups. Like `count`, it is of one snapshot,
+   * and reads no state. Throws a `RangeError` above 250,000 entries or 10,000 groups.
    *
    * @example
    * await app.aggregate(Ticket, 'report', range({ prefix: [tenant] }), { by: ['status'], of: ['minutes'] })
@@ -418,13 +410,13 @@ export class Application {
     options?: AggregateOptions<By, Of>,
   ): Promise<AggregateGroup<StateOf<Type>, By, Of>[]> {
     const { calls, registry, listPorts } = this.#wiring
-    const run = async (caller: Caller): Promise<object[]> => {
+    const run = (caller: Caller): Promise<object[]> => {
       const query = findQuery(registry.require(actor), index, value, {})
-      const aggregation = new Aggregation(query, options)
-      const read: OffsetPorts['read'] = async (rest, limit, skip) =>
-        (await select(listPorts, { query: rest, limit, skip, bound: undefined, caller })).selections
-      await count(query, read, caller.usage, aggregation)
-      return aggregation.result
+      return readSnapshot(listPorts, { query, reads: 'entries', caller }, async reader => {
+        const aggregation = new Aggregation(query, options)
+        await count(query, reader.read, caller.usage, aggregation)
+        return aggregation.result
+      })
     }
     return withCallSite(() =>
       calls.run(`${actor.type} aggregate`, index, run, { function: readName(actor, 'aggregate', index) }),

@@ -34,7 +34,7 @@ export function changesSince(
   group: Group,
   range: RangeName,
   point: number,
-  member: NodeId,
+  member: NodeId | undefined,
 ): Promise<Received<QueryOf<'changes'>> | undefined> {
   const request = { type: 'changes', range, after: { point, history: undefined }, waitMs: 0 } as const
   return members.round(group, request, { prefer: member, isGood: ({ status }) => status === 'ok' })
@@ -96,13 +96,7 @@ export class GroupReader {
 
   /** The changes up to the last batch or beyond. Undefined if they are lost, so that the read must start again. */
   async changes(): Promise<readonly Change[] | undefined> {
-    const response = await changesSince(
-      this.#members,
-      this.#group,
-      this.#range,
-      this.#point,
-      this.#member as NodeId,
-    )
+    const response = await changesSince(this.#members, this.#group, this.#range, this.#point, this.#member)
     if (response?.status === 'ok' && response.member === this.#member) {
       this.#point = Math.max(this.#point, response.place.point)
       return response.items.flatMap(({ changes }) => changes)

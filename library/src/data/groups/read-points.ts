@@ -31,6 +31,8 @@ export interface Scope {
   /** Of rows. With `''`, it reads all groups. */
   readonly prefix: string
   readonly bound?: AgeBound | undefined
+  /** [TQ10] The reader holds locks, for which a prepared transaction may be waiting in another group. */
+  readonly isHeld?: boolean | undefined
 }
 
 export class ReadPoints {
@@ -41,9 +43,10 @@ export class ReadPoints {
   }
 
   /** One target for each group of the scope. It makes no request: a member passes the barrier before it reads. */
-  barriers({ prefix, bound }: Scope): BarrierTarget[] {
+  barriers({ prefix, bound, isHeld }: Scope): BarrierTarget[] {
     const { groups } = this.#ports
     const needed = prefix === '' ? groups.all : [groups.of(prefix)]
+    if (isHeld) return needed.map(group => ({ group, barrier: this.commitBarrier(group), ageMs: 0 }))
     const maxAgeMs = bound?.maxAgeMs ?? 0
     const awaitsPrepared = groups.all.length > 1 && prefix === ''
     return needed.map(group => {

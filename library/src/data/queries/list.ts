@@ -17,12 +17,13 @@ import type {
 } from '../model/reads.ts'
 import { withNext } from '../model/values/pages.ts'
 import { intersect, maxPageBytes } from '../replica/seek.ts'
-import { type OffsetPorts, selectAtOffset } from './offset.ts'
+import { selectAtOffset } from './offset.ts'
 import { findQuery, listQuery, type Paging, type Query } from './query.ts'
 import { addCounters } from './read.ts'
 import { causedBy } from './readable.ts'
 import { type Item, longestList, type Merged } from './selection.ts'
-import { type ListPorts, select } from './sources.ts'
+import { readSnapshot } from './single-reads.ts'
+import type { ListPorts } from './sources.ts'
 
 /** Of `list` and `find` in a query or a transaction. */
 export const listRules: OptionRules<LiveListOptions<boolean> & FilterOptions<object>> = {
@@ -111,21 +112,24 @@ async function run<State extends object>(
 ): Promise<Listing<State>> {
   const { limit = longestList + 1 } = options
   const bound = ageBoundOf(options)
-  let ageMs = 0
-  const read: OffsetPorts['read'] = async (rest, size, skip) => {
-    const selected = await select(ports, { query: rest, limit: size, skip, bound, caller })
-    ageMs = Math.max(ageMs, selected.ageMs)
-    return selected.selections
-  }
   const canSkip = query.prefix !== '' || ports.groups.all.length === 1
-  const merged = await selectAtOffset(
-    { environment: ports.store.environment, read },
-    { query, limit, offset: options.offset ?? 0, canSkip, dueAt: caller.dueAt, usage: caller.usage },
-  )
-  const page = pageOf<State>(query, merged, limit, bound && ageMs)
+  const paging = {
+    query,
+    limit,
+    offset: options.offset ?? 0,
+    canSkip,
+    dueAt: caller.dueAt,
+    usage: caller.usage,
+  }
+  const reads = options.counters === true ? 'counters' : 'states'
+  const page = await readSnapshot(ports, { query, reads, bound, caller }, async reader => {
+    const merged = await selectAtOffset(reader, paging)
+    const states = pageOf<State>(query, merged, limit, bound && reader.ageMs)
+    if (reads === 'counters') await addCounters(reader, query.actor, states, bound, caller)
+    return states
+  })
   addRowsRead(caller.usage, page.length)
   ports.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
-  if (options.counters === true) await addCounters(ports.store, query.actor, page, bound, caller)
   return page
 }
 

@@ -1,11 +1,12 @@
 /** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
 
+import type { RangeRead } from '@synod/actors'
 import { invalidOption, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
 import { newestClusterVersion, usageError } from '@synod/runtime/protocol'
 import type { Actor, IndexElement } from '../model/actors/definition.ts'
 import { actorIn, checkKey, isKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import type { Change } from '../model/actors/row.ts'
+import { type Change, holdsActor } from '../model/actors/row.ts'
 import {
   afterElements,
   encode,
@@ -16,10 +17,20 @@ import {
   isCompound,
   keyAt,
 } from '../model/indexes/encoding.ts'
-import { checkIndexName, matchedValue, positionIn, positionsIn } from '../model/indexes/index-values.ts'
+import { missingIn } from '../model/indexes/entry-changes.ts'
+import {
+  checkIndexName,
+  keyOf,
+  matchedValue,
+  positionIn,
+  positionsIn,
+  trustedPositions,
+} from '../model/indexes/index-values.ts'
 import { resolveNulls } from '../model/indexes/is-null.ts'
+import { keyIndex, labelBounds, labelId } from '../model/indexes/labels.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { type IndexRange, isExplicitRange, isObject } from '../model/indexes/range.ts'
+import type { RowChange } from '../replica/change-stream.ts'
 import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
 import { keyInCursor, positionInCursor, rangeCursor } from './cursors.ts'
 
@@ -170,6 +181,25 @@ export function positionsOf({ actor, index, interval }: Query, change: Change): 
   const key = actorIn(change.row)?.key ?? ''
   const positions = index === undefined ? [key] : positionsIn(actor, index, change)
   return positions === null && interval.exact !== undefined ? [interval.exact + key] : positions
+}
+
+/** [SN8] The entries that a change adds or removes. Null if they are unknown. */
+export function changedPositions(
+  { actor, index }: { readonly actor: Actor; readonly index?: string | undefined },
+  change: RowChange,
+): readonly string[] | null {
+  const { row, kept, previous } = change
+  if (previous === undefined) return null
+  if (index === undefined) return holdsActor(previous ?? undefined) === holdsActor(kept) ? [] : [keyOf(row)]
+  const before = trustedPositions(actor, index, { row, kept: previous ?? undefined })
+  const after = trustedPositions(actor, index, change)
+  return before && after && [...missingIn(before, after), ...missingIn(after, before)]
+}
+
+/** [TX55] The range by which a group checks that no entry of the query has changed since this position. */
+export function labelRange({ actor, index, interval }: Query, position: number): RangeRead {
+  const id = index === undefined ? keyIndex : labelId(actor, index)
+  return { type: actor.type, index: id, ...labelBounds(interval.from, interval.to), position }
 }
 
 /** The query of `count`, whose arguments are a prefix, or an index and a match. */

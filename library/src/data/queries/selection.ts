@@ -196,12 +196,14 @@ export class Selection {
     }
   }
 
-  /** Rows from a scan, or changes. Each replaces all entries of its row. */
-  apply(changes: readonly Change[]): void {
+  /** Rows from a scan, or changes. Each replaces all entries of its row. Returns whether any concerns the selection. */
+  apply(changes: readonly Change[]): boolean {
     assert(this.skipped === undefined, 'changes cannot be applied to entries that were skipped')
     const isVerified = this.#query.interval.exact === undefined
     let covered = this.#covered
+    let isConcerned = false
     for (const change of changes) {
+      isConcerned ||= this.#has(change.row)
       this.#remove(change.row)
       this.#addShape(change)
       const positions = holdsActor(change.kept) ? positionsOf(this.#query, change) : []
@@ -216,8 +218,14 @@ export class Selection {
           covered = this.#covered
         }
       }
+      isConcerned ||= this.#has(change.row)
     }
     this.#trim()
+    return isConcerned
+  }
+
+  #has(row: string): boolean {
+    return this.#byRow().has(row) || this.#unknown.has(row)
   }
 
   #addShape({ kept }: Change): void {

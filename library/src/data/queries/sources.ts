@@ -5,7 +5,7 @@ import { loadDefaults, loadNewerVersions } from '../calls/version-record.ts'
 import type { Barriers } from '../groups/barriers.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { BarrierTarget, ReadTarget } from '../groups/pages.ts'
-import type { ReadPoints } from '../groups/read-points.ts'
+import type { ReadPoints, Scope } from '../groups/read-points.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import { needsOfList } from '../replica/indexes.ts'
@@ -28,35 +28,47 @@ export interface ListPorts {
 
 interface Request extends PageRequest {
   readonly bound: AgeBound | undefined
+  readonly isHeld?: boolean | undefined
 }
 
 export interface Selected {
   /** [OQ19] The rows of a group are in one selection, and of one point in its log. */
   readonly selections: readonly Selection[]
+  /** For each group, a position whose changes its selection includes. */
+  readonly points: readonly number[]
   readonly ageMs: number
 }
 
 export async function select(ports: ListPorts, request: Request): Promise<Selected> {
   const selected = await selectInGroups(ports, request)
-  const { query, caller, bound } = request
-  const versions = selected.selections.flatMap(selection => [...selection.versions])
-  const loading = loadNewerVersions(ports.store, query.actor, versions, caller, bound !== undefined)
+  const loading = loadVersions(ports, request, selected.selections)
   if (loading !== undefined) await loading
   return selected
 }
 
+/** [FI7] Loads the record of the newer versions that the selections have seen. */
+export function loadVersions(
+  { store }: ListPorts,
+  { query, caller, bound }: Request,
+  selections: readonly Selection[],
+): Promise<unknown> | undefined {
+  const versions = selections.flatMap(selection => [...selection.versions])
+  return loadNewerVersions(store, query.actor, versions, caller, bound !== undefined)
+}
+
 async function selectInGroups(ports: ListPorts, request: Request): Promise<Selected> {
   const { store, groups, members, barriers, readPoints } = ports
-  const { query, bound, caller } = request
+  const { query, caller } = request
   const loading = loadDefaults(store, query.actor, caller)
   if (loading !== undefined) await loading
-  const scope = { prefix: rowPrefixOf(request), bound }
+  const scope = scopeOf(request)
   let targets: readonly (ReadTarget & { readonly ageMs: number })[] = readPoints.barriers(scope)
   if (groups.remoteClient === undefined) {
     // This process has all actors, so it reads them without the checks that a member's response needs.
     const { group, barrier } = targets[0] as BarrierTarget
     const ageMs = await barriers.pass(group, barrier, caller.dueAt)
-    if (ageMs !== undefined) return { selections: [await selectLocally(group, request)], ageMs }
+    const points = [group.changeStream.point]
+    if (ageMs !== undefined) return { selections: [await selectLocally(group, request)], points, ageMs }
     // The local replica has just failed to catch up.
     const { node, members: nodes } = groups.all[0].replica
     targets = await readPoints.targets(
@@ -66,11 +78,12 @@ async function selectInGroups(ports: ListPorts, request: Request): Promise<Selec
     )
   }
   const selections = await Promise.all(targets.map(target => selectRemotely(members, target, request)))
-  return { selections, ageMs: Math.max(...targets.map(({ ageMs }) => ageMs)) }
+  const points = targets.map(target => ('barrier' in target ? (target.passedAt as number) : target.point))
+  return { selections, points, ageMs: Math.max(...targets.map(({ ageMs }) => ageMs)) }
 }
 
-function rowPrefixOf({ query: { actor, prefix } }: Request): string {
-  return prefix === '' ? '' : rowKey(actor.type, prefix)
+export function scopeOf({ query, bound, isHeld }: Pick<Request, 'query'> & Partial<Request>): Scope {
+  return { prefix: query.prefix && rowKey(query.actor.type, query.prefix), bound, isHeld }
 }
 
 export function selectLocally(

@@ -1,9 +1,7 @@
 /** Finds the queries that a change concerns, without visiting the other queries (../../live/SPEC.md, LQ2). */
-import type { Actor } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { missingIn } from '../model/indexes/entry-changes.ts'
 import { trustedPositions } from '../model/indexes/index-values.ts'
-import type { Query } from '../queries/query.ts'
+import { changedPositions, type Query } from '../queries/query.ts'
 import type { RowChange } from '../replica/change-stream.ts'
 import { changedTexts } from '../search/model/texts.ts'
 import { type IntervalNode, IntervalTree } from './interval-tree.ts'
@@ -58,8 +56,11 @@ export class Dependencies<Owner> {
     const { type = '', key = '' } = actorIn(change.row) ?? {}
     for (const { actor, index, isCounted, search, tree, nodes } of this.#byType.get(type) ?? []) {
       if (search !== undefined && changedTexts(actor, search, change) === false) continue
-      const positionsIn = isCounted ? changedPositions : trustedPositions
-      const positions = index === undefined ? [key] : positionsIn(actor, index, change)
+      let positions: readonly string[] | null = [key]
+      if (index !== undefined)
+        positions = isCounted
+          ? changedPositions({ actor, index }, change)
+          : trustedPositions(actor, index, change)
       // A row whose index value cannot be computed is reported by every query of that index.
       if (positions === null) for (const { value } of nodes.values()) visit(value)
       else for (const position of positions) tree.visit(position, visit)
@@ -80,14 +81,6 @@ export class Dependencies<Owner> {
     this.#byType.set(actor.type, indexes.add(added))
     return added
   }
-}
-
-/** The entries that a change adds or removes. Null if they are unknown. */
-function changedPositions(actor: Actor, index: string, change: RowChange): readonly string[] | null {
-  if (change.previous === undefined) return null
-  const before = trustedPositions(actor, index, { row: change.row, kept: change.previous ?? undefined })
-  const after = trustedPositions(actor, index, change)
-  return before && after && [...missingIn(before, after), ...missingIn(after, before)]
 }
 
 export function isAffected(reads: ReadSet, changes: Iterable<RowChange>): boolean {

@@ -87,13 +87,11 @@ function withWholeTypes(check: Operation): Operation {
 function typeRanges(ranges: readonly RangeRead[]): RangeRead[] {
   return Array.from(
     Map.groupBy(ranges, ({ type }) => type),
-    ([type, own]) => {
-      return {
-        type,
-        index: unlabelledIndex,
-        from: '',
-        position: Math.max(...own.map(({ position }) => position)),
-      }
-    },
+    ([type, own]) => typeRange(type, Math.max(...own.map(({ position }) => position))),
   )
+}
+
+/** Every write of the type conflicts with it. */
+export function typeRange(type: string, position: number): RangeRead {
+  return { type, index: unlabelledIndex, from: '', position }
 }

@@ -9,9 +9,9 @@ import { assert, rangeError } from '@synod/runtime/protocol'
 import { loadDefaults, loadNewerVersions } from '../calls/version-record.ts'
 import { type Group, nowhereIn } from '../groups/groups.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
-import { keyspace, rowKey } from '../model/actors/keys.ts'
+import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { keyIndex, labelBounds, labelId, otherDefaults } from '../model/indexes/labels.ts'
+import { otherDefaults } from '../model/indexes/labels.ts'
 import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Listing } from '../model/reads.ts'
 import type { Aggregation } from '../queries/aggregate.ts'
@@ -19,10 +19,10 @@ import { count } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
 import { type OffsetPorts, selectAtOffset } from '../queries/offset.ts'
 import { IncompleteResult } from '../queries/omissions.ts'
-import { type Query, valueQuery } from '../queries/query.ts'
+import { labelRange, type Query, valueQuery } from '../queries/query.ts'
 import { type PageRequest, selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
-import { type ListPorts, selectLocally } from '../queries/sources.ts'
+import { type ListPorts, scopeOf, selectLocally } from '../queries/sources.ts'
 import { type Interval, maxPageBytes, through } from '../replica/seek.ts'
 import type { OwnChange } from './own-writes.ts'
 
@@ -249,7 +249,7 @@ export class RangeReader {
 
   async #selectIn(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {
     const { lists, caller, mayBeStale, isHeld } = this.#ports
-    const { actor, index, prefix } = page.query
+    const { actor, index } = page.query
     const request = { ...page, caller }
     const onRead = (position: number): void =>
       void read.positions.set(group, Math.min(position, read.positions.get(group) ?? position))
@@ -259,10 +259,8 @@ export class RangeReader {
       onRead(group.changeStream.point)
       return selectLocally(group, request)
     }
-    const scope = { prefix: prefix === '' ? '' : rowKey(actor.type, prefix) }
-    const target: BarrierTarget = isHeld
-      ? { group, barrier: lists.readPoints.commitBarrier(group), ageMs: 0 }
-      : (lists.readPoints.barriers(scope).find(one => one.group === group) as BarrierTarget)
+    const targets = lists.readPoints.barriers(scopeOf({ query: page.query, isHeld }))
+    const target = targets.find(one => one.group === group) as BarrierTarget
     const selection = await selectRemotely(lists.members, target, request)
     assert(target.passedAt !== undefined, 'a selection has passed its barrier')
     onRead(target.passedAt)
@@ -303,8 +301,6 @@ function defaultsRanges(group: Group, reads: readonly Read[]): RangeRead[] {
   return [...earliest.values()].flat()
 }
 
-function rangeIn(group: Group, { query: { actor, index }, interval, positions }: Read): RangeRead {
-  const id = index === undefined ? keyIndex : labelId(actor, index)
-  const position = positions.get(group) as number
-  return { type: actor.type, index: id, ...labelBounds(interval.from, interval.to), position }
+function rangeIn(group: Group, { query, interval, positions }: Read): RangeRead {
+  return labelRange({ ...query, interval }, positions.get(group) as number)
 }
