@@ -28,6 +28,7 @@ import { Retention } from '../data/idempotency/retention.ts'
 import { Registry } from '../data/model/actors/registry.ts'
 import type { Caller, SessionNode } from '../data/model/environment.ts'
 import { Omissions } from '../data/queries/omissions.ts'
+import { PageMemory } from '../data/queries/page-memory.ts'
 import type { ListPorts } from '../data/queries/sources.ts'
 import { SearchCache } from '../data/search/cache.ts'
 import type { Rank } from '../data/snapshots/search.ts'
@@ -141,7 +142,8 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
   const store = new Store(sessionNodes, environment, capacityError, groupOf, lacksLeader)
   const readPoints = new ReadPoints({ store, groups, members: remote })
   const omissions = new Omissions(log, environment)
-  const lists = { store, groups, members: remote, barriers, readPoints, omissions, clusterVersion }
+  const pages = new PageMemory(environment)
+  const lists = { store, groups, members: remote, barriers, readPoints, omissions, pages, clusterVersion }
   const definitions = new DefinitionCheck({
     lists,
     slicer: pacer.functions,

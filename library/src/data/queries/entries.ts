@@ -1,7 +1,7 @@
 /** [CO3] Reads a page of a collection: first the head, then the entries by key. A replica supplies both in one response. */
 
 import { inspect } from 'node:util'
-import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
+import { DefiniteError } from '@synod/cluster/client/errors.ts'
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
 import * as is from '@synod/cluster/config/option-rules.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
@@ -28,6 +28,7 @@ import type { EntriesOptions, EntryPage } from '../model/reads.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { copyValue } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
+import { readLeading } from './read.ts'
 import type { ListPorts } from './sources.ts'
 
 interface Query extends EntryRange {
@@ -169,17 +170,8 @@ export async function readValues(
 ): Promise<readonly (Json | typeof lostEntry | undefined)[]> {
   if (indexes.length === 0) return []
   const rows = [...Map.groupBy(indexes, index => rowStart(head, index))]
-  let found: readonly Found[]
-  try {
-    found = await store.read(
-      rows.map(([start]) => ({ keyspace, key: entryKey(prefix, head, start) })),
-      caller,
-    )
-  } catch (error) {
-    // A read of valid keys is refused only for its size.
-    if (rows.length === 1 || !(error instanceof DefiniteError) || error instanceof Unavailable) throw error
-    return readValues(store, prefix, head, indexes.slice(0, Math.ceil(indexes.length / 4)), caller)
-  }
+  const keys = rows.map(([start]) => ({ keyspace, key: entryKey(prefix, head, start) }))
+  const found = await readLeading(some => store.read(some, caller), keys)
   return rows.slice(0, found.length).flatMap(([start, wanted], at) => {
     const row = decodeRecord<Partial<EntryRow> | null>(found[at]?.value)
     return wanted.map(index => (row?.entries?.length === 0 ? lostEntry : row?.entries?.[index - start]))

@@ -190,9 +190,9 @@ function tooMany(type: string, prefix: string): RangeError {
   )
 }
 
-function tooLarge(count: number): RangeError {
+export function tooLarge(count: number): RangeError {
   return rangeError(
-    `the list exceeds ${maxPageBytes >> 20} MB after ${count} states: use a smaller limit, and paginate with the option after`,
+    `the list exceeds ${maxPageBytes >> 20} MB, or a quarter of the heap limit, after ${count} states: use a smaller limit, and paginate with the option after`,
   )
 }
 

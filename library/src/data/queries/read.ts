@@ -1,5 +1,7 @@
 /** Reads the stored state of one actor, without running a method or a timer. */
 
+import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
+import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
 import type { AgeBound } from '@synod/cluster/client/read-options.ts'
 import { ageBoundOf, type ReadOptions, readRules } from '@synod/cluster/client/read-options.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
@@ -52,6 +54,20 @@ export async function exists(
   checkKey(actor.type, key)
   const found = await store.readRows(rowsOf(actor, key), caller)
   return found.some(isStoredPart)
+}
+
+/** The rows of as many leading keys as fit into one response of a member. */
+export async function readLeading(
+  read: (keys: readonly OnKey[]) => Promise<readonly Found[]>,
+  keys: readonly OnKey[],
+): Promise<readonly Found[]> {
+  try {
+    return await read(keys)
+  } catch (error) {
+    // A read of valid keys is refused only for its size.
+    if (keys.length === 1 || !(error instanceof DefiniteError) || error instanceof Unavailable) throw error
+    return readLeading(read, keys.slice(0, Math.ceil(keys.length / 4)))
+  }
 }
 
 /** Completes listed states in place, and raises the page's age to that of the counters. */

@@ -17,7 +17,7 @@ export interface PageRequest {
   /** [OQ23] The selection of each group tells whether its replica has served it. */
   readonly skip?: Skip | undefined
   readonly caller: Caller
-  /** Called after each response of a member. It can throw to end the read. */
+  /** Called after each batch of rows. It can throw to end the read. */
   readonly onBatch?: (selection: Selection) => void
 }
 

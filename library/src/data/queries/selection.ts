@@ -1,6 +1,5 @@
 /** The first results of a query in one group. Rows may arrive in any order and repeatedly; the last version counts. */
-import { sizeOf } from '@synod/actors'
-import { assert, type Json } from '@synod/runtime/protocol'
+import { assert } from '@synod/runtime/protocol'
 import { type Change, holdsActor, isRow } from '../model/actors/row.ts'
 import { stateVersionOf } from '../model/actors/row-encoding.ts'
 import {
@@ -21,6 +20,7 @@ import {
   maxPageBytes,
   maxUnknown,
   type PendingFold,
+  readBytesOf,
   type Seek,
   type SeekPage,
   type Skip,
@@ -81,7 +81,34 @@ export function leadingItems(
 /** Kept beyond the page, to replace the rows that concurrent writes remove from it. Each attempt keeps more rows. */
 const reserve = { rows: 100, growth: 10, maxRows: longestList, bytes: maxPageBytes / 4 } as const
 
+/** [OQ71] Drops the rows beyond the size of a page and its reserve from the selections of its groups. Returns the remaining bytes. */
+export function cutTogether(selections: readonly Selection[]): number {
+  const total = selections.reduce((sum, { bytes }) => sum + bytes, 0)
+  const maxBytes = maxPageBytes + reserve.bytes
+  if (total <= maxBytes || selections.length === 1) return total
+  let bytes = 0
+  for (const { position, size } of merge(selections, (selections[0] as Selection).covered).items) {
+    bytes += size
+    if (bytes <= maxBytes) continue
+    for (const selection of selections) selection.cut(position)
+    break
+  }
+  return bytes
+}
+
+/** Whether the rows that the selections of all groups lack cannot affect their page. */
+export function fillPage(selections: readonly Selection[], limit: number): boolean {
+  return selections.every(selection => {
+    if (!selection.isCut) return selection.skipped !== undefined || selection.covers(limit)
+    const { covered } = selection
+    const items = merge(selections, covered).items.filter(({ position }) => contains(covered, position))
+    return leadingItems(items, limit).end !== 'range'
+  })
+}
+
 export class Selection {
+  /** Whether it ends early because the rows of other groups fill the page. */
+  isCut = false
   /** Undefined unless the replica has served `skip`. The selection then has only the rows behind the skipped entries. */
   skipped: SkipResult | undefined
   /** Of the skipped entries, if `skip` has asked for it. */
@@ -153,7 +180,7 @@ export class Selection {
 
   /** Whether rows beyond the covered positions cannot affect the result. */
   get isSufficient(): boolean {
-    return this.covers(this.#limit)
+    return this.isCut || this.covers(this.#limit)
   }
 
   /** The same for a page of another size. */
@@ -172,6 +199,8 @@ export class Selection {
 
   /** The response to `nextSeek`. */
   addPage({ entries, unknown, more, sizes, isVerified = false, skipped, folded, shape }: SeekPage): void {
+    // It was cut while the request was in flight.
+    if (this.isCut) return
     for (const version of shape?.versions ?? []) this.versions.add(version)
     this.usesDefaults ||= shape?.usesDefaults === true
     if (this.#skip !== undefined && skipped !== undefined) {
@@ -200,7 +229,7 @@ export class Selection {
   apply(changes: readonly Change[]): boolean {
     assert(this.skipped === undefined, 'changes cannot be applied to entries that were skipped')
     const isVerified = this.#query.interval.exact === undefined
-    let covered = this.#covered
+    let covered = this.covered
     let isConcerned = false
     for (const change of changes) {
       isConcerned ||= this.#has(change.row)
@@ -215,7 +244,7 @@ export class Selection {
         // Every entry has its own copy of the state, so the size of the changes does not bound that of the items.
         if (this.#isMultiEntry && this.#exceeds(2 * this.#reserveRows + this.#limit, maxPageBytes)) {
           this.#trim()
-          covered = this.#covered
+          covered = this.covered
         }
       }
       isConcerned ||= this.#has(change.row)
@@ -235,9 +264,21 @@ export class Selection {
     this.usesDefaults ||= this.#fieldIndex !== undefined && usesDefaults(this.#fieldIndex, kept)
   }
 
-  get #covered(): Interval {
+  /** The part of the interval of which it has all rows. */
+  get covered(): Interval {
     const { interval } = this.#query
     return this.#end === undefined ? interval : through(interval, this.#end)
+  }
+
+  /** Drops the items that follow a position. */
+  cut(end: string): void {
+    const kept = through(this.#query.interval, end)
+    for (const { row, position } of this.items) {
+      if (contains(kept, position)) continue
+      this.#remove(row, position)
+      this.#end = end
+      this.isCut = true
+    }
   }
 
   /** Drops the items beyond the page and its reserve. */
@@ -262,7 +303,7 @@ export class Selection {
 
   #add(change: Change, position: string, result: Item['result'], knownSize?: number): void {
     const { row, kept } = change
-    const size = 'state' in result ? (knownSize ?? sizeOf(kept as unknown as Json)) : 0
+    const size = 'state' in result ? (knownSize ?? readBytesOf(kept)) : 0
     const item = { row, position, result, size }
     if (Array.isArray(this.#items)) this.#items.push(item)
     else if (this.#items.has(row)) this.#items.get(row)?.push(item)
@@ -285,7 +326,7 @@ export class Selection {
       )
       if (known.size > 0 && !this.#isMultiEntry) return
       for (const position of positions)
-        if (contains(this.#covered, position) && !known.has(position))
+        if (contains(this.covered, position) && !known.has(position))
           this.#add(change, position, listed(actor, change))
     } catch (error) {
       if (this.#unknown.size < maxUnknown) this.#unknown.set(change.row, unreadable(change, error))

@@ -28,7 +28,7 @@ import { typeRange } from '../store/read-holds.ts'
 import type { Store } from '../store/store.ts'
 import type { OffsetPorts } from './offset.ts'
 import { changedPositions, labelRange, type Query } from './query.ts'
-import type { Selection } from './selection.ts'
+import { fillPage, type Selection } from './selection.ts'
 import { type ListPorts, loadVersions, scopeOf, select } from './sources.ts'
 
 export interface SingleRead {
@@ -198,14 +198,12 @@ class Reader implements SingleReader {
       const changes = updates[at]?.changes
       return changes === undefined || this.#apply(changes, this.#step?.selections[at])
     })
-    const { selections, limit = 0 } = this.#step ?? {}
-    const isUpToDate = selections?.every(
-      (selection, at) =>
-        updates[at] !== undefined &&
-        (selection.skipped === undefined
-          ? selection.covers(limit)
-          : !changed.includes(this.#groups[at] as Group)),
-    )
+    const step = this.#step
+    const isUpToDate =
+      step !== undefined &&
+      !updates.includes(undefined) &&
+      changed.every(group => step.selections[this.#groups.indexOf(group)]?.skipped === undefined) &&
+      fillPage(step.selections, step.limit)
     if (isUpToDate) this.#points = updates.map(update => update?.point as number)
     else this.forget()
     return changed

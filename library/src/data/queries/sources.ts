@@ -12,6 +12,7 @@ import { needsOfList } from '../replica/indexes.ts'
 import { isSkipPending } from '../replica/seek.ts'
 import type { Store } from '../store/store.ts'
 import type { Omissions } from './omissions.ts'
+import type { PageMemory } from './page-memory.ts'
 import { type PageRequest, selectRemotely } from './remote-selection.ts'
 import { Selection } from './selection.ts'
 
@@ -23,11 +24,12 @@ export interface ListPorts {
   readonly barriers: Barriers
   readonly readPoints: ReadPoints
   readonly omissions: Omissions
+  readonly pages: PageMemory
   clusterVersion(): number
 }
 
 interface Request extends PageRequest {
-  readonly bound: AgeBound | undefined
+  readonly bound?: AgeBound | undefined
   readonly isHeld?: boolean | undefined
 }
 
@@ -57,7 +59,7 @@ export function loadVersions(
 }
 
 async function selectInGroups(ports: ListPorts, request: Request): Promise<Selected> {
-  const { store, groups, members, barriers, readPoints } = ports
+  const { store, groups, members, barriers, readPoints, pages } = ports
   const { query, caller } = request
   const loading = loadDefaults(store, query.actor, caller)
   if (loading !== undefined) await loading
@@ -68,7 +70,8 @@ async function selectInGroups(ports: ListPorts, request: Request): Promise<Selec
     const { group, barrier } = targets[0] as BarrierTarget
     const ageMs = await barriers.pass(group, barrier, caller.dueAt)
     const points = [group.changeStream.point]
-    if (ageMs !== undefined) return { selections: [await selectLocally(group, request)], points, ageMs }
+    if (ageMs !== undefined)
+      return { selections: await pages.select(request, [page => selectLocally(group, page)]), points, ageMs }
     // The local replica has just failed to catch up.
     const { node, members: nodes } = groups.all[0].replica
     targets = await readPoints.targets(
@@ -77,7 +80,10 @@ async function selectInGroups(ports: ListPorts, request: Request): Promise<Selec
       nodes.find(member => member !== node),
     )
   }
-  const selections = await Promise.all(targets.map(target => selectRemotely(members, target, request)))
+  const selections = await pages.select(
+    request,
+    targets.map(target => page => selectRemotely(members, target, page)),
+  )
   const points = targets.map(target => ('barrier' in target ? (target.passedAt as number) : target.point))
   return { selections, points, ageMs: Math.max(...targets.map(({ ageMs }) => ageMs)) }
 }
@@ -88,7 +94,7 @@ export function scopeOf({ query, bound, isHeld }: Pick<Request, 'query'> & Parti
 
 export function selectLocally(
   { indexes }: Group,
-  { query, limit, skip, caller }: PageRequest,
+  { query, limit, skip, caller, onBatch }: PageRequest,
   mayPause = true,
 ): Selection | Promise<Selection> {
   const { actor, index, interval } = query
@@ -104,6 +110,7 @@ export function selectLocally(
             ? indexes.seekKeys(actor.type, seek)
             : indexes.seek(actor, index, seek, mayPause),
         )
+        onBatch?.(selection)
       } while (!selection.isSufficient)
       return selection
     },

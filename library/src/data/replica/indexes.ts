@@ -1,6 +1,6 @@
 /** Reads the stored indexes of this process's replica of a group, and waits until they are usable. */
 
-import { type IndexReader, type IndexScan, sizeOf, valueReader } from '@synod/actors'
+import { type IndexReader, type IndexScan, valueReader } from '@synod/actors'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
 import { assert, StorageError } from '@synod/runtime/protocol'
 import type { Actor } from '../model/actors/definition.ts'
@@ -43,6 +43,7 @@ import {
   type Interval,
   intersect,
   maxUnknown,
+  readBytesOf,
   rowRangeOf,
   type Seek,
   type SeekPage,
@@ -479,9 +480,7 @@ export class Indexes {
       return { row, kept, position }
     })
     // `firstRows` measures each row before it takes the next one.
-    return firstRows(entries, limit, maxBytes, ({ kept }) =>
-      kept === undefined ? sizeOf(null) : reader.size,
-    )
+    return firstRows(entries, limit, maxBytes, ({ kept }) => readBytesOf(kept, kept && reader.size))
   }
 
   #index(actor: Actor, name: string): IndexReader {

@@ -1,6 +1,7 @@
 /** The paged interface to an ordered index. A request holds all of its state, so no iterator outlives an event. */
 
-import { sizeOf } from '@synod/actors'
+import { heapSizeOf, sizeOf } from '@synod/actors'
+import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
@@ -73,6 +74,16 @@ export const maxPageBytes = 32 << 20
 export const batchBytes = 2 << 20
 export const maxUnknown = 100
 
+/** A full page takes at most a quarter of the heap limit. */
+const heapWeight = maxPageBytes / (oldLimitBytes() / 4)
+/** Objects take up to 25 times the size of their JSON. The 10,000 rows of the longest page fit anyway if they are this small. */
+const unmeasuredBytes = maxPageBytes / 10_000 / 25 / heapWeight
+
+/** [OQ70] What a row counts towards the limits of a read: the size of its JSON, or more if the heap is too small for its objects. */
+export function readBytesOf(row: unknown, size: number = sizeOf((row ?? null) as Json)): number {
+  return size <= unmeasuredBytes ? size : Math.max(size, heapWeight * heapSizeOf(row))
+}
+
 export function contains({ from, to }: Interval, position: string): boolean {
   return position >= from && (to === undefined || position < to)
 }
@@ -100,7 +111,7 @@ export function firstRows<Of extends Change>(
   rows: Iterable<Of>,
   limit: number,
   maxBytes: number = maxPageBytes,
-  measure: (row: Of) => number = ({ kept }) => sizeOf((kept ?? null) as unknown as Json),
+  measure: (row: Of) => number = ({ kept }) => readBytesOf(kept),
 ): { readonly entries: Of[]; readonly sizes: number[]; readonly more: boolean } {
   const entries: Of[] = []
   const sizes: number[] = []

@@ -3,7 +3,6 @@
  * own moment. The pass records the changes since its start, which tell afterwards whether the reads form a snapshot.
  */
 
-import { sizeOf } from '@synod/actors'
 import { AccessDenied, Unavailable } from '@synod/cluster/client/errors.ts'
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
 import { getOrCreate, type Json, StorageError } from '@synod/runtime/protocol'
@@ -22,7 +21,7 @@ import { selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
 import { selectLocally } from '../queries/sources.ts'
 import type { Commit, RowChange } from '../replica/change-stream.ts'
-import { keysWithPrefix, type Skip, through } from '../replica/seek.ts'
+import { keysWithPrefix, readBytesOf, type Skip, through } from '../replica/seek.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import type { Tail } from '../watch/tail.ts'
 import type { Reader } from './database.ts'
@@ -169,18 +168,23 @@ export class Pass implements Reader {
       const source = this.#ports.sources.get(group) as Source
       const missing = own.filter(({ key }) => !rows.has(key))
       if (missing.length === 0) return this.#use(source, 'rows')
+      // Each row is counted before the next one is read, also that of a concurrent read.
+      const counted = (key: string, found: Found): Found => {
+        this.#addBytes(Math.max(key.length, rowOverheadBytes) + readBytesOf(found.value))
+        return found
+      }
       const found = await this.#load(
         source,
         'rows',
         missing.map(({ key }) => typeOf(key)),
         (tail, caller) =>
           tail.isLocal()
-            ? missing.map(({ key }) => group.changeStream.found(key))
-            : store.read(missing, caller),
+            ? missing.map(({ key }) => counted(key, group.changeStream.found(key)))
+            : store
+                .read(missing, caller)
+                .then(all => missing.map(({ key }, at) => counted(key, all[at] as Found))),
         () => missing.some(({ key }) => this.#changedRows.has(key)),
       )
-      const keyBytes = missing.reduce((sum, { key }) => sum + Math.max(key.length, rowOverheadBytes), 0)
-      this.#addBytes(found.reduce((sum, { value }) => sum + sizeOf(value), keyBytes))
       for (const [at, { key }] of missing.entries()) rows.set(key, found[at] as Found)
     }
     await Promise.all(
@@ -387,6 +391,7 @@ export class Pass implements Reader {
     try {
       await source.probe.starting
       if (this.#isOver) return await never()
+      this.#requireMemory()
       this.#use(source, kind)
       const dueAt = this.#ports.reads.store.environment.nowMs() + readTimeoutMs
       const pending = read(source.follow(types, isCounted), { dueAt })

@@ -18,6 +18,7 @@ import type { Unreadable } from '../model/reads.ts'
 import { listing } from '../queries/list.ts'
 import type { Omissions } from '../queries/omissions.ts'
 import { listQuery } from '../queries/query.ts'
+import { readLeading } from '../queries/read.ts'
 import { unreadable } from '../queries/readable.ts'
 import type { SearchHit, SearchOptions } from '../search/model/definition.ts'
 import { searchFieldsOf, textsIn } from '../search/model/texts.ts'
@@ -118,7 +119,13 @@ async function readHits(
   ranking: Ranking,
 ): Promise<{ hits: SearchHit<object>[]; omitted: Unreadable[] }> {
   const candidates = [...ranking.best, ...ranking.unreadable.map(key => ({ key, score: 0 }))]
-  const found = await rows(candidates.map(({ key }) => ({ keyspace, key: rowKey(actor.type, key) })))
+  const keys = candidates.map(({ key }) => ({ keyspace, key: rowKey(actor.type, key) }))
+  const found: Found[] = []
+  for (let size = keys.length; found.length < keys.length; ) {
+    const part = await readLeading(rows, keys.slice(found.length, found.length + size))
+    found.push(...part)
+    size = 2 * part.length
+  }
   const hits: SearchHit<object>[] = []
   const omitted: Unreadable[] = []
   for (const [at, { key, score }] of candidates.entries()) {

@@ -6,7 +6,7 @@
 import { hash32, type Operation, type RangeRead, transactionLimits } from '@synod/actors'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
 import { assert, rangeError } from '@synod/runtime/protocol'
-import { loadDefaults, loadNewerVersions } from '../calls/version-record.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import { type Group, nowhereIn } from '../groups/groups.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -16,14 +16,14 @@ import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Listing } from '../model/reads.ts'
 import type { Aggregation } from '../queries/aggregate.ts'
 import { count } from '../queries/count.ts'
-import { pageOf } from '../queries/list.ts'
+import { pageOf, tooLarge } from '../queries/list.ts'
 import { type OffsetPorts, selectAtOffset } from '../queries/offset.ts'
 import { IncompleteResult } from '../queries/omissions.ts'
 import { labelRange, type Query, valueQuery } from '../queries/query.ts'
 import { type PageRequest, selectRemotely } from '../queries/remote-selection.ts'
-import type { Item, Selection } from '../queries/selection.ts'
-import { type ListPorts, scopeOf, selectLocally } from '../queries/sources.ts'
-import { type Interval, maxPageBytes, through } from '../replica/seek.ts'
+import { fillPage, type Item, type Selection } from '../queries/selection.ts'
+import { type ListPorts, loadVersions, scopeOf, selectLocally } from '../queries/sources.ts'
+import { type Interval, through } from '../replica/seek.ts'
 import type { OwnChange } from './own-writes.ts'
 
 export interface RangeReaderPorts {
@@ -81,20 +81,16 @@ export class RangeReader {
     const { store, groups } = this.#ports.lists
     const read = await this.#begin(query)
     const needed = groups.ofKeys(query.actor.type, query.prefix)
-    const select: OffsetPorts['read'] = (rest, size, skip) =>
-      Promise.all(
-        needed.map(async group => {
-          const changes = own.filter(({ row }) => groups.of(row) === group)
-          // Further rows replace those that the transaction has removed from the range.
-          const spare = changes.reduce((sum, { removed }) => sum + removed, 0)
-          const selection = await this.#select(read, group, { query: rest, limit: size + spare, skip })
-          if (changes.length === 0) return selection
-          selection.apply(changes)
-          if (!selection.covers(size))
-            throw rangeError(`the list exceeds ${maxPageBytes >> 20} MB: use a smaller limit`)
-          return selection
-        }),
-      )
+    // Further rows replace those that the transaction has removed from the range.
+    const spare = own.reduce((sum, { removed }) => sum + removed, 0)
+    const select: OffsetPorts['read'] = async (rest, size, skip) => {
+      const selections = await this.#select(read, needed, { query: rest, limit: size + spare, skip })
+      if (own.length === 0) return selections
+      for (const [at, selection] of selections.entries())
+        selection.apply(own.filter(({ row }) => groups.of(row) === needed[at]))
+      if (!fillPage(selections, size)) throw tooLarge(selections.reduce((sum, one) => sum + one.size, 0))
+      return selections
+    }
     const merged = await selectAtOffset(
       { environment: store.environment, read: select },
       {
@@ -162,8 +158,7 @@ export class RangeReader {
     aggregation?.useOwnWrites(own)
     const stored = await count(
       query,
-      (rest, limit, skip) =>
-        Promise.all(needed.map(group => this.#select(read, group, { query: rest, limit, skip }))),
+      (rest, limit, skip) => this.#select(read, needed, { query: rest, limit, skip }),
       this.caller.usage,
       aggregation,
     )
@@ -237,20 +232,29 @@ export class RangeReader {
     )
   }
 
-  async #select(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {
+  async #select(
+    read: Read,
+    groups: readonly Group[],
+    page: Omit<PageRequest, 'caller'>,
+  ): Promise<Selection[]> {
     const { lists, caller } = this.#ports
-    const selection = await this.#selectIn(read, group, page)
-    read.usesDefaults ||= selection.usesDefaults
-    for (const version of selection.versions) this.versions.add(version)
-    const loading = loadNewerVersions(lists.store, page.query.actor, selection.versions, caller)
+    const request = { ...page, caller }
+    const selections = await lists.pages.select(
+      request,
+      groups.map(group => own => this.#selectIn(read, group, own)),
+    )
+    for (const { usesDefaults, versions } of selections) {
+      read.usesDefaults ||= usesDefaults
+      for (const version of versions) this.versions.add(version)
+    }
+    const loading = loadVersions(lists, request, selections)
     if (loading !== undefined) await loading
-    return selection
+    return selections
   }
 
-  async #selectIn(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {
-    const { lists, caller, mayBeStale, isHeld } = this.#ports
-    const { actor, index } = page.query
-    const request = { ...page, caller }
+  async #selectIn(read: Read, group: Group, request: PageRequest): Promise<Selection> {
+    const { lists, mayBeStale, isHeld } = this.#ports
+    const { actor, index } = request.query
     const onRead = (position: number): void =>
       void read.positions.set(group, Math.min(position, read.positions.get(group) ?? position))
     const isBuilding =
@@ -259,7 +263,7 @@ export class RangeReader {
       onRead(group.changeStream.point)
       return selectLocally(group, request)
     }
-    const targets = lists.readPoints.barriers(scopeOf({ query: page.query, isHeld }))
+    const targets = lists.readPoints.barriers(scopeOf({ query: request.query, isHeld }))
     const target = targets.find(one => one.group === group) as BarrierTarget
     const selection = await selectRemotely(lists.members, target, request)
     assert(target.passedAt !== undefined, 'a selection has passed its barrier')

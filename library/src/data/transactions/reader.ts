@@ -1,6 +1,6 @@
 /** [TQ1] The reads of `tx`. Ranges tell which actors match, and the states come from rows whose versions the commit checks. */
 
-import { type Operation, sizeOf, transactionLimits } from '@synod/actors'
+import { type Operation, transactionLimits } from '@synod/actors'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
 import { rangeError } from '@synod/runtime/protocol'
@@ -12,6 +12,7 @@ import type { Aggregation } from '../queries/aggregate.ts'
 import type { PositionedPage } from '../queries/filter.ts'
 import type { Query } from '../queries/query.ts'
 import { listed } from '../queries/readable.ts'
+import { readBytesOf } from '../replica/seek.ts'
 import type { Reader } from '../snapshots/database.ts'
 import type { OwnWrites } from './own-writes.ts'
 import type { RangeReader } from './range-reader.ts'
@@ -94,7 +95,7 @@ export class TransactionReader implements Reader {
     if (known !== undefined) return known
     if (this.#loads.size >= maxQueriedRows) throw tooManyRows()
     const load = this.#ports.read(row).then(found => {
-      this.#bytes += sizeOf(found.value)
+      this.#bytes += readBytesOf(found.value)
       if (this.#bytes > maxSnapshotBytes())
         throw rangeError(
           `the queries of a transaction read more than ${maxSnapshotBytes() >> 20} MiB: use smaller pages, or raise the heap limit`,

@@ -2,7 +2,7 @@
 
 import { sizeOf, transactionLimits } from '@synod/actors'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
-import { getOrCreate, type Json, StorageError } from '@synod/runtime/protocol'
+import { getOrCreate, StorageError } from '@synod/runtime/protocol'
 import {
   collectionLimits,
   entryKey,
@@ -13,7 +13,7 @@ import {
 } from '../../collections/model/format.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import { actorIn, rowKey } from '../../model/actors/keys.ts'
-import type { Change, Row } from '../../model/actors/row.ts'
+import type { Row } from '../../model/actors/row.ts'
 import { countersOf, rowsOf } from '../../model/actors/stored-actor.ts'
 import type { Environment, SessionNode } from '../../model/environment.ts'
 import type { IndexedValue } from '../../model/indexes/encoding.ts'
@@ -29,7 +29,7 @@ import type { LogPosition } from '../../replica/cursor.ts'
 import { backlogIn, feedRecordsIn, markedActors } from '../../replica/feed-marks.ts'
 import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
 import type { Mismatch } from '../../replica/scan-reports.ts'
-import { batchBytes, isSkipPending } from '../../replica/seek.ts'
+import { batchBytes, firstRows, isSkipPending, readBytesOf } from '../../replica/seek.ts'
 import type { Barriers } from '../barriers.ts'
 import type { Group } from '../groups.ts'
 import { commitFor, maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
@@ -355,14 +355,8 @@ function orderedPage(
 
 function page(group: Group, { of, after, limit, scan }: QueryOf<'page'>): QueryResponses['page'] {
   if (after === undefined && scan !== undefined) group.scans.count(of, scan)
-  const items: Change[] = []
-  let bytes = 0
-  for (const change of group.indexes.ofType(of, after)) {
-    if (items.length >= limit || bytes > batchBytes) return { items, more: true }
-    items.push(change)
-    bytes += sizeOf(change.kept as unknown as Json)
-  }
-  return { items, more: false }
+  const { entries, more } = firstRows(group.indexes.ofType(of, after), limit, batchBytes)
+  return { items: entries, more }
 }
 
 const definitionIds = new WeakMap<Actor, string>()
@@ -398,7 +392,7 @@ function indexedRows(
     if (items.length >= limit || bytes > batchBytes) return { items, more: true, definitionId }
     const item = { ...change, positions: positionsIn(own.actor, own.index, change) }
     items.push(item)
-    bytes += sizeOf(item as unknown as Json)
+    bytes += readBytesOf(item)
   }
   return { items, more: false, definitionId }
 }
