@@ -17,10 +17,12 @@ const mustWait = Symbol('must wait')
 export class PageMemory {
   /** For the pages that do not fit into `sharedBytes`. */
   readonly #queue: CallQueue
+  readonly #environment: Environment
   #bytes = 0
 
-  constructor({ nowMs }: Environment) {
-    this.#queue = new CallQueue(nowMs, 1)
+  constructor(environment: Environment) {
+    this.#environment = environment
+    this.#queue = new CallQueue(environment.nowMs, 1)
   }
 
   /** Throws `Unavailable` if the page cannot have its turn in time. */
@@ -30,7 +32,11 @@ export class PageMemory {
     } catch (error) {
       if (error !== mustWait) throw error
       // It starts again, because the rows of waiting pages would add up.
-      return this.#queue.run(request.caller, () => this.#select(request, parts, true))
+      return this.#queue.run(request.caller, async () => {
+        // The caller of the previous page first gets the chance to drop it.
+        await this.#environment.sleep(0)
+        return this.#select(request, parts, true)
+      })
     }
   }
 

@@ -85,6 +85,8 @@ export class Pass implements Reader {
   #lastSearch: SearchScope | undefined
   /** By range, limit and offset, so that a repeated read takes no further memory. */
   readonly #listings = new Map<string, Promise<PositionedPage>>()
+  /** Those in progress, by their keys, so that concurrent reads of one row load it once. */
+  readonly #requests = new Map<string, Promise<readonly Found[]>>()
   /** Every change since the start, in order. A row that has entered a range and left it again shows only in the earlier one. */
   readonly #changes: RowChange[] = []
   readonly #changedRows = new Set<string>()
@@ -160,7 +162,7 @@ export class Pass implements Reader {
   }
 
   async rows(keys: readonly OnKey[]): Promise<readonly Found[]> {
-    const { groups, store } = this.#ports.reads
+    const { groups } = this.#ports.reads
     const { rows } = this.#cache
     this.#requireMemory()
     for (const { key } of keys) this.#rows.add(key)
@@ -168,24 +170,25 @@ export class Pass implements Reader {
       const source = this.#ports.sources.get(group) as Source
       const missing = own.filter(({ key }) => !rows.has(key))
       if (missing.length === 0) return this.#use(source, 'rows')
-      // Each row is counted before the next one is read, also that of a concurrent read.
-      const counted = (key: string, found: Found): Found => {
-        this.#addBytes(Math.max(key.length, rowOverheadBytes) + readBytesOf(found.value))
-        return found
+      const add = (key: string, found: Found | undefined): void => {
+        if (rows.has(key)) return
+        const row = found ?? group.changeStream.found(key)
+        this.#addBytes(Math.max(key.length, rowOverheadBytes) + readBytesOf(row.value))
+        rows.set(key, row)
       }
       const found = await this.#load(
         source,
         'rows',
         missing.map(({ key }) => typeOf(key)),
-        (tail, caller) =>
-          tail.isLocal()
-            ? missing.map(({ key }) => counted(key, group.changeStream.found(key)))
-            : store
-                .read(missing, caller)
-                .then(all => missing.map(({ key }, at) => counted(key, all[at] as Found))),
+        (tail, caller) => {
+          if (!tail.isLocal()) return this.#request(missing, caller)
+          // [OQ70] Each row is counted before the next one is loaded, also by a concurrent read.
+          for (const { key } of missing) add(key, undefined)
+          return []
+        },
         () => missing.some(({ key }) => this.#changedRows.has(key)),
       )
-      for (const [at, { key }] of missing.entries()) rows.set(key, found[at] as Found)
+      for (const [at, { key }] of missing.entries()) add(key, found[at])
     }
     await Promise.all(
       Array.from(
@@ -194,6 +197,13 @@ export class Pass implements Reader {
       ),
     )
     return keys.map(({ key }) => rows.get(key) as Found)
+  }
+
+  #request(keys: readonly OnKey[], caller: Caller): Promise<readonly Found[]> {
+    const id = JSON.stringify(keys)
+    return getOrCreate(this.#requests, id, () =>
+      this.#ports.reads.store.read(keys, caller).finally(() => this.#requests.delete(id)),
+    )
   }
 
   page(

@@ -2,6 +2,7 @@
 
 import type { CallResult } from '@synod/cluster/client/bodies.ts'
 import { Unavailable } from '@synod/cluster/client/errors.ts'
+import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { asBody } from '../calls/nested-calls.ts'
@@ -42,8 +43,8 @@ interface Run {
 /** Each further pass reads more spare rows, so the query then starts again without its cache. */
 const maxPasses = 6
 const backoffMs = { first: 10, max: 500 } as const
-/** The rows of all concurrent queries, as a multiple of the limit of one. */
-const totalBytesFactor = 2
+/** Of the rows of all concurrent queries. */
+const maxTotalBytes = oldLimitBytes() / 8
 class Contended extends Unavailable {}
 
 const contention =
@@ -110,6 +111,8 @@ export class SingleQueries {
           throw new Unavailable(
             `the query has no result by its deadline: ${run.isContended ? contention : outcome.message}`,
           )
+        // Other queries may be waiting for the memory of its rows.
+        run.pass = new Pass(this.#passPorts)
         await environment.sleep(pauseMs)
         run.pass = new Pass(this.#passPorts)
       }
@@ -176,7 +179,7 @@ export class SingleQueries {
     // Small queries are bounded by admission control, like other calls.
     if (heldBytes < maxReadBytes / 256) return undefined
     const sizes = Array.from(this.#runs, ({ pass }) => pass.heldBytes)
-    const isOverLimit = sizes.reduce((sum, size) => sum + size, 0) > totalBytesFactor * maxReadBytes
+    const isOverLimit = sizes.reduce((sum, size) => sum + size, 0) > maxTotalBytes
     return isOverLimit && sizes.some(size => size > heldBytes)
       ? new Unavailable('concurrent queries hold too much memory')
       : undefined

@@ -1,5 +1,5 @@
 /** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
-import { heapSizeOf, type Operation, type OperationResult } from '@synod/actors'
+import type { Operation, OperationResult } from '@synod/actors'
 import { type Bodies, type CallResult, resultOf } from '@synod/cluster/client/bodies.ts'
 import { ConflictHistory } from '@synod/cluster/client/conflict-history.ts'
 import { DefiniteError, Refused } from '@synod/cluster/client/errors.ts'
@@ -28,6 +28,7 @@ import type { Store } from '../store/store.ts'
 import type { ConstraintRecord } from './constraint-record.ts'
 import { type BatchMember, maxBodyWaitMs, type Outcome } from './contended-batch.ts'
 import { type DraftPorts, Drafts } from './drafts.ts'
+import { HeldRows } from './held-rows.ts'
 import { ConstraintsChanged } from './known-constraints.ts'
 import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
@@ -100,6 +101,7 @@ class Execution<Result> {
   /** The rows that were claimed for the next attempt. */
   #claimed: ReadonlySet<string> | undefined
   #last: Run<Result> | undefined
+  #held = new HeldRows()
   /** Whether the last attempt has read a row that may be stale or uncommitted. */
   #hasGuessed = false
 
@@ -115,6 +117,7 @@ class Execution<Result> {
       environment: store.environment,
       caller,
       catchUp: () => catchUp(caller),
+      onTaken: (row, found) => this.#held.add(row, found),
       loadNewerVersions: (actor, versions) => loadNewerVersions(store, actor, versions, caller),
     })
   }
@@ -228,7 +231,9 @@ class Execution<Result> {
     try {
       return await this.#attempt(nothing, (row, mayBeLocal) => {
         if (this.#isLate) throw this.#parts.bodies.late()
+        this.#held.requireCapacity()
         const found = batch?.get(row) ?? (mayBeLocal ? this.#local(row) : undefined) ?? this.#fetched.get(row)
+        this.#held.add(row, found)
         this.#hasGuessed ||= found !== undefined
         return found
       })
@@ -256,10 +261,12 @@ class Execution<Result> {
     taking.end()
     if (this.#last !== undefined && caller.usage) caller.usage.retries += 1
     this.#hasGuessed = false
+    this.#held = new HeldRows()
     const startedMs = store.tickMs()
     let readMs = 0
     const read: DraftPorts['read'] = async (rows, mayBeStale = false) => {
       if (this.#isLate) throw bodies.late()
+      this.#held.requireCapacity()
       const sentMs = store.tickMs()
       const { key } = rows[0] as OnKey
       const isFast = guess !== undefined && mayBeStale && store.isResponsive(key)
@@ -267,6 +274,7 @@ class Execution<Result> {
       const readRows = isFast ? store.guessRows : store.readRows
       const found = await this.#inTurn(ahead.size > 0, () => readRows(rows, caller))
       readMs += store.tickMs() - sentMs
+      this.#held.add(key, found[0])
       this.#fetched.set(key, found[0] as Found)
       return found
     }
@@ -277,9 +285,10 @@ class Execution<Result> {
       })
     }
     const reserve: DraftPorts['reserve'] = (row, found) => {
+      const bytes = this.#held.add(row, found)
       // Other transactions wait for a retry, because of its claims or its batch.
       if (this.#last !== undefined) return undefined
-      const reserved = this.#reservation.add(heapSizeOf(found?.value))
+      const reserved = this.#reservation.add(bytes)
       if (reserved === undefined) return undefined
       this.#fetched.delete(row)
       const sinceMs = store.tickMs()

@@ -23,6 +23,8 @@ export interface TakingPorts {
   readonly environment: Environment
   readonly caller: Caller
   catchUp(): Promise<Points>
+  /** Throws if the attempt holds too many bytes. */
+  onTaken(row: string, found: Found | undefined): void
   loadNewerVersions(actor: Actor, versions: Iterable<number>): Promise<void> | undefined
 }
 
@@ -43,7 +45,7 @@ export interface Wanted {
 }
 
 /** One call of `take`. */
-interface Search extends Wanted {
+interface Search extends Wanted, Pick<TakingPorts, 'onTaken'> {
   /** By row: why it could not be opened. */
   readonly failures: Map<string, unknown>
   /** In this round. */
@@ -77,6 +79,7 @@ export class Taking {
     const { actor, index, own } = wanted
     const search: Search = {
       ...wanted,
+      onTaken: this.#ports.onTaken,
       failures: new Map(),
       tried: new Set(),
       unknown: new Map(),
@@ -270,14 +273,16 @@ function isOver({ failures, opened }: Search, row: string): boolean {
   return failures.has(row) || opened.has(row)
 }
 
-function opens({ open, tried, failures }: Search, row: string, found: readonly Found[]): boolean {
+function opens({ open, onTaken, tried, failures }: Search, row: string, found: readonly Found[]): boolean {
   tried.add(row)
   try {
-    return open(row, found)
+    if (!open(row, found)) return false
   } catch (error) {
     failures.set(row, error)
     return false
   }
+  onTaken(row, found[0])
+  return true
 }
 
 function fits({ actor, index, value, failures }: Search, change: Change): boolean {
