@@ -90,6 +90,8 @@ export const slowUnitFiles: readonly string[] = [
   'library/src/data/queries/count-offset.test.ts',
   'library/src/data/queries/linearizable.test.ts',
   'library/src/data/queries/page-snapshot.test.ts',
+  'library/src/data/queries/single-reads.test.ts',
+  'library/src/data/queries/large-rows.test.ts',
   'library/src/runs/queues/deployments.test.ts',
   'library/src/runs/queues/large-search.test.ts',
   'library/src/runs/queues/mixed-code.test.ts',

@@ -323,7 +323,8 @@ export class Application {
    * (`abba/`), or is `''` for the whole type. The result is one snapshot, and includes every change that was
    * acknowledged before the call, unless `maxAgeMs` allows older data.
    *
-   * Throws a `RangeError` if the states exceed 32 MiB, or if there is no `limit` and more than 10,000 actors match.
+   * Throws a `RangeError` if the states exceed 32 MiB or a quarter of the heap limit, or if there is no `limit` and
+   * more than 10,000 actors match.
    */
   list<On extends Methods, State extends object, Counters extends boolean = false>(
     actor: Actor<On, State>,

@@ -114,7 +114,7 @@ test.each([
 ])(
   '[OQ60] [OQ62] each read is a snapshot, and ends during steady writes (replicas: %s, faults: %s)',
   async (...args) => {
-    for (let at = 0; at < Number(process.env.N ?? 1); at++) await run(testSeed + at, ...args)
+    await run(testSeed, ...args)
   },
 )
 

@@ -1,5 +1,5 @@
 /**
- * Makes one `list`, `find`, `count` or `aggregate` a snapshot (SPEC.md, OQ60 to OQ64). One selection of one group is a snapshot in
+ * Makes one `list`, `find`, `count` or `aggregate` a snapshot (SPEC.md, OQ60 to OQ63). One selection of one group is a snapshot in
  * itself. Any other read is validated against the changes that its groups have applied meanwhile.
  *
  * Groups share no clock, so while two of them keep changing, no reader can tell which of their states existed together. It then
@@ -60,12 +60,14 @@ export async function readSnapshot<Result>(
   let committer: Committer | undefined
   let changedBefore: readonly Group[] = []
   let attemptMs = 0
+  let isDenied = false
   for (let attempt = 0, holds = 0; ; attempt++) {
     // [OQ62] Rows that were brought up to date get a second attempt without locks. Locks that would expire only delay writers.
     let held: HeldReads | undefined
     if (attempt > Number(reader.hasRows) && attemptMs < holdLimits.ms) {
       committer ??= ports.store.committer({ dueAt: reader.caller.dueAt })
       held = await committer.hold?.(reader.checks(holds++ > 0), attemptMs)
+      isDenied = held === undefined
     }
     const startMs = environment.nowMs()
     try {
@@ -90,7 +92,7 @@ export async function readSnapshot<Result>(
     const pauseMs = attempt < 2 ? 0 : Math.min(backoffMs.first * 2 ** (attempt - 2), backoffMs.max)
     if (environment.nowMs() + pauseMs >= reader.caller.dueAt)
       throw new Unavailable(
-        `no snapshot of ${request.query.actor.type} was found in time, because they keep changing: read fewer of them, or give their keys one prefix`,
+        `no snapshot of ${request.query.actor.type} was found in time, because the actors keep changing: ${isDenied ? 'use a token with write permission, so that the read can briefly lock them' : 'read fewer of them, or give their keys one prefix'}`,
       )
     if (pauseMs > 0) await environment.sleep(pauseMs)
     if (request.caller.usage) request.caller.usage.retries += 1

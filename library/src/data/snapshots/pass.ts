@@ -450,6 +450,15 @@ export class Pass implements Reader {
     this.#isOver = true
   }
 
+  /** Frees its rows. The stack of an error refers to the pass, and would keep them for as long as the error lives. */
+  discard(): void {
+    this.#cache.rows.clear()
+    this.#cache.pages.clear()
+    this.#cache.bytes = 0
+    this.#listings.clear()
+    this.#changes.length = 0
+  }
+
   /**
    * Resolves when the pass has recorded every change that its reads can have seen, and every change that was acknowledged
    * before `since`. Across groups, that includes the causes of what it has read (SN2).

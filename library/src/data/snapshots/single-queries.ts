@@ -111,12 +111,12 @@ export class SingleQueries {
           throw new Unavailable(
             `the query has no result by its deadline: ${run.isContended ? contention : outcome.message}`,
           )
-        // Other queries may be waiting for the memory of its rows.
-        run.pass = new Pass(this.#passPorts)
+        run.pass.discard()
         await environment.sleep(pauseMs)
         run.pass = new Pass(this.#passPorts)
       }
     } finally {
+      run.pass.discard()
       this.#runs.delete(run)
       cancel()
     }

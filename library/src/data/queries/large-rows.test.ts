@@ -1,0 +1,123 @@
+/** Reads of more rows than fit into the heap, whose limit is 8 MiB here. A page then has at most 2 MiB. */
+
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import type { Application } from '../../application/application.ts'
+import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
+import { ChangeStream } from '../replica/change-stream.ts'
+import { maxPageBytes, readBytesOf } from '../replica/seek.ts'
+import { Account, accountWith, deploy, numbered, open } from './deployments.fixture.ts'
+import { Selection } from './selection.ts'
+
+vi.mock(import('@synod/cluster/node/capacity/heap-limit.ts'), async original => ({
+  ...(await original()),
+  oldLimitBytes: () => 8 << 20,
+}))
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** Twenty fill a page. */
+const note = 'x'.repeat(100_000)
+const rowBytes = readBytesOf(note)
+
+test('[OQ70] a row counts as its share of the heap', () => {
+  const objects = Array.from({ length: 1_000 }, () => ({ a: 1 }))
+  expect(readBytesOf(objects)).toBeGreaterThan(5 * readBytesOf('x'.repeat(JSON.stringify(objects).length)))
+  expect(readBytesOf(`€${note}`) / rowBytes).toBeCloseTo(2, 1)
+})
+
+test('[OQ70] a search and concurrent reads of a query stop loading rows at its limit', () => {
+  const { heapShare } = snapshotLimits
+  onTestFinished(() => void Object.assign(snapshotLimits, { heapShare }))
+  Object.assign(snapshotLimits, { heapShare: (heapShare * 50.5 * rowBytes) / maxSnapshotBytes() })
+  const Searched = accountWith({ search: { note: { note: 1 } } })
+  return deploy({ actors: [Searched] }, async ({ members: [member], connect }) => {
+    const keys = numbered('a/', 80)
+    for (const key of keys) await member.get(Searched, key).set({ note: `word${' '.repeat(note.length)}` })
+    const search = (app: Application, limit: number): Promise<unknown> =>
+      app.search(Searched, 'note' as never, 'a/', 'word', { limit })
+    const client = connect({ actors: [Searched] })
+    // These hits do not fit into one response of a member.
+    for (const app of [member, client]) expect(await search(app, 48)).toHaveLength(48)
+    await expect(search(client, 80)).rejects.toThrow(RangeError)
+    const found = vi.spyOn(ChangeStream.prototype, 'found')
+    await expect(search(member, 80)).rejects.toThrow(RangeError)
+    await expect(member.query(db => Promise.all(keys.map(key => db.read(Searched, key))))).rejects.toThrow(
+      RangeError,
+    )
+    expect(found.mock.calls.length).toBeLessThanOrEqual(2 * 51)
+    await member.query(db => Promise.all(keys.map(() => db.read(Searched, 'a/1000'))))
+  })
+})
+
+/** Returns a function that runs a read, and resolves to the most bytes that its selections have held together. */
+function peakBytes(): (read: () => Promise<unknown>) => Promise<number> {
+  const { addPage } = Selection.prototype
+  const selections = new Set<Selection>()
+  let peak = 0
+  vi.spyOn(Selection.prototype, 'addPage').mockImplementation(function (this: Selection, page) {
+    addPage.call(this, page)
+    peak = Math.max(
+      peak,
+      [...selections.add(this)].reduce((sum, { bytes }) => sum + bytes, 0),
+    )
+  })
+  return async read => {
+    selections.clear()
+    peak = 0
+    await read()
+    return peak
+  }
+}
+
+test('[OQ71] the groups of a list share its limit, and a page that fits is complete', () =>
+  deploy({ replicas: 3 }, async ({ members: [member], connect }) => {
+    const keys = numbered('k', 100)
+    await open(member, keys, note)
+    const peakOf = peakBytes()
+    for (const app of [member, connect()]) {
+      const tooLarge = () =>
+        expect(app.list(Account, '')).rejects.toThrow(/a quarter of the heap limit, after 20 states/)
+      // The page, its reserve, a batch of each group, and the attempt before the queue.
+      expect(await peakOf(tooLarge)).toBeLessThan(2 * maxPageBytes)
+      const page = await app.list(Account, '', { limit: 20, reverse: true })
+      expect(page.map(({ key }) => key)).toEqual(keys.slice(-20).reverse())
+      expect(await app.list(Account, '', { limit: 2, offset: 90 })).toMatchObject([
+        { key: 'k1090' },
+        { key: 'k1091' },
+      ])
+      const inTransaction = await app.transaction(tx => tx.list(Account, '', { limit: 15 }))
+      expect(inTransaction.map(({ key }) => key)).toEqual(keys.slice(0, 15))
+    }
+  }))
+
+test('[OQ72] large pages are read one at a time', () =>
+  deploy({}, async ({ members: [member], connect }) => {
+    await open(member, numbered('a/', 10), note)
+    const { addPage } = Selection.prototype
+    const large: Selection[] = []
+    vi.spyOn(Selection.prototype, 'addPage').mockImplementation(function (this: Selection, page) {
+      if (this.size > 0 && large.at(-1) !== this) large.push(this)
+      addPage.call(this, page)
+    })
+    const client = connect()
+    const pages = await Promise.all([1, 2, 3].map(() => client.list(Account, 'a/')))
+    expect(pages.map(page => page.length)).toEqual([10, 10, 10])
+    expect(large).toHaveLength(3)
+  }))
+
+test('[OQ73] a transaction stops loading actors at its limit', () =>
+  deploy({}, async ({ members: [member], connect }) => {
+    const keys = numbered('a/', 30)
+    await open(member, keys, note)
+    for (const app of [member, connect()]) {
+      const bodies: Parameters<Application['transaction']>[0][] = [
+        tx => Promise.all(keys.map(key => tx.read(Account, key))),
+        tx => Promise.all(keys.map(key => tx.get(Account, key).add(0))),
+        async tx => {
+          for (const _ of keys) await tx.take(Account, 'balance', 1)
+        },
+      ]
+      for (const body of bodies)
+        await expect(app.transaction(body)).rejects.toThrow(/more than 2 MiB of memory/)
+    }
+  }))
