@@ -75,7 +75,7 @@ describe('a list', () => {
       const by = 'x'.repeat(900_000)
       for (let at = 0; at < 40; at++) await app.get(Shelf, `a/${100 + at}`).take({ by })
       await expect(app.list(Shelf, 'a/')).rejects.toThrow(
-        /^the list exceeds 32 MB after \d+ states: use a smaller limit/,
+        /^the list exceeds 32 MB, or a quarter of the heap limit, after \d+ states: use a smaller limit/,
       )
       expect(await app.list(Shelf, 'a/', { limit: 20 })).toHaveLength(20)
     }))

@@ -48,7 +48,7 @@ const reads: Record<string, (app: Application) => Promise<number>> = {
   aggregate: async app =>
     (await app.aggregate(Purse, 'credit', range({}), { of: ['credit'] }))[0]?.credit?.sum ?? -1,
   countKeys: async app => (await app.count(Token)) - writers,
-  countEntries: async app => (await app.count(Token, 'here', true)) - writers,
+  countEntries: async app => (await app.count(Token, 'here', [true])) - writers,
   offset: async app => (await app.list(Token, '', { offset: 1 })).length + 1 - writers,
 }
 
@@ -107,14 +107,14 @@ function run(seed: number, replicas: number | undefined, hasFaults: boolean): Pr
   })
 }
 
-test.each([
+test.each<[number | undefined, boolean]>([
   [3, false],
   [3, true],
   [undefined, true],
 ])(
   '[OQ60] [OQ62] each read is a snapshot, and ends during steady writes (replicas: %s, faults: %s)',
-  async (...args) => {
-    await run(testSeed, ...args)
+  async (replicas, hasFaults) => {
+    await run(testSeed, replicas, hasFaults)
   },
 )
 
