@@ -121,7 +121,7 @@ export {
   isFeedKey,
   type MarkedFeed,
 } from './transactions/feed-marks.ts'
-export { windowLimits } from './transactions/label-window.ts'
+export { indexedKeyspace, windowLimits } from './transactions/label-window.ts'
 export { holdLimits } from './transactions/leader/locking/holds.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'

@@ -37,7 +37,13 @@ export { probeNode } from '@synod/cluster/node/forwarder/probe.ts'
 export { jsonBody } from '@synod/cluster/node/gateway/body.ts'
 export { parse } from '@synod/cluster/node/gateway/parse.ts'
 export { HttpProblem, problem } from '@synod/cluster/node/gateway/problem.ts'
-export { Access, type AccessSettings, adminToken, type Caller } from '@synod/cluster/node/http/auth/access.ts'
+export {
+  Access,
+  type AccessSettings,
+  adminToken,
+  type Caller,
+  viewerToken,
+} from '@synod/cluster/node/http/auth/access.ts'
 export { RejectionLog } from '@synod/cluster/node/http/auth/rejection-log.ts'
 export { RemoteTokens } from '@synod/cluster/node/http/auth/remote-tokens.ts'
 export {

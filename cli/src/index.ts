@@ -46,6 +46,7 @@ export {
 } from './admin-client/queues.ts'
 export { RecordedCluster } from './admin-client/recorded.ts'
 export { savedBlocks } from './admin-client/recorded-file.ts'
+export { factsOf } from './admin-client/request-failure.ts'
 export { recordedName } from './admin-client/request-id.ts'
 export {
   commandRun,

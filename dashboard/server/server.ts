@@ -5,6 +5,7 @@ import {
   type AccessSettings,
   addressedNode,
   type Caller,
+  callerOf,
   door,
   type GuardedApplication,
   guardedServer,
@@ -44,9 +45,13 @@ export function dashboardServer(
   const forAll = door(open.fetch, 'everybody')
   const forDiscovery = door(targetsRoute(sources.cluster).fetch, 'metrics')
   const ofTraces = tracesDoor(traces)
-  const forAdmins = door(administration(sources, pages, access, settings.audit).fetch, 'admins', () =>
-    closedPage('Sign in to view this cluster.', settings.port),
-  )
+  // A viewer's requests reach the nodes with the viewer token, so a new view cannot show more than they allow.
+  const sourcesByRole = { operator: sources, viewer: { ...sources, cluster: sources.cluster.asViewer() } }
+  const adminDoor = (own: Sources) =>
+    door(administration(own, pages, access, settings.audit).fetch, 'admins', () =>
+      closedPage('Sign in to view this cluster.', settings.port),
+    )
+  const forAdmins = { operator: adminDoor(sourcesByRole.operator), viewer: adminDoor(sourcesByRole.viewer) }
   const relay = new Relay({ urlOf: node => sources.cluster.memberUrl(node), nextHop })
   const forMembers: GuardedApplication = {
     audience: 'admins',
@@ -60,10 +65,12 @@ export function dashboardServer(
     if (path === '/healthz' || path === enterPath) return forAll
     if (isShopPath(path)) return shop
     if (path === targetsPath) return forDiscovery
-    return /^\/((api|v1)\/|metrics$)/.test(path) && !isAdministered(path) ? ofTraces(caller) : forAdmins
+    return /^\/((api|v1)\/|metrics$)/.test(path) && !isAdministered(path)
+      ? ofTraces(caller)
+      : forAdmins[access.role(caller)]
   }
   const server = guardedServer(access, doorOf, new Set([feedPath]))
-  new ViewFeed(sources).serve(server)
+  new ViewFeed(request => sourcesByRole[access.role(callerOf(request))]).serve(server)
   return server
 }
 

@@ -15,15 +15,18 @@ export function sourcesOf(
   known: Pick<Sources, 'store' | 'jaeger' | 'collecting'> = {},
   incidentFile?: string,
 ): Sources {
-  const eventLogs = new EventLogs(cluster)
+  // Viewers see what these collect.
+  const shared = cluster.asViewer()
+  const eventLogs = new EventLogs(shared)
   return {
     ...known,
     cluster,
     eventLogs,
-    incidents: new IncidentMonitor(cluster, eventLogs, incidentFile),
+    incidents: new IncidentMonitor(shared, eventLogs, incidentFile),
+    // It needs the operator token to redact it from the log of a node that is down.
     monitor: new NodeMonitor(cluster),
-    actors: new Actors(cluster),
-    requests: new Requests(cluster),
+    actors: new Actors(shared),
+    requests: new Requests(shared),
     throughput: new ThroughputMeter(),
     load: new Load(cluster),
     scenarios: new ScenarioRunner(cluster),

@@ -50,6 +50,7 @@ export const slowUnitFiles: readonly string[] = [
   'library/src/data/collections/collections-simulated.test.ts',
   'library/src/hosts/connect/cluster.test.ts',
   'test/integration/erasure-files.test.ts',
+  'test/integration/viewer-access.test.ts',
   'library/src/data/erasure/large-transactions.test.ts',
   'library/src/data/feeds/failures.test.ts',
   'library/src/data/feeds/many-seeds.test.ts',

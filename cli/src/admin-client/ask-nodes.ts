@@ -44,8 +44,8 @@ export async function askAll<Answer>(found: FoundCluster, path: string): Promise
         return { id, url, answer }
       } catch (error) {
         if (!(error instanceof Failure)) throw error
-        if (error.exitCode === exitCode.usage) refusals.push(error)
-        const { isUnauthorized } = factsOf(error)
+        const { isUnauthorized, isForbidden } = factsOf(error)
+        if (error.exitCode === exitCode.usage || isForbidden) refusals.push(error)
         return { id, url, problem: error.message, ...(isUnauthorized && { isUnauthorized }) }
       }
     }),

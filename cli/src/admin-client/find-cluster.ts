@@ -269,6 +269,7 @@ export async function answerOf(response: Response, url: string, earlierEffect?: 
   const facts = {
     isOutcomeUnknown: earlierEffect !== undefined || type === 'urn:synod:problem:outcome-unknown',
     isUnauthorized: type === 'urn:synod:problem:unauthorized',
+    isForbidden: type === 'urn:synod:problem:forbidden',
     isStateCorrupt: reason === 'stateCorrupt',
   }
   throw new RequestFailure(`${detail}${remedy}${more}`, facts, code)

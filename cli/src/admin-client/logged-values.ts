@@ -22,7 +22,7 @@ export async function loggedValues(found: FoundCluster, fromMs: number): Promise
 }
 
 async function slotsOf(found: FoundCluster, group: string, fromMs: number): Promise<NoteAt[]> {
-  const path = `/log/${encodeURIComponent(group)}?limit=${maxSlots}`
+  const path = `/log/${encodeURIComponent(group)}?limit=${maxSlots}&values=true`
   const logs = answered(await askAll<GroupLog>(found, path)).map(({ answer }) => answer)
   const longest = logs.toSorted((one, other) => other.chosen - one.chosen)[0]
   const slots = longest?.slots.filter(({ chosen, wallMs }) => chosen && wallMs >= fromMs) ?? []

@@ -50,6 +50,13 @@ export async function openRecorded(options: RecordedOptions): Promise<Recorded> 
   return new RecordedFile(options.file)
 }
 
+interface NodeStatus {
+  /** How far the clocks of the other nodes are ahead. */
+  readonly clocks: Readonly<Record<string, { readonly offsetMs: number } | null>>
+  /** Of the caller. */
+  readonly role?: string
+}
+
 export class RecordedCluster implements Recorded {
   readonly #found: FoundCluster
 
@@ -75,7 +82,11 @@ export class RecordedCluster implements Recorded {
   }
 
   async blocks({ node, fromMs, toMs }: Span, maxDetailBytes: number) {
-    const clocks = await this.#clocksOf(node)
+    const statuses = answered(await askAll<NodeStatus>(this.#found, '/status'))
+    // Without a response, the clocks count as equal.
+    const clocks = statuses.find(({ id }) => id === node)?.answer.clocks ?? {}
+    // The nodes would reject the request, and log it.
+    const isViewer = statuses.some(({ answer }) => answer.role === 'viewer')
     const asked = (file: RecordingsRequest['file'], maxBytes?: number) => (id: string) => {
       const offsetMs = clocks[id]?.offsetMs ?? 0
       const span = { fromMs: fromMs + offsetMs, toMs: toMs + offsetMs }
@@ -84,7 +95,7 @@ export class RecordedCluster implements Recorded {
     const launcher = fetchLauncherEventLog(this.#found, fromMs, toMs)
     const parts = await Promise.all([
       fetchRecordings(this.#found, asked('kept')),
-      fetchRecordings(this.#found, asked('values')),
+      isViewer ? [] : fetchRecordings(this.#found, asked('values')),
       maxDetailBytes > 0 ? fetchRecordings(this.#found, asked('detail', maxDetailBytes)) : [],
     ])
     const { readBlocks } = await import('@synod/runtime/recording')
@@ -95,15 +106,6 @@ export class RecordedCluster implements Recorded {
       blocks: read.flatMap(({ bytes }) => (bytes === undefined ? [] : [...readBlocks(bytes)])),
       missing: [...new Set(all.flatMap(({ id, bytes }) => (bytes === undefined ? [id] : [])))],
     }
-  }
-
-  /** How far the clocks of the others are ahead of a node's. Without an answer, they count as equal. */
-  async #clocksOf(node: string): Promise<Readonly<Record<string, { offsetMs: number } | null>>> {
-    const responses = await askAll<{ clocks: Record<string, { offsetMs: number } | null> }>(
-      this.#found,
-      '/status',
-    )
-    return answered(responses).find(({ id }) => id === node)?.answer.clocks ?? {}
   }
 
   /** Nodes that are down still have their files, which a launcher can read. */

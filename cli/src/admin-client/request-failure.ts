@@ -10,6 +10,8 @@ export interface RequestFacts {
   /** A node reported an unknown outcome, or an earlier request of the same command had one. */
   readonly isOutcomeUnknown?: boolean
   readonly isUnauthorized?: boolean
+  /** The token is valid, but lacks a role or a permission. */
+  readonly isForbidden?: boolean
   readonly isStateCorrupt?: boolean
 }
 

@@ -5,6 +5,7 @@ import { EventLog, readBlocks } from '@synod/runtime/host'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { clusterCommand } from '../config/command.ts'
 import { unfitType } from '../node/admin/message-type.ts'
+import { setPrincipal } from '../node/gateway/principal.ts'
 import { EventRing, type NodeEvent } from '../node/logging/event-ring.ts'
 import { Faults } from './faults/faults.ts'
 import { type ClusterView, launcherApp } from './http.ts'
@@ -37,6 +38,19 @@ function appWith(faults: Faults | undefined) {
   }
 }
 const post = (body: unknown): RequestInit => ({ method: 'POST', body: JSON.stringify(body) })
+
+test('[ND116] a viewer gets the recordings of a node without their values, and no unlisted route', async () => {
+  const app = launcherApp({ view: () => view, join: unused, faults: undefined, events: new EventRing() })
+  app.get('/api/later', c => c.text('a value'))
+  const paths = ['/api/recording?node=n1&file=kept', '/api/recording?node=n1&file=values', '/api/later']
+  const statusesOf = (role: 'viewer' | 'operator') => {
+    const incoming = { headers: {} }
+    setPrincipal(incoming.headers, { name: role, role })
+    return Promise.all(paths.map(async path => (await app.request(path, {}, { incoming })).status))
+  }
+  expect(await statusesOf('viewer')).toEqual([200, 403, 403])
+  expect(await statusesOf('operator')).toEqual([200, 200, 200])
+})
 
 describe("the launcher's API", () => {
   test.each<[unknown, number, string]>([

@@ -14,8 +14,10 @@ import { auditActions } from '../node/admin/audit-log.ts'
 import { askedEvents } from '../node/admin/event-query.ts'
 import { recordingName, sendExcerpt } from '../node/admin/recording.ts'
 import { jsonBody } from '../node/gateway/body.ts'
+import { principalIn } from '../node/gateway/http-request.ts'
 import { parse } from '../node/gateway/parse.ts'
 import { HttpProblem } from '../node/gateway/problem.ts'
+import { viewerRouteProblem } from '../node/gateway/viewer-access.ts'
 import type { EventRing } from '../node/logging/event-ring.ts'
 import type { Log } from '../node/logging/log.ts'
 import { exitCode, Failure } from '../process/failure.ts'
@@ -58,6 +60,10 @@ export interface LauncherPort extends WatchedCluster {
 
 export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
   const app = new Hono()
+  app.use(async (c, next) => {
+    const detail = viewerRouteProblem(principalIn(c), c.req.path)
+    return detail === undefined ? next() : problem(c, 403, detail)
+  })
   if (audit !== undefined) app.use(auditActions(audit))
   const onError = (c: Context) => problem(c, 413, `the request body must not exceed ${maxBodyBytes} bytes`)
   app.use(bodyLimit({ maxSize: maxBodyBytes, onError }))
@@ -101,7 +107,7 @@ function sendRecording(c: Context, launcher: LauncherPort): Response {
   const { data, nodes } = launcher.view()
   if (node === undefined) return sendExcerpt(c, (...part) => launcher.tape?.read(...part) ?? [])
   if (!nodes.some(({ id }) => id === node)) throw new HttpProblem(`there is no node ${node}`)
-  const name = recordingName(c.req.query('file') ?? 'tape')
+  const name = recordingName(c, 'tape')
   return sendExcerpt(c, (...part) => readRecording(join(data, node), name, ...part))
 }
 

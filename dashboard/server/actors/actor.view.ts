@@ -1,10 +1,8 @@
 /** One actor in full: its last messages, its state, its timers. Of the past, only messages are recorded. */
-import { answered, askAll, listActorTypes } from '@synod/cli'
-import { isApplication } from '@synod/cli/overview'
+import { answered, askAll } from '@synod/cli'
 import { z } from 'zod'
 import type { Cluster } from '../cluster/cluster.ts'
 import { secondBefore } from '../cluster/recorded.ts'
-import { mayHaveSecrets, redacted } from '../data/masks.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { type ActorRow, rowOf } from './actors.view.ts'
 import type { Message } from './node-work.ts'
@@ -68,11 +66,7 @@ export const rows = view({
     const { rows } = await inspect(cluster, query, true)
     if (rows === undefined)
       throw new Unreadable(503, `The disk of ${query.node} is too busy to read the stored rows.`)
-    if (!isApplication(await cluster.overview())) return rows
-    // These are truncated texts of the log and the store, in which a credential cannot be recognized.
-    const { types } = await listActorTypes(await cluster.running()).catch(unreadable)
-    if (!types.some(({ type }) => mayHaveSecrets(type))) return rows
-    return { ...rows, first: rows.first.map(({ key }) => ({ key, value: redacted })) }
+    return rows
   },
 })
 
@@ -82,7 +76,7 @@ async function inspect(cluster: Cluster, { node, type, name }: Query, withRows: 
   const responses = await askAll<Inspected>(
     { ...found, nodes: found.nodes.filter(({ id }) => id === node) },
     path,
-  )
+  ).catch(unreadable)
   const [one] = answered(responses)
   if (one === undefined) throw new Unreadable(503, `${node} is not responding.`)
   return one.answer

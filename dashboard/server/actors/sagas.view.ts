@@ -1,5 +1,5 @@
 /** The unfinished sagas of an application. */
-import { Failure, listLimits, listSagas } from '@synod/cli'
+import { Failure, factsOf, listLimits, listSagas } from '@synod/cli'
 import { z } from 'zod'
 import { Unreadable, view } from '../views/view.ts'
 
@@ -16,5 +16,7 @@ export const sagas = view({
 export const runIdSchema = z.strictObject({ type: z.string().max(100), key: z.string().max(1_000) })
 
 export function unreadable(error: unknown): never {
-  throw error instanceof Failure ? new Unreadable(503, error.message) : error
+  throw error instanceof Failure
+    ? new Unreadable(factsOf(error).isForbidden ? 403 : 503, error.message)
+    : error
 }

@@ -8,6 +8,7 @@ import {
   type ClusterView,
   type DashboardSettings,
   sendRequest,
+  viewerToken,
 } from '@synod/cli/edge'
 import type { ChecksView, Overview } from '@synod/cli/overview'
 import type { SavedRecording } from '../saved/saved-recording.ts'
@@ -21,6 +22,8 @@ const recordTimeoutMs = 10_000
 export class Cluster {
   /** The URL of the launcher's API. */
   readonly launcher: string | undefined
+  readonly role: 'viewer' | 'operator'
+  /** The built-in token of `role`. */
   readonly nodeToken: NodeToken
   /** The URL by which the command line finds this cluster. */
   readonly address: string
@@ -38,11 +41,20 @@ export class Cluster {
     { launcher, nodes }: Pick<DashboardSettings, 'launcher' | 'nodes'>,
     nodeToken: NodeToken,
     saved?: SavedRecording,
+    ofOperator?: Cluster,
   ) {
+    this.role = ofOperator === undefined ? 'operator' : 'viewer'
     this.saved = saved
     this.launcher = launcher
     this.nodeToken = nodeToken
     this.address = launcher ?? nodes[0]?.url ?? ''
+    if (ofOperator !== undefined) {
+      this.address = ofOperator.address
+      this.#nodes = ofOperator.#nodes
+      this.#proof = ofOperator.#proof
+      this.#observer = ofOperator.#observer
+      return
+    }
     this.#nodes = new Nodes(nodes, nodeToken)
     const get = (url: string, timeoutMs: number) => getJson(url, nodeToken(), timeoutMs)
     const download = (url: string, signal: AbortSignal) => sendRequest(url, { token: nodeToken(), signal })
@@ -58,6 +70,12 @@ export class Cluster {
       onNodes: addRoutes,
       ...(this.#proof && { proof: this.#proof }),
     })
+  }
+
+  /** The same cluster, read with the viewer token, so that the nodes decide what a viewer sees. It shares the polls. */
+  asViewer(): Cluster {
+    const token = (): string => viewerToken(this.nodeToken())
+    return new Cluster({ launcher: this.launcher, nodes: [] }, token, this.saved, this)
   }
 
   /** The current token. Code that outlives a request keeps `nodeToken` instead. */

@@ -6,6 +6,7 @@ import {
   callAny,
   Failure,
   type FoundCluster,
+  factsOf,
   findActors,
   keyspacesOf,
   listActors,
@@ -19,9 +20,8 @@ import { z } from 'zod'
 import { runSummaryIn } from '../actors/saga.ts'
 import { unreadable } from '../actors/sagas.view.ts'
 import { pollHeaders } from '../cluster/ask-node.ts'
-import { Unreadable, view } from '../views/view.ts'
+import { view } from '../views/view.ts'
 import { type FieldTable, fieldTable, truncate } from './fields.ts'
-import { isSecretIndex, maskOf, rowMasker } from './masks.ts'
 
 /** JSON as text, because the feed cannot carry `null`. */
 export interface Excerpt {
@@ -95,10 +95,9 @@ export const keys = view({
       return { ...fieldTable(entries), next: more ? entries.at(-1)?.key : undefined }
     }
     const { actors, next } = await listActors(found, { type: name, ...query }).catch(unreadable)
-    const mask = await maskOf(found, name)
     const rows = actors.map(({ key, state, isLiteral, collections }) => ({
       key,
-      value: mask(state),
+      value: state,
       hasTags: !isLiteral,
       collections,
       summary: runSummaryIn(name, key, state),
@@ -119,8 +118,9 @@ export const indexes = view({
       return { indexes: (await listIndexes(found, type)).indexes }
     } catch (error) {
       // The keys can still be listed, for example if only clients define the type.
-      if (error instanceof Failure) return { indexes: [], problem: error.message }
-      throw error
+      if (error instanceof Failure && !factsOf(error).isForbidden)
+        return { indexes: [], problem: error.message }
+      return unreadable(error)
     }
   },
 })
@@ -137,12 +137,8 @@ export const matches = view({
   async read(query, { cluster }) {
     const found = await cluster.running()
     const page = await findActors(found, { ...query, limit: maxRows.keys }).catch(unreadable)
-    // The cursor contains the index value of the last row.
-    if (page.next !== undefined && (await isSecretIndex(found, query.type, query.index).catch(unreadable)))
-      throw new Unreadable(400, 'An index of credentials cannot be paged: enter the whole value.')
-    const mask = await maskOf(found, query.type)
     return {
-      ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: mask(state), hasTags: true }))),
+      ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: state, hasTags: true }))),
       next: page.next,
       searched: page.values.map(value => preview(JSON.stringify(value))).join(' or '),
       unreadable: page.unreadable
@@ -181,7 +177,7 @@ export const storedActor = view({
     return {
       actor: {
         ...rest,
-        ...(state !== undefined && { state: indented((await maskOf(found, query.type))(state)) }),
+        ...(state !== undefined && { state: indented(state) }),
         counters: counters.map(({ name, value }) => ({ name, value: preview(JSON.stringify(value)) })),
         timers: timers.slice(0, maxRows.scheduled).map(({ schedule, ...timer }) => ({
           ...timer,
@@ -230,14 +226,7 @@ async function scan(
 ): Promise<Scanned> {
   const query = new URLSearchParams({ prefix, limit: String(limit), ...(after !== undefined && { after }) })
   const path = `/kv/${encodeURIComponent(keyspace)}?${query}`
-  const { entries, more } = (await callAny(found, path, { headers: pollHeaders }).catch(unreadable))
-    .body as Scanned
-  const mask = rowMasker(found)
-  const masked = entries.map(async entry => ({
-    ...entry,
-    value: await mask(keyspace, entry.key, entry.value),
-  }))
-  return { entries: await Promise.all(masked), more }
+  return (await callAny(found, path, { headers: pollHeaders }).catch(unreadable)).body as Scanned
 }
 
 function excerpt(text: string, maxLength: number): Excerpt {

@@ -8,7 +8,8 @@ import { feedLimits, ViewFeed } from './feed.ts'
 
 test('a page that watches as many views as it may can ask again for one of them', async () => {
   const server = createServer()
-  new ViewFeed(sourcesOf(new Cluster({ launcher: undefined, nodes: [] }, () => 'token'))).serve(server)
+  const sources = sourcesOf(new Cluster({ launcher: undefined, nodes: [] }, () => 'token'))
+  new ViewFeed(() => sources).serve(server)
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   const page = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`)
   onTestFinished(() => {

@@ -37,7 +37,7 @@ const requestSchema = z.union([
 const badRequest = 1008
 
 export class ViewFeed {
-  readonly #sources: Sources
+  readonly #sourcesOf: (request: IncomingMessage) => Sources
   readonly #watched = new Map<string, Watched>()
   /** By view. */
   readonly #turns = new Map(Object.keys(views).map(name => [name, new Turns(feedLimits.firstReads)]))
@@ -47,8 +47,9 @@ export class ViewFeed {
     maxPayload: feedLimits.requestBytes,
   })
 
-  constructor(sources: Sources) {
-    this.#sources = sources
+  /** `sourcesOf` returns those of the caller's role. */
+  constructor(sourcesOf: (request: IncomingMessage) => Sources) {
+    this.#sourcesOf = sourcesOf
   }
 
   /** Serves the upgrades of a server that has judged them. */
@@ -58,7 +59,7 @@ export class ViewFeed {
         socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
         return
       }
-      this.#sockets.handleUpgrade(request, socket, head, page => this.#open(page))
+      this.#sockets.handleUpgrade(request, socket, head, page => this.#open(page, this.#sourcesOf(request)))
     })
     setInterval(() => this.#beat(), beatMs).unref()
   }
@@ -67,10 +68,10 @@ export class ViewFeed {
     for (const page of this.#sockets.clients) if (page.bufferedAmount === 0) page.send('{}')
   }
 
-  #open(page: WebSocket): void {
+  #open(page: WebSocket, sources: Sources): void {
     const ends = new Map<number, () => void>()
     page.on('message', data => {
-      const problem = this.#hear(page, ends, String(data))
+      const problem = this.#hear(page, sources, ends, String(data))
       if (problem !== undefined) page.close(badRequest, problem.slice(0, 120))
     })
     // The socket closes by itself after an error.
@@ -81,7 +82,7 @@ export class ViewFeed {
   }
 
   /** Returns the reason why the page's message makes no sense. */
-  #hear(page: WebSocket, ends: Map<number, () => void>, text: string): string | undefined {
+  #hear(page: WebSocket, sources: Sources, ends: Map<number, () => void>, text: string): string | undefined {
     const request = requestSchema.safeParse(jsonIn(text))
     if (!request.success) return 'invalid feed request'
     if ('unwatch' in request.data) {
@@ -101,15 +102,15 @@ export class ViewFeed {
     const checked = view?.query.safeParse(query)
     // The other views of the page are still good.
     if (view === undefined) watcher.tell({ number: 0, problem: `unknown view ${name}` })
-    else if (checked?.success) ends.set(id, this.#watch(name, view, checked.data, watcher))
+    else if (checked?.success) ends.set(id, this.#watch(name, view, checked.data, sources, watcher))
     else watcher.tell({ number: 0, problem: `invalid query for view ${name}` })
     return undefined
   }
 
-  #watch(name: string, view: View, query: object, watcher: Watcher): () => void {
-    const key = `${name} ${JSON.stringify(query)}`
+  #watch(name: string, view: View, query: object, sources: Sources, watcher: Watcher): () => void {
+    const key = `${sources.cluster.role} ${name} ${JSON.stringify(query)}`
     const turns = this.#turns.get(name) ?? new Turns(feedLimits.firstReads)
-    const watched = this.#watched.get(key) ?? new Watched(view, query, this.#sources, turns)
+    const watched = this.#watched.get(key) ?? new Watched(view, query, sources, turns)
     this.#watched.set(key, watched)
     watched.add(watcher)
     return () => {

@@ -5,11 +5,17 @@ import type { Sources, View } from '../views/view.ts'
 import { Unreadable } from '../views/view.ts'
 import type { Turns } from './turns.ts'
 
+interface Problem {
+  readonly problem: string
+  /** The role may not read the view, so it is not tried again. */
+  readonly isForbidden?: true
+}
+
 export type News =
   | { readonly number: number; readonly value: Value }
   | { readonly number: number; readonly patch: Value }
   /** The view cannot be read now. The last value stays. */
-  | { readonly number: number; readonly problem: string }
+  | ({ readonly number: number } & Problem)
 
 export interface Watcher {
   /** Returns false if the watcher has not taken the news before. It gets a whole value later. */
@@ -29,7 +35,7 @@ export class Watched {
   /** Whether each watcher has the last value. */
   readonly #watchers = new Map<Watcher, boolean>()
   #value: Value | undefined
-  #problem: string | undefined
+  #problem: Problem | undefined
   #number = 0
   #timer: NodeJS.Timeout | undefined
   #isReading = false
@@ -48,7 +54,7 @@ export class Watched {
 
   add(watcher: Watcher): void {
     this.#watchers.set(watcher, this.#value !== undefined && this.#sendWholeValue(watcher))
-    if (this.#problem !== undefined) watcher.tell({ number: this.#number, problem: this.#problem })
+    if (this.#problem !== undefined) watcher.tell({ number: this.#number, ...this.#problem })
     if (this.#timer === undefined && !this.#isReading) void this.#begin()
   }
 
@@ -91,7 +97,7 @@ export class Watched {
 
   #everyMs(): number | undefined {
     const { everyMs } = this.#view
-    if (this.#problem !== undefined) return everyMs ?? tryAgainMs
+    if (this.#problem !== undefined) return this.#problem.isForbidden ? undefined : (everyMs ?? tryAgainMs)
     const { at = Number.POSITIVE_INFINITY }: { readonly at?: number } = this.#query
     const isOld = Date.now() - at > oldMoment.afterMs
     return everyMs !== undefined && isOld ? Math.max(everyMs, oldMoment.everyMs) : everyMs
@@ -121,9 +127,10 @@ export class Watched {
   #fail(error: unknown): void {
     const problem = errorMessage(error)
     if (!(error instanceof Unreadable)) logToStderr(`cannot read a view: ${problem}`)
-    if (problem === this.#problem) return
-    this.#problem = problem
+    if (problem === this.#problem?.problem) return
+    const isForbidden = error instanceof Unreadable && error.status === 403
+    this.#problem = { problem, ...(isForbidden && { isForbidden }) }
     this.#number += 1
-    for (const watcher of this.#watchers.keys()) watcher.tell({ number: this.#number, problem })
+    for (const watcher of this.#watchers.keys()) watcher.tell({ number: this.#number, ...this.#problem })
   }
 }

@@ -10,6 +10,8 @@ export interface SlotView {
   readonly chosen: boolean
   /** When it was proposed, by the leader's clock. 0 if it holds nothing. */
   readonly atMs: number
+  /** False for a viewer, whose commands have no lines. */
+  readonly hasValues: boolean
   readonly commands: readonly CommandView[]
   /** How many commands are left out. */
   readonly more: number
@@ -25,7 +27,8 @@ export const slot = view({
   isFinal: ({ chosen }: SlotView) => chosen,
   async read({ group, slot: number }, { cluster }): Promise<SlotView> {
     const found = await cluster.running()
-    const logs = await readLog(found, group, number, number, true)
+    const hasValues = cluster.role === 'operator'
+    const logs = await readLog(found, group, number, number, hasValues)
     const entries = logs.flatMap(({ slots }) => slots)
     const entry = entries.find(({ chosen }) => chosen) ?? entries[0]
     if (entry === undefined) {
@@ -42,6 +45,7 @@ export const slot = view({
     const request = tx === undefined ? undefined : await requestOf(found, tx, wallMs)
     return {
       chosen,
+      hasValues,
       atMs: wallMs,
       commands: commands.slice(0, maxCommands).map(commandView),
       more: Math.max(0, commands.length - maxCommands),

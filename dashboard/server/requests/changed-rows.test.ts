@@ -1,12 +1,9 @@
 import { expect, test } from 'vitest'
-import { rowMasker } from '../data/masks.ts'
 import { shownChanges } from './changed-rows.ts'
 
 const group = 'app.0'
-/** Without a member to ask, every string of Better Auth but the ID is masked. */
-const mask = rowMasker({ nodes: [], launcher: undefined, token: 'token' })
 
-test("the application's rows come first, with their fields and their place on the Data page", async () => {
+test("the application's rows come first, with their fields and their place on the Data page", () => {
   const changes = [
     { group, key: 'app/ann/synod.once/~live/1', field: 'state.result', before: null, after: 'private' },
     { group, key: 'app/7/payments' },
@@ -16,7 +13,7 @@ test("the application's rows come first, with their fields and their place on th
     { group, key: 'kv/a/b', before: 1, after: null },
   ]
   const row = { type: 'lots', key: 'acme/7' }
-  const shown = await shownChanges(changes, mask)
+  const shown = shownChanges(changes)
   expect(shown.map(({ group, key, ...rest }) => rest)).toEqual([
     { row, field: 'price', before: 1, after: 2 },
     { row, field: 'views', before: 3, after: 4 },
@@ -24,16 +21,5 @@ test("the application's rows come first, with their fields and their place on th
     { row: { keyspace: 'kv', key: 'a/b' }, before: 1, after: null },
     { row: { type: 'payments', key: '7' } },
     { row: { keyspace: 'app', key: 'ann/synod.once/~live/1' }, isInternal: true },
-  ])
-})
-
-test('the credentials of Better Auth are masked, also next to a value that was too long to record', async () => {
-  const changes = [
-    { group, key: 'app/1/auth.account', field: 'state.password', before: 'old hash', after: 'new hash' },
-    { group, key: 'app/2/auth.session', before: { state: { id: '2', token: 'secret' } } },
-  ]
-  expect(await shownChanges(changes, mask)).toMatchObject([
-    { field: 'password', before: '[redacted]', after: '[redacted]' },
-    { before: { state: { id: '2', token: '[redacted]' } } },
   ])
 })

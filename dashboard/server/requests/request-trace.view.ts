@@ -3,7 +3,6 @@ import { Failure, follow, recordedName } from '@synod/cli'
 import { z } from 'zod'
 import { type RequestTrace, requestTraceOf } from '../../shared/request-trace/request-trace.ts'
 import { around, maxDetailBytes, recordedBy } from '../cluster/recorded.ts'
-import { rowMasker } from '../data/masks.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { shownChanges } from './changed-rows.ts'
 
@@ -22,8 +21,10 @@ export const story = view({
         near: around(cluster, near),
         maxDetailBytes,
       })
-      const changes = await shownChanges(followed.trace.changes, rowMasker(await cluster.running()))
-      return { ...requestTraceOf(followed, Date.now()), changes }
+      const trace = requestTraceOf(followed, Date.now())
+      // A saved recording has no node that would withhold its values.
+      if (cluster.role === 'viewer') return { ...trace, changes: [], areValuesHidden: true }
+      return { ...trace, changes: shownChanges(followed.trace.changes) }
     } catch (error) {
       if (error instanceof Failure) throw new Unreadable(404, error.message)
       throw error

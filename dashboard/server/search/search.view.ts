@@ -76,7 +76,8 @@ async function actorsLike(text: string, { cluster }: Sources): Promise<SearchVie
   if (!isApplication(await cluster.overview())) return {}
   const running = await cluster.running()
   const { types } = await listActorTypes(running).catch(unreadable)
-  const queries = types.flatMap(({ type }) => {
+  const queries = types.flatMap(({ type, isForbidden }) => {
+    if (isForbidden) return []
     if (`${type}/`.startsWith(text)) return [{ type, prefix: '' }]
     const qualified = text.startsWith(`${type}/`) ? [{ type, prefix: text.slice(type.length + 1) }] : []
     return [...qualified, { type, prefix: text }]

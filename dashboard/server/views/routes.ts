@@ -29,7 +29,7 @@ export function viewRoutes(sources: Sources): Hono {
       return c.json(await view.read(query.data, sources))
     } catch (error) {
       if (!(error instanceof Unreadable)) throw error
-      const type = { 400: 'bad-request', 404: 'not-found', 503: 'unavailable' } as const
+      const type = { 400: 'bad-request', 403: 'forbidden', 404: 'not-found', 503: 'unavailable' } as const
       return problem(c, error.status, type[error.status], error.message)
     }
   })

@@ -57,9 +57,9 @@ export function view<Query extends object, Value extends object>(
 
 /** A reason that the page can show. */
 export class Unreadable extends Error {
-  readonly status: 400 | 404 | 503
+  readonly status: 400 | 403 | 404 | 503
 
-  constructor(status: 400 | 404 | 503, detail: string) {
+  constructor(status: Unreadable['status'], detail: string) {
     super(detail)
     this.status = status
   }

@@ -51,6 +51,8 @@ export interface RequestTrace extends Marks {
   readonly lines: readonly { readonly atMs: number; readonly text: string }[]
   /** Empty if nothing changed, or if no values were recorded. */
   readonly changes: readonly ShownChange[]
+  /** The reader is a viewer, who sees neither the changes nor the error. */
+  readonly areValuesHidden?: true
   /** Groups that committed, but whose changed values were not recorded. */
   readonly unkept: readonly string[]
   /** Nodes whose records are missing. */

@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react'
 import type { Seen as News } from '../feed/feed.ts'
 import { useSilence } from '../feed/index.ts'
-import { Loading, Problem } from './panel.tsx'
+import { Loading, Problem, Unavailable } from './panel.tsx'
 import { Sign } from './sign.tsx'
 
 interface Props<Value> {
@@ -14,7 +14,7 @@ interface Props<Value> {
 }
 
 export function ViewBoundary<Value>({
-  news: { value, problem },
+  news: { value, problem, isForbidden },
   reading,
   lines,
   children,
@@ -22,6 +22,7 @@ export function ViewBoundary<Value>({
   const silence = useSilence()
   if (value === undefined) {
     if (problem === undefined) return <Loading reading={reading} {...(lines !== undefined && { lines })} />
+    if (isForbidden) return <Unavailable title={`${problem.charAt(0).toUpperCase()}${problem.slice(1)}.`} />
     return <Problem title={problem}>Retrying every few seconds.</Problem>
   }
   const warning = silence === undefined ? problem : `Last update ${silence} s ago`

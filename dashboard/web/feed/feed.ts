@@ -9,6 +9,7 @@ export interface Seen<Kind> {
   readonly value?: Kind
   /** Why the view cannot be read now. The value is the last one. */
   readonly problem?: string
+  readonly isForbidden?: true
 }
 
 interface Watch {
@@ -26,6 +27,7 @@ interface News {
   readonly value?: Value
   readonly patch?: Value
   readonly problem?: string
+  readonly isForbidden?: true
 }
 
 const firstRetryMs = 250
@@ -117,7 +119,7 @@ export class FeedClient {
     if (this.#socket?.readyState === WebSocket.OPEN) this.#socket.send(JSON.stringify(message))
   }
 
-  #hear({ id, number = 0, value, patch, problem }: Partial<News>): void {
+  #hear({ id, number = 0, value, patch, problem, isForbidden }: Partial<News>): void {
     this.#heardAt = performance.now()
     if (this.#isLost) this.#look()
     const watch = id === undefined ? undefined : this.#byId.get(id)
@@ -127,7 +129,8 @@ export class FeedClient {
       return
     }
     const last = watch.seen.value
-    if (problem !== undefined) watch.seen = { ...(last && { value: last }), problem }
+    if (problem !== undefined)
+      watch.seen = { ...(last && { value: last }), problem, ...(isForbidden && { isForbidden }) }
     else if (value !== undefined) watch.seen = { value }
     else if (patch !== undefined) watch.seen = { value: patched(last ?? {}, patch) }
     watch.number = number

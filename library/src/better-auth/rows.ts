@@ -22,8 +22,6 @@ export interface RowLayout {
   readonly expiryColumn: string | undefined
   /** The values of the columns that a stored row lacks. */
   readonly defaults: Row
-  /** The columns that hold no credentials. */
-  readonly publicFields: readonly string[]
 }
 
 type RowMethods = {
@@ -37,7 +35,7 @@ export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => re
 /** Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
 
-export function rowActor({ type, indexes, expiryColumn, defaults, publicFields }: RowLayout): RowActor {
+export function rowActor({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor {
   const declarations = indexes.map(({ name, columns, isUnique }) => {
     const declaration = isFieldList(columns)
       ? columns.map(column => `${column}.${hashSuffix}`)
@@ -72,7 +70,7 @@ export function rowActor({ type, indexes, expiryColumn, defaults, publicFields }
       },
     },
   })
-  return external({ ...defined, publicFields })
+  return external(defined)
 }
 
 /**

@@ -61,18 +61,6 @@ const undeclaredReferences = [
   { name: 'deviceCode', field: 'userId', ownerNames: ['user'] },
 ] as const
 
-/** These fields hold credentials, but their schemas lack `returned: false`. */
-const undeclaredSecrets: Readonly<Record<string, readonly string[]>> = {
-  session: ['token'],
-  // The identifier contains the token of a magic link or a password reset.
-  verification: ['identifier', 'value'],
-  // It contains the path of a request, such as `/reset-password/TOKEN`.
-  rateLimit: ['key'],
-  apikey: ['key'],
-  jwks: ['privateKey'],
-  deviceCode: ['deviceCode', 'userCode'],
-}
-
 export function hasSerialIds(options: BetterAuthOptions): boolean {
   return options.advanced?.database?.generateId === 'serial'
 }
@@ -88,11 +76,11 @@ export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table>
     const indexes = indexesOf(model, undeclaredIndexes[name])
     const expiryColumn = expires(name, options) ? columnOf(model, 'expiresAt') : undefined
     const layout = {
+      // The nodes hide the types with this prefix from viewers.
       type: `auth.${model.modelName}`,
       indexes,
       expiryColumn,
       defaults: constantDefaults(model),
-      publicFields: publicColumns(model, undeclaredSecrets[name]),
     }
     return { name, model, indexes, actor: rowActor(layout) }
   })
@@ -115,14 +103,6 @@ export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table>
       },
     ]),
   )
-}
-
-/** The secret columns are not listed instead, because a row keeps a column that the schema has renamed or removed. */
-function publicColumns(model: Model, secrets: readonly string[] = []): string[] {
-  const fields = Object.keys(model.fields).filter(
-    field => model.fields[field]?.returned !== false && !secrets.includes(field),
-  )
-  return ['id', ...fields.map(field => columnOf(model, field))]
 }
 
 /** A unique column has no default for existing rows, because all of them would get the same value. */

@@ -29,6 +29,7 @@ import { principalIn } from '../gateway/http-request.ts'
 import type { GatewayNode } from '../gateway/node.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem, notFound, problem } from '../gateway/problem.ts'
+import { isViewer, rejectViewer } from '../gateway/viewer-access.ts'
 import { deleteKeyspace, putKeyspace } from '../keyspaces/keyspaces.ts'
 import type { LogLine } from '../logging/recent-lines.ts'
 import { currentMap } from '../members/directory.ts'
@@ -128,7 +129,7 @@ export function adminApp(options: AdminOptions): Hono {
   const { node } = options
   const app = new Hono().basePath('/admin')
   app.use(auditActions(options.log))
-  app.get('/status', c => json(c, statusOf(options)))
+  app.get('/status', c => json(c, { ...statusOf(options), role: principalIn(c)?.role }))
   app.get('/now', c => json(c, options.now()))
   app.get('/actors', c => json(c, actorRows(node, options.map())))
   app.get('/inspect/:type/:name', c => inspect(c, options))
@@ -145,7 +146,7 @@ export function adminApp(options: AdminOptions): Hono {
   app.get('/recording', c => {
     const dashboard = c.req.query('dashboard')
     // Other callers see this address in their error messages.
-    if (dashboard !== undefined && principalIn(c)?.role !== 'viewer') options.dashboard.report(dashboard)
+    if (dashboard !== undefined && !isViewer(principalIn(c))) options.dashboard.report(dashboard)
     return sendRecording(c, options.recordings)
   })
   app.get('/requests', async c => json(c, await findRequests(c, options.recordings)))
@@ -234,9 +235,17 @@ function statusOf({
   }
 }
 
+/** Whether the response includes the part that this parameter selects. By default it does, except for a viewer. */
+function wantsStorage(c: Context, parameter: string, what: string): boolean {
+  const given = c.req.query(parameter)
+  if (given === undefined) return !isViewer(principalIn(c))
+  if (given !== 'false') rejectViewer(principalIn(c), what)
+  return given !== 'false'
+}
+
 function inspect(c: Context, { node }: AdminOptions): Response {
   const id: ActorId = actorId(c.req.param('type') ?? '', c.req.param('name') ?? '')
-  const view = node.kernel?.inspect(id, c.req.query('rows') !== 'false')
+  const view = node.kernel?.inspect(id, wantsStorage(c, 'rows', 'the stored rows of runtime actors'))
   return view === undefined
     ? problem(c, 404, 'not-found', `no actor ${id} on node ${node.node}; see: synod actors`)
     : json(c, view)
@@ -314,24 +323,20 @@ async function askGroup(
     : problem(c, 503, 'unavailable', whyNot(answer))
 }
 
-/** For readers who look again and again: values may be large. */
+/** It lists the fields to keep, because any other one may hold a value. */
 function withoutValues(result: unknown): unknown {
   const log = result as GroupLog
   const slots = log.slots.map(slot => {
-    const commands = slot.commands.map(command => {
-      const given = command as Readonly<Record<string, unknown>>
-      const { operations: _operations, votes: _votes, rows: _rows, ...rest } = given
-      return rest
-    })
-    return { ...slot, commands }
+    const commands = slot.commands as readonly Readonly<Record<string, unknown>>[]
+    return { ...slot, commands: commands.map(({ type, tx }) => ({ type, tx })) }
   })
   return { ...log, slots }
 }
 
-/** By default the newest slots. `values=false` leaves out what their commands read and write. */
+/** By default the newest slots. `values=false` reduces each command to its type and transaction. */
 async function log(c: Context, options: AdminOptions): Promise<Response> {
   const [from, to] = [c.req.query('from'), c.req.query('to')]
-  const present = c.req.query('values') === 'false' ? withoutValues : undefined
+  const present = wantsStorage(c, 'values', 'the values in a replicated log') ? undefined : withoutValues
   if (from !== undefined || to !== undefined) {
     const first = wholeOr(from, 1)
     const last = Math.min(wholeOr(to, first + 99), first + maxSlots - 1)

@@ -10,8 +10,10 @@ import {
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
+import { principalIn } from '../gateway/http-request.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem } from '../gateway/problem.ts'
+import { rejectViewer } from '../gateway/viewer-access.ts'
 import { wholeOr } from './event-query.ts'
 
 /** As `Response` takes it, in Node.js and in browsers. */
@@ -20,6 +22,8 @@ type Body = ConstructorParameters<typeof Response>[0]
 export interface RecordingSource extends Pick<Recordings, 'read'> {
   readonly recorder: { isOn: boolean }
 }
+
+const withoutValues: readonly RecordingName[] = ['detail', 'requests', 'kept', 'tape']
 
 /** `PUT /admin/recording` with `{"on": false}` or `{"on": true}`: for measuring what recording costs. */
 export async function switchRecording(c: Context, { recorder }: RecordingSource): Promise<Response> {
@@ -30,7 +34,7 @@ export async function switchRecording(c: Context, { recorder }: RecordingSource)
 
 /** Query: `file` (default `kept`), and that of `sendExcerpt`. */
 export function sendRecording(c: Context, recordings: RecordingSource): Response {
-  const name = recordingName(c.req.query('file') ?? 'kept')
+  const name = recordingName(c, 'kept')
   return sendExcerpt(c, (fromMs, toMs, after) => recordings.read(name, fromMs, toMs, after))
 }
 
@@ -66,12 +70,15 @@ function positionOf(text: string | undefined): Position | undefined {
   throw new HttpProblem('after must be a block sequence number and a word count, such as 12:4500')
 }
 
-export function recordingName(name: string): RecordingName {
+/** The recording that the parameter `file` names. Throws `HttpProblem` if the caller may not read it. */
+export function recordingName(c: Context, fallback: RecordingName): RecordingName {
+  const name = c.req.query('file') ?? fallback
   const found = recordingNames.find(known => known === name)
   if (found === undefined) {
     throw new HttpProblem(
       `there is no recording ${JSON.stringify(name)}: file is one of ${recordingNames.join(', ')}`,
     )
   }
+  if (!withoutValues.includes(found)) rejectViewer(principalIn(c), 'recorded values')
   return found
 }

@@ -3,8 +3,10 @@ import type { Json } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
+import { principalIn } from '../gateway/http-request.ts'
 import { parse } from '../gateway/parse.ts'
 import { notFound } from '../gateway/problem.ts'
+import { rejectViewerOfType } from '../gateway/viewer-access.ts'
 import type { Log } from '../logging/log.ts'
 import { type QueueAdmin, queueRoutes } from './queues.ts'
 import {
@@ -117,7 +119,11 @@ export function runRoutes({ sagas, log }: RunRoutePorts): Hono {
   }
   const app = new Hono()
   app.get('/', c => c.json(admin().list(parse(querySchema, c.req.query()))))
-  app.get('/status', async c => c.json<object>(await status(parse(idSchema, c.req.query()))))
+  app.get('/status', async c => {
+    const id = parse(idSchema, c.req.query())
+    rejectViewerOfType(principalIn(c), id.type)
+    return c.json<object>(await status(id))
+  })
   app.get('/runs', async c => c.json<object>(await admin().runs(parse(runsSchema, c.req.query()))))
   app.route(
     '/queues',
@@ -127,6 +133,7 @@ export function runRoutes({ sagas, log }: RunRoutePorts): Hono {
   app.get('/workers', c => c.json<WorkerList>({ workers: admin().workers() }))
   app.get('/history', async c => {
     const query = parse(historySchema, c.req.query())
+    rejectViewerOfType(principalIn(c), query.type)
     const page = await admin().history(query)
     // An unknown run has an empty history too.
     if (page.steps.length === 0) await status(query)

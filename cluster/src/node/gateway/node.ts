@@ -2,6 +2,7 @@
 
 import {
   coordinatorType,
+  indexedKeyspace,
   type SessionAnswer,
   type SessionRequest,
   type ShardMap,
@@ -17,6 +18,7 @@ import { keyspacesOf, missingPermission } from './permissions.ts'
 import { scopeOf } from './principal.ts'
 import { forbidden } from './problem.ts'
 import type { OpenRequest, RequestRecorder } from './request-recorder.ts'
+import { isViewer, rejectViewer } from './viewer-access.ts'
 
 export interface GatewayNode {
   readonly node: NodeId
@@ -100,6 +102,10 @@ export function requestOfActor<Result>(
   if (missing !== undefined) {
     if (open?.principal) open.principal.missingPermission = missing
     throw forbidden(missing)
+  }
+  if (type === sessionType && isViewer(open?.principal)) {
+    if (keyspacesOf(request as SessionRequest).includes(indexedKeyspace))
+      rejectViewer(open?.principal, `the raw rows of the keyspace ${indexedKeyspace}`)
   }
   // [ND74] Half of the deadline remains for the request itself.
   const renewed = node.fence?.whenRenewed?.(request.deadlineMs / 2)

@@ -4,7 +4,9 @@ import type { Agent } from 'node:https'
 import { getRequestListener } from '@hono/node-server'
 import { errorMessage } from '@synod/runtime/errors'
 import { brokenRequest, notHttp } from '../gateway/broken-request.ts'
+import { principalOf } from '../gateway/principal.ts'
 import { type ProblemType, problemText } from '../gateway/problem.ts'
+import { viewerRouteProblem } from '../gateway/viewer-access.ts'
 import type { NoteRequestEnd } from '../metrics/node-metrics.ts'
 import type { TlsStatus } from '../metrics/tls-metrics.ts'
 import { Access, type AccessSettings, type Audience, type Caller, isAdmin } from './auth/access.ts'
@@ -68,7 +70,7 @@ export function createNodeServer(
 ): NodeServer {
   const access = new Access(settings)
   const denied = (caller: Caller): Refusal | undefined =>
-    access.check(caller, audienceOf(caller, access.isClosed))
+    access.check(caller, audienceOf(caller, access.isClosed)) ?? deniedToViewer(caller)
   const insecure = (request: IncomingMessage): Refusal | undefined =>
     tls?.credentials && tlsRejection(tls.credentials, request.socket, pathOf(request) === meshPath)
   let fetch: Fetch = request => starting(node, new URL(request.url).pathname)
@@ -168,6 +170,11 @@ function audienceOf(caller: Caller, isClosed: boolean): Audience {
   if (path === '/metrics') return 'metrics'
   if (open === 'everybody' && isShopPath(path)) return 'shop'
   return isAdmin(path) ? 'admins' : 'clients'
+}
+
+function deniedToViewer(caller: Caller): Refusal | undefined {
+  const detail = viewerRouteProblem(principalOf(caller), caller.path)
+  return detail === undefined ? undefined : { status: 403, detail }
 }
 
 const unused: Required<ServeOptions> = {

@@ -58,7 +58,16 @@ const structured = z.looseObject({
 
 function parseLine(line: string): LogLine {
   try {
-    const { time, level, msg, err, node: _node, ...rest } = structured.parse(JSON.parse(line))
+    // The `parameters` of an audit entry quote a request body, which may be a row of credentials.
+    const {
+      time,
+      level,
+      msg,
+      err,
+      node: _node,
+      parameters: _body,
+      ...rest
+    } = structured.parse(JSON.parse(line))
     const fields = Object.entries({ ...rest, ...(err && { error: err.message }) }).map(
       ([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
     )

@@ -19,6 +19,8 @@ export interface TypeList {
     readonly isLowerBound?: true
     /** It is a job, saga or workflow. */
     readonly hasRuns?: true
+    /** The caller is a viewer, who cannot read this type. */
+    readonly isForbidden?: true
   }[]
   /** Whether types were omitted because of the limit. */
   readonly more: boolean
@@ -89,8 +91,6 @@ export interface IndexList {
     /** Absent if a function computes the value. */
     readonly fields?: readonly string[] | undefined
   }[]
-  /** The fields that hold no credentials, or null if that is true of all. Earlier releases omit it. */
-  readonly publicFields?: readonly string[] | null
 }
 
 export interface IndexQuery extends Paging {

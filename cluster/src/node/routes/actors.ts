@@ -15,6 +15,7 @@ import { hasPermission } from '../gateway/permissions.ts'
 import { scopeOf } from '../gateway/principal.ts'
 import { forbidden, unavailable } from '../gateway/problem.ts'
 import type { Route } from '../gateway/route.ts'
+import { isSecretType, isViewer, rejectViewerOfType } from '../gateway/viewer-access.ts'
 import {
   type ActorDetails,
   type ActorList,
@@ -82,15 +83,18 @@ export function actorRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly
 }
 
 function readRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[] {
-  const reading = <Query>(
+  const reading = <Query extends { readonly type?: string }>(
     schema: z.ZodType<Query>,
-    read: (service: ActorService, query: Query) => Promise<object>,
+    read: (service: ActorService, query: Query, c: Context) => Promise<object>,
   ): Pick<Route, 'method' | 'tag' | 'query' | 'handle'> => ({
     method: 'GET',
     tag: actorTag,
     query: (jsonSchemaOf(schema).properties ?? {}) as Record<string, object>,
     async handle(c) {
-      const body = await read(authorize(c, ports, 'read'), parse(schema, c.req.query()))
+      const service = authorize(c, ports, 'read')
+      const query = parse(schema, c.req.query())
+      if (query.type !== undefined) rejectViewerOfType(principalIn(c), query.type)
+      const body = await read(service, query, c)
       return readResponse(c, node, sizeOf(body as Json, Number.POSITIVE_INFINITY), () => c.json(body))
     },
   })
@@ -98,7 +102,7 @@ function readRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[]
   const undefinedType = { 404: 'This member does not define the actor type.' }
   return [
     {
-      ...reading(z.strictObject({}), service => service.types()),
+      ...reading(z.strictObject({}), (service, _, c) => typesFor(service, c)),
       path: '/app/types',
       operationId: 'listActorTypes',
       summary: 'Count the stored actors of each type',
@@ -146,6 +150,13 @@ function readRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[]
       answers: { 200: 'One page of entries. It is empty for an unknown collection.', ...invalid },
     },
   ]
+}
+
+async function typesFor(service: ActorService, c: Context): Promise<TypeList> {
+  const list = await service.types()
+  if (!isViewer(principalIn(c))) return list
+  const types = list.types.map(one => (isSecretType(one.type) ? { ...one, isForbidden: true as const } : one))
+  return { ...list, types }
 }
 
 function callRoutes(ports: ActorRoutePorts): readonly Route[] {

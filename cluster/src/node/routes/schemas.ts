@@ -93,19 +93,21 @@ const stateFields = {
 
 export const actorResponses = {
   types: record({
-    types: listOf(record({ type: string, count: integer }, { isLowerBound: boolean, hasRuns: boolean })),
+    types: listOf(
+      record(
+        { type: string, count: integer },
+        { isLowerBound: boolean, hasRuns: boolean, isForbidden: boolean },
+      ),
+    ),
     more: boolean,
   }),
   list: record({ actors: listOf(record(actorFields, stateFields)) }, { next }),
   get: record({ ...actorFields, counters: listOf(record({ name: string, value })) }, stateFields),
-  indexes: record(
-    {
-      indexes: listOf(
-        record({ name: string, isUnique: boolean, isMultiEntry: boolean }, { fields: listOf(string) }),
-      ),
-    },
-    { publicFields: { type: ['array', 'null'], items: string } },
-  ),
+  indexes: record({
+    indexes: listOf(
+      record({ name: string, isUnique: boolean, isMultiEntry: boolean }, { fields: listOf(string) }),
+    ),
+  }),
   find: record(
     {
       values: described(listOf(value), 'The index values that were searched for.'),

@@ -35,7 +35,7 @@ export function readHandle(handle: string, principal?: Principal): Handle {
   if (scope !== undefined) {
     const [given, expected] = [Buffer.from(handle), Buffer.from(signed(text, principal))]
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) {
-      const detail = `this transaction ID was not issued to token ${scope.name}; use the token that ran the transaction, or a viewer token`
+      const detail = `this transaction ID was not issued to token ${scope.name}; use the token that ran the transaction, or an operator token`
       throw forbidden(detail)
     }
   }

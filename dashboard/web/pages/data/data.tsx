@@ -69,7 +69,8 @@ function SourceItem({ of, name, children }: Source & { readonly children: ReactN
 
 function Types({ selectsFirst }: SourcesProps): ReactNode {
   const news = useView('actorTypes')
-  const [largest] = news.value?.types.toSorted((one, other) => other.count - one.count) ?? []
+  const readable = news.value?.types.filter(({ isForbidden }) => !isForbidden) ?? []
+  const [largest] = readable.toSorted((one, other) => other.count - one.count)
   useDefault('type', selectsFirst ? largest?.type : undefined)
   const { runTypes = [] } = news.value ?? {}
   const item = ({ type, count, isLowerBound }: ValueOf<'actorTypes'>['types'][number]): ReactNode => (

@@ -50,8 +50,9 @@ export function SlotDetail(props: Props): ReactNode {
   )
 }
 
-function Commands({ view: { commands, more } }: { readonly view: SlotView }): ReactNode {
+function Commands({ view: { commands, more, hasValues } }: { readonly view: SlotView }): ReactNode {
   if (commands.length === 0) return <p className="text-ink2">No-op: a new leader filled a gap in the log.</p>
+  if (!hasValues) return <p className="text-ink2">The keys and values of a slot require the operator role.</p>
   return (
     <div className="min-w-0">
       {commands.map(({ type, tx, lines, more }, place) => (

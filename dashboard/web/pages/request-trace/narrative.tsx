@@ -78,8 +78,11 @@ function LatencyBreakdown({ trace: { spent, tookMs } }: { readonly trace: Reques
   )
 }
 
-function Changes({ trace: { changes, unkept, isComplete } }: { readonly trace: RequestTrace }): ReactNode {
+function Changes({ trace }: { readonly trace: RequestTrace }): ReactNode {
+  const { changes, unkept, isComplete, areValuesHidden } = trace
   const { past } = useTimeline()
+  if (areValuesHidden)
+    return <p className="text-ink3">Changed values and errors require the operator role.</p>
   const isPartial = isComplete && unkept.length > 0
   if (changes.length === 0 && !isPartial) return null
   return (

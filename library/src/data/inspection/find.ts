@@ -38,7 +38,7 @@ export function listIndexes(actor: Actor): IndexList {
     const { isUnique, isMultiEntry, fields } = declaredIndex(actor, name)
     return { name, isUnique, isMultiEntry, fields: fields?.map(field => field.replace(`.${hashSuffix}`, '')) }
   })
-  return { indexes, publicFields: actor.publicFields ?? null }
+  return { indexes }
 }
 
 export async function findActors(

@@ -166,8 +166,7 @@ function actorService(app: AdminApp): ActorService {
       const detail = `${name.type} ${name.key} is not stored: the actor has its initial state, or the type or key is misspelled`
       throw new HttpProblem(detail, 404, 'not-found')
     },
-    indexes: async type =>
-      registry.runTypes.has(type) ? { indexes: [], publicFields: null } : listIndexes(definitionOf(type)),
+    indexes: async type => (registry.runTypes.has(type) ? { indexes: [] } : listIndexes(definitionOf(type))),
     find: query => read(app, caller => findActors(ports, definitionOf(query.type), query, caller)),
     entries: ({ type, key, collection: field, after, ...options }) =>
       read(app, async caller => {

@@ -217,8 +217,6 @@ export interface Actor<
   readonly hasExternalSchema?: true
   /** With an external schema: the top-level field that stores each field of that schema (SC14). @internal */
   readonly columns?: Readonly<Record<string, string>>
-  /** If present, other fields may hold credentials, and the dashboard masks them. @internal */
-  readonly publicFields?: readonly string[]
   /** Deletes the actors that belong to an erased tenant, but have other keys. It receives the application. @internal */
   readonly eraseDependents?: (app: never, tenant: string) => Promise<void>
   /** Only in the copy of a definition that one process uses (SC3). @internal */
