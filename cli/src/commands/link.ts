@@ -31,12 +31,11 @@ interface Options extends TokenOptions {
 }
 
 const may: Readonly<Record<Role, string>> = {
-  viewer: 'access to all data and read-only administration',
+  viewer: 'read-only access (without credentials and backups)',
   operator: 'full access',
 }
 
-const roleHelp =
-  'viewer: read-only administration, but can download backups and write through the data API; operator: full access'
+const roleHelp = 'viewer: read-only, without credentials and backups; operator: full access'
 
 export const link: CommandDefinition = {
   examples: ['link', 'link --role viewer', 'link --address https://synod.example.org'],

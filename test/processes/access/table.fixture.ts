@@ -224,6 +224,11 @@ function isLetIn(
 /** A viewer may watch the cluster by a socket. The one of clients takes writes. */
 const changes = (route: string) => !/^(GET|OPTIONS|UPGRADE \/api\/feed)\b/.test(route)
 
+/** Reads that can return credentials, and one that stands for any unlisted route. */
+const notForViewers: readonly string[] = routesIn(
+  'GET /admin/backup  GET /admin/token-table  GET /tx/:id  GET /payments/a',
+)
+
 /** The routes on which the servers from port `base` treat the caller differently from the table. */
 export async function violations(base: number, caller: Caller): Promise<string[]> {
   const [openShop, clients, readers, admins] = caller.may
@@ -232,7 +237,8 @@ export async function violations(base: number, caller: Caller): Promise<string[]
     await Promise.all(
       routesIn(routes).map(async route => {
         const isIn = await isLetIn(base + at, route, caller, below, at >= 5)
-        const expected = may === 'all' || (may === 'look' && !changes(route))
+        const expected =
+          may === 'all' || (may === 'look' && !changes(route) && !notForViewers.includes(route))
         if (isIn !== expected) wrong.push(`${serverNames[at]}: ${route}`)
       }),
     )

@@ -9,7 +9,7 @@ import { type ProblemType, problemText } from '../gateway/problem.ts'
 import { viewerRouteProblem } from '../gateway/viewer-access.ts'
 import type { NoteRequestEnd } from '../metrics/node-metrics.ts'
 import type { TlsStatus } from '../metrics/tls-metrics.ts'
-import { Access, type AccessSettings, type Audience, type Caller, isAdmin } from './auth/access.ts'
+import { Access, type AccessSettings, type Audience, type Caller, isAdmin, isRead } from './auth/access.ts'
 import { createHttpServer } from './http-server.ts'
 import { listenWide } from './listen.ts'
 import { addressedNode, type Relay } from './relay.ts'
@@ -173,6 +173,8 @@ function audienceOf(caller: Caller, isClosed: boolean): Audience {
 }
 
 function deniedToViewer(caller: Caller): Refusal | undefined {
+  // The only writes that the gate admits for a viewer are those of the open shop.
+  if (!isRead(caller.method)) return undefined
   const detail = viewerRouteProblem(principalOf(caller), caller.path)
   return detail === undefined ? undefined : { status: 403, detail }
 }

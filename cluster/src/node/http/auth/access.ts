@@ -228,7 +228,7 @@ function lacksPort({ headers: { origin = '', host = '' } }: Caller): boolean {
 
 const isSame = (one: Buffer, other: Buffer) => one.length === other.length && timingSafeEqual(one, other)
 
-const isRead = (method: string) => method === 'GET' || method === 'HEAD' || method === 'OPTIONS'
+export const isRead = (method: string) => method === 'GET' || method === 'HEAD' || method === 'OPTIONS'
 
 /** The socket of clients takes writes, too. */
 function changes({ method, headers }: Caller, audience: Audience): boolean {

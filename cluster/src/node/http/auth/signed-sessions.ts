@@ -5,7 +5,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 
 export const roles = ['viewer', 'operator'] as const
-/** `viewer`: sees everything and changes nothing. */
+/** `viewer`: sees everything except credentials, and changes nothing. */
 export type Role = (typeof roles)[number]
 /** A link is not valid as a cookie: one that is found later, in a chat or a log, must not grant access. */
 type Use = 'link' | 'cookie'
