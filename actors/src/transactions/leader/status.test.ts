@@ -33,3 +33,16 @@ test('the status tells how much of a number undecided adds may take', () => {
     promised: [{ item: 'kv/a', value: null, down: -5, up: 4, count: 3 }],
   })
 })
+
+test('[ND115] the status names the type of an index that a transaction waits for, and not the value', () => {
+  const bench = leaderBench()
+  const ranges = [{ type: 'sessions', index: 7, from: 'a-token', to: 'a-token~', position: 0 }]
+  const check = { op: 'check', keyspace: 'kv', key: 'a', version: 0, ranges } as const
+  bench.message(leaderOf('kv.1'), prepareOf('p:1', [put('a', 1)], 1))
+  bench.applyAll()
+  bench.message(leaderOf('kv.1'), prepareOf('p:2', [check], 2))
+  bench.request({ type: 'transactions' })
+  expect(bench.takeReplies()[0]?.result).toMatchObject({
+    waiting: [{ items: ['kv/a', 'an index of kv/sessions'] }],
+  })
+})

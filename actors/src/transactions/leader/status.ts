@@ -1,7 +1,7 @@
 /** Lists the current transactions of a group, for operators. */
 
 import type { Figures, Json } from '@synod/runtime/protocol'
-import type { LockRequest } from '../../concurrency/lock-modes.ts'
+import { isIndexLock, type LockRequest } from '../../concurrency/lock-modes.ts'
 import { conflicting } from '../../concurrency/lock-table.ts'
 import type { Age } from '../../concurrency/waiting.ts'
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
@@ -84,7 +84,7 @@ export function statusOf({ state, seat }: Turn): TransactionsStatus {
   const waiting = first(state.queue.waiters.values()).map(({ tx, request, arrivedAt }, at) => ({
     tx,
     holders: at < shownWaiters ? holdersOf(state, request, tx) : [],
-    items: [...request.items.keys(), ...request.prefixes.map(prefix => `${prefix}*`)],
+    items: [...request.items.keys(), ...request.prefixes.map(rangeName)],
     waitedMs: state.nowMs - arrivedAt,
   }))
   const prepared = [...state.shares.values()].filter(share => share.phase === 'prepared')
@@ -99,6 +99,11 @@ export function statusOf({ state, seat }: Turn): TransactionsStatus {
   })
   const promised = promises({ state, seat })
   return { type: 'transactions', group: seat.group, running, waiting, promised, inDoubt, unfinished }
+}
+
+/** The name of a lock on an index ends with the indexed value, which may be a credential. Viewers and recordings get this status. */
+function rangeName(prefix: string): string {
+  return isIndexLock(prefix) ? `an index of ${prefix.slice(1).split('/', 2).join('/')}` : `${prefix}*`
 }
 
 /** Without those within a range, because finding them means looking at all locks. */
