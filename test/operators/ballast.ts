@@ -2,9 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { asOwner } from '../as-owner.fixture.ts'
 import { until } from '../processes/cluster.fixture.ts'
-import { send, type Target } from '../processes/counted-load.fixture.ts'
+import { fetchFrom, send, type Target } from '../processes/counted-load.fixture.ts'
 import { diskBytes } from './constraints.ts'
 
 /** Sorts after the keys of the ballast, and before those of the workload. */
@@ -53,7 +52,7 @@ export async function fillDisks(target: Target): Promise<void> {
 }
 
 function put(target: Target, row: number): Promise<Response> {
-  return asOwner(target.url(row) + pathOf(row), { method: 'PUT', body: JSON.stringify(contentOf(row)) })
+  return fetchFrom(target, row, pathOf(row), { method: 'PUT', body: JSON.stringify(contentOf(row)) })
 }
 
 export async function checkBallast(target: Target): Promise<void> {

@@ -62,6 +62,11 @@ export class Deployment {
     return this.#nodes.folder
   }
 
+  /** Every node accepts it, also during a rotation of the secret. */
+  token(): string {
+    return this.credentials.operatorToken
+  }
+
   /** By name, or round-robin by number. */
   url(node: string | number): string {
     const ids = [...this.#inService]

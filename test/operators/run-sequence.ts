@@ -32,7 +32,11 @@ export async function runSequence(steps: readonly Step[], options: DeploymentOpt
   let cluster = new Deployment(model, options)
   const { folder } = cluster
   const folders = [folder]
-  const workload = new Workload({ url: node => cluster.url(node), mayBeFull: options.isConstrained })
+  const workload = new Workload({
+    url: node => cluster.url(node),
+    token: () => cluster.token(),
+    mayBeFull: options.isConstrained,
+  })
   // Expires before the test's timeout, so that a hanging command also gets a report and leaves no nodes running.
   const deadline = AbortSignal.timeout(testTimeoutMsOf(steps) - 60_000)
   const expired = once(deadline, 'abort')

@@ -12,6 +12,14 @@ import { inParallel } from './shop.fixture.ts'
 export interface Target extends Pick<RealCluster, 'url'> {
   /** Whether `send` also retries a 507. A small disk rejects writes for a while after fast growth (FU6). */
   readonly mayBeFull?: boolean | undefined
+  /** For nodes behind a proxy, whose token cannot be found by their URL. */
+  token?(): string
+}
+
+export function fetchFrom(target: Target, node: number, path: string, init: RequestInit): Promise<Response> {
+  const headers = new Headers(init.headers)
+  if (target.token !== undefined) headers.set('Authorization', `Bearer ${target.token()}`)
+  return asOwner(target.url(node) + path, { ...init, headers })
 }
 
 const clients = 3
@@ -131,7 +139,7 @@ export async function send<Body>(
   let node = firstNode
   let last = { status: 0, text: '', isJson: false }
   await until(`${path} gets a definite response`, async () => {
-    const response = await asOwner(cluster.url(node++) + path, init)
+    const response = await fetchFrom(cluster, node++, path, init)
     const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
     last = { status: response.status, text: await response.text(), isJson }
     assert.ok(last.status !== 503 && last.status !== 504, last.text)
