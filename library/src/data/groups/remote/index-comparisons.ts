@@ -3,6 +3,7 @@
  * function omits from its range, so this finds an edit for which the application has not declared another version.
  */
 import { Unavailable } from '@synod/cluster/client/errors.ts'
+import { getOrCreate } from '@synod/runtime/protocol'
 import type { Actor } from '../../model/actors/definition.ts'
 import type { Caller, Environment } from '../../model/environment.ts'
 import { noteComparison } from '../../model/indexes/differences.ts'
@@ -11,12 +12,8 @@ import { positionsIn } from '../../model/indexes/index-values.ts'
 import type { NamedIndex } from '../../replica/indexes.ts'
 import type { Group } from '../groups.ts'
 import type { Received, RemoteClient } from './client.ts'
+import { comparisonLimits, noteAgreement, textHashOf } from './compared-rows.ts'
 import { type IndexedRow, indexId, type QueryOf } from './protocol.ts'
-
-/** The rows that a process compares before it uses a member's index, in each group. */
-const comparisonLimits = { rows: 1_000 }
-/** Every start or reload of a member adds some. */
-const maxResults = 1_000
 
 /** A response that an index has served. */
 export interface Served extends Pick<Received<QueryOf<'page'>>, 'member'> {
@@ -53,48 +50,77 @@ export class IndexComparisons {
     caller: Caller,
   ): Promise<boolean | undefined> {
     if (served.definitionId === undefined) return true
-    const results = this.#resultsOf(index.actor)
-    const key = keyOf(group, index, served)
-    const result = results.get(key) ?? this.#compare(group, index, served)
-    results.set(key, result)
-    const isSame = await result
-    if (isSame !== undefined) return this.#note(index, isSame)
-    if (results.get(key) === result) results.delete(key)
+    const result = this.#resultOf(group, index, served)
+    const isSame = typeof result === 'boolean' ? result : await this.#awaitResult(result, caller)
+    if (isSame !== undefined) return this.#note(group, index, isSame)
     if (this.#environment.nowMs() < caller.dueAt) return undefined
     throw new Unavailable(
-      `the index ${index.index} of ${index.actor.type} could not be compared with that of ${served.member} in time; no changes were applied`,
+      `the index ${index.index} of ${index.actor.type} is being compared with that of ${served.member} (an entry in indexIds avoids this wait); no changes were applied: retry later`,
     )
+  }
+
+  /** The comparison outlasts the deadline of a caller, because a large type needs longer. */
+  #awaitResult(result: Promise<boolean | undefined>, { dueAt }: Caller): Promise<boolean | undefined> {
+    if (!Number.isFinite(dueAt)) return result
+    const { promise, resolve } = Promise.withResolvers<undefined>()
+    const cancel = this.#environment.schedule(Math.max(0, dueAt - this.#environment.nowMs()), () =>
+      resolve(undefined),
+    )
+    return Promise.race([result, promise]).finally(cancel)
   }
 
   /** For a response that has shown a difference itself. Later ones of that definition are not used either. */
   reject(group: Group, index: NamedIndex, served: Served): void {
     if (served.definitionId === undefined) return
-    this.#resultsOf(index.actor).set(keyOf(group, index, served), this.#note(index, false))
+    this.#resultsOf(index.actor).set(keyOf(group, index, served), this.#note(group, index, false))
   }
 
-  #note({ actor, index }: NamedIndex, isSame: boolean): boolean {
-    noteComparison(actor, index, isSame, () => this.#environment.unique())
+  #resultOf(group: Group, index: NamedIndex, served: Served): Result {
+    const results = this.#resultsOf(index.actor)
+    const key = keyOf(group, index, served)
+    return getOrCreate(results, key, () => {
+      const settle = (isSame?: boolean): void => {
+        if (results.get(key) !== result) return
+        if (isSame === undefined) results.delete(key)
+        else results.set(key, isSame)
+      }
+      const result = this.#compare(group, index, served)
+      // The callers that still wait receive an error through `result`.
+      result.then(settle, () => settle())
+      return result
+    })
+  }
+
+  #note(group: Group, { actor, index }: NamedIndex, isSame: boolean): boolean {
+    noteComparison(actor, index, group.name, isSame, () => this.#environment.unique())
     return isSame
   }
 
   #resultsOf(actor: Actor): Map<string, Result> {
     const known = this.#results.get(actor)
-    const results = known !== undefined && known.size < maxResults ? known : new Map()
+    const results = known !== undefined && known.size < comparisonLimits.remembered ? known : new Map()
     this.#results.set(actor, results)
     return results
   }
 
+  /** [OQ60] The first page is always compared, because equal texts can call different helpers. */
   async #compare(group: Group, index: NamedIndex, served: Served): Promise<boolean | undefined> {
+    const textHash = textHashOf(index)
     const query = {
       type: 'indexedRows',
       index: indexId(index.actor, index.index),
-      after: undefined,
       limit: comparisonLimits.rows,
+      agreed: { textHash, definitionId: served.definitionId },
       point: 0,
     } as const
-    const response = await this.#members.round(group, query, { prefer: served.member })
-    if (response === undefined || response.definitionId !== served.definitionId) return undefined
-    return !response.items.some(row => differsFrom(index, row))
+    for (let after: string | undefined; ; ) {
+      const response = await this.#members.round(group, { ...query, after }, { prefer: served.member })
+      if (response === undefined || response.definitionId !== served.definitionId) return undefined
+      const { items, more, textHash: other = textHash } = response
+      if (items.some(row => differsFrom(index, row))) return false
+      if (!more || other === textHash) return true
+      after = noteAgreement(group, index, other, (items.at(-1) as IndexedRow).row)
+    }
   }
 }
 

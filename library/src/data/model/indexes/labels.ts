@@ -106,7 +106,7 @@ function addConstraintLabels(
   const start = labels.length
   const add = (label: number): unknown => labels.includes(label, start) || labels.push(label)
   const addChecked = (owner: Actor, name: string): void => {
-    if (isUnconverted(owner, name, row) || differenceOf(owner, name)?.isFromMembers) return
+    if (isUnconverted(owner, name, row) || differenceOf(owner, name)?.groups.size) return
     const { general, withDefaults } = checkLabels(owner, name)
     const fields = fieldIndexOf(owner, name)
     add(withDefaults)
