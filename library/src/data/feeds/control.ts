@@ -2,7 +2,6 @@
 import { feedMarkPrefix, feedRecordKey, feedShards, type Operation } from '@synod/actors'
 import { DefiniteError } from '@synod/cluster/client/errors.ts'
 import { isConflict } from '@synod/cluster/client/optimistic-retry.ts'
-import { supports } from '@synod/runtime/protocol'
 import { latestError } from '../../runs/journal/phase.ts'
 import { type DeletionPorts, deleteRuns } from '../../runs/worker/deletion.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -11,7 +10,7 @@ import type { ListPorts } from '../queries/sources.ts'
 import { maxFeedBatch } from '../replica/feed-marks.ts'
 import { checkFeedName } from './model/definition.ts'
 import { feedJobKey, feedJobType } from './model/format.ts'
-import { feedNames, loadingRecord, needsUpgrade, readFeed, updateRecords } from './records.ts'
+import { feedNames, loadingRecord, readFeed, updateRecords } from './records.ts'
 
 /** A feed that the cluster has recorded. */
 export interface FeedStatus {
@@ -66,11 +65,8 @@ export function feedControl(ports: FeedControlPorts): FeedControl {
       const versions = await call(async caller => {
         const loading = await loadingRecord(lists, caller)
         return updateRecords(lists, name, caller, record => {
-          if (record?.type !== undefined) return { ...loading, type: record.type }
-          const remedy = supports(lists.clusterVersion(), 'feeds')
-            ? 'start a worker that defines it'
-            : needsUpgrade
-          throw new DefiniteError(`there is no feed ${name}: ${remedy}`)
+          if (record?.type !== undefined) return { ...record, ...loading }
+          throw new DefiniteError(`there is no feed ${name}: start a worker that defines it`)
         })
       })
       return { version: Math.min(...versions) }

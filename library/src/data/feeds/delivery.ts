@@ -15,7 +15,7 @@ import { type MarkedActor, maxFeedBatch } from '../replica/feed-marks.ts'
 import { loadPage } from './load.ts'
 import type { FeedDefinition } from './model/definition.ts'
 import { type FeedPass, feedJobKey, type UnfinishedPass } from './model/format.ts'
-import { otherType, readFeed } from './records.ts'
+import { otherType, readFeed, recordedVersion } from './records.ts'
 
 export interface DeliveryPorts {
   readonly lists: ListPorts
@@ -26,6 +26,8 @@ export interface DeliveryPorts {
   /** For one request. */
   caller(): Promise<Caller>
   isLeaving(): boolean
+  /** [CF15] The feed is recorded with another version of its type. */
+  onOtherVersion(): void
 }
 
 const defaultTimeoutMs = 60_000
@@ -67,11 +69,12 @@ export class Delivery {
   }
 
   async #runPasses({ sinceMs }: UnfinishedPass): Promise<UnfinishedPass | null> {
-    const { lists, cursors, caller, isLeaving } = this.#ports
+    const { lists, cursors, caller, isLeaving, onOtherVersion } = this.#ports
     const { shard } = this.#pass
     const group = lists.groups.of(feedJobKey(shard))
     const { environment } = lists.store
     const { name } = this.#feed
+    const { version = 1 } = this.#actor.definition
     const range = { name, of: this.#actor.type, counters: countersOf(this.#actor), limit: maxFeedBatch }
     const endMs = environment.nowMs() + jobMs
     let activeMs = environment.nowMs()
@@ -88,8 +91,12 @@ export class Delivery {
       const type = records[0]?.record.type
       if (type === undefined) return null
       if (type !== range.of) throw new Error(otherType(name, type, range.of))
+      if (records.some(({ record }) => recordedVersion(record) !== version)) {
+        onOtherVersion()
+        break
+      }
       if (await loadPage(lists, group, name, records, await caller())) continue
-      const batch = items.filter(({ key }) => !this.#failed.has(key))
+      const batch = items.filter(item => !this.#failed.has(item.key) && this.#mayBeReadable(item))
       if (batch.length > 0) {
         await this.#deliver(this.#context.attempt > 1 ? this.#shuffled(batch) : batch, point)
         activeMs = environment.nowMs()
@@ -102,6 +109,27 @@ export class Delivery {
       await environment.sleep(pauseMs)
     }
     return { sinceMs }
+  }
+
+  /** [CF18] An unreadable state says nothing about the destination. The first attempt does not look for one, and fails instead. */
+  #mayBeReadable(item: MarkedActor): boolean {
+    try {
+      if (this.#context.attempt > 1) this.#stateOf(item)
+      return true
+    } catch (error) {
+      this.#fail(item, error)
+      return false
+    }
+  }
+
+  #stateOf({ key, found }: MarkedActor): object | undefined {
+    if (!found.some(isStoredPart)) return undefined
+    return stateWithCounters(this.#actor, key, storedActorOf(this.#actor, found))
+  }
+
+  #fail({ key }: MarkedActor, error: unknown): void {
+    if (this.#failed.size < maxFailedActors)
+      this.#failed.set(key, this.#failed.size === 0 ? error : undefined)
   }
 
   /** [CF7] From the second attempt on, a batch that fails is halved, until the actors that cause the error are alone. */
@@ -118,7 +146,7 @@ export class Delivery {
         await this.#deliver(batch.slice(0, batch.length >> 1), version)
         return await this.#deliver(batch.slice(batch.length >> 1), version)
       }
-      this.#failed.set((batch[0] as MarkedActor).key, this.#failed.size === 0 ? error : undefined)
+      this.#fail(batch[0] as MarkedActor, error)
       if (++this.#failuresInRow < maxFailuresInRow && this.#failed.size < maxFailedActors) return
       // Otherwise no attempt would return to the actors before this batch.
       cursors.delete(this.#pass.shard)
@@ -151,13 +179,7 @@ export class Delivery {
     const meter = stats && new CallMeter(stats, functionName('feed', name))
     const startMs = environment.nowMs()
     try {
-      const changes = batch.map(({ key, found }) => ({
-        key,
-        state: found.some(isStoredPart)
-          ? stateWithCounters(this.#actor, key, storedActorOf(this.#actor, found))
-          : undefined,
-        version,
-      }))
+      const changes = batch.map(item => ({ key: item.key, state: this.#stateOf(item), version }))
       await Promise.race([run(changes as never, { signal: controller.signal }), timeout.promise])
     } catch (error) {
       if (!signal.aborted && !(error instanceof RetryAfter)) meter?.fail(error)

@@ -65,24 +65,6 @@ test('[CF1, CF5] a write to another type starts no job, and commits nothing more
     { actors: [Ticket, Note] },
   ))
 
-test('[CF2] before cluster version 8, a feed writes nothing and warns; afterwards it starts with the existing actors', async () => {
-  let version = 7
-  const destination = new Destination()
-  await withCluster(
-    async cluster => {
-      cluster.deploy(destination.feed)
-      await writeTickets(cluster.app, ['a'])
-      await cluster.sleep(15_000)
-      expect(rowsOf(cluster)).toEqual(['a/tickets', 'a/tickets#votes'])
-      expect(cluster.logs).toEqual(Array(3).fill(expect.stringContaining('synod upgrade --confirm')))
-      await expect(cluster.app.feeds.reload('search')).rejects.toThrow('feeds need cluster version 8')
-      version = 8
-      await cluster.until(() => destination.rows.has('a'))
-    },
-    { actors, clusterVersion: () => version },
-  )
-})
-
 test('[CF2] a name that is recorded for another type is rejected, and its backlog stays', () =>
   withCluster(
     async cluster => {

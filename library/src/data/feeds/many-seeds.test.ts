@@ -1,6 +1,6 @@
 import { test } from 'vitest'
 import { range } from '../../runs/workflows/workflows.fixture.ts'
-import { playDeployments, playFaults } from './random.fixture.ts'
+import { playDeployments, playFaults, playReleases } from './random.fixture.ts'
 
 const seeds = range(10).map(at => at + 3)
 
@@ -10,4 +10,8 @@ test.each(seeds)('[CF1] the destination equals the model after rolling deploymen
 
 test.each(seeds)('[CF1] the destination equals the model after faults of the nodes, seed %i', seed =>
   playFaults(seed),
+)
+
+test.each(seeds)('[CF14, CF15] the destination has one unit after releases in any order, seed %i', seed =>
+  playReleases(seed, 48),
 )

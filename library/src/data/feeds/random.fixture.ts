@@ -8,6 +8,7 @@ import { simulate } from '../../hosts/simulation/simulate.ts'
 import type { FallibleWorker } from '../../runs/worker/fallible-worker.fixture.ts'
 import { hang } from '../../runs/worker/sagas.fixture.ts'
 import { range, withCluster } from '../../runs/workflows/workflows.fixture.ts'
+import { codeOf, type OrderState, ordersOf, recordOf, setPrices, unitsOf } from './orders.fixture.ts'
 import { Destination, isCurrent, Ticket, type TicketState } from './tickets.fixture.ts'
 
 type Random = Simulation['random']
@@ -42,12 +43,12 @@ async function change(app: App, model: Model, random: Random, id: string): Promi
 }
 
 /** Its calls are slow, and fail before or after they take effect. */
-function unreliable(
+function unreliable<State = TicketState>(
   random: Random,
   sleep: (ms: number) => Promise<void>,
   hasFaults: () => boolean,
-): Destination {
-  const destination = new Destination(500)
+): Destination<State> {
+  const destination = new Destination<State>(500)
   destination.intercept = async changes => {
     if (!hasFaults()) return
     await sleep(random.pick([0, 0, 30, 200]))
@@ -91,6 +92,57 @@ export function playDeployments(seed: number, writes: number): Promise<void> {
     expect(destination.states, `seed ${seed}`).toEqual(Object.fromEntries(model))
   }
   return withCluster(program, { actors: [Ticket], replicas: seed % 2 === 0 ? 3 : undefined }, seed)
+}
+
+/**
+ * Workers of three releases, whose prices have different units, start, crash and reload their code in any order. Whenever the feed is
+ * current, the destination must have every price in the unit of the recorded version.
+ */
+export function playReleases(seed: number, steps: number): Promise<void> {
+  const random = new Simulation({ seed, nodes: ['n1'] }).random.fork('workload')
+  const dollars = new Map<string, number>()
+  let hasFaults = true
+  const program: Parameters<typeof withCluster>[0] = async cluster => {
+    const destination = unreliable<OrderState>(random, cluster.sleep, () => hasFaults)
+    const workers = new Map<FallibleWorker, number>()
+    const startWorker = (version: number): FallibleWorker => {
+      const worker = cluster.startWorker(codeOf(destination, version))
+      workers.set(worker, version)
+      return worker
+    }
+    const check = async (): Promise<void> => {
+      hasFaults = false
+      for (const { app } of workers.keys()) await app.wiring.feeds.declared
+      await cluster.sleep(1_000)
+      const { stateVersion = 1 } = await recordOf(cluster)
+      if (![...workers.values()].includes(stateVersion)) startWorker(stateVersion)
+      while (!(await isCurrent(writer, 'orders'))) await cluster.sleep(500)
+      const expected = [...dollars].map(([key, price]) => [key, { price: price * unitsOf(stateVersion) }])
+      expect(destination.states, `seed ${seed}`).toEqual(Object.fromEntries(expected))
+      hasFaults = true
+    }
+    cluster.deploy()
+    const writer = cluster.connect({ worker: false })
+    await startWorker(1).app.wiring.feeds.declared
+    for (const at of range(steps)) {
+      const key = random.pick(keys)
+      await setPrices(writer, { [key]: at + 1 })
+      dollars.set(key, at + 1)
+      await cluster.sleep(random.pick([0, 20, 100, 600]))
+      const [worker, version] = [random.pick([...workers.keys()]), random.pick([1, 2, 3])]
+      const event = random.pick(['start', 'crash', 'reload', 'none', 'none', 'none'])
+      if (event === 'start') startWorker(version)
+      if (event === 'crash' && workers.size > 1 && workers.delete(worker)) worker.kill()
+      if (event === 'reload') {
+        const { actors, runs } = codeOf(destination, version)
+        worker.app.wiring.define(actors, runs)
+        worker.app.wiring.feeds.declare()
+        workers.set(worker, version)
+      }
+      if (at % 12 === 11) await check()
+    }
+  }
+  return withCluster(program, { actors: [ordersOf(1)], replicas: seed % 2 === 0 ? 3 : undefined }, seed)
 }
 
 /** The nodes crash, lose messages and lose their disks. */

@@ -1,8 +1,6 @@
 /** [CF2, CF9] Reads and writes the records of feeds. */
 import { feedRecordKey, feedShards, type Operation } from '@synod/actors'
-import { Unavailable } from '@synod/cluster/client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '@synod/cluster/client/optimistic-retry.ts'
-import type { Warn } from '@synod/cluster/config/warnings.ts'
 import { supports, usageError } from '@synod/runtime/protocol'
 import type { Group } from '../groups/groups.ts'
 import type { QueryResponses } from '../groups/remote/protocol.ts'
@@ -11,14 +9,10 @@ import type { Caller } from '../model/environment.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import type { MarkRange } from '../replica/feed-marks.ts'
 import type { Store } from '../store/store.ts'
-import type { FeedDefinition } from './model/definition.ts'
 import type { FeedRecord } from './model/format.ts'
 
 /** Every write of an application compares its type with that of each feed. */
 const maxFeeds = 32
-
-export const needsUpgrade =
-  'feeds need cluster version 8: upgrade all members, and then run synod upgrade --confirm'
 
 export function otherType(name: string, recorded: string, defined: string): string {
   return `feed ${name} is recorded for ${recorded}, but this code defines it for ${defined}: rename it, or run synod app feed drop ${name}`
@@ -84,27 +78,61 @@ export async function loadingRecord({ groups }: ListPorts, caller: Caller): Prom
   return { loadedAtMs: Math.ceil(group.now().wallMs), loadFrom: '' }
 }
 
-/** Records a feed, unless it exists. Throws `Unavailable` until the cluster version permits it. */
+/** A feed in the code of this process. */
+export interface DeclaredFeed {
+  readonly name: string
+  readonly type: string
+  readonly stateVersion: number
+}
+
+/** [CF16] 0.8.0 records no version. */
+export function recordedVersion({ stateVersion = 1 }: FeedRecord): number {
+  return stateVersion
+}
+
+/** [CF14] The record with which a load for this version starts. */
+function withVersion(lists: ListPorts, record: FeedRecord, stateVersion: number): FeedRecord {
+  const isTentative = !supports(lists.clusterVersion(), 'feedVersions')
+  return { ...record, stateVersion, isTentative, loadFrom: '' }
+}
+
+/** [CF16, CF17] Starts the load that is due because of workers of 0.8.0, if any. Resolves to the record, if it has this type. */
+export async function refreshFeed(
+  lists: ListPorts,
+  { name, type, stateVersion }: DeclaredFeed,
+  caller: Caller,
+): Promise<FeedRecord | undefined> {
+  let latest: FeedRecord | undefined
+  await updateRecords(lists, name, caller, record => {
+    latest = record?.type === type ? record : undefined
+    if (latest === undefined) return undefined
+    const version = latest.stateVersion ?? stateVersion
+    const isOutdated = latest.isTentative && supports(lists.clusterVersion(), 'feedVersions')
+    if (version === recordedVersion(latest) && !isOutdated) return undefined
+    latest = withVersion(lists, latest, version)
+    return latest
+  })
+  return latest
+}
+
+/**
+ * [CF2, CF14] Records a feed, or the version of its type.
+ * `isNewVersion`: this process has not declared that version last. Otherwise a process that has started later keeps the feed.
+ */
 export async function declareFeed(
   lists: ListPorts,
-  { name, of: { type } }: FeedDefinition,
+  { name, type, stateVersion }: DeclaredFeed,
+  isNewVersion: boolean,
   caller: Caller,
-  warn: Warn,
 ): Promise<void> {
   const others = (await feedNames(lists.store, caller)).filter(other => other !== name)
-  if (!supports(lists.clusterVersion(), 'feeds')) {
-    warn(
-      'SYNOD_FEED_WAITING',
-      `feed ${name} delivers nothing yet, because ${needsUpgrade}. It then starts with all existing actors`,
-    )
-    throw new Unavailable(needsUpgrade)
-  }
   if (others.length >= maxFeeds)
     throw usageError(`a cluster has at most ${maxFeeds} feeds: remove one with synod app feed drop`)
   const loading = await loadingRecord(lists, caller)
   await updateRecords(lists, name, caller, record => {
-    if (record?.type === undefined) return { ...loading, type }
+    if (record?.type === undefined) return { ...loading, type, stateVersion }
     if (record.type !== type) throw usageError(otherType(name, record.type, type))
-    return undefined
+    const isChanged = isNewVersion && recordedVersion(record) !== stateVersion
+    return isChanged ? withVersion(lists, record, stateVersion) : undefined
   })
 }

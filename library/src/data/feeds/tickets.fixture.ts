@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { App } from '../../application/application.ts'
 import { counter } from '../model/actors/counter.ts'
-import { actor } from '../model/actors/definition.ts'
+import { type Actor, actor } from '../model/actors/definition.ts'
 import { type Feed, type FeedChange, type FeedContext, feed } from './model/definition.ts'
 
 export const Ticket = actor({
@@ -28,22 +28,27 @@ export interface TicketState {
   readonly votes: number
 }
 
-type Change = FeedChange<TicketState>
-
-export class Destination {
-  readonly rows = new Map<string, Change>()
+export class Destination<State = TicketState> {
+  readonly rows = new Map<string, FeedChange<State>>()
   /** The keys of each call. */
   readonly calls: string[][] = []
   /** Runs before the changes are stored. */
-  intercept: (changes: readonly Change[], context: FeedContext) => unknown = () => undefined
+  intercept: (changes: readonly FeedChange<State>[], context: FeedContext) => unknown = () => undefined
   readonly feed: Feed
+  readonly #timeoutMs: number | undefined
 
   constructor(timeoutMs?: number) {
-    this.feed = feed({
+    this.#timeoutMs = timeoutMs
+    this.feed = this.feedOf(Ticket)
+  }
+
+  feedOf(type: Actor): Feed {
+    return feed({
       name: 'search',
-      of: Ticket,
-      timeoutMs,
-      run: async (changes, context) => {
+      of: type,
+      timeoutMs: this.#timeoutMs,
+      run: async (given, context) => {
+        const changes = given as FeedChange<State>[]
         this.calls.push(changes.map(({ key }) => key))
         await this.intercept(changes, context)
         this.store(changes)
@@ -51,20 +56,20 @@ export class Destination {
     })
   }
 
-  store(changes: readonly Change[]): void {
+  store(changes: readonly FeedChange<State>[]): void {
     for (const change of changes)
       if (change.version > (this.rows.get(change.key)?.version ?? 0)) this.rows.set(change.key, change)
   }
 
   /** Without the deleted actors. */
-  get states(): Record<string, TicketState> {
+  get states(): Record<string, State> {
     return Object.fromEntries([...this.rows].flatMap(([key, { state }]) => (state ? [[key, state]] : [])))
   }
 }
 
-export async function isCurrent({ feeds }: Pick<App, 'feeds'>): Promise<boolean> {
+export async function isCurrent({ feeds }: Pick<App, 'feeds'>, type = 'tickets'): Promise<boolean> {
   const all = await feeds.list()
-  return isDeepStrictEqual(all, [{ name: 'search', type: 'tickets', isLoading: false, backlog: 0 }])
+  return isDeepStrictEqual(all, [{ name: 'search', type, isLoading: false, backlog: 0 }])
 }
 
 export async function writeTickets(

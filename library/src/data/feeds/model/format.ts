@@ -3,7 +3,11 @@ import type { MarkedFeed } from '@synod/actors'
 
 /** Each shard has one. */
 export type FeedRecord = Pick<MarkedFeed, 'type'> & {
-  /** When the feed was created or last reloaded, in Unix milliseconds. */
+  /** [CF14, CF16] The `version` of the type with which the actors are delivered. */
+  readonly stateVersion?: number
+  /** [CF17] Whether workers of 0.8.0 may have delivered with another one since. */
+  readonly isTentative?: boolean
+  /** When the feed was created, or of the last `reload`, in Unix milliseconds. */
   readonly loadedAtMs: number
   /** [CF3] The actors from this key on have yet to be marked. Missing once all have been. */
   readonly loadFrom?: string

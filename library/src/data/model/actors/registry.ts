@@ -25,6 +25,8 @@ export class Registry {
   /** The latest definition of each type. */
   readonly actors = new Map<string, Actor>()
   readonly runTypes = new Map<string, Saga>()
+  /** The run types that are missing from `runTypes` for now. */
+  readonly #suspended = new Map<string, Saga>()
   readonly #queues = new Map<string, Queue>()
   /** Weak, so that an earlier definition lasts only as long as a module can still use it. */
   readonly #registered = new WeakSet<Defined | Queue>()
@@ -51,10 +53,22 @@ export class Registry {
     for (const next of [...all, ...bound, ...queues]) this.#registered.add(next)
     for (const next of bound) {
       if (isActor(next)) this.actors.set(next.type, next)
-      else this.runTypes.set(next.type, next)
+      else (this.#suspended.has(next.type) ? this.#suspended : this.runTypes).set(next.type, next)
     }
     for (const queue of queues) this.#queues.set(queue.name, queue)
     return isChanged
+  }
+
+  get allRunTypes(): Saga[] {
+    return [...this.runTypes.values(), ...this.#suspended.values()]
+  }
+
+  /** [CF15] While a run type is suspended, this process takes none of its work, as if it lacked the code. */
+  suspend(type: string, isSuspended: boolean): void {
+    const [from, to] = isSuspended ? [this.runTypes, this.#suspended] : [this.#suspended, this.runTypes]
+    const runType = from.get(type)
+    if (runType !== undefined) to.set(type, runType)
+    from.delete(type)
   }
 
   /** The latest definition of this type. Throws unless `given` is registered. */
@@ -98,7 +112,7 @@ export class Registry {
   }
 
   #latest({ type }: Defined): Defined | undefined {
-    return this.actors.get(type) ?? this.runTypes.get(type)
+    return this.actors.get(type) ?? this.runTypes.get(type) ?? this.#suspended.get(type)
   }
 }
 
