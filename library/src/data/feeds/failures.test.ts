@@ -148,7 +148,11 @@ test('[CF6] another worker takes over from one that blocks, whose late delivery 
     { actors },
   ))
 
-test.each(['rejected', 'unreadable'])('[CF7] a state that is %s is named, and delays no other', kind =>
+test.each([
+  ['rejected', { state: { subject: 'poison' } }],
+  ['unreadable', 'no actor'],
+  ['of the wrong type', { state: { subject: 7 } }],
+])('[CF7, CF18] a state that is %s is named, and delays no other', (_, value) =>
   withCluster(
     async cluster => {
       const destination = new Destination()
@@ -158,7 +162,6 @@ test.each(['rejected', 'unreadable'])('[CF7] a state that is %s is named, and de
       cluster.deploy()
       const { app } = cluster
       await writeTickets(app, keysUpTo(700))
-      const value = kind === 'rejected' ? { state: { subject: 'poison' } } : 'no actor'
       const write = (row: unknown) =>
         cluster.app.wiring.store.commit([{ op: 'put', keyspace, key: 't3/tickets/3', value: row as never }], {
           dueAt: cluster.nowMs() + 5_000,
