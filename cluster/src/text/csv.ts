@@ -1,7 +1,7 @@
 /**
  * How `synod sql` writes text as CSV, and how the import recognizes it. An apostrophe keeps a spreadsheet from evaluating a cell.
  * The cells of other files can begin with an apostrophe too, so the quotes mark the difference: a row with an escape has all its text
- * in quotes, although the header does not. Other CSV parsers read the same cells with or without those quotes.
+ * in quotes, and no other row has needless ones. Other CSV parsers read the same cells with or without those quotes.
  */
 
 /** As databases and R write a missing value. */
@@ -27,9 +27,9 @@ export function needsQuotes(cell: string): boolean {
   return /^$|^\s|\s$|[",;\t\r\n]/.test(cell) || nullMarkers.includes(cell) || looksEscaped(cell)
 }
 
-/** Whether the header is quoted as that of `synod sql`. */
-export function allowsEscapes(names: readonly string[], quoted: readonly boolean[] | undefined): boolean {
-  return names.every((name, at) => needsQuotes(name) === (quoted?.[at] === true))
+/** Whether `synod sql` would quote a header, or a row without an escape, in this way. */
+export function hasOwnQuotes(cells: readonly string[], quoted: readonly boolean[] = []): boolean {
+  return cells.every((cell, at) => cell === '' || needsQuotes(cell) === (quoted[at] === true))
 }
 
 /** For each cell of a row, whether it has an escape. Undefined if none has. */

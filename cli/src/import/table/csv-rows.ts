@@ -1,7 +1,7 @@
 /** Splits CSV into rows, and records which cells are quoted. */
 
 import { codeOf } from '@synod/cluster/process/failure.ts'
-import { allowsEscapes, escapesIn, looksEscaped } from '@synod/cluster/text/csv.ts'
+import { escapesIn, hasOwnQuotes, looksEscaped } from '@synod/cluster/text/csv.ts'
 import { Parser } from 'csv-parse'
 import { invalidInput, maxRowLength } from '../input.ts'
 import type { Dialect, TableRow } from './types.ts'
@@ -21,7 +21,7 @@ class RowParser extends Parser {
     super({ delimiter: dialect.delimiter, record_delimiter: '\n', relax_column_count: true, trim: true })
     this.#dialect = dialect
     this.line = line
-    if (!hasHeader || dialect.delimiter !== ',') this.#allowsEscapes = false
+    if (!hasHeader || dialect.delimiter !== ',' || dialect.isForeign) this.#allowsEscapes = false
   }
 
   override push(cells: string[] | null): boolean {
@@ -46,7 +46,7 @@ class RowParser extends Parser {
           .map(cell => cell.includes('"'))
       : undefined
     const isHeader = this.#allowsEscapes === undefined
-    this.#allowsEscapes ??= allowsEscapes(cells, quoted)
+    this.#allowsEscapes ??= hasOwnQuotes(cells, quoted)
     const mayHaveEscapes = this.#allowsEscapes && quoted !== undefined
     const escaped = mayHaveEscapes
       ? isHeader
@@ -61,6 +61,7 @@ class RowParser extends Parser {
       ),
       quoted,
       escaped,
+      isForeign: mayHaveEscapes && escaped === undefined && !hasOwnQuotes(cells, quoted),
       mayBeMerged: lines > 1 && source.split('\n').every(isComplete),
     }
   }

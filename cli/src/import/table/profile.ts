@@ -132,6 +132,8 @@ export interface TableProfile {
   readonly quotesAllText: boolean
   /** The file has `""` where it could have written nothing. */
   readonly marksEmptyText: boolean
+  /** Some rows seem to have escapes, but another is foreign. */
+  readonly hasFalseEscapes: boolean
   /** The first row that may be several. */
   readonly mergedLine: number | undefined
 }
@@ -144,14 +146,16 @@ export async function profileTable(
   const columns = header.cells.map(() => new ColumnProfile())
   let sampledRows = 0
   let sampledLength = header.cells.join().length
+  let hasForeignRow = false
   let mergedLine: number | undefined
   for await (const rows of chunks) {
-    for (const { line, cells, quoted, escaped, mayBeMerged } of rows) {
+    for (const { line, cells, quoted, escaped, isForeign = false, mayBeMerged } of rows) {
       const isSampled = sampledRows < sampleLimits.rows && sampledLength <= sampleLimits.length
       if (isSampled) {
         sampledRows += 1
         sampledLength += cells.join().length
       }
+      hasForeignRow ||= isForeign
       if (mayBeMerged) mergedLine ??= line
       for (const [at, cell] of cells.entries()) {
         if (!header.cells[at]) continue
@@ -167,6 +171,7 @@ export async function profileTable(
     hasBareLiterals: has('bareLiteral'),
     quotesAllText: !has('bareText') && (isHeaderQuoted || has('quotedWord')),
     marksEmptyText: has('bareEmpty') || has('bareText'),
+    hasFalseEscapes: hasForeignRow && has('escaped'),
     mergedLine,
   }
 }

@@ -48,6 +48,10 @@ export async function readTable(
     reporter,
   )
   let table = await profile(dialect)
+  if (table.hasFalseEscapes) {
+    dialect = { ...dialect, isForeign: true }
+    table = await profile(dialect)
+  }
   const [marker] = table.columns.flatMap(({ examples }) => examples.get('nullMarker') ?? [])
   // If the marker were text, this file would have quoted it.
   if (table.quotesAllText && marker !== undefined && dialect.nullText === undefined) {

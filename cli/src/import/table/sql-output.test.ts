@@ -57,12 +57,19 @@ test.each([
   ["id,note\n1,'=a", "'=a"],
   [`id,name,note\n1,Ann,"'=SUM(1,2)"`, "'=SUM(1,2)"],
   [`"id","note"\n"1","'@a"`, "'@a"],
+  [`id,note\n"1","'@a"\n"2","b"`, "'@a"],
   [`id;note\n1;"'@a"`, "'@a"],
   ["id\tnote\n1\t''-a", "''-a"],
 ])('the apostrophe of another program stays, with a warning: %j', async (file, note) => {
   const { values, messages } = await staged(file)
   expect(values[1]).toMatchObject({ note })
   expect(messages).toEqual([expect.stringContaining('keeps the apostrophe')])
+})
+
+test('the escapes survive the line endings and the encoding of Windows', async () => {
+  const file = `\ufeff${csvOf(['key', 'dial'], [['ann', '+49']]).replaceAll('\n', '\r\n')}`
+  for (const encoding of ['utf8', 'utf16le'] as const)
+    expect((await staged([Buffer.from(file, encoding)])).values).toEqual({ ann: { dial: '+49' } })
 })
 
 test('an apostrophe before other text is no escape', async () => {

@@ -31,6 +31,8 @@ export interface Dialect {
   readonly nullText: string | undefined
   /** The default output of psql and mysql, which has padded cells and horizontal rules. */
   readonly isAligned: boolean
+  /** Some row is foreign, so none has an escape. */
+  readonly isForeign?: boolean
 }
 
 export interface TableRow {
@@ -41,6 +43,8 @@ export interface TableRow {
   readonly quoted?: readonly boolean[] | undefined
   /** For each cell, whether its escape was removed (cluster/src/text/csv.ts). Undefined if none had one. */
   readonly escaped?: readonly boolean[] | undefined
+  /** Its quotes show that `synod sql` has not written the file. */
+  readonly isForeign?: boolean
   /** The row has several lines, and each would have as many cells if its quotes were text. */
   readonly mayBeMerged?: boolean
   /** Why the row cannot be read. */
