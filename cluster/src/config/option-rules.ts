@@ -74,6 +74,7 @@ export const withMethods = (expected: string, ...names: readonly string[]): Rule
 
 export const boolean = oneOf(true, false)
 export const callback = rule('a function', value => typeof value === 'function')
+export const definitions = rule('an array of definitions', Array.isArray)
 export const signal = withMethods('an AbortSignal', 'addEventListener', 'removeEventListener')
 export const server = withMethods(
   'a server of node:http or node:https, such as the result of listen() in Express',

@@ -166,6 +166,8 @@ const optionsOf: readonly (readonly [string, Use])[] = [
   [`${paging} reverse`, (given, app) => app.entries(Log, 'a', 'lines', given)],
   ['snapshot signal counters allowIncomplete', (given, app) => app.watch(Log, '', given).next()],
   ['name', (given, app) => app.transaction(async () => {}, given)],
+  ['actors runs onProgress timeoutMs signal', (given, app) => app.check(given)],
+  ['actors force actorsPerSecond timeoutMs', (given, app) => app.migrate(given)],
   ['cancelSagas', (given, app) => app.erase('acme/', given)],
   ['cron timeZone missed', (given, app) => app.get(Log, 'a').arm({ cron: '@daily', ...given })],
   ['at', (given, app) => app.get(Log, 'a').arm(given)],

@@ -1,7 +1,8 @@
 /** [MG1 to MG5] `app.check`: reads all data with given definitions, and changes nothing. */
 
 import { isConstraintKey } from '@synod/actors'
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions } from '@synod/cluster/config/unknown-options.ts'
 import { chunkType, jobsIn, journalOf } from '../../runs/jobs/model/chunks.ts'
 import type { Saga } from '../../runs/journal/definition.ts'
 import type { Journal } from '../../runs/journal/journal.ts'
@@ -29,13 +30,7 @@ import { EntryCheck } from './entries.ts'
 import { memberDefinitions, runsOtherStep } from './members.ts'
 import { type DataProblem, Problems } from './problems.ts'
 import { incompatibility, openJournalIn } from './runs.ts'
-import {
-  type DataScanOptions,
-  type ScannedRow,
-  Scanner,
-  type ScannerPorts,
-  scanOptionNames,
-} from './scanner.ts'
+import { type DataScanOptions, type ScannedRow, Scanner, type ScannerPorts, scanRules } from './scanner.ts'
 import { TypeCheck } from './type-check.ts'
 
 /** The options of `check`. */
@@ -70,7 +65,7 @@ export interface CheckPorts extends ScannerPorts {
 const maxUncheckedTypes = 100
 
 export async function check(ports: CheckPorts, options: DataCheckOptions = {}): Promise<DataCheck> {
-  requireKnownOptions('check', options, ['actors', 'runs', ...scanOptionNames])
+  checkOptions('check', options, { actors: is.definitions, runs: is.definitions, ...scanRules })
   const {
     actors: given = [...ports.registry.actors.values()],
     runs = [...ports.registry.runTypes.values()],

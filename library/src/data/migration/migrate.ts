@@ -1,7 +1,7 @@
 /** [MG6 to MG11] `app.migrate`: rewrites the outdated rows of the application, and then enforces its constraints. */
 
-import { requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
-import { rangeError, usageError } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import { checkOptions } from '@synod/cluster/config/unknown-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -19,7 +19,7 @@ import {
 } from './members.ts'
 import { type DataProblem, Problems } from './problems.ts'
 import { type Outcome, Rewriter, type RewriterPorts } from './rewriter.ts'
-import { type DataScanOptions, isDataError, Scanner, type ScannerPorts, scanOptionNames } from './scanner.ts'
+import { type DataScanOptions, isDataError, Scanner, type ScannerPorts, scanRules } from './scanner.ts'
 
 /** The options of `migrate`. */
 export interface MigrationOptions extends DataScanOptions {
@@ -79,11 +79,13 @@ interface Pass {
 }
 
 export async function migrate(ports: MigrationPorts, options: MigrationOptions = {}): Promise<Migration> {
-  requireKnownOptions('migrate', options, ['actors', 'force', 'actorsPerSecond', ...scanOptionNames])
-  const { actors: given = [...ports.registry.actors.values()], force = false, actorsPerSecond = 1 } = options
-  if (typeof force !== 'boolean') throw usageError('migrate: force must be true or false')
-  if (!(typeof actorsPerSecond === 'number' && actorsPerSecond >= 1))
-    throw rangeError('migrate: actorsPerSecond must be a number of at least 1')
+  checkOptions('migrate', options, {
+    actors: is.definitions,
+    force: is.boolean,
+    actorsPerSecond: is.either(is.number(1), is.oneOf(Number.POSITIVE_INFINITY)),
+    ...scanRules,
+  })
+  const { actors: given = [...ports.registry.actors.values()] } = options
   const actors = [...byType(given).values()].map(actor => ports.registry.require(actor))
   const scanner = new Scanner(ports, options, 'rewriting')
   return await scanner.run(actors, () => new Migrator(ports, scanner, actors, options).run())

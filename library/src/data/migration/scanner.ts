@@ -8,7 +8,8 @@ import {
   Unavailable,
 } from '@synod/cluster/client/errors.ts'
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
-import { milliseconds } from '@synod/runtime/protocol'
+import * as is from '@synod/cluster/config/option-rules.ts'
+import type { OptionRules } from '@synod/cluster/config/unknown-options.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { loadDefaults } from '../calls/version-record.ts'
@@ -43,7 +44,12 @@ export interface DataScanOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-export const scanOptionNames = ['onProgress', 'timeoutMs', 'signal'] as const
+/** With a `timeoutMs` of 0, no request is retried. */
+export const scanRules: OptionRules<DataScanOptions> = {
+  onProgress: is.callback,
+  timeoutMs: is.delay,
+  signal: is.signal,
+}
 
 export interface ScannerPorts extends ScanPorts {
   readonly slicer: TimeSlicer
@@ -74,7 +80,7 @@ export class Scanner {
     this.lists = ports.lists
     this.#ports = ports
     this.#options = options
-    this.#timeoutMs = milliseconds('timeoutMs', options.timeoutMs ?? defaultTimeoutMs, { min: 0 })
+    this.#timeoutMs = options.timeoutMs ?? defaultTimeoutMs
     this.#pace = new Pace(ports.slicer)
     this.#phase = phase
   }
