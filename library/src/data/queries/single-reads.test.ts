@@ -95,15 +95,17 @@ function run(seed: number, replicas: number | undefined, hasFaults: boolean): Pr
       }
     }
     const read = async (app: Application): Promise<void> => {
-      for (const [name, total] of random.shuffle(Object.entries(reads)))
-        expect(await total(app), `${name} on process ${apps.indexOf(app)}`).toBe(0)
+      // The test ends only if the writers make progress too.
+      do {
+        for (const [name, total] of random.shuffle(Object.entries(reads)))
+          expect(await total(app), `${name} on process ${apps.indexOf(app)}`).toBe(0)
+      } while (transfers < 5 * writers)
     }
     const background = Promise.all([isolate(), ...Array.from({ length: writers }, (_, at) => write(at))])
     await Promise.all([client, random.pick(apps), random.pick(apps)].map(read)).finally(() => {
       isDone = true
       return background
     })
-    expect(transfers).toBeGreaterThan(2 * writers)
   })
 }
 
