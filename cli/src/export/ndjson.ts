@@ -153,8 +153,9 @@ function actorNameOf(row: string): ActorName | undefined {
 }
 
 function isLibraryRecord({ type, key }: ActorName, value: unknown): boolean {
-  // Actor keys cannot start with a slash, so the library keeps its metadata there.
-  return key.startsWith('/') || internalTypes.includes(type ?? '') || isJournal(value)
+  // An actor's key is not empty, and cannot start with a slash, so the library keeps its metadata there.
+  const isMetadata = key.startsWith('/') || (key === '' && type.startsWith('~'))
+  return isMetadata || internalTypes.includes(type ?? '') || isJournal(value)
 }
 
 function isJournal(value: unknown): boolean {
