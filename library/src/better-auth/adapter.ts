@@ -23,16 +23,19 @@ import { UniqueViolation } from '../data/model/indexes/uniqueness.ts'
 import { copyValue } from '../data/model/values/value.ts'
 import { messageOf } from '../runs/journal/errors.ts'
 import { BufferedStorage } from './buffered-storage.ts'
+import { converted } from './column-types.ts'
 import { ascending, type Conditions } from './conditions.ts'
 import {
   assign,
   cascade,
   changeRows,
+  completed,
   deleteRows,
   inTransaction,
   rethrowForBetterAuth,
   type Session,
   take,
+  withGeneratedDefaults,
 } from './database.ts'
 import { Locks } from './locks.ts'
 import { keyOf, type Row, Sequence, Tombstone } from './rows.ts'
@@ -90,9 +93,7 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
         config: {
           adapterId: 'synod',
           adapterName: 'Synod',
-          // Filters of the admin plugin have dates as strings.
-          customTransformInput: ({ data, fieldAttributes: { type } }) =>
-            type === 'date' && ['string', 'number'].includes(typeof data) ? new Date(data) : data,
+          customTransformInput: ({ data, fieldAttributes }) => converted(fieldAttributes, data),
           async transaction(callback) {
             let isCommitting = false
             const body = async (inner: Session) => {
@@ -155,14 +156,14 @@ function operations(
   const tableOf = (model: string): Table => tables.get(model) as Table
 
   function change(model: string, where: Conditions, next: Change, isSingle: boolean) {
-    const table = tableOf(model)
-    return changeRows(session, table, where, row => next(table.withComputedDefaults(row)), isSingle)
+    return changeRows(session, tableOf(model), where, next, isSingle)
   }
 
   /** A column that was never set and has no default is null, as in SQL. */
   function output(model: string, stored: Row | undefined, selected?: readonly string[]): never {
     const table = tableOf(model)
-    const row = stored && table.withComputedDefaults(stored)
+    // Only a row that has been deleted can still lack one.
+    const row = stored && withGeneratedDefaults(table, stored)
     const columns = selected ?? ['id', ...table.columns]
     const result = row && Object.fromEntries(columns.map(column => [column, copyValue(row[column] ?? null)]))
     return (result ?? null) as never
@@ -171,17 +172,21 @@ function operations(
   return {
     async create({ model, data }) {
       const table = tableOf(model)
-      const row = { ...data, id: data.id ?? (await newId(table)) }
+      const row = withGeneratedDefaults(table, { ...data, id: data.id ?? (await newId(table)) })
       await storage.write([{ kind: 'insert', table, row }]).catch(rethrowForBetterAuth)
       return output(model, row)
     },
-    findOne: async ({ model, where }) => output(model, (await take(session, tableOf(model), where, 1))[0]),
+    async findOne({ model, where }) {
+      const table = tableOf(model)
+      return output(model, (await completed(session, table, await take(session, table, where, 1)))[0])
+    },
     async findMany({ model, modelKey = model, where = [], limit, offset = 0, sortBy, select }) {
       const columnOf = (field: string): string => getFieldName({ model: modelKey, field })
       const sort = sortBy && { column: columnOf(sortBy.field), reverse: sortBy.direction === 'desc' }
       const rows = await firstRows(session, tableOf(model), where, offset + limit, sort)
       const selected = select?.length ? select.map(columnOf) : undefined
-      return rows.slice(offset, offset + limit).map(row => output(model, row, selected))
+      const page = await completed(session, tableOf(model), rows.slice(offset, offset + limit))
+      return page.map(row => output(model, row, selected))
     },
     count: async ({ model, where = [] }) =>
       storage.count(tableOf(model), where) ?? (await take(session, tableOf(model), where)).length,

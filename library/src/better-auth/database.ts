@@ -24,6 +24,8 @@ export interface Session {
   /** By the configured name of each model. */
   readonly tables: ReadonlyMap<string, Table>
   readonly storage: Storage
+  /** In a transaction, the storage below it. */
+  readonly direct?: Storage
 }
 
 /** A deletion has a conflict if one of its rows stops matching. */
@@ -40,7 +42,7 @@ export async function inTransaction<Result>(
   const { app, storage } = session
   if (storage instanceof BufferedStorage) return callback({ ...session, storage })
   const buffer = new BufferedStorage(app, storage, locks)
-  const result = await buffer.run(() => callback({ ...session, storage: buffer }))
+  const result = await buffer.run(() => callback({ ...session, storage: buffer, direct: storage }))
   // Other requests may have added references between the searches of the cascade and the commit.
   for (const [table, deleted] of Map.groupBy(buffer.deletedParents(), ({ table }) => table)) {
     const rows = deleted.map(({ row }) => row)
@@ -62,6 +64,34 @@ export async function take(
   return rows
 }
 
+/** Returns `row` itself if it lacks none. */
+export function withGeneratedDefaults({ generatedDefaults }: Table, row: Row): Row {
+  const missing = generatedDefaults.filter(([column]) => !Object.hasOwn(row, column))
+  if (missing.length === 0) return row
+  return { ...row, ...Object.fromEntries(missing.map(([column, generate]) => [column, generate()])) }
+}
+
+/** Stores the generated defaults that these rows lack, so that no two reads differ. A rollback must not undo that. */
+export async function completed(
+  session: Session,
+  table: Table,
+  rows: readonly Row[],
+): Promise<readonly Row[]> {
+  const incomplete = rows.filter(row =>
+    table.generatedDefaults.some(([column]) => !Object.hasOwn(row, column)),
+  )
+  if (incomplete.length === 0) return rows
+  const change: Change = row => withGeneratedDefaults(table, row)
+  const applied = await (session.direct ?? session.storage).write(
+    incomplete.map(row => ({ kind: 'change', table, row, where: [], change, isSingle: false })),
+  )
+  const stored = new Map(applied.map(({ after }) => [after?.id, after]))
+  // The other columns stay as the search has found them.
+  return rows.map(row => ({ ...stored.get(row.id), ...row }))
+}
+
+const remove: Change = () => undefined
+
 export async function changeRows(
   session: Session,
   table: Table,
@@ -71,7 +101,8 @@ export async function changeRows(
 ): Promise<Applied[]> {
   await session.storage.lock?.(table, where)
   for (;;) {
-    const rows = await take(session, table, where, isSingle ? 1 : undefined)
+    const found = await take(session, table, where, isSingle ? 1 : undefined)
+    const rows = change === remove ? found : await completed(session, table, found)
     const applied = await session.storage
       .write(rows.map(row => ({ kind: 'change', table, row, where, change, isSingle })))
       .catch(rethrowForBetterAuth)
@@ -90,7 +121,7 @@ export async function deleteRows(
   const hasOwnCommit = !(session.storage instanceof BufferedStorage) && table.referencedBy.length > 0
   const applied = await (hasOwnCommit
     ? deleteInBatches(session, table, where, isSingle)
-    : changeRows(session, table, where, () => undefined, isSingle))
+    : changeRows(session, table, where, remove, isSingle))
   const deleted = applied.map(({ before }) => before as Row)
   // An earlier deletion of this row may have failed between its batches.
   if (deleted.length === 0 && isById(where)) await cascade(session, table, [{ id: where[0]?.value }])
@@ -125,7 +156,7 @@ async function deleteAtomically(
   const ids: Where[] = [{ field: 'id', operator: 'in', value: found.map(({ id }) => id as string) }]
   for (let [rows, attempt] = [found, 1]; ; attempt++) {
     const writes = rows.map(
-      (row): Write => ({ kind: 'change', table, row, where, change: () => undefined, isSingle: false }),
+      (row): Write => ({ kind: 'change', table, row, where, change: remove, isSingle: false }),
     )
     try {
       const { committed } = await inTransaction(session, async inner => {

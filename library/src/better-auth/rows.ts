@@ -1,5 +1,6 @@
 /** The actors that store one row of a Better Auth model, record its deletion, and issue serial IDs. */
 import { type Actor, actor, type Context, type IndexElement } from '../data/model/actors/definition.ts'
+import type { Schema } from '../data/model/actors/schema.ts'
 import { hashIfLong, hashSuffix } from '../data/model/indexes/field-values.ts'
 import { unique } from '../data/model/indexes/markers.ts'
 import { isTagKey } from '../data/model/values/tags.ts'
@@ -17,6 +18,11 @@ export interface Index {
 
 export interface RowLayout {
   readonly type: string
+  /** The name of the model in Better Auth's own code. */
+  readonly model: string
+  /** By field. */
+  readonly columns: Readonly<Record<string, string>>
+  readonly schema: Schema
   readonly indexes: readonly Index[]
   /** The column with the date at which a row expires. */
   readonly expiryColumn: string | undefined
@@ -35,7 +41,8 @@ export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => re
 /** Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
 
-export function rowActor({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor {
+export function rowActor(layout: RowLayout): RowActor {
+  const { type, indexes, expiryColumn, defaults } = layout
   const declarations = indexes.map(({ name, columns, isUnique }) => {
     const declaration = isFieldList(columns)
       ? columns.map(column => `${column}.${hashSuffix}`)
@@ -46,6 +53,7 @@ export function rowActor({ type, indexes, expiryColumn, defaults }: RowLayout): 
     type,
     // The initial state is recorded (AP82), so its fields must not change.
     state: (): Record<string, unknown> => ({ id: null, ...defaults }),
+    schema: { state: layout.schema },
     index: Object.fromEntries(declarations) as never,
     // Members and clients must recognize each other's indexes, even if a bundler has changed the function.
     indexIds: Object.fromEntries(
@@ -70,7 +78,7 @@ export function rowActor({ type, indexes, expiryColumn, defaults }: RowLayout): 
       },
     },
   })
-  return external(defined)
+  return external({ ...defined, model: layout.model, columns: layout.columns })
 }
 
 /**

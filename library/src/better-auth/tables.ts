@@ -2,6 +2,7 @@
 import type { BetterAuthOptions } from 'better-auth'
 import { getAuthTables } from 'better-auth/db'
 import { isDate } from '../data/model/values/value.ts'
+import { converted, schemaOf } from './column-types.ts'
 import { type Index, type Row, type RowActor, rowActor } from './rows.ts'
 
 type Schema = ReturnType<typeof getAuthTables>
@@ -30,8 +31,8 @@ export interface Table {
   /** The columns that hold the ID of another row, with the actor of that row. */
   readonly parents: readonly { readonly column: string; readonly actor: RowActor }[]
   columnOf(field: string): string
-  /** Adds the defaults that are functions or dates. The actor's state supplies the others. */
-  withComputedDefaults(row: Row): Row
+  /** By column, the defaults that are functions or dates. The actor's state supplies the others. */
+  readonly generatedDefaults: readonly (readonly [column: string, generate: () => unknown])[]
 }
 
 /** Better Auth and its plugins search by these fields, but their schemas declare no index for them. */
@@ -75,9 +76,13 @@ export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table>
   const tables = Object.entries(schema).map(([name, model]) => {
     const indexes = indexesOf(model, undeclaredIndexes[name])
     const expiryColumn = expires(name, options) ? columnOf(model, 'expiresAt') : undefined
+    const fields = Object.entries(model.fields).filter(([field]) => field !== 'id')
     const layout = {
       // The nodes hide the types with this prefix from viewers.
       type: `auth.${model.modelName}`,
+      model: name,
+      columns: Object.fromEntries(fields.map(([field]) => [field, columnOf(model, field)])),
+      schema: schemaOf(fields.map(([field, attributes]) => [columnOf(model, field), attributes])),
       indexes,
       expiryColumn,
       defaults: constantDefaults(model),
@@ -99,7 +104,7 @@ export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table>
               .map(({ actor }) => ({ column, actor })),
           ),
         columnOf: field => columnOf(model, field),
-        withComputedDefaults: row => withComputedDefaults(model, row),
+        generatedDefaults: generatedDefaults(model),
       },
     ]),
   )
@@ -108,35 +113,30 @@ export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table>
 /** A unique column has no default for existing rows, because all of them would get the same value. */
 function constantDefaults(model: Model): Row {
   return Object.fromEntries(
-    Object.entries(model.fields).flatMap(([field, { defaultValue = null, unique }]) =>
-      field === 'id' || unique || defaultValue === null || isComputed(defaultValue)
-        ? []
-        : [[columnOf(model, field), storedForm(defaultValue)]],
-    ),
+    Object.entries(model.fields)
+      .filter(([field, { unique }]) => field !== 'id' && !unique)
+      .filter(([, { defaultValue = null }]) => defaultValue !== null && !isGenerated(defaultValue))
+      .map(([field, attributes]) => [columnOf(model, field), storedDefault(attributes)]),
   )
 }
 
-function withComputedDefaults(model: Model, row: Row): Row {
-  const added = Object.entries(model.fields).flatMap(([field, { defaultValue, required, unique }]) =>
-    !isComputed(defaultValue) || required === false || unique || columnOf(model, field) in row
-      ? []
-      : [
-          [
-            columnOf(model, field),
-            storedForm(typeof defaultValue === 'function' ? defaultValue() : defaultValue),
-          ],
-        ],
-  )
-  return added.length === 0 ? row : { ...row, ...Object.fromEntries(added) }
+function generatedDefaults(model: Model): Table['generatedDefaults'] {
+  return Object.entries(model.fields)
+    .filter(
+      ([, { defaultValue, required, unique }]) => isGenerated(defaultValue) && required !== false && !unique,
+    )
+    .map(([field, attributes]) => [columnOf(model, field), () => storedDefault(attributes)])
 }
 
 /** `new Date()` differs at each start. In the actor's state, it would be a changed default every time. */
-function isComputed(defaultValue: unknown): boolean {
+function isGenerated(defaultValue: unknown): boolean {
   return typeof defaultValue === 'function' || isDate(defaultValue)
 }
 
-function storedForm(value: unknown): unknown {
-  return typeof value === 'object' && value !== null && !isDate(value) ? JSON.stringify(value) : value
+function storedDefault(field: Model['fields'][string]): unknown {
+  const value = (typeof field.defaultValue === 'function' ? field.defaultValue() : field.defaultValue) ?? null
+  const isJson = typeof value === 'object' && value !== null && !isDate(value)
+  return isJson ? JSON.stringify(value) : converted(field, value)
 }
 
 function columnOf(model: Model, field: string): string {

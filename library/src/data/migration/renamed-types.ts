@@ -10,13 +10,13 @@ import type { ListPorts } from '../queries/sources.ts'
 import { hasRows } from '../queries/stored-rows.ts'
 import type { Store } from '../store/store.ts'
 
-/** Each type with a hash of the names of its fields. */
+/** Each type with a hash of the names of its fields, or of its name in an external schema. */
 type MemberTypes = { readonly last: readonly (readonly [type: string, fields: number])[] }
 
 const row = { keyspace, key: '/~member-types' }
 
 function fieldsOf(actor: Actor): number {
-  return hash32(JSON.stringify(typesOf(actor).names.toSorted()))
+  return hash32(JSON.stringify(actor.model ?? typesOf(actor).names.toSorted()))
 }
 
 export async function recordMemberTypes(
@@ -47,10 +47,13 @@ export async function renamedTypes(
     if (registered.has(type) || actors.some(actor => actor.type === type)) continue
     const successor = added.find(actor => fieldsOf(actor) === fields)
     if (successor === undefined || !(await hasRows(lists, type, caller))) continue
+    const problem = `${type}, which has stored actors and is no longer defined`
     reasons.set(
       successor.type,
-      `${successor.type} has the fields of ${type}, which has stored actors and is no longer defined. A type cannot be renamed, so restore ` +
-        `type: '${type}'. If the two are unrelated, remove one and add the other in separate releases`,
+      successor.model === undefined
+        ? `${successor.type} has the fields of ${problem}. A type cannot be renamed, so restore ` +
+            `type: '${type}'. If the two are unrelated, remove one and add the other in separate releases`
+        : `${successor.type} replaces ${problem}. Restore the modelName of the model ${successor.model}`,
     )
   }
   return reasons

@@ -215,6 +215,8 @@ export interface Actor<
    * defaults of that schema, so `check` does not compare stored fields with it. @internal
    */
   readonly hasExternalSchema?: true
+  /** With an external schema: its own name for the type, which identifies a renamed one (SC17). @internal */
+  readonly model?: string
   /** With an external schema: the top-level field that stores each field of that schema (SC14). @internal */
   readonly columns?: Readonly<Record<string, string>>
   /** Deletes the actors that belong to an erased tenant, but have other keys. It receives the application. @internal */

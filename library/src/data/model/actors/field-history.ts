@@ -134,12 +134,23 @@ function newPairs(
   return added.flatMap(name => gone.filter(old => old !== name).map((old): Pair => [name, old]))
 }
 
+/** Each column of an external schema whose field has had another one until now, with that one. */
+export function movedColumns({ columns: recorded, starts }: FieldHistory, { columns = {} }: Actor): Pair[] {
+  // 0.8.0 has recorded only the columns with a default. Unless it is renamed, a column has the name of its field.
+  const shown = Object.keys(starts.at(-1)?.shapes ?? {}).filter(
+    name => !Object.values(columns).includes(name),
+  )
+  const last = new Map(recorded ? Object.entries(recorded) : shown.map(name => [name, name]))
+  return Object.entries(columns)
+    .map(([field, column]): Pair => [column, last.get(field) ?? column])
+    .filter(([column, old]) => column !== old)
+}
+
 /** An external schema says which field each column stores, so only the columns of one field form pairs. */
-function renamedColumns({ columns = {}, pairs }: FieldHistory, actor: Actor): Pair[] {
-  return Object.entries(actor.columns ?? {}).flatMap(([field, column]) => {
-    const last = Object.hasOwn(columns, field) ? columns[field] : column
-    if (last === column) return []
-    const earlier = new Set([last as string, ...pairs.filter(pair => pair.includes(last as string)).flat()])
+function renamedColumns(history: FieldHistory, actor: Actor): Pair[] {
+  const { pairs } = history
+  return movedColumns(history, actor).flatMap(([column, last]) => {
+    const earlier = new Set([last, ...pairs.filter(pair => pair.includes(last)).flat()])
     const isPaired = (old: string): boolean => pairs.some(pair => pair.includes(column) && pair.includes(old))
     return [...earlier].filter(old => old !== column && !isPaired(old)).map((old): Pair => [column, old])
   })

@@ -11,6 +11,7 @@ import { collectionsOf } from '../../collections/model/fields.ts'
 import { runName } from '../function-names.ts'
 import { declaredIndex } from '../indexes/markers.ts'
 import type { Actor } from './definition.ts'
+import { kindsAt } from './state-types.ts'
 import { countersOf } from './stored-actor.ts'
 
 /** A definition has the type of a registered one, but was not passed to `join` or `connect`. No changes were applied. */
@@ -100,7 +101,7 @@ export class Registry {
     const latest = this.#latest(given) as Type | undefined
     if (latest === undefined || this.#registered.has(given)) return latest
     if (!isExternal(given) || !isExternal(latest)) throw unregistered(given.type)
-    requireIndexes(latest, given)
+    requireSameLayout(latest, given)
     return latest
   }
 
@@ -132,17 +133,19 @@ function isExternal(defined: Defined): defined is Actor {
   return isActor(defined) && defined.hasExternalSchema === true
 }
 
-/** Otherwise the adapter would store duplicates, or search the wrong columns. */
-function requireIndexes(registered: Actor, derived: Actor): void {
-  const { indexes } = layoutOf(registered)
-  for (const [name, declaration] of layoutOf(derived).indexes) {
-    if (indexes.has(name) ? indexes.get(name) === declaration : !declaredIndex(derived, name).isUnique)
-      continue
-    throw new DefinitionConflict(
-      `the adapter needs the index ${name} of ${derived.type}, which the registered definition lacks or defines differently: ` +
+/** Otherwise the adapter would store duplicates, or read and search the wrong columns. */
+function requireSameLayout(registered: Actor, derived: Actor): void {
+  const conflict = (part: string): DefinitionConflict =>
+    new DefinitionConflict(
+      `the adapter needs the ${part} of ${derived.type}, which the registered definition lacks or defines differently: ` +
         'pass the same options to authActors and betterAuth',
     )
-  }
+  const [{ indexes, columns }, own] = [layoutOf(registered), layoutOf(derived)]
+  for (const [name, declaration] of own.indexes)
+    if (indexes.has(name) ? indexes.get(name) !== declaration : declaredIndex(derived, name).isUnique)
+      throw conflict(`index ${name}`)
+  for (const [field, column] of own.columns)
+    if ((columns.get(field) ?? column) !== column) throw conflict(`field ${field}`)
 }
 
 /** What the methods of a definition assume about its data. */
@@ -151,6 +154,8 @@ interface Layout {
   readonly signature: string
   readonly indexes: ReadonlyMap<string, string>
   readonly fields: readonly string[]
+  /** For each field of an external schema, its column and its kinds. */
+  readonly columns: ReadonlyMap<string, string>
 }
 
 const layouts = new WeakMap<Actor['definition'], Layout>()
@@ -164,7 +169,13 @@ function layoutOf(actor: Actor): Layout {
     }
     const indexes = new Map(Object.keys(index).map(name => [name, declarationOf(name)]))
     const parts = [[...indexes], countersOf(actor), collectionsOf(actor)].map(part => part.toSorted())
-    return { signature: JSON.stringify([version, parts]), indexes, fields: Object.keys(state()) }
+    const columns = new Map(
+      Object.entries(actor.columns ?? {}).map(([field, name]) => [
+        field,
+        `${name} ${kindsAt(actor, [name])}`,
+      ]),
+    )
+    return { signature: JSON.stringify([version, parts]), indexes, columns, fields: Object.keys(state()) }
   })
 }
 

@@ -4,6 +4,7 @@
  */
 import { historyIn } from '../../../upgrade/recorded-defaults.ts'
 import type { StoredConstraint } from '../indexes/constraints.ts'
+import { valuesEqual } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import {
   EarlierDefaults,
@@ -12,9 +13,10 @@ import {
   type VersionDefaults,
   without,
 } from './earlier-defaults.ts'
-import { definitionDigest, previousStarts, type Start } from './field-history.ts'
+import { definitionDigest, movedColumns, previousStarts, type Start } from './field-history.ts'
 import { rowKey } from './keys.ts'
 import { extendedSteps, lossySteps, removedButDeclared, undeclaredFields } from './misfits.ts'
+import type { Pair } from './pairs.ts'
 import { loadVersions, withDefinition } from './recorded-defaults.ts'
 import { holdsActor, isFields, isRow, type Row, stateOf } from './row.ts'
 import { stateVersionOf } from './row-encoding.ts'
@@ -55,6 +57,7 @@ export class RowCheck {
   /** The fields of the previous release, without those that a step has converted since. */
   readonly #previous: Shapes
   readonly #added: readonly string[]
+  readonly #movedColumns: readonly Pair[]
   /** The optional fields that have had a default until now. */
   readonly #lostDefaults: readonly string[]
   /** An upgrade of Synod alone must not refuse an index that has worked. */
@@ -81,6 +84,7 @@ export class RowCheck {
     )
     this.#previous = Object.assign({}, ...previous)
     this.#added = Object.keys(declared.initial.fields).filter(name => !history.names.includes(name))
+    this.#movedColumns = movedColumns(history, actor)
     this.#lostDefaults = Object.keys(declared.shapes).filter(
       name =>
         declared.shapes[name] === 'undefined' &&
@@ -100,6 +104,11 @@ export class RowCheck {
     this.#highestVersion = Math.max(this.#highestVersion, stateVersionOf(row))
     if (stateVersionOf(row) > (actor.definition.version ?? 1)) return
     const state = stateOf(actor, rowKey(actor.type, key), row) as Record<string, unknown>
+    // No pair shows a field that moves to a column which the row also has, as in a swap.
+    const moved = this.#movedColumns.find(
+      ([column, old]) => Object.hasOwn(state, old) && !valuesEqual(state[column] ?? null, state[old]),
+    )
+    if (moved !== undefined) throw renameError(actor, key, moved, false)
     if (actor.hasExternalSchema) return
     for (const { name } of typesOf(actor).required) {
       const mismatch = this.#changeIn(name, state[name])
@@ -121,7 +130,8 @@ export class RowCheck {
     return new UnreadableState(
       'fieldType',
       name,
-      `${message}. Use a new name, move the value in a method, and then add removed: ['${name}']`,
+      message,
+      `Use a new name, move the value in a method, and then add removed: ['${name}']`,
     )
   }
 

@@ -5,6 +5,7 @@
  */
 import { getOrCreate, placeAt } from '@synod/runtime/protocol'
 import { Collection } from '../../collections/model/collection.ts'
+import { hashSuffix } from '../indexes/field-values.ts'
 import { isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
@@ -82,10 +83,15 @@ export function describeKind(kind: string): string {
 }
 
 /** [FI3] The kinds that a value at this path may have, apart from null. Undefined if the definition does not say. */
-export function kindsAt(actor: Actor, path: readonly [string, ...string[]]): readonly string[] | undefined {
+export function kindsAt(
+  actor: Actor,
+  indexed: readonly [string, ...string[]],
+): readonly string[] | undefined {
+  // The hash of a string is a string.
+  const path = indexed.filter((name, at) => at === 0 || name !== hashSuffix)
   const { required, schemaFields } = typesOf(actor)
   const schema = actor.definition.schema?.state
-  if (schema !== undefined && schemaFields.includes(path[0])) return kindsInSchema(schema, path)
+  if (schema !== undefined && schemaFields.includes(indexed[0])) return kindsInSchema(schema, path)
   const root: FieldType = { name: '', kind: 'object', nested: required }
   const type = path.reduce<FieldType | undefined>(
     (parent, name) => parent?.nested.find(one => one.name === name),
@@ -121,9 +127,11 @@ function mismatchAmong(types: readonly FieldType[], state: State, isRequired: bo
 export function schemaMismatchesIn(actor: Actor, state: object): Mismatch[] {
   const schema = actor.definition.schema?.state
   const issues = schema === undefined ? [] : issuesOf(schema, state, `the state of ${actor.type}`)
+  const reasonOf = ({ message }: Issue): string =>
+    actor.hasExternalSchema ? `: ${message}` : ` does not match schema.state (${message})`
   return issues
     .filter(issue => !isLimit(actor, state, issue))
-    .map(issue => ({ path: keysOf(issue), reason: ` does not match schema.state (${issue.message})` }))
+    .map(issue => ({ path: keysOf(issue), reason: reasonOf(issue) }))
 }
 
 /**
@@ -131,6 +139,7 @@ export function schemaMismatchesIn(actor: Actor, state: object): Mismatch[] {
  * value, and may repair it (AP100).
  */
 export function isLimit(actor: Actor, state: object, issue: Issue): boolean {
+  if (actor.hasExternalSchema) return false
   const path = keysOf(issue)
   const kind = kindOf(path.reduce((part, key) => Object(part)[key], state))
   const label = labelOf(issue, kind)

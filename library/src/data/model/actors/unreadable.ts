@@ -16,9 +16,12 @@ export class IncompatibleDefinition extends SynodError {
 export class UnreadableState extends IncompatibleDefinition {
   readonly kind: 'fieldType' | 'renamed'
   readonly field: string
+  /** The message without its remedy, for a command that has another one. */
+  readonly problem: string
 
-  constructor(kind: UnreadableState['kind'], field: string, message: string) {
-    super(message)
+  constructor(kind: UnreadableState['kind'], field: string, problem: string, remedy: string) {
+    super(`${problem}. ${remedy}`)
+    this.problem = problem
     this.kind = kind
     this.field = field
   }
@@ -30,9 +33,9 @@ export function mismatchError(actor: Actor, key: string, mismatch: Mismatch): Un
   const field = String(mismatch.path[0] ?? '')
   const reason = describeMismatch(mismatch).slice(0, maxReasonLength).toWellFormed()
   const remedy = actor.hasExternalSchema
-    ? 'Restore the type of that field, or give the field a new name'
+    ? 'Restore the type of that field, and add another field for the new type. If the type is unchanged, correct this row with the previous release'
     : `Convert it with ${stepFor(actor, field, field, '…')}, or allow it in schema.state`
-  return new UnreadableState('fieldType', field, `${subject(actor, key)}: ${reason}. ${remedy}`)
+  return new UnreadableState('fieldType', field, `${subject(actor, key)}: ${reason}`, remedy)
 }
 
 /** [SC9] No default was recorded, because one sample would give all actors the same value. */
@@ -40,8 +43,8 @@ export function varyingError(actor: Actor, key: string, field: string): Unreadab
   return new UnreadableState(
     'fieldType',
     field,
-    `${subject(actor, key)}: it lacks ${field}, whose default varies, so each read would return another value. ` +
-      `Use a fixed default such as null, or set the field with ${stepFor(actor, undefined, field, '…')}`,
+    `${subject(actor, key)}: it lacks ${field}, whose default varies, so each read would return another value`,
+    `Use a fixed default such as null, or set the field with ${stepFor(actor, undefined, field, '…')}`,
   )
 }
 
@@ -50,8 +53,8 @@ export function lostDefaultError(actor: Actor, key: string, field: string): Unre
   return new UnreadableState(
     'fieldType',
     field,
-    `${subject(actor, key)}: it lacks ${field}, and would lose the default that it has shown. ` +
-      `Store that value with ${stepFor(actor, field, field, `old.${field}`)}`,
+    `${subject(actor, key)}: it lacks ${field}, and would lose the default that it has shown`,
+    `Store that value with ${stepFor(actor, field, field, `old.${field}`)}`,
   )
 }
 
@@ -66,12 +69,13 @@ export function renameError(
     ? 'A counter or a collection cannot be renamed'
     : `To rename it, add ${stepFor(actor, stored, missing, `old.${stored}`)}`
   const remedy = actor.hasExternalSchema
-    ? `Restore the column name ${stored}`
+    ? `Restore the fieldName '${stored}', or first copy its values to an additional field with the fieldName '${missing}'`
     : `If the two are unrelated, add removed: ['${stored}']. ${rename}`
   return new UnreadableState(
     'renamed',
     stored,
-    `${subject(actor, key)}: it has ${stored} instead of ${missing}, which looks like a rename. ${remedy}`,
+    `${subject(actor, key)}: it has ${stored} instead of ${missing}, which looks like a rename`,
+    remedy,
   )
 }
 
