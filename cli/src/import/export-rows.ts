@@ -6,7 +6,12 @@ import { socketLimits } from '@synod/cluster/node/socket/socket-codes.ts'
 import { counted } from '@synod/cluster/text/format.ts'
 import { type EntryName, parseEntryKey } from '@synod/library/data/collections/model/format.ts'
 import { carried } from '@synod/library/data/groups/layout.ts'
-import { shownDefaults, type VersionDefaults } from '@synod/library/data/model/actors/earlier-defaults.ts'
+import type { Actor } from '@synod/library/data/model/actors/definition.ts'
+import {
+  type Shapes,
+  shownDefaults,
+  type VersionDefaults,
+} from '@synod/library/data/model/actors/earlier-defaults.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
 import { isFields, isRow, type Row, withDefaults } from '@synod/library/data/model/actors/row.ts'
 import {
@@ -38,10 +43,15 @@ import {
 } from './record.ts'
 import type { Staging } from './staging.ts'
 import { type Cluster, requireKeyspace } from './target.ts'
+import { loadTargetType, type TargetType } from './target-type.ts'
 
 export interface ExportSelection {
   readonly keyspaces?: readonly string[] | undefined
   readonly type?: string | undefined
+  /** The definition of `type`. */
+  readonly actor?: Actor | undefined
+  /** The definitions of `--module`, without `type`. */
+  readonly actors?: readonly Actor[] | undefined
   readonly excludedTenants?: ReadonlySet<string> | undefined
   /** The clock of the source, for an export that lacks it. */
   readonly sourceUptimeMs?: number | undefined
@@ -53,19 +63,31 @@ const headerSchema = z.object({
   warnings: z.array(z.string()).default([]),
   defaults: z.unknown().optional(),
 })
+const names = z.array(z.string())
+const shapesSchema = z.custom<Shapes>(isFields)
+/** Only the parts from which pairs are derived. */
+const historySchema = z
+  .object({
+    names,
+    pairs: z.array(z.tuple([z.string(), z.string()])),
+    starts: z.array(z.object({ version: z.int(), shapes: shapesSchema })),
+    columns: z.record(z.string(), z.string()).exactOptional(),
+  })
+  .transform(history => ({ ...history, definitions: [], samples: [] }))
 const defaultsSchema = z.record(
   z.string(),
   z.array(
     z.object({
       version: z.int(),
       fields: z.custom<VersionDefaults['fields']>(isFields),
-      excluded: z.array(z.string()),
+      excluded: names,
       coversEarlier: z.boolean(),
-      unmigrated: z.array(z.string()).default([]),
-      retired: z.array(z.string()).default([]),
-      steps: z
-        .array(z.object({ version: z.int(), from: z.array(z.string()), to: z.array(z.string()) }))
-        .default([]),
+      unmigrated: names.default([]),
+      retired: names.default([]),
+      optional: names.default([]),
+      steps: z.array(z.object({ version: z.int(), from: names, to: names })).default([]),
+      shapes: shapesSchema.default({}),
+      history: historySchema.exactOptional(),
     }),
   ),
 )
@@ -81,12 +103,6 @@ export function isExportLine(fields: Fields): boolean {
   return fields.type === 'row' && 'keyspace' in fields && 'value' in fields
 }
 
-interface TypeDefaults {
-  readonly source: readonly VersionDefaults[]
-  target: readonly VersionDefaults[]
-  targetVersion?: number | undefined
-}
-
 export class ExportRows {
   /** The rows that the selection omits. */
   excluded = 0
@@ -96,8 +112,9 @@ export class ExportRows {
   readonly #cluster: Cluster
   readonly #selection: ExportSelection
   readonly #reporter: Reporter
-  /** By actor type. */
-  readonly #defaults = new Map<string, TypeDefaults>()
+  /** By actor type, what the source and the target have recorded. */
+  #sources: ReadonlyMap<string, readonly VersionDefaults[]> = new Map()
+  readonly #targets = new Map<string, Promise<TargetType>>()
   #expected: 'header' | 'row' | 'nothing' = 'header'
   #rows = 0
   #declaredRows: unknown
@@ -114,26 +131,12 @@ export class ExportRows {
     this.#reporter = reporter
   }
 
-  /** Pauses after the header, to ask the target for the versions of its types. */
-  async *withTargetVersions<Line>(chunks: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
-    for await (const lines of chunks) {
-      if (this.#expected === 'header') {
-        yield lines.splice(0, 1)
-        for (const [type, entry] of this.#defaults) {
-          entry.targetVersion = (await this.#cluster.initialState(type))?.version
-          entry.target = await this.#cluster.defaults(type)
-        }
-      }
-      yield lines
-    }
-  }
-
   /** Throws `InvalidRow` or `Failure`. */
-  add(fields: Fields, line: number): void {
+  async add(fields: Fields, line: number): Promise<void> {
     if (this.#expected === 'nothing')
       throw invalidInput(`line ${line} follows the end of the export: import one export at a time`)
     if (this.#expected === 'header') this.#readHeader(fields, line)
-    else if (fields.type === 'row') this.#addRow(fields, line)
+    else if (fields.type === 'row') await this.#addRow(fields, line)
     else if (fields.type === 'end') {
       this.#expected = 'nothing'
       this.#declaredRows = fields.rows
@@ -157,14 +160,12 @@ export class ExportRows {
       )
     const { data: defaults } = defaultsSchema.safeParse(untagInput(header.defaults ?? {}))
     if (defaults === undefined) throw invalidInput(`line ${line}: "defaults" in the header is invalid`)
-    if (this.#cluster.isApplication)
-      for (const [type, versions] of Object.entries(defaults))
-        this.#defaults.set(type, { source: versions, target: [] })
+    this.#sources = new Map(Object.entries(defaults))
     for (const warning of header.warnings) this.#reporter.warning(`the export reports: ${warning}`)
     this.#expected = 'row'
   }
 
-  #addRow({ keyspace, key, value, actor, clockMs }: Fields, line: number): void {
+  async #addRow({ keyspace, key, value, actor, clockMs }: Fields, line: number): Promise<void> {
     this.#rows += 1
     if (typeof keyspace !== 'string' || typeof key !== 'string')
       throw new InvalidRow('"keyspace" and "key" must be strings')
@@ -185,7 +186,12 @@ export class ExportRows {
     if (entry !== undefined) this.#addEntry(entry, value)
     else
       this.#merge(
-        (isApplication && this.#actorPart(key, value, clockMs, line)) || { keyspace, key, line, value },
+        (isApplication && (await this.#actorPart(key, value, clockMs, line))) || {
+          keyspace,
+          key,
+          line,
+          value,
+        },
       )
   }
 
@@ -210,7 +216,12 @@ export class ExportRows {
   }
 
   /** Undefined for a value that was written as a plain key (AP37). */
-  #actorPart(key: string, value: Json, clockMs: unknown, line: number): ImportRecord | undefined {
+  async #actorPart(
+    key: string,
+    value: Json,
+    clockMs: unknown,
+    line: number,
+  ): Promise<ImportRecord | undefined> {
     const name = actorIn(key)
     const [, type, counter] = /^([^#]+)(?:#(.+))?$/s.exec(name?.type ?? '') ?? []
     if (name === undefined || type === undefined) return undefined
@@ -229,9 +240,10 @@ export class ExportRows {
     if (value.collections !== undefined && !headsSchema.safeParse(value.collections).success)
       throw new InvalidRow('each of "value.collections" must have a generation and a length')
     this.#noteType(type, stateVersionOf(value))
-    const row = this.#withDefaults(type, value)
-    if (row !== value) checkValue(row, socketLimits.rowLevels)
     if (isTaggedRow(value)) untagInput([value.state, value.outbox])
+    const target = await this.#targetOf(type)
+    const row = target.admit(owner.key, this.#withDefaults(type, value, target)) as Json & Row
+    if (row !== value) checkValue(row, socketLimits.rowLevels)
     for (const request of value.outbox ?? []) {
       if (isMessage(request)) this.#pendingMessages += 1
       else this.#pendingSagas += 1
@@ -241,16 +253,30 @@ export class ExportRows {
     return { ...owner, value: carried(row, -(sourceMs ?? 0)), actor: {} }
   }
 
+  #targetOf(type: string): Promise<TargetType> {
+    return getOrCreate(this.#targets, type, () => {
+      const { actor, actors = [] } = this.#selection
+      const module = [actor, ...actors].find(one => one?.type === type)
+      return loadTargetType(this.#cluster, type, module, this.#sources.get(type))
+    })
+  }
+
   /** A default that the target has recorded too is left out, so that an import into the source finds identical rows. */
-  #withDefaults(type: string, stored: Json & Row): Json & Row {
-    const { source = [], target = [], targetVersion } = this.#defaults.get(type) ?? {}
+  #withDefaults(type: string, stored: Json & Row, { record, versions }: TargetType): Json & Row {
+    const source = this.#sources.get(type) ?? []
     const version = stateVersionOf(stored)
     if (source.length === 0) return stored
-    const [shown, known] = [source, target].map(all => shownDefaults(all, version))
+    const [shown, known] = [source, versions].map(all => shownDefaults(all, version))
+    // [SC14] The source has shown no default for a field whose partner the row has.
+    const paired = (source.find(entry => entry.history)?.history?.pairs ?? [])
+      .filter(pair => pair.some(name => Object.hasOwn(stored.state as object, name)))
+      .flat()
     // No step will read a row of the target's version, so it needs only the fields that the target declares.
     const needed = Object.entries(shown ?? {}).filter(
       ([name, value]) =>
-        !valuesEqual(value, known?.[name]) && (version !== targetVersion || known?.[name] !== undefined),
+        !valuesEqual(value, known?.[name]) &&
+        (version !== record?.version || known?.[name] !== undefined) &&
+        !paired.includes(name),
     )
     const row = decodeRow<Row>(stored)
     const state = withDefaults(row.state as object, row, Object.fromEntries(needed))

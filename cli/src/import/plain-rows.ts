@@ -6,12 +6,11 @@ import { collectionsOf } from '@synod/library/data/collections/model/fields.ts'
 import { generationLength, type Head } from '@synod/library/data/collections/model/format.ts'
 import { tagMark } from '@synod/library/data/collections/model/writes.ts'
 import { Counter } from '@synod/library/data/model/actors/counter.ts'
-import { type Actor, actor as defineActor } from '@synod/library/data/model/actors/definition.ts'
-import type { InitialStateRecord } from '@synod/library/data/model/actors/initial-state.ts'
+import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import { keyspace as actorKeyspace, checkKey, rowKey } from '@synod/library/data/model/actors/keys.ts'
 import {
   firstState,
-  isFields,
+  hideRemoved,
   migratedState,
   type Row,
   rowOf,
@@ -39,7 +38,8 @@ import {
 import type { Staging } from './staging.ts'
 import type { RowShape } from './table/types.ts'
 import type { ColumnType } from './table/values.ts'
-import { isTextType, partOf, TypedFields, type TypeOptions, typeOf } from './typed-fields.ts'
+import type { TargetType } from './target-type.ts'
+import { TypedFields, type TypeOptions, typeOf } from './typed-fields.ts'
 
 export interface PlainRows extends RowShape {
   /** Throws `InvalidRow`. */
@@ -101,27 +101,12 @@ export function keyspaceRows(
   }
 }
 
-/** A definition with the recorded fields, counters and version. It has no schema, bounds or collections. */
-export function recordedActor(type: string, record: InitialStateRecord | undefined): Actor {
-  if (record === undefined)
-    throw invalidInput(
-      `the cluster has no definition of the actor type ${excerpt(type)}: check the name, or add --module with the file that exports it`,
-    )
-  const { fields, counters } = record.latest
-  const unbounded = Object.entries(counters).map(([name, initial]) => [
-    name,
-    new Counter(Number(initial), { min: Number.MIN_SAFE_INTEGER }),
-  ])
-  const state = { ...fields, ...Object.fromEntries(unbounded) }
-  return defineActor({ type, version: record.version, state: () => state, on: {} }) as unknown as Actor
-}
-
 export interface ActorRowOptions extends TypeOptions {
   readonly key: string | undefined
   /** False for a `recordedActor`. */
   readonly isComplete: boolean
   readonly replacesExisting: boolean
-  readonly recordedCounters: Fields
+  readonly target: TargetType
   readonly staging: Staging
   readonly reporter: Reporter
 }
@@ -216,33 +201,9 @@ export class ActorRows implements PlainRows {
     ])
     const form = printed.stateVersion
     const row = { state: storableState(actor, Object.fromEntries(fields)), ...(form > 1 && { form }) }
-    const state = currentState(actor, key, row)
-    this.#checkState(state, initial.state)
+    if (form > (actor.definition.version ?? 1))
+      throw new InvalidRow(`the state has version ${form}, which is above that of the definition`)
     return this.#record(key, row, parts, line)
-  }
-
-  /** Each field must have the type of its initial value, unless that is null or the schema returns another type. */
-  #checkState(state: object, initial: object): void {
-    const schema = this.#actor.definition.schema?.state
-    this.#checkTypes([], state, initial, schema && checked(schema, state, 'state'))
-  }
-
-  /** `validated` is that part of the schema's output. It lacks a field that the schema ignores, and differs if it coerces one. */
-  #checkTypes(path: readonly string[], value: unknown, initial: unknown, validated: unknown): void {
-    if (value === undefined || initial === undefined || initial === null) return
-    const kind = kindOf(value)
-    if (kind === kindOf(initial)) {
-      if (!isFields(value)) return
-      for (const [name, part] of Object.entries(value))
-        this.#checkTypes([...path, name], part, partOf(initial, name), partOf(validated, name))
-      return
-    }
-    const isRequested = isTextType(typeOf(value)) && this.namedTypes.has(path[0] ?? '')
-    if (isRequested || kind === kindOf(validated)) return
-    throw new InvalidRow(
-      `${excerpt(path.join('.'))} is ${excerpt(value)}, but ${kindOf(initial)} in the initial state of ${this.#actor.type}: ` +
-        'correct or omit it, or allow it in the schema.state of --module',
-    )
   }
 
   #rowKey(key: string): string {
@@ -254,13 +215,14 @@ export class ActorRows implements PlainRows {
     const actor = this.#actor
     const initial = firstState(actor)
     if (this.#options.replacesExisting) this.#reportResets(initial.state, given, line)
-    // A recorded default may be a random ID. The application adds missing fields when it reads the actor (AP36).
+    // A recorded default may be a random ID. The application adds a fixed one when it reads the actor (AP36).
     const state: Record<string, unknown> = this.#options.isComplete ? { ...initial.state } : {}
     const replaces = collectionsOf(actor).filter(name => Object.hasOwn(given, name))
     let counters: Record<string, number> | undefined
+    const recorded = this.#options.target.versions.at(-1)?.counters
     // [SC9] A new actor that lacked a counter would get the value with which that counter was first added.
     for (const [name, { initial: value }] of initial.counters)
-      if (!this.#options.replacesExisting && (this.#options.recordedCounters[name] ?? value) !== value)
+      if (!this.#options.replacesExisting && (recorded?.[name] ?? value) !== value)
         counters = { ...counters, [name]: value }
     for (const [name, value] of Object.entries(given)) {
       const counter = initial.counters.get(name)
@@ -273,7 +235,6 @@ export class ActorRows implements PlainRows {
       }
     }
     let row = rowOf(actor, storableState(actor, state), {})
-    this.#checkState(state, initial.state)
     for (const field of replaces) {
       const head = this.#stageEntries(key, field, this.#convert(field, given[field], undefined))
       if (head.length > 0) row = { ...row, collections: { ...row.collections, [field]: head } }
@@ -285,7 +246,12 @@ export class ActorRows implements PlainRows {
     return this.#typed.convert(name, value, initial, this.#options.tagged === true)
   }
 
-  #record(key: string, row: Row, parts: ActorParts, line: number): ImportRecord {
+  #record(key: string, given: Row, parts: ActorParts, line: number): ImportRecord {
+    const row = this.#options.target.admit(key, given)
+    const schema = this.#actor.definition.schema?.state
+    // Like any write, and unlike a read, an import must also keep the limits of the schema.
+    if (schema !== undefined)
+      checked(schema, hideRemoved(this.#actor, migratedState(this.#actor, key, row)), 'state')
     for (const index of Object.keys(this.#actor.definition.index ?? {}))
       requirePositions(this.#actor, index, { row: key, kept: row })
     const value: unknown = encodeRow(row)
@@ -334,21 +300,6 @@ export class ActorRows implements PlainRows {
       this.#options.staging.addEntry(key, { field, generation, index }, value)
     }
     return { generation, length: entries.length, ...tagMark(values) }
-  }
-}
-
-function kindOf(value: unknown): string {
-  const type = typeOf(value)
-  if (type === undefined) return String(value)
-  return type !== 'json' ? `a ${type}` : Array.isArray(value) ? 'an array' : 'an object'
-}
-
-/** Throws `InvalidRow`, because `migrate` may throw anything. */
-function currentState(actor: Actor, key: string, row: Row): object {
-  try {
-    return migratedState(actor, key, row)
-  } catch (error) {
-    throw new InvalidRow(`the state cannot be read: ${errorMessage(error)}`)
   }
 }
 

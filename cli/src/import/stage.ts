@@ -3,22 +3,18 @@ import { createHash, type Hash } from 'node:crypto'
 import { shopKeyspaces } from '@synod/actors'
 import { prepend } from '@synod/cluster/process/async.ts'
 import { counted } from '@synod/cluster/text/format.ts'
-import type { Actor } from '@synod/library/data/model/actors/definition.ts'
-import type { VersionDefaults } from '@synod/library/data/model/actors/earlier-defaults.ts'
-import { historyAfter } from '@synod/library/data/model/actors/field-history.ts'
-import { initialStateOf } from '@synod/library/data/model/actors/initial-state.ts'
-import { declaredBy } from '@synod/library/data/model/actors/shapes.ts'
-import { historyIn } from '@synod/library/upgrade/recorded-defaults.ts'
+import { recordedActor } from '@synod/library/data/model/actors/recorded-type.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
 import { decodeInput, type Fields, type InputRow, invalidInput, readNdjson, readStart } from './input.ts'
 import { readJsonArray } from './json-array.ts'
-import { ActorRows, keyspaceRows, type PlainRows, recordedActor } from './plain-rows.ts'
-import { describeRecord, InvalidRow, type Reporter, tenantOf } from './record.ts'
+import { ActorRows, keyspaceRows, type PlainRows } from './plain-rows.ts'
+import { describeRecord, excerpt, InvalidRow, type Reporter, tenantOf } from './record.ts'
 import { Spool } from './spool.ts'
 import type { Staging } from './staging.ts'
 import { readTable, type TableSummary } from './table/read.ts'
 import { type TableOptions, tableFormats } from './table/types.ts'
 import { type Cluster, requireKeyspace } from './target.ts'
+import { loadTargetType } from './target-type.ts'
 import { isTextType, type TypeOptions } from './typed-fields.ts'
 
 export const inputFormats = ['export', 'ndjson', 'json', ...tableFormats] as const
@@ -28,8 +24,6 @@ export interface StageOptions extends ExportSelection, TableOptions, TypeOptions
   readonly format?: InputFormat | undefined
   readonly encoding?: string | undefined
   readonly value?: string | undefined
-  /** The definition of `type`. */
-  readonly actor?: Actor | undefined
   readonly onDuplicate?: 'fail' | 'first' | 'last' | undefined
   readonly onConflict?: string | undefined
   readonly skipInvalid?: boolean | undefined
@@ -132,7 +126,7 @@ async function forEachRow(
   chunks: AsyncIterable<InputRow[]>,
   { staging, reporter }: StageContext,
   limit: number,
-  add: (fields: Fields, line: number) => void,
+  add: (fields: Fields, line: number) => void | Promise<void>,
 ): Promise<{ invalid: number; lastLine: number }> {
   let invalid = 0
   let lastLine = 0
@@ -140,7 +134,7 @@ async function forEachRow(
     for (const { line, element, fields } of rows) {
       lastLine = line
       try {
-        add(fields(), line)
+        await add(fields(), line)
       } catch (error) {
         if (!(error instanceof InvalidRow)) throw error
         reporter.problem(line, element ? `element ${element}: ${error.message}` : error.message)
@@ -192,11 +186,8 @@ async function stageExport(
     'an export',
   )
   const exported = new ExportRows(staging, cluster, options, reporter)
-  const { invalid, lastLine } = await forEachRow(
-    exported.withTargetVersions(rows),
-    context,
-    maxProblems,
-    (fields, line) => exported.add(fields, line),
+  const { invalid, lastLine } = await forEachRow(rows, context, maxProblems, (fields, line) =>
+    exported.add(fields, line),
   )
   exported.requireEnd(lastLine)
   if (invalid > 0) throw invalidInput(`the export has ${counted(invalid, 'invalid row')}`)
@@ -267,17 +258,6 @@ async function stagePlain(
   return { invalid, ...omitted, table: summary }
 }
 
-/** [SC14] An import records no definition, so the application would give its rows defaults in place of the renamed fields. */
-function requireNoNewPair(actor: Actor, versions: readonly VersionDefaults[]): void {
-  const start = { actor, declared: declaredBy(actor, initialStateOf(actor)), isClient: true }
-  const { names } = historyIn(versions)
-  const [added, gone] = historyAfter(versions, start).pairs.find(([name]) => !names.includes(name)) ?? []
-  if (added !== undefined)
-    throw invalidInput(
-      `--module declares ${added} instead of ${gone} for ${actor.type}, which looks like a rename: deploy that module first, or pass the one that is deployed`,
-    )
-}
-
 async function plainRowsFor(
   options: StageOptions,
   { staging, cluster, reporter }: StageContext,
@@ -287,10 +267,13 @@ async function plainRowsFor(
     if (type === undefined)
       throw invalidInput('the target is an application: name the actor type of the rows with --type')
     rejectOptions({ value }, 'actors')
-    const record = await cluster.initialState(type)
-    const versions = await cluster.defaults(type)
-    if (actor !== undefined) requireNoNewPair(actor, versions)
-    const definition = actor ?? recordedActor(type, record)
+    const target = await loadTargetType(cluster, type, actor)
+    const { record } = target
+    const definition = actor ?? (record && recordedActor(type, record))
+    if (definition === undefined)
+      throw invalidInput(
+        `the cluster has no definition of the actor type ${excerpt(type)}: check the name, or add --module with the file that exports it`,
+      )
     const { version = 1 } = definition.definition
     if (record !== undefined && record.version < version)
       reporter.warning(newerStates(type, version, record.version))
@@ -301,7 +284,7 @@ async function plainRowsFor(
       key,
       isComplete: actor !== undefined,
       replacesExisting: options.onConflict === 'replace',
-      recordedCounters: versions.at(-1)?.counters ?? {},
+      target,
       staging,
       reporter,
     })

@@ -1,11 +1,8 @@
 import { collection } from '@synod/library/data/collections/model/collection.ts'
 import { counter } from '@synod/library/data/model/actors/counter.ts'
 import { type Actor, actor } from '@synod/library/data/model/actors/definition.ts'
-import { initialStateOf } from '@synod/library/data/model/actors/initial-state.ts'
-import { withDefinition } from '@synod/library/data/model/actors/recorded-defaults.ts'
 import type { Row } from '@synod/library/data/model/actors/row.ts'
 import { decodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
-import { declaredBy } from '@synod/library/data/model/actors/shapes.ts'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { clusterWith, ndjson, staged } from './import.fixture.ts'
@@ -122,35 +119,6 @@ test.for<Case>([
   ],
 ])('the tags in %j', check)
 
-const release = (fields: object) => actor({ type: 'orders', state: () => fields }) as Actor
-
-function clusterAfter(deployed: Actor) {
-  const versions = withDefinition([], {
-    actor: deployed,
-    declared: declaredBy(deployed, initialStateOf(deployed)),
-    isClient: false,
-  })
-  return { ...clusterWith('app'), defaults: async () => versions }
-}
-
-test('[SC9] a new actor gets the current value of a counter that its row omits', async () => {
-  const cluster = clusterAfter(release({ views: counter(0), credit: counter(0) }))
-  const options = { type: 'orders', actor: release({ views: counter(0), credit: counter(100) }) }
-  const { staging } = await staged(json({}), options, cluster)
-  expect(staging.first(1)[0]?.actor?.counters).toEqual({ credit: 100 })
-})
-
-test('a module must fit the recorded definition', async () => {
-  const loadWith = (fields: object) =>
-    staged(json(fields), { type: 'orders', actor: release(fields) }, clusterAfter(release({ total: 0 })))
-  expect((await loadWith({ total: '5' })).messages).toEqual([
-    expect.stringContaining('total has changed from number to string'),
-  ])
-  expect((await loadWith({ total: 5, note: '' })).values).toEqual({
-    'a/orders': { state: { total: 5, note: '' } },
-  })
-})
-
 test('a printed actor keeps its state version and its counters', async () => {
   const { row, staging, messages } = await load(
     printed({ state: { old: { $bigint: '7' } }, counters: [{ name: 'views', value: 4 }], timers: [{}] }),
@@ -168,7 +136,11 @@ test.for<[RegExp, string, StageOptions?]>([
   [/^line 1: "shipping.cents" is 1.5, but must be an integer/, json({ shipping: { cents: 1.5 } })],
   [/^line 2: .*--null 'NULL'/, 'id,paidAt\na,NULL', { dates: ['paidAt'] }],
   [/^line 1: .*not a valid tag/, json({ paidAt: { $date: 'soon' } }), { tagged: true }],
-  [/^line 1: "note" is {"\$bigint":"7"}, but a string/, json({ note: { $bigint: '7' } }), { tagged: true }],
+  [
+    /^line 1: .*note is a bigint, but its default is a string/,
+    json({ note: { $bigint: '7' } }),
+    { tagged: true },
+  ],
   [/^line 1: .*version 3/, printed({ state: {}, stateVersion: 3 })],
   [/^line 1: the state cannot be read: no note/, printed({ state: { isBroken: true } })],
   [/^line 1: .*"users", but --type is orders/, printed({ type: 'users' })],
@@ -198,17 +170,25 @@ const itemWith = (state?: z.ZodType) =>
   } as never) as unknown as Actor
 
 test.for<[string, string, z.ZodType?]>([
-  ['"cents" is null, but a number', json({ cents: null })],
-  ['"cents" is null, but a number', 'id,cents\na,none\n'],
-  ['"size.width" is "7", but a number', json({ size: { width: '7' } })],
-  ['"tags" is {}, but an array', json({ tags: {} })],
-  ['"size" is null, but an object', printed({ state: { ...item, size: null } })],
-  ['"cents" is null, but a number', json({ cents: null }), z.object({ tags: z.array(z.string()) })],
-  ['"cents" is null, but a number', json({ cents: null }), z.object({ cents: z.coerce.number() })],
+  ['cents is a string, but its default is a number', json({ cents: '5' })],
+  ['size.width is a string, but its default is a number', json({ size: { width: '7' } })],
+  ['tags is an object, but its default is an array', json({ tags: {} })],
+  ['size is a number, but its default is an object', printed({ state: { ...item, size: 1 } })],
+  ['cents is a string', json({ cents: '5' }), z.object({ tags: z.array(z.string()) })],
+  ['cents does not match schema.state', json({ cents: null }), z.object({ cents: z.number() })],
+  ['state.cents: Too small', json({ cents: -1 }), z.object({ cents: z.number().min(0) })],
 ])('a row is rejected because %s: %s', async ([message, input, schema]) => {
-  const nullText = input.startsWith('id') ? { nullText: 'none' } : {}
-  const { result, messages } = await load(input, { actor: itemWith(schema), ...nullText })
+  const { result, messages } = await load(input, { actor: itemWith(schema) })
   expect([result, messages[0]]).toEqual([undefined, expect.stringContaining(message)])
+})
+
+test.for<[string, StageOptions]>([
+  ['id,cents\na,5\n', { columns: new Map([['cents', 'string']]) }],
+  ['id,cents\na,5\n', { bigints: ['cents'] }],
+  [json({ size: { width: text } }), { dates: ['size.width'] }],
+])('an option cannot force another type on %j', async ([input, options]) => {
+  const { result, messages } = await load(input, { actor: itemWith(), ...options })
+  expect([result, messages[0]]).toEqual([undefined, expect.stringContaining('but its default is a number')])
 })
 
 test('a schema, or an initial null, allows another type', async () => {

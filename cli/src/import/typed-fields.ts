@@ -183,7 +183,7 @@ function fieldIn({ steps, initial, paths, isTagged, depth }: Place, name: string
   }
 }
 
-export function partOf(value: unknown, name: string): unknown {
+function partOf(value: unknown, name: string): unknown {
   const hasPart = typeof value === 'object' && value !== null && Object.hasOwn(value, name)
   return hasPart ? Reflect.get(value, name) : undefined
 }

@@ -12,7 +12,15 @@ import {
 } from '@synod/library/data/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateOf } from '@synod/library/data/model/actors/initial-state.ts'
 import { rowKey } from '@synod/library/data/model/actors/keys.ts'
-import { isFields, isRow, migratedState, type Row, stateOf } from '@synod/library/data/model/actors/row.ts'
+import { recordedReader } from '@synod/library/data/model/actors/recorded-type.ts'
+import {
+  isFields,
+  isRow,
+  migratedState,
+  missingIn,
+  type Row,
+  stateOf,
+} from '@synod/library/data/model/actors/row.ts'
 import { decodeRow, stateVersionOf } from '@synod/library/data/model/actors/row-encoding.ts'
 import { decodeRecord } from '@synod/library/data/model/values/tags.ts'
 import { errorMessage } from '@synod/runtime/errors'
@@ -53,6 +61,8 @@ export class ActorTables {
   readonly #initial: { readonly state: Fields; readonly version: number | undefined }
   /** [SC9] For the fields that a row of the current version lacks, without a definition. */
   readonly #defaults: Fields
+  /** Without a definition, it rejects the rows for which `#defaults` would be wrong. A stored value of any type is shown. */
+  readonly #recorded: Actor | undefined
   /** The number of actors of each version, without a definition. */
   readonly #versions = new Map<number, number>()
   /** The fields that some actor holds as an array, without a definition. */
@@ -68,6 +78,8 @@ export class ActorTables {
     const state = { ...fields, ...Object.fromEntries(collections.map(field => [field, 0])) }
     this.#initial = { state, version: actor ? (actor.definition.version ?? 1) : record?.version }
     this.#defaults = { ...state, ...only(shownDefaults(versions, record?.version ?? 1), Object.keys(fields)) }
+    this.#recorded =
+      record && !actor ? recordedReader(type, record, versions, Object.keys(fields)) : undefined
     // A statement must work even before the first actor is stored.
     for (const field of Object.keys(state)) this.#table.field(field)
     for (const [name, initial] of Object.entries(counters))
@@ -85,7 +97,7 @@ export class ActorTables {
     const { actor } = this.#source
     let converted: Converted
     try {
-      converted = actor ? this.#migrated(actor, key, value) : this.#stored(value)
+      converted = actor ? this.#migrated(actor, key, value) : this.#stored(key, value)
     } catch (error) {
       this.#unreadable(key, errorMessage(error), value)
       return
@@ -163,8 +175,14 @@ export class ActorTables {
     return { state, version: actor.definition.version ?? 1, inline }
   }
 
-  #stored(row: Row): Converted {
-    const version = stateVersionOf(row)
+  #stored(key: string, row: Row): Converted {
+    const [version, recorded] = [stateVersionOf(row), this.#recorded]
+    if (
+      recorded !== undefined &&
+      version === this.#initial.version &&
+      missingIn(recorded, row.state as object)
+    )
+      stateOf(recorded, rowKey(recorded.type, key), row)
     this.#versions.set(version, (this.#versions.get(version) ?? 0) + 1)
     const stored = decodeRow(row).state as Fields
     for (const field in stored) if (Array.isArray(stored[field])) this.#arrays.add(field)

@@ -6,13 +6,10 @@ import { listed } from '@synod/cluster/text/format.ts'
 import type { EntryName } from '@synod/library/data/collections/model/format.ts'
 import { isApplicationType } from '@synod/library/data/inspection/summary.ts'
 import type { Actor } from '@synod/library/data/model/actors/definition.ts'
-import {
-  type VersionDefaults,
-  withEarlierDefaults,
-} from '@synod/library/data/model/actors/earlier-defaults.ts'
+import type { VersionDefaults } from '@synod/library/data/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateKey } from '@synod/library/data/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
-import { loadVersions } from '@synod/library/data/model/actors/recorded-defaults.ts'
+import { asStarted } from '@synod/library/data/model/actors/recorded-type.ts'
 import { decodeRecord } from '@synod/library/data/model/values/tags.ts'
 import { getOrCreate } from '@synod/runtime/lookup'
 import type { Database } from 'better-sqlite3'
@@ -83,12 +80,9 @@ class Converter {
     this.#copies = copies
     this.#tables = tables
     this.#defaults = new Map(Object.entries(recordedDefaults(copies, actors)))
-    const bound = actors?.map(given => {
-      const actor = withEarlierDefaults(given, copies)
-      loadVersions(actor, this.#defaults.get(actor.type) ?? [])
-      return actor
-    })
-    this.#actors = bound && new Map(bound.map(actor => [actor.type, actor]))
+    this.#actors =
+      actors &&
+      new Map(actors.map(actor => [actor.type, asStarted(actor, this.#defaults.get(actor.type) ?? [])]))
   }
 
   /** Creates the tables that must exist even without rows. Call it before the first `add`. */
