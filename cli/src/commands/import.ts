@@ -66,7 +66,7 @@ export const importData: CommandDefinition = {
       )
       .option(
         '--module <file>',
-        'a module that exports the actor types, to validate plain rows and check unique indexes',
+        'a module that exports the actor types, to validate rows and check their unique indexes',
       )
       .option('--key <field>', 'the field or column that holds the key (default: key, or else id)')
       .option('--value <field>', 'store only this field, instead of an object of all fields except the key')

@@ -267,7 +267,7 @@ test('a scan reads several pages, up to its bound', () =>
     await expect(bounded.deleteMany(query)).rejects.toThrow(/auth.note by views reads more than 449 rows/)
     expect(await bounded.count({ model: 'note' })).toBe(450)
     expect(await bounded.findMany({ ...query, limit: 5 })).toHaveLength(5)
-    expect(() => synodAdapter(app, { maxScannedRows: 0 })).toThrow('positive integer')
+    expect(() => synodAdapter(app, { maxScannedRows: 0 })).toThrow('maxScannedRows is 0')
   }))
 
 test('a value that no row can have matches nothing', () =>

@@ -97,7 +97,7 @@ test.each([
   ['makes text a boolean', { home: { type: 'boolean', fieldName: 'a', defaultValue: false } }],
   ['makes text an array', { home: { type: 'string[]', fieldName: 'a', defaultValue: [] } }],
   ['makes text JSON', { home: { type: 'json', fieldName: 'a' } }],
-])('a release is refused if it %s', (_, fields) =>
+])('[SC5, SC18] a release is refused if it %s', (_, fields) =>
   withProcesses(async start => {
     await (await start(withFields({ home: text('a'), work: text('b') }))).add('ann', {
       home: 'Bonn',

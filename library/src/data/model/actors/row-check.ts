@@ -104,7 +104,7 @@ export class RowCheck {
     this.#highestVersion = Math.max(this.#highestVersion, stateVersionOf(row))
     if (stateVersionOf(row) > (actor.definition.version ?? 1)) return
     const state = stateOf(actor, rowKey(actor.type, key), row) as Record<string, unknown>
-    // No pair shows a field that moves to a column which the row also has, as in a swap.
+    // [SC18] No pair shows a field that moves to a column which the row also has, as in a swap.
     const moved = this.#movedColumns.find(
       ([column, old]) => Object.hasOwn(state, old) && !valuesEqual(state[column] ?? null, state[old]),
     )
