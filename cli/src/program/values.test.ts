@@ -86,7 +86,7 @@ test('a time without an offset needs a zone', async () => {
   const load = (...options: string[]) =>
     run('import', file, '--type', 'bills', '--column', 'paidAt=date', ...options)
   expect(await load()).toMatchObject({ code: 2, err: expect.stringContaining('--time-zone') })
-  expect(await load('--time-zone', 'CET')).toMatchObject({ code: 2 })
+  expect(await load('--time-zone', 'BST')).toMatchObject({ code: 2 })
   expect((await load('--time-zone', 'Europe/Berlin')).err).toContain('column "paidAt": date (option)')
   expect(await stateOf('local')).toMatchObject({ paidAt: at })
 })
