@@ -63,5 +63,8 @@ function standInFor(type: string, entries: readonly StoredConstraint[], record?:
       parent[path.at(-1) as string] = (untag(recorded?.defaults) as unknown[])[at]
     }
   }
-  return { type, definition: { type, version: record?.version ?? 1, state: () => state, on: {} } }
+  // [SC5] These defaults do not show the types, so a schema looks up each field, and accepts any value.
+  const validate = (value: unknown) => ({ value: Object.keys(state).map(name => Object(value)[name]) })
+  const schema = { state: { '~standard': { validate } } }
+  return { type, definition: { type, version: record?.version ?? 1, state: () => state, schema, on: {} } }
 }

@@ -40,7 +40,8 @@ export class UniqueValues {
   readonly #staging: Staging
 
   constructor(actors: readonly Actor[], wiring: Ports, staging: Staging) {
-    this.#actors = new Map(actors.map(actor => [actor.type, wiring.registry.bind(actor)]))
+    // A stand-in is not a release of its type, so it must not be tried on the stored rows.
+    this.#actors = new Map(actors.map(actor => [actor.type, wiring.registry.lookUp(actor) ?? actor]))
     this.#wiring = wiring
     this.#staging = staging
   }

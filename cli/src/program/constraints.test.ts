@@ -144,6 +144,18 @@ test('an export imports with a module for its functions, and without one for its
   expect(await target.app.constraints.list()).toMatchObject([{ state: 'enforced' }, { state: 'enforced' }])
 })
 
+test('without a module, an import checks a hashed field beside stored actors', async () => {
+  const Link = actor({
+    type: 'users',
+    state: () => ({ email: '' }),
+    index: { email: unique(['email.$hash'] as never) },
+  })
+  const { app, load } = await start({ actors: [Link as never] })
+  await app.get(Link, 'a').create({ email: 'e0' })
+  expect((await load(ndjson(users(1)))).err).toContain('has the same value as a stored actor')
+  expect((await load(ndjson(users(2).slice(1)))).out).toContain('1 created')
+})
+
 test('[UQ8] [UQ11] a restore keeps a mark, and members report a constraint that their code lacks', async () => {
   const { site, app } = await start()
   await writeByName(app, 'a', { email: 'a', name: '' })
