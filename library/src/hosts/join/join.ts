@@ -8,7 +8,7 @@ import { checkRunTypes } from '../../application/run-types.ts'
 import { explainBusyStore, lockFolder } from './join-folder.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
 import { LaunchedMember } from './launched.ts'
-import { checkLeaveOptions, type Joined, Member, operationFailed, Resources } from './member.ts'
+import { type Joined, leaveOptionsOf, Member, operationFailed, Resources } from './member.ts'
 import { claim, ownersOf } from './open-applications.ts'
 
 /**
@@ -42,8 +42,8 @@ async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
     ready: Promise.resolve(),
     backup: async (file, options) => (await member()).backup(file, options),
     async leave(options) {
-      checkLeaveOptions(options)
-      await (await opening)?.leave(options)
+      const checked = leaveOptionsOf(options)
+      await (await opening)?.leave(checked)
     },
   }
 }

@@ -3,7 +3,7 @@
 import type { Server } from 'node:http'
 import { hostname } from 'node:os'
 import { join as inFolder } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
+import { isDeepStrictEqual, types } from 'node:util'
 import { pendingRebuild, replicaAddress } from '@synod/actors'
 import { detached } from '@synod/cluster/client/tracing.ts'
 import type { NodeConfig } from '@synod/cluster/config/config.ts'
@@ -62,7 +62,16 @@ export interface LeaveOptions {
   readonly forGood?: boolean | undefined
 }
 
-export const checkLeaveOptions = optionCheck<LeaveOptions>('leave', { forGood: is.boolean })
+const checkLeaveOptions = optionCheck<LeaveOptions>('leave', { forGood: is.boolean })
+
+/** As a listener, `leave` receives a signal name, an exit code, an event or an error, none of which is an option. */
+export function leaveOptionsOf(given: unknown): LeaveOptions {
+  const isEvent =
+    types.isNativeError(given) || (is.isObject(given) && typeof given.preventDefault === 'function')
+  if (isEvent || (typeof given !== 'boolean' && Object(given) !== given)) return {}
+  checkLeaveOptions(given)
+  return given as LeaveOptions
+}
 
 /** The result of `join`: an `Application`, and the lifecycle of its member. */
 export interface Joined extends App {
@@ -81,8 +90,10 @@ export interface Joined extends App {
    *
    * With backups in a bucket, it stores a last restore point. It throws, after the shutdown, if another process has taken over
    * the prefix without some acknowledged writes. With `backup.leaseMs` or `backup.handover`, it also throws if that point fails.
+   *
+   * It can be a listener, as in `process.once('SIGTERM', app.leave)`, because it ignores a signal name, an exit code and an event.
    */
-  leave(options?: LeaveOptions): Promise<void>
+  leave(options?: LeaveOptions | NodeJS.Signals | number | Event | Error): Promise<void>
   /**
    * Writes an online backup of the whole cluster, for the `restore` option of `join`. The file is created or replaced
    * only when the backup is complete. It may be an `s3://` URL.
@@ -235,7 +246,7 @@ export class Member {
       ready: Promise.all([hosted.running.whenReady, Promise.race([accepted, fenced.promise])]).then(
         () => undefined,
       ),
-      leave: (leaveOptions?: LeaveOptions) => this.#leave(hosted, leaveOptions),
+      leave: (leaveOptions?: unknown) => this.#leave(hosted, leaveOptions),
       backup: (file: string, backupOptions?: BackupOptions) => this.#backup(hosted, file, backupOptions),
     })
     this.#app = app
@@ -427,9 +438,8 @@ export class Member {
     return this.#lastBackup
   }
 
-  async #leave({ part }: HostedNode, options: LeaveOptions = {}): Promise<void> {
-    checkLeaveOptions(options)
-    const { forGood = false } = options
+  async #leave({ part }: HostedNode, options: unknown): Promise<void> {
+    const { forGood = false } = leaveOptionsOf(options)
     if (forGood && this.#ending === undefined) await part.leave().catch(operationFailed)
     const end = async (): Promise<void> => {
       announceLeaving(this.#config.data, this.#log)
