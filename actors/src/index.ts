@@ -122,9 +122,8 @@ export {
   type MarkedFeed,
 } from './transactions/feed-marks.ts'
 export { indexedKeyspace, windowLimits } from './transactions/label-window.ts'
-export { holdLimits } from './transactions/leader/locking/holds.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
-export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
+export { holdLimits, limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'
 export { shardMachine } from './transactions/machine.ts'
 export type * from './transactions/messages.ts'

@@ -3,12 +3,11 @@
  * its ranges unchanged. They are only in memory. Losing them costs a retry, because the commit validates its reads anyway.
  */
 import type { Age } from '../../../concurrency/waiting.ts'
+import { holdLimits } from '../../limits.ts'
 import type { Numbered, TxKey } from '../../messages.ts'
 import type { Hold } from '../../operations.ts'
 import { nextPriority } from '../priority-clock.ts'
 import type { Turn } from '../state.ts'
-
-export const holdLimits = { ms: 3_000, triedMs: 60_000 } as const
 
 /** The first operation of each share carries it. */
 export function holdIn([first]: readonly Numbered[]): Hold | undefined {
