@@ -1,5 +1,5 @@
 /**
- * [OQ60] How far an index function is known to agree with one that has another text. Both sides of a comparison keep this, so
+ * [OQ64] How far an index function is known to agree with one that has another text. Both sides of a comparison keep this, so
  * neither a new client nor a restart of a member repeats it.
  */
 import { hash32, transactionLimits } from '@synod/actors'

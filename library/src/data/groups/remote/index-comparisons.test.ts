@@ -49,7 +49,7 @@ function countIn({ connect }: Deployment, type: User, name: string): Promise<num
 
 describe.each([undefined, 3])('with replicas: %s', replicas => {
   test.each(['client', 'member'])(
-    '[OQ60] the edited function of a %s finds the last row, and admits no duplicate',
+    '[OQ64] the edited function of a %s finds the last row, and admits no duplicate',
     role => {
       const [Old, New] = [original(), edited()]
       return deploy({ actors: [Old], replicas }, async ({ members, connect }) => {
@@ -65,7 +65,7 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
     },
   )
 
-  test('[OQ60] another text with the same values uses the index, and is compared once for each member', () => {
+  test('[OQ64] another text with the same values uses the index, and is compared once for each member', () => {
     const Old = original()
     return deploy({ actors: [Old], replicas }, async deployment => {
       const { members, connect } = deployment
@@ -93,7 +93,7 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
 test.each([
   ['agrees', minified, 'Zoe'],
   ['differs', edited, 'zoe'],
-])('[OQ60] the member remembers how far it has compared a text that %s', (_, define, name) => {
+])('[OQ64] the member remembers how far it has compared a text that %s', (_, define, name) => {
   const Old = original()
   return deploy({ actors: [Old] }, async deployment => {
     const { members } = deployment
@@ -109,7 +109,7 @@ test.each([
   })
 })
 
-test('[OQ60] the rows decide for each client, also if another one had the same text', () => {
+test('[OQ64] the rows decide for each client, also if another one had the same text', () => {
   const Old = original()
   const folding = (fold: (name: string) => string): User => users(user => fold(user.name))
   return deploy({ actors: [Old] }, async deployment => {
@@ -137,7 +137,7 @@ test('[OQ60] the rows decide for each client, also if another one had the same t
   })
 })
 
-test('[OQ60] a query ends at its deadline, and the comparison continues', () => {
+test('[OQ64] a query ends at its deadline, and the comparison continues', () => {
   const [Old, Same] = [original(), minified()]
   return deploy({ actors: [Old] }, async ({ members, connect, environment }) => {
     await fill(members[0], Old)
@@ -154,7 +154,7 @@ test('[OQ60] a query ends at its deadline, and the comparison continues', () => 
   })
 })
 
-test('[OQ60] the rows that have agreed with one definition do not count for the next', () => {
+test('[OQ64] the rows that have agreed with one definition do not count for the next', () => {
   const Old = original()
   return deploy({ actors: [Old] }, async deployment => {
     const { members } = deployment
@@ -170,7 +170,7 @@ test('[OQ60] the rows that have agreed with one definition do not count for the 
   })
 })
 
-test('[OQ60] a member that reports no text is compared on the first page', () => {
+test('[OQ64] a member that reports no text is compared on the first page', () => {
   const Old = original()
   return deploy({ actors: [Old] }, async deployment => {
     await fill(deployment.members[0], Old)
@@ -180,7 +180,7 @@ test('[OQ60] a member that reports no text is compared on the first page', () =>
   })
 })
 
-test('[OQ60] a process forgets the least recently used comparison, and remembers no oversized row', () => {
+test('[OQ64] a process forgets the least recently used comparison, and remembers no oversized row', () => {
   comparisonLimits.remembered = 2
   const index = { actor: original(), index: 'name' }
   const note = (text: number, row: string): string =>

@@ -103,7 +103,7 @@ export class IndexComparisons {
     return results
   }
 
-  /** [OQ60] The first page is always compared, because equal texts can call different helpers. */
+  /** [OQ64] The first page is always compared, because equal texts can call different helpers. */
   async #compare(group: Group, index: NamedIndex, served: Served): Promise<boolean | undefined> {
     const textHash = textHashOf(index)
     const query = {

@@ -195,7 +195,7 @@ type QueryBody =
       readonly type: 'indexedRows'
       readonly barrier?: Barrier
       readonly index: IndexId
-      /** [OQ60] The sender's function has agreed with this definition up to `after`. Its member skips further rows that have. */
+      /** [OQ64] The sender's function has agreed with this definition up to `after`. Its member skips further rows that have. */
       readonly agreed?: { readonly textHash: number; readonly definitionId: string | undefined }
       readonly after: string | undefined
       readonly limit: number
@@ -272,7 +272,7 @@ export interface QueryResponses extends RunResponses {
     readonly items: readonly IndexedRow[]
     readonly more: boolean
     readonly definitionId?: string
-    /** [OQ60] Of the member's function. 0.8.0 does not send it. */
+    /** [OQ64] Of the member's function. 0.8.0 does not send it. */
     readonly textHash?: number
   }
   readonly choice: /** `found`: the row, and those of its counters. */
