@@ -30,8 +30,6 @@ export const featureVersions = {
   cursorIdentity: 8,
   /** Groups mark the writes of the types that have a feed (TX82, TX83). */
   feeds: 8,
-  /** An outbox holds messages to other actors (OB6). */
-  messages: 8,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

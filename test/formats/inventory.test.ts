@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = '8853cf049c449198276b35058652461b1c0a5fa5ae03e5d252cbb55be108707a'
+const checksumAtRelease = 'aea35cc374c429817d73e3b2d4f4cca834ddf57fd3f408643b40246ac95641c7'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

@@ -29,8 +29,6 @@ export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 
   readonly timeline: StartedActors['timeline']
   /** A member that was started without the option learns it from its peers. */
   readonly isDrill: () => boolean
-  /** [LV6] Whether the node has no cluster version yet. */
-  readonly isNew: () => boolean
   /** The latest that this node knows. */
   readonly map: () => ShardMap
   readonly capacityError: CapacityMonitor['capacityError']
@@ -149,7 +147,6 @@ async function startOnData(
     fence: actors.fence,
     timeline: () => actors.timeline(),
     isDrill: () => data.isDrill || isDrill(config, actors.timeline()),
-    isNew: () => actors.clusterVersion.announced() === undefined,
     calls,
     part,
     capacityError: capacity.capacityError,

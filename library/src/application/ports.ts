@@ -77,8 +77,6 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly memberLimits?: (() => IdempotencyLimits) | undefined
   /** The cluster version whose formats this process may write. By default, it is the newest one. */
   readonly clusterVersion?: (() => number) | undefined
-  /** [LV6] A new cluster may serve calls before it has the newest version, but it cannot be rolled back. */
-  readonly isNewCluster?: (() => boolean) | undefined
   /** A restored cluster has a new ID. Undefined until this process knows it. */
   readonly clusterId?: (() => string | undefined) | undefined
   /** The same object for all applications of this cluster that share a process, as in a simulation. */

@@ -4,7 +4,7 @@ import { getHeapStatistics } from 'node:v8'
 import type { Warn } from '@synod/cluster/config/warnings.ts'
 import { oldLimitBytes, oldUsedBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import type { Log } from '@synod/cluster/node/logging/log.ts'
-import { newestClusterVersion, type Request, supports } from '@synod/runtime/protocol'
+import { newestClusterVersion, type Request } from '@synod/runtime/protocol'
 import { type ApplicationBudget, applicationBudget } from '../data/budget/application-budget.ts'
 import type { Pace } from '../data/budget/time-slices.ts'
 import { ActorCalls } from '../data/calls/actor-calls.ts'
@@ -89,10 +89,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
   const stats = ports.onFunctionCounts && new FunctionStats(environment, ports.onFunctionCounts)
   const pacer = new CallPacer(environment)
   const fence = new FenceGuard(node.fence, pacer)
-  const registry = new Registry(
-    actor => bindActor(actor, ports, upcalls.requireChecked),
-    () => supports(clusterVersion(), 'messages') || ports.isNewCluster?.() === true,
-  )
+  const registry = new Registry(actor => bindActor(actor, ports, upcalls.requireChecked))
   const feeds = new FeedHost({
     lists: upcalls.lists,
     registry,
@@ -207,7 +204,6 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
       return ports.memberLimits?.() ?? limits
     },
     expireResult: upcalls.expireResult,
-    clusterVersion,
     log,
   })
 

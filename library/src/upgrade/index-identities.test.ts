@@ -11,7 +11,7 @@ const identity = { versions: '1 1 1', declared: undefined, normalForm: 'form', s
 const userWith = (changes: object, base = User) =>
   actor({ ...base.definition, ...changes } as never) as unknown as typeof User
 
-test('[OQ9] a replica keeps an index of 0.7.0 with the same declarations, and 0.7.0 does not parse its fingerprint', () => {
+test('[OQ9] a replica keeps an index of 0.7.0 with the same declarations', () => {
   const stored = JSON.stringify({ ...identity, inputs: [] })
   const accepts = (changes: object) => indexDefinitionOf(userWith(changes), 'email').accepts?.(stored)
   expect([{}, { indexVersions: { email: 2 } }, { indexIds: { email: 'a' } }].map(accepts)).toEqual([
@@ -19,7 +19,6 @@ test('[OQ9] a replica keeps an index of 0.7.0 with the same declarations, and 0.
     false,
     false,
   ])
-  expect(indexDefinitionOf(User, 'email').fingerprint).toMatch(/^[\w-]+$/)
 })
 
 test('[OQ15] a request lets a member of 0.7.0 compare a function by its text, or by its ID', () => {
@@ -32,7 +31,7 @@ test('[OQ15] a request lets a member of 0.7.0 compare a function by its text, or
 
 describe.each([undefined, 3])('with replicas: %s', replicas => {
   test.each([{}, { indexIds: { email: 'a' } }])(
-    '[UQ14] a constraint of 0.7.0 stays enforced for both releases, with %j',
+    '[UQ14] a constraint of 0.7.0 stays enforced, with %j',
     changes => {
       const Next = userWith(changes)
       return deploy({ actors: [Next], replicas }, async ({ members: [app, other] }) => {
@@ -56,9 +55,6 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
         await app.constraints.enforce(Next, 'email')
         await writeByName(app, 'old', { email: 'older', name: '' }, [label])
         expect(await app.constraints.list()).toMatchObject([{ state: 'enforced' }])
-        expect(await calls.unrecorded(caller => constraints.read(caller))).toMatchObject([
-          { identity: { normalForm: 'form', source: 'text' } },
-        ])
       })
     },
   )

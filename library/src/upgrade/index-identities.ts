@@ -29,14 +29,6 @@ export function sourceHash(actor: Actor, name: string): number {
 }
 
 /**
- * [UQ14] The identity to store in place of a recorded one of the same index. Without its own digests, 0.7.0 would take the
- * constraint of a function for changed, and return it to pending.
- */
-export function withRecordedDigests(own: IndexIdentity, recorded: IndexIdentity): IndexIdentity {
-  return own.source === '' ? { ...recorded, declared: own.declared ?? recorded.declared } : own
-}
-
-/**
  * [UQ14] Whether a list of stored fields was recorded as computed, at the version that the definition still has. Releases up to 0.7.0
  * did so for every index of a type with `migrate`, and the steps that replace that function name only the fields that it changed.
  */

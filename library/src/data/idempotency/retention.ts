@@ -13,7 +13,6 @@ export interface RetentionPorts {
   readonly limits: IdempotencyLimits
   readonly log: Log
   expireResult(row: string): Promise<unknown>
-  clusterVersion(): number
 }
 
 const maxConcurrentExpiries = 64

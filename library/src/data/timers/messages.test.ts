@@ -282,17 +282,3 @@ test('[OB7] the ID of a message does not look like an option', () => {
   draft.run({ name: 'close', args: ['ann'] })
   expect(draft.row?.outbox?.[0]?.id).toMatch(/^\w/)
 })
-
-test('[OB6] send is rejected until the upgrade is finalized', () => {
-  let version = 7
-  return play(
-    async ({ app, jump }) => {
-      await expect(app.get(Ticket, 'a').close(['ann'])).rejects.toThrow('synod upgrade --confirm')
-      version = 8
-      await app.get(Ticket, 'a').close(['ann'])
-      await jump(0)
-      expect(await released(app, 'ann')).toEqual(['#a'])
-    },
-    { actors: [Agent, Ticket], clusterVersion: () => version },
-  )
-})

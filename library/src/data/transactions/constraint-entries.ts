@@ -1,6 +1,6 @@
 /** [UQ2, UQ8, UQ9] Compares the entries of the record with a definition, and creates them. */
 
-import { wasComputed, withRecordedDigests } from '../../upgrade/index-identities.ts'
+import { wasComputed } from '../../upgrade/index-identities.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { identityOf, isSameIndex } from '../model/indexes/identity.ts'
@@ -79,10 +79,12 @@ export function withEntry(
   const labels = label === undefined ? ofFunction.slice(0, maxLabels) : [label]
   const watch = { period, labels, acknowledgement: recorded && acknowledgementOf(label) }
   const { identity } = identityOf(actor, index)
+  // A definition without an ID must not erase the one that other definitions of the function are compared with.
+  const declared = identity.declared ?? (identity.source === '' ? same?.identity.declared : undefined)
   const entry = {
     type,
     index,
-    identity: same === undefined ? identity : withRecordedDigests(identity, same.identity),
+    identity: { ...identity, declared },
     state,
     rejectsOtherWriters,
     checkId,

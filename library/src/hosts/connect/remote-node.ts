@@ -32,7 +32,6 @@ type ClientPorts = Pick<
   | 'memberLimits'
   | 'clusterId'
   | 'clusterVersion'
-  | 'isNewCluster'
   | 'access'
   | 'expectsHandover'
   | 'runPause'
@@ -57,7 +56,6 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     memberLimits: () => (pool.latest ?? info).idempotency,
     clusterId: () => (pool.latest ?? info).clusterId,
     clusterVersion: () => (pool.latest ?? info).level,
-    isNewCluster: () => (pool.latest ?? info).isNewCluster === true,
     access: () => pool.access,
     flush: () => pool.flush(),
     clockReading: group => pool.clockReading(group),

@@ -124,7 +124,7 @@ function read<Result>(app: AdminApp, call: (caller: Caller) => Promise<Result>):
 }
 
 async function readStatus({ wiring }: AdminApp, id: RunId): Promise<RunDetails | undefined> {
-  const journal = await wiring.calls.unrecorded(() => wiring.journals.readForStatus(id))
+  const journal = await wiring.calls.unrecorded(() => wiring.journals.readWithArgs(id))
   return (
     journal && { ...statusOf(id.type, id.key, journal), ...(nounOf(journal) === 'job' && { isJob: true }) }
   )

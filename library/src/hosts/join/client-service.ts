@@ -33,7 +33,6 @@ export interface ClientServicePorts {
   timeline?(): RestoredTimeline | undefined
   runPause?(): string | undefined
   clusterVersion(): number
-  isNewCluster?(): boolean
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
   readonly onFunctionCounts?: CountsListener
@@ -214,7 +213,6 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
     ...(lineage && { lineage }),
     ...(runPause !== undefined && { runPause }),
     level: clusterVersion(),
-    ...(ports.isNewCluster?.() && { isNewCluster: true }),
     groups,
     idempotency,
     canWrite,

@@ -299,7 +299,7 @@ export class Member {
     const { host, port } = this.#config.listen
     const ask: SessionNode['ask'] = (to, message, timeoutMs, open) =>
       calls.edge.asking(open, () => detached(() => running.ask(to, message, timeoutMs)))
-    const shared = { replicas: this.#replicas, clusterId: calls.clusterId, isNewCluster: hosted.isNew }
+    const shared = { replicas: this.#replicas, clusterId: calls.clusterId }
     const onFunctionCounts: CountsListener = counts => calls.functions.add(counts)
     const callLog = new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) })
     const app = new Application({

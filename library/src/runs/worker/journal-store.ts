@@ -187,10 +187,6 @@ export class JournalStore {
     return this.#ports.transact(tx => changeChunk(tx, this, chunkKey, change) as Promise<ChunkChanged>)
   }
 
-  readForStatus(name: RunName): Promise<StoredJournal | undefined> {
-    return this.readWithArgs(name)
-  }
-
   /** Saves the next commit of a pinned row its read. */
   remember(row: string, stored: StoredActor): void {
     this.#ports.actorCalls.cache.pinned.update(row, () => stored)

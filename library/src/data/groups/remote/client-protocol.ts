@@ -71,8 +71,6 @@ export interface MemberInfo {
   readonly runPause?: string
   /** The cluster version, under its transmitted name. */
   readonly level: number
-  /** [LV6] The members have yet to adopt the newest version. */
-  readonly isNewCluster?: true
   readonly groups: readonly GroupInfo[]
   readonly idempotency: IdempotencyLimits
   /** Whether the client's token has write permission. */

@@ -34,10 +34,7 @@ export class Registry {
   /** [SC3] Returns the copy of a definition that this process uses, whether or not it is registered. */
   readonly bind: <Type extends Actor>(actor: Type) => Type
 
-  readonly #maySend: () => boolean
-
-  constructor(bind: Registry['bind'], maySend = (): boolean => true) {
-    this.#maySend = maySend
+  constructor(bind: Registry['bind']) {
     this.bind = bind
   }
 
@@ -86,14 +83,6 @@ export class Registry {
   /** For transactions, lists and subscriptions, which also accept a type that is not registered at all. */
   prefer<Type extends Actor>(given: Type): Type {
     return given.isInternal ? given : (this.lookUp(given) ?? this.bind(given))
-  }
-
-  /** [OB6] The definition that validates a message. Only the process that delivers it must have registered the type. */
-  receiver<Type extends Actor>(given: Type): Type {
-    if (this.#maySend()) return this.lookUp(given) ?? given
-    throw usageError(
-      'send needs a finalized upgrade, because the previous release cannot deliver messages: run synod upgrade --confirm',
-    )
   }
 
   /** Undefined if the type is not registered. Throws if it is, but `given` is not. */

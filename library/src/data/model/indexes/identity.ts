@@ -11,10 +11,8 @@ export interface IndexIdentity {
   readonly versions: string
   /** The entry of `indexIds`. */
   readonly declared: string | undefined
-  /** The list of fields. For a function it is empty, or a digest that only 0.7.0 compares. */
+  /** The list of fields. For a function it is empty, or a digest of an earlier release, which is ignored. */
   readonly source: string
-  /** Only 0.7.0 computes and compares it. */
-  readonly normalForm?: string | undefined
 }
 
 export interface IdentifiedIndex {
