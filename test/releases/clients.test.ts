@@ -12,6 +12,9 @@ import { Offices, officeOf, officeToday, secret } from './offices.ts'
 import { libraryIn, previousSources } from './previous.fixture.ts'
 import { previous } from './released.ts'
 
+/** Otherwise `connect` would return the client that the other release has opened in this process. */
+const access = { token: adminToken(secret), shared: false } as const
+
 /** `keys` receives the idempotency key of each call. The first call is declined. */
 async function connectWith(library: typeof current, url: string, worker: boolean, keys: string[]) {
   const { actor, connect, Impossible, queue, workflow } = library
@@ -32,7 +35,7 @@ async function connectWith(library: typeof current, url: string, worker: boolean
       return [await ctx.receive('collected'), await ctx.child('receipt', Receipt, {})]
     },
   })
-  const options = { urls: [url], token: adminToken(secret), worker, deadlineMs: 120_000, leaseMs: 120_000 }
+  const options = { urls: [url], ...access, worker, deadlineMs: 120_000, leaseMs: 120_000 }
   const app = await connect({ ...options, actors: [Till], runs: [Sale, Receipt] })
   onTestFinished(() => app.close())
   return { app, Sale }
@@ -82,7 +85,7 @@ test('[VD3] a released client and a current one detect the matches that the othe
   const { released, url } = await startUpgraded()
   const open = async (library: typeof current): Promise<Dispatcher> => {
     const Driver = driverOf(library)
-    const options = { urls: [url], token: adminToken(secret), worker: false, deadlineMs: 120_000 }
+    const options = { urls: [url], ...access, worker: false, deadlineMs: 120_000 }
     const app = await library.connect({ ...options, actors: [Driver] })
     onTestFinished(() => app.close())
     return { app, Driver }
@@ -128,7 +131,7 @@ async function connectSeller(library: typeof current, members: Offices, name: st
     },
   })
   const urls = members.names.map((_, at) => members.url(at))
-  const options = { urls, token: adminToken(secret), deadlineMs: 120_000 }
+  const options = { urls, ...access, deadlineMs: 120_000 }
   const app = await connect({ ...options, actors: [Total, Receipt], runs: [Sale, Count] })
   onTestFinished(() => app.close())
   let sales = 0
