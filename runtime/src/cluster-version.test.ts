@@ -12,5 +12,5 @@ test('[LV1, LV4] a release has two consecutive versions, and gates only the feat
     oldestClusterVersion + 1,
   ])
   expect(clusterVersions.at(-1)?.version).toBe(newestClusterVersion)
-  expect(Object.values(featureVersions).filter(version => version < oldestClusterVersion)).toEqual([])
+  expect(Object.values(featureVersions).filter(version => version !== newestClusterVersion)).toEqual([])
 })

@@ -26,10 +26,6 @@ export const newestClusterVersion: number = 9
 export const featureVersions = {
   /** Every worker observes the version in the record of a feed (CF17). */
   feedVersions: 9,
-  /** The cursor of a range identifies its index (OQ37). */
-  cursorIdentity: 8,
-  /** Groups mark the writes of the types that have a feed (TX82, TX83). */
-  feeds: 8,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

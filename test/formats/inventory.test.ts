@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = 'aea35cc374c429817d73e3b2d4f4cca834ddf57fd3f408643b40246ac95641c7'
+const checksumAtRelease = '5b600b6fabae4ac261d3583cd28279a28d70c782ecc0e4b163de5fc63437fa48'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

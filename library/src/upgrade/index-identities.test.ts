@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { start } from '../data/calls/profiles.fixture.ts'
-import { indexId } from '../data/groups/remote/protocol.ts'
 import type { StoredConstraint } from '../data/model/indexes/constraints.ts'
 import { deploy, numbered } from '../data/queries/deployments.fixture.ts'
 import { indexDefinitionOf } from '../data/replica/index-definitions.ts'
@@ -19,14 +18,6 @@ test('[OQ9] a replica keeps an index of 0.7.0 with the same declarations', () =>
     false,
     false,
   ])
-})
-
-test('[OQ15] a request lets a member of 0.7.0 compare a function by its text, or by its ID', () => {
-  expect(indexId(User, 'email')).not.toHaveProperty('identity')
-  expect(indexId(userWith({ index: { email: unique(String) } }), 'email').code).not.toBe(
-    indexId(User, 'email').code,
-  )
-  expect(indexId(userWith({ indexIds: { email: 'a' } }), 'email').identity?.declared).toBe('a')
 })
 
 describe.each([undefined, 3])('with replicas: %s', replicas => {

@@ -1,31 +1,12 @@
 /** Releases up to 0.7.0 identify an index function by an analysis of its code, and store the result. */
-import { hash32 } from '@synod/actors'
 import type { Actor } from '../data/model/actors/definition.ts'
-import { countersOf } from '../data/model/actors/stored-actor.ts'
 import type { IndexIdentity } from '../data/model/indexes/identity.ts'
-import { declaredIndex, takesKey } from '../data/model/indexes/markers.ts'
 
 /** [OQ9] Whether a replica can keep an index that such a release has stored. From 0.4.0 on, its fingerprint is an identity as JSON. */
 export function isFingerprintOf({ versions, declared }: IndexIdentity, stored: string): boolean {
   if (!stored.startsWith('{')) return false
   const other: IndexIdentity = JSON.parse(stored)
   return other.versions === versions && other.declared === declared
-}
-
-/**
- * [OQ15] A member of 0.7.0 compares this hash if a request has no `identity`, and then serves a function with the same text.
- * Otherwise such a query would scan during a rolling upgrade. No later release reads it.
- */
-export function sourceHash(actor: Actor, name: string): number {
-  const { version = 1, indexVersions } = actor.definition
-  const index = declaredIndex(actor, name)
-  const own = indexVersions?.[name] ?? 1
-  const suffixes = [
-    takesKey(index) ? ' keyed' : '',
-    own === 1 ? '' : ` ${own}`,
-    index.isMultiEntry ? ' each' : '',
-  ]
-  return hash32(`${version} ${countersOf(actor)} ${index.fields ?? index.target}${suffixes.join('')}`)
 }
 
 /**

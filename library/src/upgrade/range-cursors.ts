@@ -1,4 +1,4 @@
-/** The cursors of 0.7.0 do not identify their index. Open runs and pages hold them, and 0.7.0 rejects any other form. */
+/** A cursor from below cluster version 8 does not identify its index. Open runs and stored pages can hold one. */
 export function headerWithoutIdentity(type: string, index: string): string {
   return `${type}/${index}\0`
 }

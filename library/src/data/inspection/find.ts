@@ -57,7 +57,7 @@ export async function findActors(
   // A cursor is a position in the whole index, so it also tells which of the values are done.
   for (const value of reverse ? values.toReversed() : values) {
     const match = range({ prefix: (isCompound(value) ? value : [value]).map(element => element ?? isNull) })
-    const query = findQuery(actor, index, match, { after, reverse }, ports.clusterVersion())
+    const query = findQuery(actor, index, match, { after, reverse })
     const merged = merge((await select(ports, { ...request, query })).selections, query.interval)
     const items = merged.items.slice(0, leadingItems(merged.items, request.limit).count)
     found.push(...items.map(item => ({ ...item, value, cursorAt: query.cursorAt })))

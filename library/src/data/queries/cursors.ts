@@ -1,6 +1,6 @@
 /** [OQ4, OQ37] The cursor of a range is a header that identifies the index, followed by a position, in base64url. */
 import { invalidOption } from '@synod/cluster/config/unknown-options.ts'
-import { supports, usageError } from '@synod/runtime/protocol'
+import { usageError } from '@synod/runtime/protocol'
 import { headerWithoutIdentity } from '../../upgrade/range-cursors.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
@@ -16,9 +16,8 @@ function headerOf(actor: Actor, index: string): string {
   return `${actor.type}/${index}/${identityOf(actor, index).key.slice(0, identityLength)}\0`
 }
 
-export function rangeCursor(actor: Actor, index: string, position: string, clusterVersion: number): string {
-  const hasIdentity = supports(clusterVersion, 'cursorIdentity')
-  return encode((hasIdentity ? headerOf(actor, index) : headerWithoutIdentity(actor.type, index)) + position)
+export function rangeCursor(actor: Actor, index: string, position: string): string {
+  return encode(headerOf(actor, index) + position)
 }
 
 /** Throws a `TypeError` unless the cursor is of this index, as it is declared now. */

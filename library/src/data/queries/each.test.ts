@@ -134,7 +134,7 @@ test('[OQ35] each(f) and f are different indexes, even with the same ID', () => 
   const plain = postWith({ index: { tag: tagsOf }, indexIds: { tag: 'v1' } })
   const multi = postWith({ index: { tag: each(tagsOf) }, indexIds: { tag: 'v1' } })
   expect(isSameIndex(identityOf(plain, 'tag').identity, identityOf(multi, 'tag').identity)).toBe(false)
-  expect(indexId(plain, 'tag').code).not.toBe(indexId(multi, 'tag').code)
+  expect(indexId(plain, 'tag').identity).not.toEqual(indexId(multi, 'tag').identity)
   expect(storedNameOf(plain, 'tag')).not.toBe(storedNameOf(multi, 'tag'))
   expect(() => each(tagsOf)(state(), 'a')).toThrow('cannot be called')
 })

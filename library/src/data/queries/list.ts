@@ -80,7 +80,7 @@ export async function find<Type extends Actor>(
   checkList(options, 'find')
   return run(
     ports,
-    bounded(paging => findQuery(actor, name, match, paging, ports.clusterVersion()), options),
+    bounded(paging => findQuery(actor, name, match, paging), options),
     options,
     caller,
   )

@@ -2,7 +2,7 @@
 
 import type { RangeRead } from '@synod/actors'
 import { invalidOption, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
-import { newestClusterVersion, usageError } from '@synod/runtime/protocol'
+import { usageError } from '@synod/runtime/protocol'
 import type { Actor, IndexElement } from '../model/actors/definition.ts'
 import { actorIn, checkKey, isKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -68,16 +68,9 @@ export function listQuery(actor: Actor, prefix: string, { after, reverse = false
   return { actor, prefix, interval, cursorAt: key => key }
 }
 
-/** A caller that hands out cursors must pass the cluster version, which decides their form. */
-export function findQuery(
-  actor: Actor,
-  index: string,
-  match: unknown,
-  paging: Paging,
-  clusterVersion: number = newestClusterVersion,
-): Query {
+export function findQuery(actor: Actor, index: string, match: unknown, paging: Paging): Query {
   if (isObject(match)) {
-    return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging, clusterVersion)
+    return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging)
   }
   const { after, reverse = false, option } = paging
   const value = matchedValue(actor, index, match)
@@ -92,13 +85,12 @@ function rangeQuery(
   index: string,
   range: IndexRange<IndexedValue>,
   { after, reverse = false, option }: Paging,
-  clusterVersion: number,
 ): Query {
   checkIndexName(actor, index)
   const subject = `${actor.type}, index ${index}`
   requireExplicitRange(subject, range)
   const conditions = conditionsOf(subject, range, declaredIndex(actor, index).fields !== undefined)
-  const cursorAt = (position: string): string => rangeCursor(actor, index, position, clusterVersion)
+  const cursorAt = (position: string): string => rangeCursor(actor, index, position)
   const query = { actor, prefix: '', index, interval: intervalOf(conditions, reverse), cursorAt }
   if (!after) return query
   return { ...query, interval: beyond(query.interval, positionInCursor(actor, index, after, option)) }

@@ -34,7 +34,7 @@ export interface Skip {
   readonly entries: number
   /** Of the page that follows them. It replaces the limit of the seek. */
   readonly limit: number
-  /** [AG1] If the range has fewer entries, the replica also folds them. A member of 0.7.0 only counts them. */
+  /** [AG1] If the range has fewer entries, the replica also folds them. */
   readonly fold?: FoldSpec
 }
 

@@ -54,7 +54,7 @@ const caller = { dueAt: Number.POSITIVE_INFINITY }
 
 export interface DatabasePorts {
   readonly registry: Registry
-  readonly lists: Pick<ListPorts, 'store' | 'omissions' | 'clusterVersion'>
+  readonly lists: Pick<ListPorts, 'store' | 'omissions'>
   /** [SN7] For a query whose reader cannot rank. A transaction has neither. */
   readonly rank?: Rank
 }
@@ -177,8 +177,7 @@ export function databaseOf(
     list: (actor, prefix, options) =>
       paced(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options)),
     find(actor, index, value, options) {
-      const queryFor = (paging: Paging): Query =>
-        findQuery(registry.require(actor), index, value, paging, lists.clusterVersion())
+      const queryFor = (paging: Paging): Query => findQuery(registry.require(actor), index, value, paging)
       return paced(select('find', queryFor, options))
     },
     entries: (actor, key, field, options = {}) =>

@@ -113,7 +113,7 @@ export class RemoteClient {
     { isGood = () => true, turn = 0, prefer, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Query> = {},
   ): Promise<Received<Query> | undefined> {
     const { environment } = this.#ports
-    const sent = { ...(query as AnyQuery), acceptsNotReady: true } as const
+    const sent = query as AnyQuery
     let last: Received<Query> | undefined
     let notReady: string | undefined
     const failovers = this.#failovers

@@ -1,7 +1,6 @@
 /** The queries that a member of a group serves, and their responses. This is a wire format between releases. */
 
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
-import { sourceHash } from '../../../upgrade/index-identities.ts'
 import { collectionsOf } from '../../collections/model/fields.ts'
 import type { EntryRange } from '../../collections/model/format.ts'
 import type { Actor } from '../../model/actors/definition.ts'
@@ -33,14 +32,12 @@ export interface IndexId {
   readonly name: string
   /** [AP74] The member may run other code, with another index of this name. */
   readonly identity?: IndexIdentity
-  /** In place of `identity` for a function without an ID, for which a member of 0.7.0 then compares `code`. */
+  /** 0.8.0 sends it in place of `identity` for a function without an ID. */
   readonly functionIdentity?: IndexIdentity
   /** The names of the type's counters. */
   readonly counters: string
   /** [FI4] For a field index, a hash of the default of each field. */
   readonly defaults?: readonly number[] | undefined
-  /** Only 0.7.0 reads it. */
-  readonly code: number
 }
 
 /** A row, and its entries in the index of a member. They are null if its value is unknown. */
@@ -67,10 +64,9 @@ export function indexId(actor: Actor, name: string): IndexId {
   return {
     type: actor.type,
     name,
-    ...(fields || identity.declared ? { identity } : { functionIdentity: identity }),
+    identity,
     counters: countersOf(actor).join(),
     ...(fields && { defaults: fieldIndexOf(actor, name)?.defaultHashes }),
-    code: sourceHash(actor, name),
   }
 }
 
@@ -111,12 +107,6 @@ export function summaryOf(actor: Actor): DefinitionSummary {
   }
 }
 
-/** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */
-export type GroupQuery = QueryBody & {
-  /** A member of 0.7.0 sends `NotReady` only if this is set. */
-  readonly acceptsNotReady?: true
-}
-
 /** The read point of a `page` or `entries` that had a barrier. */
 interface PassedBarrier {
   readonly point: number
@@ -141,7 +131,8 @@ export interface Barrier {
   readonly subscribes?: boolean
 }
 
-type QueryBody =
+/** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */
+export type GroupQuery =
   | RunQuery
   | { readonly type: 'time' }
   /** The number of stored actors of each type. */
@@ -190,7 +181,7 @@ type QueryBody =
       readonly barrier?: Barrier
       readonly point: number
     }
-  /** [OQ16] Rows of a type, in their order, with their entries. 0.7.0 does not respond. */
+  /** [OQ16] Rows of a type, in their order, with their entries. */
   | {
       readonly type: 'indexedRows'
       readonly barrier?: Barrier
