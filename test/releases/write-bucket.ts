@@ -22,7 +22,7 @@ import { cliIn } from './released.ts'
 import { removeRecordings } from './stored-files.ts'
 import type { StudioSettings } from './studio.ts'
 import { nextRestorePoint } from './write-backup.ts'
-import { shortLease, writeOpenRuns, writerSettings } from './write-studio.ts'
+import { assertLeaseHeld, shortLease, writeOpenRuns, writerSettings } from './write-studio.ts'
 
 const prefix = 's3://backups/studio'
 
@@ -74,6 +74,7 @@ export async function writeBucket(source: string, data: string): Promise<Confirm
       return { app, provider }
     })
     await mark('last')
+    await assertLeaseHeld(app)
     await app.stop('SIGKILL')
     removeRecordings(join(data, 'n1'))
     const [, abandonedTimeline = '', ...later] = await timelines()

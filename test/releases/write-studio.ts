@@ -1,5 +1,7 @@
 /** Runs studio.ts on a released library, and kills it while it has open workflows and waiting jobs. */
+import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import type { SagaStatus } from '@synod/library'
 import { writtenAt } from './club-data.ts'
 import type { ConfirmedByStudio } from './confirmed.ts'
 import { Offices, officeOf, studioToday } from './offices.ts'
@@ -40,6 +42,15 @@ export async function writeOpenRuns(
   }
 }
 
+/** On an overloaded machine, the short lease can end, which leaves the calls in progress in a backoff. */
+export async function assertLeaseHeld(app: Offices): Promise<void> {
+  const { steps } = (await app.call(0, '/status', { type: 'jobs', key: 'holder' })) as SagaStatus
+  assert.ok(
+    steps.every(({ failedAttempts }) => failedAttempts === 0),
+    'the lease of the holder has ended',
+  )
+}
+
 /** `data/backup.synod` has the same runs as the folders. */
 export async function writeStudio(source: string, data: string): Promise<ConfirmedByStudio> {
   const program = officeOf(source, studioToday)
@@ -58,6 +69,7 @@ export async function writeStudio(source: string, data: string): Promise<Confirm
     })
     await app.call(0, '/backup', { file: join(data, 'backup.synod') })
     await app.call(0, '/append', { key: 'markers', entry: logOnly })
+    await assertLeaseHeld(app)
     await app.stop('SIGKILL')
     assertMarkers(data, '*')
     for (const name of app.names) removeRecordings(join(data, name))
