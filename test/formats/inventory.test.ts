@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = '5b600b6fabae4ac261d3583cd28279a28d70c782ecc0e4b163de5fc63437fa48'
+const checksumAtRelease = '9004e6da5f198b74b23129384302aead0dd62f9b934b4d91f0f3de4236866db7'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')
