@@ -63,7 +63,7 @@ export class Deployment {
   }
 
   /** Every node accepts it, also during a rotation of the secret. */
-  token(): string {
+  get token(): string {
     return this.credentials.operatorToken
   }
 

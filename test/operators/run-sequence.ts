@@ -34,7 +34,9 @@ export async function runSequence(steps: readonly Step[], options: DeploymentOpt
   const folders = [folder]
   const workload = new Workload({
     url: node => cluster.url(node),
-    token: () => cluster.token(),
+    get token() {
+      return cluster.token
+    },
     mayBeFull: options.isConstrained,
   })
   // Expires before the test's timeout, so that a hanging command also gets a report and leaves no nodes running.

@@ -13,12 +13,12 @@ export interface Target extends Pick<RealCluster, 'url'> {
   /** Whether `send` also retries a 507. A small disk rejects writes for a while after fast growth (FU6). */
   readonly mayBeFull?: boolean | undefined
   /** For nodes behind a proxy, whose token cannot be found by their URL. */
-  token?(): string
+  readonly token?: string | undefined
 }
 
 export function fetchFrom(target: Target, node: number, path: string, init: RequestInit): Promise<Response> {
   const headers = new Headers(init.headers)
-  if (target.token !== undefined) headers.set('Authorization', `Bearer ${target.token()}`)
+  if (target.token !== undefined) headers.set('Authorization', `Bearer ${target.token}`)
   return asOwner(target.url(node) + path, { ...init, headers })
 }
 
