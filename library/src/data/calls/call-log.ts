@@ -45,7 +45,8 @@ export class CallTimer {
   ): Promise<Result> {
     const { edge, latencies } = this.#ports
     const open = edge.begin(name, this.#client, callerTrace(span))
-    open.path = key
+    // The call checks its key itself, and its error must not be replaced by one of the recorder.
+    open.path = typeof key === 'string' ? key : ''
     open.label = label
     open.role = role
     if (span !== undefined) open.traceState = span.ids.traceState?.serialize()
