@@ -3,6 +3,7 @@
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
+import { remoteServer } from '../groups/remote/server.ts'
 import { ChangeStream } from '../replica/change-stream.ts'
 import { maxPageBytes, readBytesOf } from '../replica/seek.ts'
 import { Account, accountWith, deploy, numbered, open } from './deployments.fixture.ts'
@@ -120,4 +121,23 @@ test('[OQ73] a transaction stops loading actors at its limit', () =>
       for (const body of bodies)
         await expect(app.transaction(body)).rejects.toThrow(/more than 2 MiB of memory/)
     }
+  }))
+
+test('[OQ74] a member sends large pages to its clients one at a time', () =>
+  deploy({}, async ({ members: [member], connect }) => {
+    const keys = numbered('a/', 40)
+    await open(member, keys, note)
+    const { type } = remoteServer(() => {})
+    const { receive } = type
+    let peak = 0
+    vi.spyOn(type, 'receive').mockImplementation((state, ...rest) => {
+      receive(state, ...rest)
+      peak = Math.max(peak, Object(type.describe(state)).long)
+    })
+    const offsets = [1, 5, 10, 15, 20, 25]
+    const pages = await Promise.all(
+      offsets.map(offset => connect().list(Account, 'a/', { offset, limit: 15 })),
+    )
+    expect(pages.map(page => page.map(({ key }) => key))).toEqual(offsets.map(at => keys.slice(at, at + 15)))
+    expect(peak).toBe(1)
   }))

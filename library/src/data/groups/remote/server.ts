@@ -2,7 +2,8 @@
  * The runtime actor that receives the queries of other processes, and passes them to the application. It stores nothing
  * durably. Long responses are fetched from it in chunks. Its messages call a query `question`, and a response `answer`.
  */
-import { sizeOf } from '@synod/actors'
+import { heapSizeOf, sizeOf } from '@synod/actors'
+import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import {
   type ActorType,
   type Address,
@@ -43,16 +44,22 @@ export interface ResponseChunk {
 
 export type OnQuery = (group: string, query: AnyQuery, request: Request) => void
 
+interface PendingResponse {
+  readonly items: readonly unknown[]
+  /** Of the heap that only this response keeps alive. */
+  readonly bytes: number
+}
+
 interface ServerState {
   readonly onQuery: OnQuery
-  readonly pending: Map<number, readonly unknown[]>
+  readonly pending: Map<number, PendingResponse>
 }
 
 const chunkBytes = 1 << 20
 /** [CN31] Enough for a chunk at 1 Mbit/s. */
 export const maxChunkMs = 15_000
-/** Responses that wait for the request for their next chunk. They share their rows with the replica. */
-const pendingLimits = { responses: 100, waitMs: maxChunkMs } as const
+/** [OQ74] Responses that wait for the request for their next chunk. A single one may exceed `bytes`. */
+const pendingLimits = { responses: 100, bytes: oldLimitBytes() / 8, waitMs: maxChunkMs } as const
 
 const server: ActorType<ServerState, ServerRequest | QueryCompletion, OnQuery> = {
   type: 'questions',
@@ -63,16 +70,18 @@ const server: ActorType<ServerState, ServerRequest | QueryCompletion, OnQuery> =
     const { message, request } = event
     const chunk = (items: readonly unknown[], { id, from }: Continuation): ResponseChunk | null => {
       const to = endOfChunk(items, from)
+      const known = pending.get(id)
       pending.delete(id)
       if (to === items.length) return { items: items.slice(from), rest: undefined }
-      if (pending.size >= pendingLimits.responses) return null
-      pending.set(id, items)
+      const response = known ?? { items, bytes: rowBytesOf(items) }
+      if (known === undefined && !hasRoom(pending, response)) return null
+      pending.set(id, response)
       out.setTimer(`${id}`, pendingLimits.waitMs)
       return { items: items.slice(from, to), rest: { id, from: to } }
     }
     if (message.type === 'app.question') onQuery(message.group, message.question, request)
     else if (message.type === 'app.more') {
-      const items = pending.get(message.id)
+      const items = pending.get(message.id)?.items
       out.reply(request, items === undefined ? null : chunk(items, message))
     } else if (message.type === 'app.answered') {
       const { items = [], ...answer }: { readonly items?: readonly unknown[] } = (message.answer ??
@@ -84,6 +93,20 @@ const server: ActorType<ServerState, ServerRequest | QueryCompletion, OnQuery> =
     } else out.reply(request, null)
   },
   describe: ({ pending }) => ({ long: pending.size }),
+}
+
+/** Rows may have been loaded from the disk for this response. Commits, in contrast, are shared with the change stream. */
+function rowBytesOf(items: readonly unknown[]): number {
+  return (items as readonly { readonly kept?: Json }[]).reduce(
+    (sum, { kept }) => sum + (kept === undefined ? 0 : heapSizeOf(kept)),
+    0,
+  )
+}
+
+function hasRoom(pending: ServerState['pending'], { bytes }: PendingResponse): boolean {
+  if (pending.size >= pendingLimits.responses) return false
+  const heldBytes = pending.values().reduce((sum, response) => sum + response.bytes, 0)
+  return bytes === 0 || heldBytes === 0 || heldBytes + bytes <= pendingLimits.bytes
 }
 
 function endOfChunk(items: readonly unknown[], from: number): number {
