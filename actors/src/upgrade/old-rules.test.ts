@@ -93,5 +93,5 @@ test.each<[behaviour: string, firstVersion: number, holds: (version: number) => 
 })
 
 test('[RM10] new batches name the cluster version, but never one below the oldest', () => {
-  expect([1, 6, 7, 8].map(version => clusterVersionOf({ clusterVersion: version }))).toEqual([7, 7, 7, 8])
+  expect([1, 7, 8, 9].map(version => clusterVersionOf({ clusterVersion: version }))).toEqual([8, 8, 8, 9])
 })
