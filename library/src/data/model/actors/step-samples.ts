@@ -18,8 +18,8 @@ export type StepSample = {
 
 const maxResults = 100
 
-export function textOf({ run }: MigrationStep): number {
-  return hash32(String(run))
+export function textOf({ from, to, run }: MigrationStep): number {
+  return hash32(JSON.stringify([from, to, String(run)]))
 }
 
 export class StepSampler {
