@@ -38,7 +38,7 @@ test('the retries of followSession do not keep Node.js alive', () => {
   const before = timers()
   listen.mock.lastCall?.[0]({ error: new Error('offline') })
   expect(timers()).toBe(before)
-  return expect.poll(() => notify.mock.calls.length, { timeout: 30_000 }).toBe(1)
+  return expect.poll(() => notify.mock.calls.length).toBe(1)
 })
 
 test('an invalid timeoutMs is named with its type', () => {

@@ -159,7 +159,7 @@ test('[CO5] a new leader resumes garbage collection, without the definition', ()
 
 const ArrayChat = actor({
   type: 'chats',
-  state: () => ({ log: [] as unknown }),
+  state: () => ({ log: null as unknown }),
   on: { set: (chat, log: unknown) => void Object.assign(chat, { log }) },
 })
 

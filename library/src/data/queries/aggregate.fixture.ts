@@ -1,9 +1,12 @@
 /** Tickets, and what a plain scan of their rows gives for an aggregate. */
+import { z } from 'zod'
 import { actor } from '../../index.ts'
 
 export const Ticket = actor({
   type: 'tickets',
   state: () => ({ tenant: '', at: new Date(0), status: '', minutes: 0 as number | null, cents: 0n }),
+  // Only a schema lets a field have several types, which an aggregate must reject.
+  schema: { state: z.object({ minutes: z.unknown() }) },
   index: {
     report: ['tenant', 'at', 'status', 'minutes', 'cents'],
     isOpen: ticket => ticket.status === 'open',

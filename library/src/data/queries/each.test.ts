@@ -199,7 +199,7 @@ test('[OQ34] a write with too many entries, too large ones or invalid ones fails
       [tags(400, 'x'.repeat(800)), 'exceed the limit of 256 KiB'],
       [['a', 'x'.repeat(901)], '901 characters, but the limit is 900 (value 1 of its array)'],
       [[null], 'it returns null instead of a string'],
-      ['abc' as never, 'it returns a value of type string, but each needs an array'],
+      [null as never, 'it returns null, but each needs an array'],
     ]
     for (const [tags, message] of rejected)
       await expect(post.update({ tags } as never)).rejects.toThrow(message)

@@ -177,7 +177,7 @@ test('[UQ4] enforce finds a duplicate that an earlier index function has admitte
 
 test('[UQ1] a row for which the index fails blocks no new value, but one of newer code does', () =>
   run(undefined, async (app, old, { connect }) => {
-    await old.get(Old, 'broken').create({ email: {} as string })
+    await old.get(Old, 'broken').create({ email: 'x'.repeat(901) })
     await app.get(User, 'a').create({ email: 'a' })
     await expect(app.get(User, 'b').create({ email: 'a' })).rejects.toThrow(UniqueViolation)
     const Newer = actor({ type: 'users', version: 2, state: User.definition.state })

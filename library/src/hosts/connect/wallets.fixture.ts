@@ -3,7 +3,7 @@ import { saga } from '../../runs/journal/definition.ts'
 
 export const Wallet = actor({
   type: 'wallets',
-  state: () => ({ balance: 0, note: '' }),
+  state: () => ({ balance: 0, note: null as unknown }),
   index: { funded: wallet => (wallet.balance > 0 ? 'yes' : undefined) },
   timers: {
     bonus(wallet) {
