@@ -51,7 +51,11 @@ test('[SC4] a sample of 0.5.0 that may be random is not used', () =>
     const reading = (name: string): Profile =>
       profiles(() => ({ name: '', locale: 'en' }), {
         migrations: {
-          2: { from: [name], to: ['name'], run: (old: Record<string, string>) => ({ name: old[name] }) },
+          2: {
+            from: [name, 'name'],
+            to: ['name'],
+            run: (old: Record<string, string>) => ({ name: old[name] }),
+          },
         },
       })
     expect((await annIn(connect({ actors: [] }), reading('locale'))).name).toBe('en')

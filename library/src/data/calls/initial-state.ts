@@ -83,7 +83,7 @@ export async function checkInitialStates(
 }
 
 function planClientStart(
-  { actor, sample }: Start,
+  { actor, sample, samples }: Start,
   [initialState, versions]: Records,
   report: InitialStateCheck['report'],
 ): Operation[] {
@@ -94,7 +94,7 @@ function planClientStart(
     report(
       `this client defines version ${version} of actor type ${actor.type}, which no member has recorded. Deploy it on the members.`,
     )
-  const next = versionsToRecord(known, { actor, declared, isClient: true })
+  const next = versionsToRecord(known, { actor, declared, isClient: true, samples })
   // Clients can start very often, so one that has run before writes nothing.
   if (valuesEqual(historyIn(next), historyIn(known))) return []
   const value = encodeRecord(versionRecordOf(next))

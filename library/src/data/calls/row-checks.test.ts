@@ -5,6 +5,7 @@ import type { Application } from '../../application/application.ts'
 import {
   collection,
   counter,
+  feed,
   IncompatibleDefinition,
   IncompleteResult,
   Invalid,
@@ -111,6 +112,18 @@ describe('[SC5] types', () => {
     deploy({ actors: [] }, async ({ members: [app] }) => {
       const type = await start(app, withSchema({ name: '', total: 0 }, z.looseObject({ name: z.string() })))
       await expect(app.get(type, 'a').create({ total: '20' })).rejects.toThrow(Invalid)
+      const Nested = await start(
+        app,
+        withSchema({ cart: { owner: '', total: 0 } }, z.object({ cart: z.object({ owner: z.string() }) })),
+      )
+      await expect(app.get(Nested, 'a').create({ cart: { owner: '', total: '20' } })).rejects.toThrow(
+        'cart.total is a string',
+      )
+      const Coerced = await start(
+        app,
+        withSchema({ size: 0 }, z.object({ size: z.coerce.number() }), { index: { size: 'size' } }),
+      )
+      await app.get(Coerced, 'a').create({ size: '20' })
     }))
 
   /** Its issues have the form of Valibot's. */
@@ -139,6 +152,15 @@ describe('[SC5] types', () => {
       'the type of another variant',
       { kind: 'label', size: 1 },
       valued(shape, { kind: 'dot', size: 0 }),
+      false,
+    ],
+    [
+      'a custom type',
+      '20',
+      valued(
+        z.custom(value => typeof value === 'number'),
+        0,
+      ),
       false,
     ],
     ['a type', '20', valued(z.number()), false],
@@ -182,6 +204,7 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
   test.each<[string, LooseActor, LooseActor, LooseState]>([
     ['another type', release({ total: 0 }, { index }), release({ total: '' }), { total: '20' }],
     ['another type in a schema', nullable(z.number()), nullable(z.string()), { total: '20' }],
+    ['text for a date', nullable(z.date()), nullable(z.string()), { total: '20' }],
     ['another name', release({ total: 0 }, { index }), release({ sum: 0 }), { sum: 20 }],
   ])(
     '[SC5, SC15, FI3] code that keeps running, or returns, rejects each read of a row with %s',
@@ -268,6 +291,13 @@ describe('[SC16] a new definition', () => {
     ],
     ['box.size is a number, but its default is a bigint', release(changed({ box: { size: 0n } }))],
     ['box.width is new, and this actor lacks it', release(changed({ box: { size: 0, width: null } }))],
+    [
+      'box.width is new',
+      withSchema(
+        changed({ box: { size: 0, width: 1 } }),
+        z.object({ box: z.object({ width: z.number().default(1) }) }),
+      ),
+    ],
     ['note is null, but its default no longer is', release(changed({ note: 0 }))],
     ['it lacks id, whose default varies', release(() => changed({ id: Math.random() }))],
     ['due is defined as a counter', release(() => changed({ due: counter(0) }))],
@@ -354,6 +384,12 @@ describe('[SC16] a new definition', () => {
 
   test.each<[string, () => LooseState, LooseState, () => LooseState]>([
     ['log is stored as a collection', () => ({ log: collection() }), { log: [1] }, () => ({ log: [] })],
+    [
+      'log is stored as a collection',
+      () => ({ log: collection() }),
+      { log: [1] },
+      () => ({ log: counter(0) }),
+    ],
     [
       'it has log instead of events',
       () => ({ log: collection() }),
@@ -461,6 +497,83 @@ describe('[SC10] an edited step', () => {
       )
     }))
 })
+
+test('[SC10] a step cannot be edited once a feed has delivered its results', () => {
+  const scaled = (factor: string) =>
+    release(
+      { total: 0 },
+      {
+        migrations: {
+          2: {
+            from: ['total'],
+            to: ['total'],
+            run: new Function('old', `return { total: old.total * ${factor} }`),
+          },
+        },
+      },
+    )
+  return deploy({ actors: [] }, async ({ members: [app] }) => {
+    await app.get(await start(app, release({ total: 0 })), 'a').create({ total: 5 })
+    const type = scaled('10')
+    await app.wiring.reload([type], [feed({ name: 'totals', of: type, run: () => undefined })])
+    await app.wiring.checkInitialStates(() => undefined)
+    await app.wiring.feeds.declared
+    await expect(start(app, scaled('100'))).rejects.toThrow('already in use')
+  })
+})
+
+test('[SC10, SC14] the step of a client binds the members, and its fields are still new to them', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const step = (from: string, to: string) => ({
+      migrations: { 2: { from: [from], to: [to], run: (old: LooseState) => ({ [to]: old[from] }) } },
+    })
+    const first = await start(app, release({ credit: 0, name: '' }))
+    for (const key of ['a', 'b']) await app.get(first, key).create({ credit: 5 })
+    const client = connect({ actors: [] })
+    await client
+      .get(await start(client, release({ cents: 0, name: '' }, step('credit', 'cents'))), 'a')
+      .update({ cents: 6 })
+    await expect(start(app, release({ cents: 0, name: '' }))).rejects.toThrow(
+      'it has credit instead of cents',
+    )
+    await expect(start(app, release({ credit: 0, name: '' }, step('name', 'name')))).rejects.toThrow(
+      'now names name',
+    )
+  }))
+
+test('[SC14] a step never replaces the only value of a row, but can merge both names', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const [Old, New] = [() => release({ credit: 0 }), (more = {}) => release({ balance: 0 }, more)]
+    await start(app, Old())
+    await app.get(await start(app, New()), 'new').create({ balance: 500 })
+    await app.get(await start(app, Old()), 'old').create({ credit: 7 })
+    const step = (from: string[]) => ({
+      migrations: {
+        2: { from, to: ['balance'], run: (old: LooseState) => ({ balance: old.balance || old.credit }) },
+      },
+    })
+    for (const more of [{}, { removed: ['credit'] }])
+      await expect(start(app, New({ ...step(['credit']), ...more }))).rejects.toThrow(
+        "merge them, with from: ['credit', 'balance']",
+      )
+    const listed = await app.list(await start(app, New(step(['credit', 'balance']))), '')
+    expect(listed.map(({ state }) => state.balance)).toEqual([500, 7])
+  }))
+
+test('[SC2] a client cannot create an actor without a field whose default varies', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const type = await start(
+      app,
+      release(() => ({ name: '', id: Math.random(), visits: counter(0) })),
+    )
+    await app.get(type, 'a').create({})
+    const client = connect({ actors: [] })
+    const Partial = await start(client, release({ name: '' }))
+    await client.get(Partial, 'a').update({ name: 'Ann' })
+    await expect(client.get(Partial, 'b').create({})).rejects.toThrow('the members need the field id')
+    // A member that omits the field decides for the type.
+    await app.get(await start(app, release({ name: '' })), 'b').create({})
+  }))
 
 test('[SC17] a member cannot replace a type that has actors with one that has the same fields', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {

@@ -27,7 +27,7 @@ import type { DeploymentEffects } from './deployment.ts'
 import { DuplicateSearch } from './duplicates.ts'
 import { compareIndexes } from './edited-indexes.ts'
 import { EntryCheck } from './entries.ts'
-import { memberDefinitions, runsOtherStep } from './members.ts'
+import { memberDefinitions, versionsInUse } from './members.ts'
 import { type DataProblem, Problems } from './problems.ts'
 import { incompatibility, openJournalIn } from './runs.ts'
 import { type DataScanOptions, type ScannedRow, Scanner, type ScannerPorts, scanRules } from './scanner.ts'
@@ -145,10 +145,12 @@ class Checker {
     const effects: DeploymentEffects[] = []
     for (const [type, one] of types) {
       const isStored = await this.#scanner.call(caller => hasRows(lists, type, caller))
+      const actor = this.#actors.get(type) as Actor
+      const used = await this.#scanner.call(caller =>
+        versionsInUse(lists, members, actor, one.rows.changedSteps, caller),
+      )
       try {
-        const isInUse = (version: number): boolean =>
-          runsOtherStep(members, this.#actors.get(type) as Actor, version)
-        effects.push(one.finish({ problems: this.#problems, notes: this.#notes }, members, isStored, isInUse))
+        effects.push(one.finish({ problems: this.#problems, notes: this.#notes }, members, isStored, used))
       } catch (error) {
         this.#problems.add({ kind: 'definition', type }, [], error)
       }

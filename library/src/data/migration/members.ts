@@ -1,5 +1,8 @@
 /** [MG9] Compares the definitions of the members with those of a migration. Clients cannot be asked. */
+import { feedRecordKey } from '@synod/actors'
 import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
+import type { FeedRecord } from '../feeds/model/format.ts'
+import { recordedVersion } from '../feeds/records.ts'
 import { type DefinitionSummary, summaryOf } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
@@ -58,10 +61,24 @@ export function oldestMemberVersion(members: MemberDefinitions, type: string): n
   return Math.min(...versions.flat())
 }
 
-/** [SC10] Whether a member may write rows of this version with another step than that of the definition. */
-export function runsOtherStep(members: MemberDefinitions, actor: Actor, version: number): boolean {
-  const own = summaryOf(actor).steps?.[version]
-  return [...members.values()]
+/** [SC10] Those of these versions that are in use, although no row may have them: by a member with another step, or by the destination of a feed. */
+export async function versionsInUse(
+  { store }: ListPorts,
+  members: MemberDefinitions,
+  actor: Actor,
+  versions: readonly number[],
+  caller: Caller,
+): Promise<number[]> {
+  if (versions.length === 0) return []
+  const { type, steps } = summaryOf(actor)
+  const running = [...members.values()]
     .flatMap(definitions => definitions ?? [])
-    .some(one => one.type === actor.type && one.version >= version && one.steps?.[version] !== own)
+    .filter(one => one.type === type)
+  const { entries } = await store.scan(feedRecordKey(0, ''), undefined, caller)
+  const feeds = entries.map(({ value }): FeedRecord => Object(value)).filter(record => record.type === type)
+  return versions.filter(
+    version =>
+      running.some(one => one.version >= version && one.steps?.[version] !== steps?.[version]) ||
+      feeds.some(record => recordedVersion(record) >= version),
+  )
 }

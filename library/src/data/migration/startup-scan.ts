@@ -19,7 +19,7 @@ import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { seekRows } from '../queries/stored-rows.ts'
-import { memberDefinitions, runsOtherStep } from './members.ts'
+import { memberDefinitions, versionsInUse } from './members.ts'
 
 export interface StartupPorts {
   readonly lists: ListPorts
@@ -49,7 +49,7 @@ interface Scan {
 /** For all types together. With the reads and writes of the records, a start then takes less than 5 seconds longer. */
 const scanTimeoutMs = 4_500
 const progressIntervalMs = 1_000
-const membersTimeoutMs = 2_000
+const requestTimeoutMs = 2_000
 
 export async function scanAtStartup(
   ports: StartupPorts,
@@ -143,19 +143,16 @@ async function outcomeOf(
   { actor, check, phase, rows, unreadable }: Scan,
 ): Promise<ScanOutcome> {
   const { type } = actor
-  const dueAt = lists.store.environment.nowMs() + membersTimeoutMs
-  const members =
-    phase === 'complete' && check.changedSteps.length > 0
-      ? new Map(await memberDefinitions(lists, { dueAt }))
-      : undefined
-  // A reload replaces the code of this member.
-  if (role === 'member') members?.delete(lists.groups.all[0].replica.node)
   // The rows that were not visited may have any version.
-  const isInUse = (version: number): boolean =>
-    members === undefined
-      ? role !== 'reader' && unreadable === undefined
-      : runsOtherStep(members, actor, version)
-  const misfits = check.misfits(rows > 0 || phase !== 'complete', isInUse, role === 'reader')
+  let used = role === 'reader' || unreadable !== undefined ? [] : check.changedSteps
+  if (phase === 'complete' && used.length > 0) {
+    const caller = (): Caller => ({ dueAt: lists.store.environment.nowMs() + requestTimeoutMs })
+    const members = new Map(await memberDefinitions(lists, caller()))
+    // A reload replaces the code of this member.
+    if (role === 'member') members.delete(lists.groups.all[0].replica.node)
+    used = await versionsInUse(lists, members, actor, used, caller())
+  }
+  const misfits = check.misfits(rows > 0 || phase !== 'complete', used, role === 'reader')
   const warnings = check.warnings.map(message => ({
     code: 'SYNOD_UNDECLARED_FIELD',
     message: `${type}: ${message}.`,

@@ -60,10 +60,10 @@ export class TypeCheck {
     { problems, notes }: Findings,
     members: MemberDefinitions,
     hasRows: boolean,
-    isInUse: (version: number) => boolean,
+    usedVersions: readonly number[],
   ): DeploymentEffects {
     const { type } = this.#actor
-    for (const { kind, message } of this.rows.misfits(hasRows, isInUse))
+    for (const { kind, message } of this.rows.misfits(hasRows, usedVersions))
       problems.add({ kind, type }, [], message)
     for (const warning of this.#warnings()) problems.add({ kind: 'definition', type }, [], warning)
     for (const warning of this.rows.warnings) notes.add({ kind: 'undeclared', type }, [], warning)

@@ -36,12 +36,12 @@ export function inlineEntries(
   const value: unknown = Reflect.get(state, field)
   if (!Array.isArray(value)) {
     throw usageError(
-      `${actor.type}: ${field} is defined as a collection, but its stored value is not an array: convert it to one in migrate`,
+      `${actor.type}: ${field} is defined as a collection, but its stored value is not an array: convert it to one in a step`,
     )
   }
   if (value.length > 0 && headIn(heads, field) !== undefined) {
     throw usageError(
-      `${actor.type}: collection ${field} already has entries: omit it from the result of migrate`,
+      `${actor.type}: collection ${field} already has entries: omit it from the result of the step`,
     )
   }
   return value

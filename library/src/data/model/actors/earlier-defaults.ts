@@ -58,6 +58,7 @@ interface Loaded {
   readonly recorded: Fields
   readonly hidden: readonly string[]
   readonly varying: readonly string[]
+  readonly lacking: string | undefined
   readonly history: FieldHistory
 }
 
@@ -75,6 +76,8 @@ export class EarlierDefaults {
   hidden: readonly string[] | undefined
   /** [SC9] The fields that have a default, but no fixed one. */
   varying: readonly string[] = []
+  /** [SC2] Such a field that the members declare, and this definition does not. They could not read an actor that it creates. */
+  lacking: string | undefined
   /** [SC14] Undefined until `load`. */
   history: FieldHistory | undefined
   isLoaded = false
@@ -89,13 +92,14 @@ export class EarlierDefaults {
   }
 
   /** Only the first call counts, because a migration must have one result for the life of an index entry. */
-  load(versions: readonly VersionDefaults[], { recorded, hidden, varying, history }: Loaded): void {
+  load(versions: readonly VersionDefaults[], { recorded, hidden, varying, lacking, history }: Loaded): void {
     if (this.recorded !== undefined) return
     this.#versions = versions
     this.recorded = recorded
     this.recordedCounters = versions.at(-1)?.counters ?? {}
     if (hidden.length > 0) this.hidden = hidden
     this.varying = varying
+    this.lacking = lacking
     this.history = history
     this.isLoaded = true
   }

@@ -86,32 +86,40 @@ export function historyAfter(versions: readonly VersionDefaults[], start: Start)
   const history = historyIn(versions)
   const explained = [...typesOf(actor).names, ...removed]
   const digest = definitionDigest(actor, declared)
-  const pairs = [...history.pairs, ...newPairs(history, versions.at(-1)?.clientFields ?? [], start)]
+  const pairs = new Map(
+    [...history.pairs, ...newPairs(history, versions, start)].map(pair => [JSON.stringify(pair), pair]),
+  )
   const next = {
     ...history,
     names: [...new Set([...history.names, ...explained, ...fieldsOfSteps(stepsOf(actor))])],
-    pairs: pairs.filter(pair => !pair.every(name => explained.includes(name))),
+    pairs: [...pairs.values()].filter(pair => !pair.every(name => explained.includes(name))),
     definitions: [...new Set([...history.definitions, digest])].slice(-maxDigests),
     ...(actor.columns && { columns: { ...history.columns, ...actor.columns } }),
   }
-  if (isClient) return next
+  // A member's sample replaces an earlier one, but a client's does not.
+  const ordered = isClient ? [...samples, ...history.samples] : [...history.samples, ...samples]
+  const starts = [
+    ...history.starts.filter(one => one.version !== version),
+    { version, shapes: declared.shapes },
+  ]
   return {
     ...next,
-    starts: [...history.starts.filter(one => one.version !== version), { version, shapes: declared.shapes }],
-    samples: [...new Map([...history.samples, ...samples].map(one => [one.version, one])).values()],
+    ...(!isClient && { starts }),
+    samples: [...new Map(ordered.map(one => [one.version, one])).values()],
   }
 }
 
 /** Each field that no definition has had, with each one that has disappeared. */
 function newPairs(
   history: FieldHistory,
-  clientFields: readonly string[],
+  versions: readonly VersionDefaults[],
   { actor, isClient }: Start,
 ): Pair[] {
   if (actor.hasExternalSchema) return renamedColumns(history, actor)
   const previous = previousStarts(actor, history)
   if (previous[0] === undefined) return []
   const { names } = typesOf(actor)
+  const { clientFields = [] } = versions.at(-1) ?? {}
   const steps = stepsOf(actor)
   const stepsAbove = (version: number) => steps.filter(step => step.version > version)
   // A step explains only the fields that were declared before it, because a name can be used again.
@@ -128,9 +136,13 @@ function newPairs(
   // [SC2] The field of a script that ran once must not stop the next deployment.
   const explained = [...names, ...(actor.definition.removed ?? []), ...(isClient ? [] : clientFields)]
   const gone = [...unsettled].filter(name => !explained.includes(name))
-  const added = [...new Set([...names, ...fieldsOfSteps(steps)])].filter(
-    name => !history.names.includes(name),
-  )
+  const versionsWith = (name: string): number[] =>
+    versions.filter(({ shapes = {} }) => Object.hasOwn(shapes, name)).map(({ version }) => version)
+  // A field that only later versions have is new to this one, as when a step is deleted together with its version.
+  const isNew = (name: string): boolean =>
+    !history.names.includes(name) ||
+    (versionsWith(name).length > 0 && Math.min(...versionsWith(name)) > (actor.definition.version ?? 1))
+  const added = [...new Set([...names, ...fieldsOfSteps(steps)])].filter(isNew)
   return added.flatMap(name => gone.filter(old => old !== name).map((old): Pair => [name, old]))
 }
 

@@ -86,16 +86,26 @@ export function lossySteps(
 }
 
 /** [SC10] By version: the fields that a step names, although a release with that version or a later one has run without them. */
-export function extendedSteps(actor: Actor, versions: readonly VersionDefaults[]): Map<number, string[]> {
+export function extendedSteps(
+  actor: Actor,
+  versions: readonly VersionDefaults[],
+  samples: readonly RecordedStep[],
+): Map<number, string[]> {
   const extended = new Map<number, string[]>()
   for (const step of stepsOf(actor)) {
-    const recorded = recordOf(step, versions)
+    // The record of a version also has the steps that were replaced before they had converted a row.
+    const sample = samples.find(({ version }) => version === step.version)
+    const recorded = sample === undefined ? recordOf(step, versions) : [sample]
     const replacesMigrate =
       recorded.length === 0 && versions.some(({ migratesTo = 0 }) => migratesTo >= step.version)
     const further = (['from', 'to'] as const).flatMap(side =>
       step[side].filter(name => !recorded.some(other => other[side].includes(name))),
     )
-    if (further.length > 0 && !replacesMigrate && versions.some(({ version }) => version >= step.version))
+    if (
+      further.length > 0 &&
+      !replacesMigrate &&
+      [...versions, ...recorded].some(({ version }) => version >= step.version)
+    )
       extended.set(step.version, [...new Set(further)])
   }
   return extended

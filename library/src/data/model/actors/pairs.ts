@@ -35,7 +35,7 @@ function has(state: object, { collections }: Row, name: string): boolean {
   return Object.hasOwn(state, name) || headIn(collections, name) !== undefined
 }
 
-/** Throws if `state` lacks a needed field, and has its partner. It is the state of `row`, after some of its steps. `key`: of the row. */
+/** Throws if `state` lacks a needed field, and has its partner, which is not needed. It is the state of `row`, after some of its steps. `key`: of the row. */
 export function requireNoRename(
   actor: Actor,
   key: string,
@@ -45,9 +45,10 @@ export function requireNoRename(
 ): void {
   for (const [added, gone] of pairsFor(actor, row.pairs)) {
     const hasAdded = has(state, row, added)
-    if (hasAdded === has(state, row, gone) || !needed.includes(hasAdded ? gone : added)) continue
+    if (hasAdded === has(state, row, gone) || needed.includes(added) === needed.includes(gone)) continue
     const [missing, stored] = hasAdded ? [gone, added] : [added, gone]
-    throw renameError(actor, actorIn(key)?.key ?? '', [missing, stored], !Object.hasOwn(state, stored))
+    if (needed.includes(missing))
+      throw renameError(actor, actorIn(key)?.key ?? '', [missing, stored], !Object.hasOwn(state, stored))
   }
 }
 

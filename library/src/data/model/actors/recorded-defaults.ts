@@ -89,8 +89,20 @@ export function loadVersions(actor: Actor, versions: readonly VersionDefaults[])
     versions.find(entry => entry.version === (actor.definition.version ?? 1)) ?? {}
   const varying = excluded.filter(name => Object.hasOwn(fields, name) && !clockFields.includes(name))
   const history = historyIn(versions)
+  const { shapes } = history.starts.find(({ version }) => version === (actor.definition.version ?? 1)) ?? {}
+  const lacking = excluded.find(
+    name =>
+      !typesOf(actor).names.includes(name) &&
+      !['counter', 'collection', 'undefined'].includes((shapeIn(shapes, name) as string) ?? 'undefined'),
+  )
   const names = [...new Set([...history.names, ...typesOf(actor).names, ...hidden])]
-  actor.earlierDefaults?.load(versions, { recorded, hidden, varying, history: { ...history, names } })
+  actor.earlierDefaults?.load(versions, {
+    recorded,
+    hidden,
+    varying,
+    lacking,
+    history: { ...history, names },
+  })
 }
 
 /** The versions once this definition has started, as its process reads them. */
@@ -117,8 +129,10 @@ export function versionsToRecord(
   const [all, last] = [withDefinition(versions, start), versions.at(-1)]
   const own = all.at(-1)
   if (!start.isClient || last === undefined || own?.history === undefined) return all
-  const { names } = historyIn(versions)
-  const added = Object.keys(start.declared.shapes).filter(name => !names.includes(name))
+  const { names, pairs } = historyIn(versions)
+  // The fields of a version that no member has must still be new when a member declares them.
+  const isAhead = versions.every(({ version }) => version < own.version)
+  const added = isAhead ? [] : Object.keys(start.declared.shapes).filter(name => !names.includes(name))
   const merged = own.version === last.version && {
     ...own,
     fields: without({ ...own.fields, ...last.fields }, own.excluded),
@@ -128,7 +142,7 @@ export function versionsToRecord(
     ...last,
     ...merged,
     clientFields: [...(last.clientFields ?? []), ...added],
-    history: own.history,
+    history: isAhead ? { ...own.history, names, pairs } : own.history,
   }
   return [...versions.slice(0, -1).map(({ history: _, ...other }) => other), entry]
 }

@@ -172,6 +172,9 @@ export const edits = {
     )
   },
   deleteStep: r => r.steps.length > 0 && { ...r, steps: r.steps.slice(1) },
+  // The version goes with the step.
+  deleteVersion: r =>
+    r.steps.at(-1)?.text === 'copy' && { ...r, steps: r.steps.slice(0, -1), version: r.version - 1 },
   // The step and the state disagree on the new name.
   misspeltStep(r, old, name) {
     const stepped = withStep(r, old, { name: `${name}x` }, 'copy', leaf => leaf)

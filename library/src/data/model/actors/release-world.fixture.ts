@@ -129,7 +129,7 @@ export class World {
     ),
     // An edit of an earlier release, as on another branch, or after a rollback.
     ...Object.fromEntries(
-      (['add', 'rename', 'retype'] as const).map(name => [
+      (['add', 'rename', 'retype', 'unitStep'] as const).map(name => [
         `${name}OnBranch`,
         (at: number) => this.#edit(edits[name], this.#started.at(-2 - (at >> 1)), at),
       ]),
@@ -215,7 +215,11 @@ export class World {
       role !== 'reader' &&
       (seen.length < this.#rows.length ||
         others.some(other => other.version >= version && conflict(release, other)))
-    const misfits = check.misfits(this.#rows.length > 0, isInUse, role === 'reader')
+    const misfits = check.misfits(
+      this.#rows.length > 0,
+      check.changedSteps.filter(isInUse),
+      role === 'reader',
+    )
     if (
       misfits.length > 0 ||
       (unreadable.length > 0 && (check.isNew || flaw === 'every definition is new'))

@@ -24,6 +24,12 @@ test.each([
   ['a renamed field', 'create rename', true],
   ['an edited step', 'alone create create unitStep update editStep', true],
   ['a backup that needs a deleted step', 'create backup unitStep update deleteStep restore', true],
+  ['a step that is deleted with its version', 'create renameStep deleteVersion', true],
+  [
+    'the return of a step that another branch has replaced',
+    'alone create unitStep unitStepOnBranch:1 update rollback',
+    true,
+  ],
   ['a step that returns another name than the state has', 'create misspeltStep', true],
 ])('[SC5, SC10, SC14, SC16] %s', (_, history, isRefused) => {
   const { found, log } = play(history)

@@ -20,6 +20,7 @@ import type { Pair } from './pairs.ts'
 import { loadVersions, withDefinition } from './recorded-defaults.ts'
 import { holdsActor, isFields, isRow, type Row, stateOf } from './row.ts'
 import { stateVersionOf } from './row-encoding.ts'
+import { outputOf, partAt } from './schema.ts'
 import { isOpen, shapeIn } from './shapes.ts'
 import { type Mismatch, typesOf } from './state-types.ts'
 import { type StepSample, StepSampler } from './step-samples.ts'
@@ -57,6 +58,8 @@ export class RowCheck {
   /** The fields of the previous release, without those that a step has converted since. */
   readonly #previous: Shapes
   readonly #added: readonly string[]
+  /** The fields whose defaults have another shape than in that release. */
+  readonly #reshaped: readonly string[]
   readonly #movedColumns: readonly Pair[]
   /** The optional fields that have had a default until now. */
   readonly #lostDefaults: readonly string[]
@@ -73,7 +76,7 @@ export class RowCheck {
     this.#sampler = new StepSampler(actor, history.samples)
     this.#actor = { ...actor, definition: this.#sampler.definition, earlierDefaults: new EarlierDefaults() }
     loadVersions(this.#actor, this.versions)
-    this.#extended = extendedSteps(actor, record.versions)
+    this.#extended = extendedSteps(actor, record.versions, history.samples)
     this.isNew = !history.definitions.includes(definitionDigest(actor, declared))
     this.#hasRun = !this.isNew || (record.versions.length > 0 && history.definitions.length === 0)
     // The text of a client's step may always differ, because its bundle does.
@@ -84,6 +87,9 @@ export class RowCheck {
     )
     this.#previous = Object.assign({}, ...previous)
     this.#added = Object.keys(declared.initial.fields).filter(name => !history.names.includes(name))
+    this.#reshaped = Object.keys(declared.initial.fields).filter(
+      name => !valuesEqual(shapeIn(this.#previous, name), declared.shapes[name]),
+    )
     this.#movedColumns = movedColumns(history, actor)
     this.#lostDefaults = Object.keys(declared.shapes).filter(
       name =>
@@ -110,10 +116,8 @@ export class RowCheck {
     )
     if (moved !== undefined) throw renameError(actor, key, moved, false)
     if (actor.hasExternalSchema) return
-    for (const { name } of typesOf(actor).required) {
-      const mismatch = this.#changeIn(name, state[name])
-      if (mismatch !== undefined) throw mismatchError(actor, key, mismatch)
-    }
+    const mismatch = this.#changeIn(state)
+    if (mismatch !== undefined) throw mismatchError(actor, key, mismatch)
     const lost = this.#lostDefaults.find(name => !Object.hasOwn(state, name))
     if (lost !== undefined) throw lostDefaultError(actor, key, lost)
     if (this.#added.every(name => Object.hasOwn(row.state as object, name))) return
@@ -136,7 +140,7 @@ export class RowCheck {
   }
 
   get samples(): StepSample[] {
-    return this.#sampler.samples
+    return this.#sampler.samples(this.#highestVersion)
   }
 
   /** The versions of the steps that differ from those that have run. Such a step is harmless until that version is in use. */
@@ -144,8 +148,8 @@ export class RowCheck {
     return [...new Set([...this.#extended.keys(), ...this.#sampler.edited])]
   }
 
-  /** `isInUse` says whether a version may be in use apart from the visited rows. A reader records nothing, so it may have run too. */
-  misfits(hasRows: boolean, isInUse: (version: number) => boolean, isReader = false): Misfit[] {
+  /** `usedVersions` may be in use apart from the visited rows. A reader records nothing, so it may have run too. */
+  misfits(hasRows: boolean, usedVersions: readonly number[], isReader = false): Misfit[] {
     const { actor, declared } = this.#start
     const undeclared = undeclaredFields(actor, declared, this.#record.constraints)
     const refused = undeclared.filter(
@@ -153,12 +157,12 @@ export class RowCheck {
     )
     const messages = [...removedButDeclared(actor, declared), ...refused.map(({ message }) => message)]
     const conflicts = this.changedSteps
-      .filter(version => this.#highestVersion >= version || isInUse(version))
+      .filter(version => this.#highestVersion >= version || usedVersions.includes(version))
       .map(version => {
         const names = this.#extended.get(version)
         return (
           `the step for version ${version} now ${names ? `names ${names.join(', ')}` : 'returns another result for a stored actor'}, but that version is ` +
-          `already in use, and its actors would skip the change. Undo the edit, and make the change in a step for version ${nextVersion(this.#actor)}`
+          `already in use, so its actors or feeds would miss the change. Undo the edit, and make the change in a step for version ${nextVersion(this.#actor)}`
         )
       })
     const steps = [...conflicts, ...(hasRows ? lossySteps(actor, declared, this.#record.versions) : [])]
@@ -190,31 +194,33 @@ export class RowCheck {
    * Reads accept null and a missing nested field, which any definition may store. So these two mistakes show only now, when a default
    * replaces null, or gains a field.
    */
-  #changeIn(name: string, value: unknown): Mismatch | undefined {
-    const [before, after] = [shapeIn(this.#previous, name), shapeIn(this.#start.declared.shapes, name)]
-    return typesOf(this.#actor).schemaFields.includes(name)
-      ? undefined
-      : changeIn(value, before, after, [name])
+  #changeIn(state: Record<string, unknown>): Mismatch | undefined {
+    const { schema } = this.#actor.definition
+    // The schema has accepted the state. But Synod ignores its output, so no method would see a default that it adds.
+    const isMisread = ({ path }: Mismatch): boolean =>
+      !typesOf(this.#actor).schemaFields.includes(path[0] as string) ||
+      (partAt(state, path) === undefined && partAt(outputOf(schema?.state, state), path) !== undefined)
+    return this.#reshaped
+      .flatMap(name =>
+        changesIn(state[name], shapeIn(this.#previous, name), this.#start.declared.shapes[name], [name]),
+      )
+      .find(isMisread)
   }
 }
 
-function changeIn(
+function changesIn(
   value: unknown,
   before: Shape | undefined,
   after: Shape | undefined,
   path: readonly string[],
-): Mismatch | undefined {
-  if (before === undefined || before === after || after === undefined || after === 'undefined')
-    return undefined
+): Mismatch[] {
+  if (before === undefined || before === after || after === undefined || after === 'undefined') return []
   if (value === null && before === 'null' && !isOpen(after))
-    return { path, reason: ' is null, but its default no longer is' }
+    return [{ path, reason: ' is null, but its default no longer is' }]
   if (value === undefined && before === 'undefined')
-    return { path, reason: ' is new, and this actor lacks it' }
-  if (typeof before !== 'object' || typeof after !== 'object' || !isFields(value)) return undefined
-  for (const [name, shape] of Object.entries(after)) {
-    const part = Object.hasOwn(value, name) ? value[name] : undefined
-    const mismatch = changeIn(part, shapeIn(before, name) ?? 'undefined', shape, [...path, name])
-    if (mismatch !== undefined) return mismatch
-  }
-  return undefined
+    return [{ path, reason: ' is new, and this actor lacks it' }]
+  if (typeof before !== 'object' || typeof after !== 'object' || !isFields(value)) return []
+  return Object.entries(after).flatMap(([name, shape]) =>
+    changesIn(partAt(value, [name]), shapeIn(before, name) ?? 'undefined', shape, [...path, name]),
+  )
 }

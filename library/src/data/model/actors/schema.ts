@@ -83,20 +83,39 @@ export function issuesOf(schema: Schema, value: unknown, what: string): readonly
   return validate(schema, value, what).issues ?? []
 }
 
+/** What a schema makes of a state. Undefined if it rejects that state, or throws, which the calls report. */
+export function outputOf(schema: Schema | undefined, state: object): unknown {
+  return schema && observe(schema, copyValue(state))?.value
+}
+
+function observe(schema: Schema, state: unknown): { readonly value?: unknown } | undefined {
+  try {
+    const result = validate(schema, state, 'the state')
+    return result.issues === undefined ? result : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export function partAt(value: unknown, path: readonly PropertyKey[]): unknown {
+  return path.reduce((part, key) => (Object.hasOwn(Object(part), key) ? Object(part)[key] : undefined), value)
+}
+
 /** The codes of Zod, and then those of ArkType. */
 const limitCode =
-  /^(too_(big|small)|invalid_(format|string)|not_multiple_of|unrecognized_keys|custom|(min|max)(Length)?|exactLength|before|after|divisor|pattern|predicate|intersection|undeclared)$/
+  /^(too_(big|small)|invalid_(format|string)|not_multiple_of|unrecognized_keys|(min|max)(Length)?|exactLength|before|after|divisor|pattern|predicate|intersection|undeclared)$/
 
 /**
  * [SC5] Standard Schema does not classify issues, but Zod, Valibot and ArkType do. `kind` is that of the offending value. Undefined
  * if the issue has no label, or if it may concern the members of an enum.
  */
-export function labelOf(issue: Issue, kind: string): 'limit' | 'type' | undefined {
+export function labelOf(issue: Issue, kind: string): 'limit' | 'type' | 'custom' | undefined {
   const { code, kind: group, expected }: Issue & { code?: string; kind?: string; expected?: unknown } = issue
   // Valibot expects no value of an unknown key, and Zod counts a fraction as another type than an integer.
   const isNarrower =
     (group === 'schema' && expected === 'never') || (kind === 'number' && /^int/.test(`${expected}`))
   if (limitCode.test(code ?? '') || group === 'validation' || isNarrower) return 'limit'
+  if (code === 'custom') return code
   // A union reports a mismatch within an array or an object as one issue.
   if (kind === 'array' || kind === 'object') return (code ?? group) === undefined ? undefined : 'type'
   const expectsKind = /^(an? )?(string|number|boolean|bigint|date|array|object)$/i.test(`${expected}`)
@@ -174,11 +193,8 @@ function namesLookedUp(schema: Schema, sample: object): string[] {
     has: noting(Reflect.has),
     getOwnPropertyDescriptor: noting(Reflect.getOwnPropertyDescriptor),
   }
-  try {
-    validate(schema, new Proxy(copyValue(sample) as object, traps), 'the state')
-  } catch {
-    // The calls report such a schema. The names that it has looked up still count.
-  }
+  // The names that it has looked up count even if it throws.
+  observe(schema, new Proxy(copyValue(sample) as object, traps))
   // A library looks this one up to recognize a promise.
   names.delete('then')
   return [...names].filter(name => typeof name === 'string')
@@ -191,6 +207,22 @@ interface JsonSchema {
   readonly properties?: Readonly<Record<string, JsonSchema>>
 }
 
+/** For Zod. JSON has no dates and bigints, and a schema that coerces its input admits any kind. */
+const libraryOptions = {
+  unrepresentable: 'any',
+  override({
+    zodSchema,
+    jsonSchema,
+  }: {
+    zodSchema: { def?: { type: string; coerce?: boolean } }
+    jsonSchema: { type?: string }
+  }): void {
+    if (zodSchema.def?.coerce) delete jsonSchema.type
+    else if (zodSchema.def?.type === 'date') jsonSchema.type = 'Date'
+    else if (zodSchema.def?.type === 'bigint') jsonSchema.type = 'bigint'
+  },
+}
+
 const jsonSchemas = new WeakMap<Schema, JsonSchema>()
 
 /** The Standard JSON Schema of its input. It is empty if the library offers none. */
@@ -199,7 +231,7 @@ function jsonSchemaOf(schema: Schema): JsonSchema {
     const { jsonSchema }: Schema['~standard'] & { jsonSchema?: { input(options: object): JsonSchema } } =
       schema['~standard']
     try {
-      return jsonSchema?.input({ target: 'draft-2020-12', libraryOptions: { unrepresentable: 'any' } }) ?? {}
+      return jsonSchema?.input({ target: 'draft-2020-12', libraryOptions }) ?? {}
     } catch {
       // The standard has no other way to say that a schema cannot be converted.
       return {}
@@ -246,9 +278,7 @@ function fieldOf(issue: Issue): string {
 
 /** The field and its invalid value. */
 function identityOf(issue: Issue, state: unknown): string {
-  return (
-    fieldOf(issue) + JSON.stringify(asJson(keysOf(issue).reduce((part, key) => Object(part)[key], state)))
-  )
+  return fieldOf(issue) + JSON.stringify(asJson(partAt(state, keysOf(issue))))
 }
 
 function invalid(issue: Issue, what: string): Invalid {

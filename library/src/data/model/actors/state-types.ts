@@ -9,7 +9,16 @@ import { hashSuffix } from '../indexes/field-values.ts'
 import { isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
-import { fieldsOfSchema, type Issue, issuesOf, keysOf, kindsInSchema, labelOf } from './schema.ts'
+import {
+  fieldsOfSchema,
+  type Issue,
+  issuesOf,
+  keysOf,
+  kindsInSchema,
+  labelOf,
+  outputOf,
+  partAt,
+} from './schema.ts'
 
 type State = Readonly<Record<string, unknown>>
 
@@ -47,15 +56,22 @@ export function typesOf({ definition, columns, isInternal, isOutbox }: Actor): S
       Object.entries(state).filter(([, value]) => !(value instanceof Counter || value instanceof Collection)),
     )
     const schemaFields = fieldsOfSchema(schema?.state, defaults).filter(name => !removed.includes(name))
-    // The records of the library have formats of their own. An outbox is the row of an application's actor.
-    const isOpen = (name: string): boolean =>
-      schemaFields.includes(name) || (isInternal === true && !isOutbox)
-    const required = fieldTypesOf(defaults).map(type =>
-      isOpen(type.name) ? { name: type.name, kind: undefined, nested: [] } : type,
-    )
+    const output = outputOf(schema?.state, defaults)
+    const required = fieldTypesOf(defaults).map(type => {
+      // The records of the library have formats of their own. An outbox is the row of an application's actor.
+      if (isInternal && !isOutbox) return opened(type, undefined)
+      return schemaFields.includes(type.name) ? opened(type, output) : type
+    })
     const names = new Set([...Object.keys(state), ...schemaFields, ...Object.values(columns ?? {})])
     return { defaults, required, schemaFields, names: [...names] }
   })
+}
+
+/** Leaves a field to the schema, apart from the nested fields that its output drops. `parent` is the part of that output which has the field. */
+function opened({ name, nested }: FieldType, parent: unknown): FieldType {
+  const output = partAt(parent, [name])
+  const parts = nested.map(type => (partAt(output, [type.name]) === undefined ? type : opened(type, output)))
+  return { name, kind: undefined, nested: kindOf(output) === 'object' ? parts : [] }
 }
 
 function fieldTypesOf(defaults: State): FieldType[] {
@@ -110,7 +126,7 @@ function mismatchAmong(types: readonly FieldType[], state: State, isRequired: bo
   for (const { name, kind, nested } of types) {
     const value = state[name]
     const actual = kindOf(value)
-    if (actual === kind) {
+    if (actual === kind || (kind === undefined && actual === 'object')) {
       const inner = nested.length === 0 ? undefined : mismatchAmong(nested, value as State, false)
       if (inner !== undefined) return { ...inner, path: [name, ...inner.path] }
     } else if (actual === 'undefined' || actual === 'function') {
@@ -141,15 +157,18 @@ export function schemaMismatchesIn(actor: Actor, state: object): Mismatch[] {
 export function isLimit(actor: Actor, state: object, issue: Issue): boolean {
   if (actor.hasExternalSchema) return false
   const path = keysOf(issue)
-  const kind = kindOf(path.reduce((part, key) => Object(part)[key], state))
+  const kind = kindOf(partAt(state, path))
   const label = labelOf(issue, kind)
-  if (label !== undefined) return label === 'limit'
-  let initial: unknown = typesOf(actor).defaults
-  for (const key of path) {
-    if (kindOf(initial) !== 'object' || !Object.hasOwn(initial as object, key)) return false
-    initial = Reflect.get(initial as object, key)
-  }
-  return kind === kindOf(initial)
+  if (label === 'limit' || label === 'type') return label === 'limit'
+  const { defaults } = typesOf(actor)
+  const initial = kindOf(partAt(defaults, path))
+  // A custom check is usually a refinement, but it can also test the type.
+  if (label === 'custom')
+    return [kind, initial].some(one => one === 'null' || one === 'undefined') || kind === initial
+  return (
+    kind === initial &&
+    (kind !== 'undefined' || Object.hasOwn(Object(partAt(defaults, path.slice(0, -1))), path.at(-1) ?? ''))
+  )
 }
 
 /** For example, `address.zip is a string, but its default is a number`. */

@@ -7,11 +7,10 @@ import { tag } from '../values/tags.ts'
 import { copyValue } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import { afterSampleDelay } from './initial-state.ts'
-import { type MigrationStep, type Step, stepsOf } from './steps.ts'
+import { type MigrationStep, type RecordedStep, type Step, stepsOf } from './steps.ts'
 
 /** It is stored. It holds only hashes, so that an erased actor leaves no value behind. */
-export type StepSample = {
-  readonly version: number
+export type StepSample = RecordedStep & {
   readonly text: number
   readonly results: readonly (readonly [input: number, result: number])[]
 }
@@ -32,38 +31,41 @@ export class StepSampler {
   readonly #sampled: {
     readonly step: Step
     readonly results: Map<number, number>
-    readonly kept: StepSample['results']
+    readonly recorded: StepSample | undefined
   }[] = []
 
   constructor(actor: Actor, recorded: readonly StepSample[]) {
     const migrations = Object.fromEntries(
       stepsOf(actor).map(step => [
         step.version,
-        step.run === undefined
-          ? step
-          : this.#observed(
-              step,
-              recorded.find(({ version }) => version === step.version),
-            ),
+        this.#observed(
+          step,
+          recorded.find(({ version }) => version === step.version),
+        ),
       ]),
     )
     this.definition = Object.create(actor.definition, { migrations: { value: migrations } })
   }
 
-  /** Earlier results stay while there is space, because their rows may lie beyond the end of this scan. */
-  get samples(): StepSample[] {
-    return this.#sampled.map(({ step, results, kept }) => ({
-      version: step.version,
-      text: textOf(step),
-      results: [...new Map([...kept, ...results])].slice(-maxResults),
-    }))
+  /**
+   * Earlier results stay while there is space, because their rows may lie beyond the end of this scan. So do the fields of an earlier
+   * step that has converted rows, which are those up to `usedVersion`.
+   */
+  samples(usedVersion: number): StepSample[] {
+    return this.#sampled.map(({ step, results, recorded }) => {
+      const [{ version }, text] = [step, textOf(step)]
+      const { from, to } = recorded !== undefined && version <= usedVersion ? recorded : step
+      const kept = recorded?.text === text ? recorded.results : []
+      return { version, from, to, text, results: [...new Map([...kept, ...results])].slice(-maxResults) }
+    })
   }
 
   #observed(step: Step, recorded: StepSample | undefined): MigrationStep {
     const isRewritten = recorded !== undefined && recorded.text !== textOf(step)
     const [earlier, results] = [new Map(recorded?.results), new Map<number, number>()]
     if (isRewritten) this.rewritten.push(step.version)
-    this.#sampled.push({ step, results, kept: isRewritten ? [] : [...earlier] })
+    this.#sampled.push({ step, results, recorded })
+    if (step.run === undefined) return step
     const run = (fields: object): object => {
       const input = results.size < maxResults || isRewritten ? hashOf(fields) : undefined
       if (input !== undefined && !results.has(input) && (results.size < maxResults || earlier.has(input))) {

@@ -6,9 +6,11 @@ import { headIn } from '../../collections/model/format.ts'
 import { capture, copyValue } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import { type Fields, shownDefaults, type VersionDefaults } from './earlier-defaults.ts'
+import { actorIn } from './keys.ts'
 import { requireNoRename } from './pairs.ts'
 import type { Row } from './row.ts'
 import { typesOf } from './state-types.ts'
+import { renameError } from './unreadable.ts'
 
 /** An entry of `migrations`: it converts a state of the previous version. */
 export interface MigrationStep {
@@ -239,7 +241,7 @@ export function runSteps(actor: Actor, original: object, row: Row, key: string):
   let state = original as State
   for (const step of stepsOf(actor)) {
     if (step.version <= stored) continue
-    if (step.run !== undefined) requireNoRename(actor, key, row, state, step.from)
+    if (step.run !== undefined) requireInput(actor, key, row, state, step)
     const input = step.from.map(name => [name, step.run && inputOf(actor, step, state, row, name)])
     const output = step.run === undefined ? {} : outputOf(actor, step, Object.fromEntries(input))
     const passed = Object.entries(state).filter(
@@ -248,6 +250,15 @@ export function runSteps(actor: Actor, original: object, row: Row, key: string):
     state = Object.fromEntries([...passed, ...Object.entries(output)])
   }
   return state
+}
+
+/** [SC14] Code without this step may have stored its result already. The step would replace that value with one that it computes from defaults. */
+function requireInput(actor: Actor, key: string, row: Row, state: State, { from, to }: Step): void {
+  requireNoRename(actor, key, row, state, from)
+  const has = (name: string): boolean => Object.hasOwn(state, name)
+  const stored = from.some(has) ? undefined : to.find(has)
+  if (from[0] !== undefined && stored !== undefined)
+    throw renameError(actor, actorIn(key)?.key ?? '', [from[0], stored], false)
 }
 
 /** [MT2] The value that a step receives for a field, which the row may lack. */

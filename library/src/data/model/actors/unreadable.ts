@@ -1,7 +1,7 @@
 /** [SC5, SC14] The errors for a stored state that a definition would misread. Each names the actor, the field and the remedy. */
 import { SynodError } from '@synod/cluster/client/errors.ts'
 import type { Actor } from './definition.ts'
-import { describeMismatch, type Mismatch } from './state-types.ts'
+import { describeMismatch, type Mismatch, typesOf } from './state-types.ts'
 
 /**
  * A definition would misread a stored actor, or could not keep a constraint. A start or a call that throws it has applied no
@@ -68,9 +68,12 @@ export function renameError(
   const rename = hasOwnRows
     ? 'A counter or a collection cannot be renamed'
     : `To rename it, add ${stepFor(actor, stored, missing, `old.${stored}`)}`
+  // The definition declares the stored field, so it is a step that needs the other one.
   const remedy = actor.hasExternalSchema
     ? `Restore the fieldName '${stored}', or first copy its values to an additional field with the fieldName '${missing}'`
-    : `If the two are unrelated, add removed: ['${stored}']. ${rename}`
+    : typesOf(actor).names.includes(stored)
+      ? `Let the step merge them, with from: ['${missing}', '${stored}']. It receives the default of the one that an actor lacks`
+      : `If the two are unrelated, add removed: ['${stored}']. ${rename}`
   return new UnreadableState(
     'renamed',
     stored,
