@@ -5,9 +5,9 @@ import { restoredVersion } from './restore.ts'
 const takeover = { prefix: 'hash', requests: [] }
 
 test.each([
-  [3, 7],
-  [6, 7],
-  [7, 7],
+  [3, 8],
+  [7, 8],
+  [8, 8],
   [newestClusterVersion, newestClusterVersion],
   [undefined, newestClusterVersion],
 ])('[BU106] in a bucket, a backup of version %s is restored at version %i', (level, expected) => {

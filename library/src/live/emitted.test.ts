@@ -208,7 +208,9 @@ test('[LQ60] after a continueAs of 0.7.0, the result is an error unless the stre
     expect(await echo.values()).toEqual(['a'])
     await echo.continueAsOldRelease()
     await echo.send('b')
-    await expect(echo.values()).rejects.toThrow(/called continueAs under 0.7.0.*use app.stream/)
+    await expect(echo.values()).rejects.toThrow(
+      /called continueAs under a release before 0.8.0.*use app.stream/,
+    )
     await echo.send(null, 'c')
     expect(await echo.values()).toEqual(['c'])
   }))

@@ -47,7 +47,7 @@ const acknowledgeMs = 100
 const controlBytes = 6
 /** A client that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
-/** [LV19] Releases up to 0.7.0 declare none in their handshake. */
+/** [LV19] Older releases declare none in their handshake. */
 const undeclaredClusterVersion = 7
 
 /** Responds to a request whose type starts with `app.`. Rejects with `HttpProblem` if it is invalid. */

@@ -71,7 +71,7 @@ export async function readEmitted(
   const { epoch = 0, start = 0 } = workflow.epochStream ?? {}
   if (epoch !== workflow.epoch)
     throw new DefiniteError(
-      `${subject} has called continueAs under 0.7.0, which did not record where its new values start: use app.stream until it continues again`,
+      `${subject} has called continueAs under a release before 0.8.0, which did not record where its new values start: use app.stream until it continues again`,
     )
   const from = Math.max(0, start - workflow.stream.start)
   const emitted = await load(

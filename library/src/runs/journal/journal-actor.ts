@@ -423,8 +423,8 @@ function keepsFailing({ failingSinceMs, failures = 0, undoFailures = 0 }: StepRe
 }
 
 function hasArguments({ args, argsDigest, workflow }: StoredJournal, given: Json): boolean {
-  // `continueAs` has replaced the arguments. Up to 0.7.0, it kept no digest of them (WF13).
+  // `continueAs` has replaced the arguments. Before 0.8.0, it kept no digest of them (WF13).
   if (workflow?.epoch) return workflow.startDigest === undefined || workflow.startDigest === digestOf(given)
-  // Digests omit the cursors of pages, which a run that 0.7.0 has started lacks.
+  // Digests omit the cursors of pages, which a run from before 0.8.0 lacks.
   return (argsDigest ?? workflow?.movedArgs?.digest ?? digestOf(args)) === digestOf(given)
 }

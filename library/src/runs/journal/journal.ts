@@ -175,7 +175,7 @@ export interface RunRetention {
 }
 
 export interface Journal {
-  /** Only releases up to 0.7.0 set it (QU25). The first admission that reaches the journal removes it. */
+  /** Only releases before 0.8.0 set it (QU25). The first admission that reaches the journal removes it. */
   isLeasable?: true | undefined
   retention?: RunRetention | undefined
   /** No caller can repeat the start with this key, so it is not an idempotency key (IK2, IK8). */

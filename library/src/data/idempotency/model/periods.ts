@@ -7,7 +7,7 @@ import { defaultPeriodsMs, type Period, type RecordSettings } from './records.ts
 export type PeriodSettings = Pick<RecordSettings, 'retentionMs' | 'hasDefaultRetention'>
 
 /**
- * [IK5] In the state of a record whose timer covers its whole default period. Releases up to 0.7.0 set a timer of one day.
+ * [IK5] In the state of a record whose timer covers its whole default period. Older releases set a timer of one day.
  */
 export interface RetentionMark {
   isRetained?: true

@@ -79,7 +79,7 @@ export interface QueueState extends Published {
   movedAt?: number | undefined
   /** [QU16] The oldest first. */
   grants?: readonly Grant[] | undefined
-  /** [QU25] The first claims that a leader of 0.7.0 has recorded only in this row. */
+  /** [QU25] The first claims that a leader from before 0.8.0 has recorded only in this row. */
   leases?: readonly QueueLease[] | undefined
   /** The latest workers that have left. Their last polls may still be open. */
   departed?: readonly string[] | undefined

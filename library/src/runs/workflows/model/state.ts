@@ -170,7 +170,7 @@ export interface WorkflowState {
   hasCancelledChildren?: true | undefined
   /** [WF3] Consecutive replays that parked the run. */
   parks?: number | undefined
-  /** [LQ60] The length of the stream at the latest `continueAs`. Step IDs start again there. Releases up to 0.7.0 did not update it. */
+  /** [LQ60] The length of the stream at the latest `continueAs`. Step IDs start again there. Releases before 0.8.0 did not update it. */
   epochStream?: { readonly epoch: number; readonly start: number } | undefined
   /** `start`: the index of the first value that is still stored. */
   stream?: { readonly start: number; readonly length: number; readonly bytes: number } | undefined

@@ -135,7 +135,7 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
       break
     case 'emit': {
       const { start = 0, length = 0, bytes = 0 } = workflow.stream ?? {}
-      // [LQ60] For a run that has continued under 0.7.0.
+      // [LQ60] For a run that has continued before 0.8.0.
       if (workflow.epoch > 0 && start === length) workflow.epochStream = { epoch: workflow.epoch, start }
       workflow.stream = { start, length: length + 1, bytes: bytes + action.bytes }
       out.stream?.append(action.entry)
