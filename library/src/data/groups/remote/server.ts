@@ -105,7 +105,7 @@ function rowBytesOf(items: readonly unknown[]): number {
 
 function hasRoom(pending: ServerState['pending'], { bytes }: PendingResponse): boolean {
   if (pending.size >= pendingLimits.responses) return false
-  const heldBytes = pending.values().reduce((sum, response) => sum + response.bytes, 0)
+  const heldBytes = [...pending.values()].reduce((sum, response) => sum + response.bytes, 0)
   return bytes === 0 || heldBytes === 0 || heldBytes + bytes <= pendingLimits.bytes
 }
 
