@@ -114,9 +114,12 @@ describe('[SC5] types', () => {
       await expect(app.get(type, 'a').create({ total: '20' })).rejects.toThrow(Invalid)
       const Nested = await start(
         app,
-        withSchema({ cart: { owner: '', total: 0 } }, z.object({ cart: z.object({ owner: z.string() }) })),
+        withSchema(
+          { cart: { owner: '', total: 0 } },
+          z.object({ cart: z.object({ owner: z.string().min(1) }) }),
+        ),
       )
-      await expect(app.get(Nested, 'a').create({ cart: { owner: '', total: '20' } })).rejects.toThrow(
+      await expect(app.get(Nested, 'a').create({ cart: { owner: 'Ann', total: '20' } })).rejects.toThrow(
         'cart.total is a string',
       )
       const Coerced = await start(
@@ -391,6 +394,12 @@ describe('[SC16] a new definition', () => {
       () => ({ log: counter(0) }),
     ],
     [
+      'log is stored as a collection',
+      () => ({ log: collection() }),
+      { log: [1] },
+      () => ({ log: undefined }),
+    ],
+    [
       'it has log instead of events',
       () => ({ log: collection() }),
       { log: [1] },
@@ -498,20 +507,21 @@ describe('[SC10] an edited step', () => {
     }))
 })
 
-test('[SC10] a step cannot be edited once a feed has delivered its results', () => {
-  const scaled = (factor: string) =>
-    release(
-      { total: 0 },
-      {
-        migrations: {
-          2: {
-            from: ['total'],
-            to: ['total'],
-            run: new Function('old', `return { total: old.total * ${factor} }`),
-          },
+const scaled = (factor: string) =>
+  release(
+    { total: 0 },
+    {
+      migrations: {
+        2: {
+          from: ['total'],
+          to: ['total'],
+          run: new Function('old', `return { total: old.total * ${factor} }`),
         },
       },
-    )
+    },
+  )
+
+test('[SC10] a step cannot be edited once a feed has delivered its results', () => {
   return deploy({ actors: [] }, async ({ members: [app] }) => {
     await app.get(await start(app, release({ total: 0 })), 'a').create({ total: 5 })
     const type = scaled('10')
@@ -558,6 +568,29 @@ test('[SC14] a step never replaces the only value of a row, but can merge both n
       )
     const listed = await app.list(await start(app, New(step(['credit', 'balance']))), '')
     expect(listed.map(({ state }) => state.balance)).toEqual([500, 7])
+  }))
+
+test('[SC14] a step replaces a field that older code declares beside its optional input', async () => {
+  const state = { tags: undefined, size: 5 }
+  const migrations = {
+    2: {
+      from: ['tags'],
+      to: ['tags', 'size'],
+      run: ({ tags }: { tags?: [] }) => ({ tags, size: tags?.length ?? 0 }),
+    },
+  }
+  expect(await outcomeOf({}, release(state), release(state, { migrations }))).toEqual({ size: 0 })
+})
+
+test('[SC10] a client can correct its step before a row has that version', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const first = await start(app, release({ total: 0 }))
+    for (const key of ['a', 'b']) await app.get(first, key).create({ total: 5 })
+    await start(connect({ actors: [] }), scaled('10'))
+    const client = connect({ actors: [] })
+    await client.get(await start(client, scaled('100')), 'a').update({ total: 1 })
+    await expect(start(app, scaled('10'))).rejects.toThrow('returns another result')
+    await start(app, scaled('100'))
   }))
 
 test('[SC2] a client cannot create an actor without a field whose default varies', () =>

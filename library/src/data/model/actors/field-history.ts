@@ -96,8 +96,6 @@ export function historyAfter(versions: readonly VersionDefaults[], start: Start)
     definitions: [...new Set([...history.definitions, digest])].slice(-maxDigests),
     ...(actor.columns && { columns: { ...history.columns, ...actor.columns } }),
   }
-  // A member's sample replaces an earlier one, but a client's does not.
-  const ordered = isClient ? [...samples, ...history.samples] : [...history.samples, ...samples]
   const starts = [
     ...history.starts.filter(one => one.version !== version),
     { version, shapes: declared.shapes },
@@ -105,7 +103,7 @@ export function historyAfter(versions: readonly VersionDefaults[], start: Start)
   return {
     ...next,
     ...(!isClient && { starts }),
-    samples: [...new Map(ordered.map(one => [one.version, one])).values()],
+    samples: [...new Map([...history.samples, ...samples].map(one => [one.version, one])).values()],
   }
 }
 

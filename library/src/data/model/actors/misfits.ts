@@ -99,7 +99,7 @@ export function extendedSteps(
     const replacesMigrate =
       recorded.length === 0 && versions.some(({ migratesTo = 0 }) => migratesTo >= step.version)
     const further = (['from', 'to'] as const).flatMap(side =>
-      step[side].filter(name => !recorded.some(other => other[side].includes(name))),
+      step[side].filter(name => !recorded.some(other => [...other[side], ...other.to].includes(name))),
     )
     if (
       further.length > 0 &&

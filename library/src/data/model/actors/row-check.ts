@@ -20,7 +20,7 @@ import type { Pair } from './pairs.ts'
 import { loadVersions, withDefinition } from './recorded-defaults.ts'
 import { holdsActor, isFields, isRow, type Row, stateOf } from './row.ts'
 import { stateVersionOf } from './row-encoding.ts'
-import { outputOf, partAt } from './schema.ts'
+import { mayAdd, partAt } from './schema.ts'
 import { isOpen, shapeIn } from './shapes.ts'
 import { type Mismatch, typesOf } from './state-types.ts'
 import { type StepSample, StepSampler } from './step-samples.ts'
@@ -139,8 +139,15 @@ export class RowCheck {
     )
   }
 
+  /** Clients start often, and their bundles differ, so they record only the steps that are new or changed. */
   get samples(): StepSample[] {
-    return this.#sampler.samples(this.#highestVersion)
+    const recorded = this.#start.isClient ? historyIn(this.#record.versions).samples : []
+    return this.#sampler
+      .samples(this.#highestVersion)
+      .filter(
+        ({ version }) =>
+          this.changedSteps.includes(version) || !recorded.some(one => one.version === version),
+      )
   }
 
   /** The versions of the steps that differ from those that have run. Such a step is harmless until that version is in use. */
@@ -199,7 +206,7 @@ export class RowCheck {
     // The schema has accepted the state. But Synod ignores its output, so no method would see a default that it adds.
     const isMisread = ({ path }: Mismatch): boolean =>
       !typesOf(this.#actor).schemaFields.includes(path[0] as string) ||
-      (partAt(state, path) === undefined && partAt(outputOf(schema?.state, state), path) !== undefined)
+      (partAt(state, path) === undefined && mayAdd(schema?.state, state, path))
     return this.#reshaped
       .flatMap(name =>
         changesIn(state[name], shapeIn(this.#previous, name), this.#start.declared.shapes[name], [name]),

@@ -83,11 +83,13 @@ export function issuesOf(schema: Schema, value: unknown, what: string): readonly
   return validate(schema, value, what).issues ?? []
 }
 
-/** What a schema makes of a state. Undefined if it rejects that state, or throws, which the calls report. */
-export function outputOf(schema: Schema | undefined, state: object): unknown {
-  return schema && observe(schema, copyValue(state))?.value
+/** Whether the output of a schema has a value at this path. A state that exceeds a limit has no output, so it may. */
+export function mayAdd(schema: Schema | undefined, state: object, path: readonly PropertyKey[]): boolean {
+  const result = schema && observe(schema, copyValue(state))
+  return result === undefined || partAt(result.value, path) !== undefined
 }
 
+/** Undefined if the schema rejects the state, or throws, which the calls report. */
 function observe(schema: Schema, state: unknown): { readonly value?: unknown } | undefined {
   try {
     const result = validate(schema, state, 'the state')
@@ -180,7 +182,8 @@ export function fieldsOfSchema(schema: Schema | undefined, defaults: object): st
   return [...present, ...absent]
 }
 
-function namesLookedUp(schema: Schema, sample: object): string[] {
+/** The names that a schema looks up in the object at `path` of the sample. */
+export function namesLookedUp(schema: Schema, sample: object, path: readonly string[] = []): string[] {
   const names = new Set<string | symbol>()
   const noting =
     <Result>(lookUp: (target: object, name: string | symbol) => Result) =>
@@ -193,8 +196,11 @@ function namesLookedUp(schema: Schema, sample: object): string[] {
     has: noting(Reflect.has),
     getOwnPropertyDescriptor: noting(Reflect.getOwnPropertyDescriptor),
   }
-  // The names that it has looked up count even if it throws.
-  observe(schema, new Proxy(copyValue(sample) as object, traps))
+  const observed = (value: object, [name, ...rest]: readonly string[]): object =>
+    name === undefined
+      ? new Proxy(value, traps)
+      : { ...value, [name]: observed(Reflect.get(value, name), rest) }
+  observe(schema, observed(copyValue(sample) as object, path))
   // A library looks this one up to recognize a promise.
   names.delete('then')
   return [...names].filter(name => typeof name === 'string')

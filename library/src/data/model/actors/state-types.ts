@@ -16,7 +16,7 @@ import {
   keysOf,
   kindsInSchema,
   labelOf,
-  outputOf,
+  namesLookedUp,
   partAt,
 } from './schema.ts'
 
@@ -56,22 +56,28 @@ export function typesOf({ definition, columns, isInternal, isOutbox }: Actor): S
       Object.entries(state).filter(([, value]) => !(value instanceof Counter || value instanceof Collection)),
     )
     const schemaFields = fieldsOfSchema(schema?.state, defaults).filter(name => !removed.includes(name))
-    const output = outputOf(schema?.state, defaults)
+    const lookedUp = (path: readonly string[]): string[] =>
+      schema?.state ? namesLookedUp(schema.state, defaults, path) : []
     const required = fieldTypesOf(defaults).map(type => {
       // The records of the library have formats of their own. An outbox is the row of an application's actor.
-      if (isInternal && !isOutbox) return opened(type, undefined)
-      return schemaFields.includes(type.name) ? opened(type, output) : type
+      if (isInternal && !isOutbox) return opened(type, () => [])
+      return schemaFields.includes(type.name) ? opened(type, lookedUp) : type
     })
     const names = new Set([...Object.keys(state), ...schemaFields, ...Object.values(columns ?? {})])
     return { defaults, required, schemaFields, names: [...names] }
   })
 }
 
-/** Leaves a field to the schema, apart from the nested fields that its output drops. `parent` is the part of that output which has the field. */
-function opened({ name, nested }: FieldType, parent: unknown): FieldType {
-  const output = partAt(parent, [name])
-  const parts = nested.map(type => (partAt(output, [type.name]) === undefined ? type : opened(type, output)))
-  return { name, kind: undefined, nested: kindOf(output) === 'object' ? parts : [] }
+/** Leaves a field to the schema, apart from the nested fields that it skips while it validates their siblings. */
+function opened(
+  { name, nested }: FieldType,
+  lookedUp: (path: readonly string[]) => string[],
+  parent: readonly string[] = [],
+): FieldType {
+  const path = [...parent, name]
+  const names = nested.length === 0 ? [] : lookedUp(path)
+  const parts = nested.map(type => (names.includes(type.name) ? opened(type, lookedUp, path) : type))
+  return { name, kind: undefined, nested: nested.some(type => names.includes(type.name)) ? parts : [] }
 }
 
 function fieldTypesOf(defaults: State): FieldType[] {

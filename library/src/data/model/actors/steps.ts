@@ -257,8 +257,16 @@ function requireInput(actor: Actor, key: string, row: Row, state: State, { from,
   requireNoRename(actor, key, row, state, from)
   const has = (name: string): boolean => Object.hasOwn(state, name)
   const stored = from.some(has) ? undefined : to.find(has)
-  if (from[0] !== undefined && stored !== undefined)
-    throw renameError(actor, actorIn(key)?.key ?? '', [from[0], stored], false)
+  if (from[0] === undefined || stored === undefined) return
+  // Code that declares both has stored no result, and merely lacks an optional or added input.
+  const { shapes } =
+    actor.earlierDefaults?.history?.starts.find(({ version }) => version === (row.form ?? 1)) ?? {}
+  if (
+    shapes === undefined ||
+    (Object.hasOwn(shapes, stored) && from.some(name => Object.hasOwn(shapes, name)))
+  )
+    return
+  throw renameError(actor, actorIn(key)?.key ?? '', [from[0], stored], false)
 }
 
 /** [MT2] The value that a step receives for a field, which the row may lack. */
