@@ -4,8 +4,11 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { remoteServer } from '../groups/remote/server.ts'
+import { rowKey } from '../model/actors/keys.ts'
 import { ChangeStream } from '../replica/change-stream.ts'
 import { maxPageBytes, readBytesOf } from '../replica/seek.ts'
+import { Store } from '../store/store.ts'
+import { Snapshot } from '../watch/snapshot.ts'
 import { Account, accountWith, deploy, numbered, open } from './deployments.fixture.ts'
 import { Selection } from './selection.ts'
 
@@ -140,4 +143,38 @@ test('[OQ74] a member sends large pages to its clients one at a time', () =>
     )
     expect(pages.map(page => page.map(({ key }) => key))).toEqual(offsets.map(at => keys.slice(at, at + 15)))
     expect(peak).toBe(1)
+  }))
+
+test('[OQ75] large snapshots are read one at a time, and each is still a single update', () => {
+  const { heapShare } = snapshotLimits
+  onTestFinished(() => void Object.assign(snapshotLimits, { heapShare }))
+  Object.assign(snapshotLimits, { heapShare: (heapShare * 40 * note.length) / maxSnapshotBytes() })
+  return deploy({}, async ({ members: [member], connect }) => {
+    await open(member, numbered('a/', 35), note)
+    const addBatch = vi.spyOn(Snapshot.prototype, 'addBatch')
+    for (const app of [member, connect()]) {
+      addBatch.mockClear()
+      // No subscriber asks for a second update, and one gives up its place.
+      const [first, abandoned, ...others] = [1, 2, 3, 4].map(() => app.watch(Account, 'a/'))
+      const updates = [first, abandoned, ...others].map(watch => watch?.next())
+      await updates[0]
+      await abandoned?.return()
+      for (const update of await Promise.all(updates.toSpliced(1, 1)))
+        expect(update?.value?.actors).toHaveLength(35)
+      const turns = addBatch.mock.contexts.filter((snapshot, at, all) => snapshot !== all[at - 1])
+      expect(turns).toHaveLength(new Set(turns).size)
+      for (const watch of [first, ...others]) await watch?.return()
+    }
+  })
+})
+
+test('[OQ70] the concurrent reads of a query share a request, whose response a member limits', () =>
+  deploy({}, async ({ members: [member], connect }) => {
+    const keys = numbered('a/', 30)
+    await open(member, keys)
+    const client = connect()
+    const read = vi.spyOn(Store.prototype, 'read')
+    await client.query(db => Promise.all(keys.map(key => db.read(Account, key))))
+    const requests = read.mock.calls.filter(([rows]) => rows.some(({ key }) => key === rowKey(Account.type, 'a/1000')))
+    expect(requests.map(([rows]) => rows.length > 1)).toEqual([true])
   }))

@@ -30,6 +30,8 @@ const firstBatchRows = 100
 export class Snapshot {
   /** 0 if the subscriber wants no rows. */
   readonly batchBytes: number
+  /** Since the last part. */
+  readBytes = 0
   readonly #interval: Interval
   readonly #isOne: boolean
   /** By the number of each group that has unread rows: the key at which they start. */
@@ -40,8 +42,6 @@ export class Snapshot {
   #nextKey: string
   #isFirst: boolean
   #batchRows = firstBatchRows
-  /** Since the last part. */
-  #readBytes = 0
   #changedBytes = 0
   readonly #merge: Merge
 
@@ -63,7 +63,7 @@ export class Snapshot {
     for (const change of rows) {
       if (!holdsActor(change.kept) && !this.#isOne) continue
       this.#pending.set(keyOf(change.row), { change, changedBytes: 0 })
-      this.#readBytes += snapshotBytes(change)
+      this.readBytes += snapshotBytes(change)
     }
   }
 
@@ -101,7 +101,7 @@ export class Snapshot {
 
   get hasPart(): boolean {
     const [, end] = this.#lowest() ?? []
-    return end === undefined || (this.#readBytes > maxSnapshotBytes() && end > this.#nextKey)
+    return end === undefined || (this.readBytes > maxSnapshotBytes() && end > this.#nextKey)
   }
 
   take(): Part {
@@ -113,7 +113,7 @@ export class Snapshot {
     for (const [key] of ready) this.#remove(key)
     this.#nextKey = nextKey ?? this.#nextKey
     this.#isFirst = false
-    this.#readBytes = 0
+    this.readBytes = 0
     return part
   }
 

@@ -18,12 +18,14 @@ import { Backlog, type Position } from './backlog.ts'
 import type { Ticket } from './freshness.ts'
 import { Merge, type MergePorts } from './merge.ts'
 import { Snapshot } from './snapshot.ts'
+import type { SnapshotMemory } from './snapshot-memory.ts'
 import { type ActorChange, contentsOf, type Update, type WatchOptionsWith } from './update.ts'
 
 export interface SubscriptionPorts extends MergePorts {
   readonly store: Store
   readonly omissions: Omissions
   readonly retained: RetainedChanges
+  readonly memory: SnapshotMemory
   /** Resolves when the calling step returns. Undefined if the caller is not a running step. */
   stepEnd(): Promise<void> | undefined
   /** Reports each read that the subscription waits for. The promise never rejects. */
@@ -64,6 +66,7 @@ export class Subscription {
   #abortReason: Error | undefined
   #hasEnded = false
   #wake = (): void => undefined
+  readonly #notify = (): void => this.#wake()
   #ignoreSignal = (): void => undefined
 
   constructor(
@@ -83,7 +86,7 @@ export class Subscription {
     this.#isInternal = isInternal
     this.#name = { type, keys, ...(this.#hasCounters && { otherTypes }) }
     this.#range = rangeOf(this.#name)
-    this.#backlog = new Backlog(ports.retained, () => this.#wake())
+    this.#backlog = new Backlog(ports.retained, this.#notify)
     this.#merge = new Merge(ports, this.#name, this.#backlog)
   }
 
@@ -152,6 +155,8 @@ export class Subscription {
   take<State>(): Update<State> {
     const { changes, isSnapshot, position } = this.#next as Step
     this.#next = undefined
+    // The subscriber may never ask for another update.
+    this.#ports.memory.release(this.#notify)
     // The commits that were missed arrive one by one, and only the last one makes the view current.
     const isStale = this.#isStale || (this.#wasStale && this.#backlog.needsSnapshot)
     this.#missed = isStale ? Number.POSITIVE_INFINITY : Math.min(this.#missed - 1, this.#backlog.length)
@@ -188,6 +193,7 @@ export class Subscription {
     this.#hasEnded = true
     this.#merge.stop()
     this.#backlog.shed()
+    this.#ports.memory.release(this.#notify)
     for (const cleanup of this.#cleanups.splice(0)) cleanup()
   }
 
@@ -218,8 +224,13 @@ export class Subscription {
     if (this.isClosed) return undefined
     if (this.#backlog.needsSnapshot) this.#read(this.#merge.start(this.#beginSnapshot()))
     else if (this.#snapshot?.hasPart) return this.#nextPart(this.#snapshot)
-    else if (this.#snapshot !== undefined) this.#read(this.#merge.extend(this.#snapshot))
+    else if (this.#snapshot !== undefined) this.#extend(this.#snapshot)
     return undefined
+  }
+
+  #extend(snapshot: Snapshot): void {
+    if (this.#ports.memory.admits(this.#notify, snapshot.readBytes, snapshot.batchBytes))
+      this.#read(this.#merge.extend(snapshot))
   }
 
   #beginSnapshot(nextKey?: string): Snapshot {

@@ -8,11 +8,12 @@ import type { Actor } from '../model/actors/definition.ts'
 import { RetainedChanges } from '../replica/retained-changes.ts'
 import { whileAllowed } from '../store/access-errors.ts'
 import type { FreshnessPorts } from './freshness.ts'
+import { SnapshotMemory } from './snapshot-memory.ts'
 import { Subscription, type SubscriptionPorts } from './subscription.ts'
 import type { Update, WatchOptionsWith } from './update.ts'
 
 export interface WatchPorts
-  extends Omit<SubscriptionPorts, 'pointOf' | 'retained' | 'onRead'>,
+  extends Omit<SubscriptionPorts, 'pointOf' | 'retained' | 'memory' | 'onRead'>,
     Pick<FreshnessPorts, 'readPoints'> {
   readonly calls: CallRunner
   /** The same object for all applications of a simulation. */
@@ -42,6 +43,7 @@ const checkOptions = optionCheck<WatchOptionsWith<boolean>>(
 export class Subscriptions {
   readonly #ports: WatchPorts
   readonly #retained = new RetainedChanges()
+  readonly #memory = new SnapshotMemory()
   readonly starting: Set<Promise<unknown>>
   #reads = 0
 
@@ -75,6 +77,7 @@ export class Subscriptions {
     const ports: SubscriptionPorts = {
       ...this.#ports,
       retained: this.#retained,
+      memory: this.#memory,
       pointOf: (group: Group) =>
         calls.run(`${actor.type} watch`, keys, caller => readPoints.of(group, caller)),
       onRead: read => this.#onRead(read),
