@@ -199,10 +199,11 @@ export class Pass implements Reader {
     return keys.map(({ key }) => rows.get(key) as Found)
   }
 
+  /** [OQ70] A member refuses a batch of large rows early, and then paces their reads. Single reads it would load all at once. */
   #request(keys: readonly OnKey[], caller: Caller): Promise<readonly Found[]> {
     const id = JSON.stringify(keys)
     return getOrCreate(this.#requests, id, () =>
-      this.#ports.reads.store.read(keys, caller).finally(() => this.#requests.delete(id)),
+      this.#ports.reads.store.readRows(keys, caller).finally(() => this.#requests.delete(id)),
     )
   }
 
