@@ -175,6 +175,26 @@ test('[OQ70] the concurrent reads of a query share a request, whose response a m
     const client = connect()
     const read = vi.spyOn(Store.prototype, 'read')
     await client.query(db => Promise.all(keys.map(key => db.read(Account, key))))
-    const requests = read.mock.calls.filter(([rows]) => rows.some(({ key }) => key === rowKey(Account.type, 'a/1000')))
+    const requests = read.mock.calls.filter(([rows]) =>
+      rows.some(({ key }) => key === rowKey(Account.type, 'a/1000')),
+    )
     expect(requests.map(([rows]) => rows.length > 1)).toEqual([true])
   }))
+
+test.each([
+  ['rows', { kept: { note } }, false],
+  ['collection entries', { value: note }, false],
+  ['the actors of a feed', { found: [{ value: note }] }, false],
+  ['commits', { changes: [{ kept: { note } }] }, true],
+])('[OQ74] long responses with %s, which never hold up a short one', (_, item, isShared) => {
+  const { type, config } = remoteServer(() => {})
+  const state = type.start({ config } as never, undefined as never)
+  const reply = vi.fn()
+  for (const length of [15, 15, 5]) {
+    const message = { type: 'app.answered', request: 'caller', answer: { items: Array(length).fill(item) } }
+    const out = { reply, random: () => reply.mock.calls.length, setTimer: () => {} }
+    type.receive(state, { kind: 'request', message } as never, out as never)
+  }
+  const areSent = reply.mock.calls.filter(([to]) => to === 'caller').map(([, chunk]) => chunk !== null)
+  expect(areSent).toEqual([true, isShared, true])
+})

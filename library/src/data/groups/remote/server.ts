@@ -97,10 +97,7 @@ const server: ActorType<ServerState, ServerRequest | QueryCompletion, OnQuery> =
 
 /** Rows may have been loaded from the disk for this response. Commits, in contrast, are shared with the change stream. */
 function rowBytesOf(items: readonly unknown[]): number {
-  return (items as readonly { readonly kept?: Json }[]).reduce(
-    (sum, { kept }) => sum + (kept === undefined ? 0 : heapSizeOf(kept)),
-    0,
-  )
+  return items.reduce<number>((sum, item) => sum + ('changes' in Object(item) ? 0 : heapSizeOf(item)), 0)
 }
 
 function hasRoom(pending: ServerState['pending'], { bytes }: PendingResponse): boolean {
