@@ -1,7 +1,7 @@
 /** The API that `join`, `connect` and `simulate` return. `wiring.ts` builds the components behind it. */
 
 import type { ReadOptions } from '@synod/cluster/client/read-options.ts'
-import { checkOptions, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
+import { checkOptions, describeValue, rejectOptions } from '@synod/cluster/config/unknown-options.ts'
 import { usageError } from '@synod/runtime/protocol'
 import { withCallSite } from '../data/calls/call-site.ts'
 import { refuseInBody } from '../data/calls/nested-calls.ts'
@@ -28,7 +28,13 @@ import { checkKey } from '../data/model/actors/keys.ts'
 import { refTo } from '../data/model/actors/ref.ts'
 import type { AggregateGroup, AggregateOptions, GroupingIn } from '../data/model/aggregates.ts'
 import type { Caller } from '../data/model/environment.ts'
-import { type CallOptions, givenName, methodName, readName } from '../data/model/function-names.ts'
+import {
+  type CallOptions,
+  givenName,
+  methodName,
+  type ReadOperation,
+  readName,
+} from '../data/model/function-names.ts'
 import type { FieldsOf } from '../data/model/indexes/field-types.ts'
 import type { IndexRange } from '../data/model/indexes/range.ts'
 import type {
@@ -113,6 +119,7 @@ export class Application {
    * created. A call that resolves has taken effect exactly once, and is durable on a majority of the replicas.
    */
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On> {
+    checkActor('get', actor)
     checkKey(actor.type, key)
     return refTo(actor, (method, argumentBytes = argumentBytesOf(method.args)) =>
       withCallSite(() =>
@@ -310,12 +317,10 @@ export class Application {
     key: string,
     options: ReadOptions = {},
   ): Promise<ReadResult<State>> {
-    const { calls, actorCalls, registry, store } = this.#wiring
+    const { actorCalls, registry, store } = this.#wiring
     const read = (caller: Caller) =>
       readState(store, actorCalls.reads, registry.prefer(actor), key, options, caller)
-    return withCallSite(() =>
-      calls.run(`${actor.type} read`, key, read, { function: readName(actor, 'read') }),
-    )
+    return this.#read(actor, 'read', key, read)
   }
 
   /**
@@ -331,15 +336,13 @@ export class Application {
     prefix: string,
     options: ListOptionsWith<Counters> & FilterOptions<NoInfer<State>> = {},
   ): Promise<Listing<ListedState<State, Counters>>> {
-    const { calls, registry, queries, listPorts } = this.#wiring
+    const { registry, queries, listPorts } = this.#wiring
     const read = (caller: Caller): Promise<Listing<object>> => {
       const filtered = filteredOptions('list', options)
       if (filtered === undefined) return list(listPorts, registry.prefer(actor), prefix, options, caller)
       return queries.run(async db => resultOf(await db.list(actor, prefix, filtered), options), caller)
     }
-    return withCallSite(() =>
-      calls.run(`${actor.type} list`, prefix, read, { function: readName(actor, 'list') }),
-    ) as Promise<never>
+    return this.#read(actor, 'list', prefix, read) as Promise<never>
   }
 
   /**
@@ -354,17 +357,19 @@ export class Application {
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
     options: ListOptionsWith<Counters> & FilterOptions<StateOf<Type>> = {},
   ): Promise<Listing<FoundState<Type, Counters>>> {
-    const { calls, registry, queries, listPorts } = this.#wiring
+    const { registry, queries, listPorts } = this.#wiring
     const read = (caller: Caller): Promise<Listing<object>> => {
       const filtered = filteredOptions('find', options)
       if (filtered === undefined)
         return find(listPorts, registry.require(actor), index, value, options, caller)
       return queries.run(async db => resultOf(await db.find(actor, index, value, filtered), options), caller)
     }
-    return withCallSite(() =>
-      calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read, {
-        function: readName(actor, 'find', index),
-      }),
+    return this.#read(
+      actor,
+      'find',
+      typeof value === 'object' ? index : `${index} ${value}`,
+      read,
+      index,
     ) as Promise<never>
   }
 
@@ -380,7 +385,7 @@ export class Application {
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
   ): Promise<number>
   count(actor: Actor, scope = '', ...match: unknown[]): Promise<number> {
-    const { calls, registry, listPorts, deadlineMs } = this.#wiring
+    const { registry, listPorts, deadlineMs } = this.#wiring
     const read = (caller: Caller): Promise<number> => {
       const query = countQuery(registry, actor, scope, match)
       if (caller.usage !== undefined) caller.usage.rowsReturned = 1
@@ -388,8 +393,7 @@ export class Application {
         count(query, reader.read, caller.usage),
       )
     }
-    const name = readName(actor, 'count', match.length > 0 ? scope : undefined)
-    return withCallSite(() => calls.run(`${actor.type} count`, scope, read, { function: name }))
+    return this.#read(actor, 'count', scope, read, match.length > 0 ? scope : undefined)
   }
 
   /**
@@ -410,7 +414,7 @@ export class Application {
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
     options?: AggregateOptions<By, Of>,
   ): Promise<AggregateGroup<StateOf<Type>, By, Of>[]> {
-    const { calls, registry, listPorts } = this.#wiring
+    const { registry, listPorts } = this.#wiring
     const run = (caller: Caller): Promise<object[]> => {
       const query = findQuery(registry.require(actor), index, value, {})
       return readSnapshot(listPorts, { query, reads: 'entries', caller }, async reader => {
@@ -419,9 +423,7 @@ export class Application {
         return aggregation.result
       })
     }
-    return withCallSite(() =>
-      calls.run(`${actor.type} aggregate`, index, run, { function: readName(actor, 'aggregate', index) }),
-    ) as Promise<never>
+    return this.#read(actor, 'aggregate', index, run, index) as Promise<never>
   }
 
   /**
@@ -429,11 +431,9 @@ export class Application {
    * not fire due timers.
    */
   exists(actor: Actor, key: string): Promise<boolean> {
-    const { calls, registry, store } = this.#wiring
+    const { registry, store } = this.#wiring
     const read = (caller: Caller): Promise<boolean> => exists(store, registry.prefer(actor), key, caller)
-    return withCallSite(() =>
-      calls.run(`${actor.type} exists`, key, read, { function: readName(actor, 'exists') }),
-    )
+    return this.#read(actor, 'exists', key, read)
   }
 
   /**
@@ -468,11 +468,9 @@ export class Application {
     text: string,
     options?: SearchOptions,
   ): Promise<SearchResult<StateOf<Type>>> {
-    const { calls, queries } = this.#wiring
+    const { queries } = this.#wiring
     const read = (caller: Caller) => queries.run(db => db.search(actor, index, prefix, text, options), caller)
-    return withCallSite(() =>
-      calls.run(`${actor.type} search`, prefix, read, { function: readName(actor, 'search', index) }),
-    )
+    return this.#read(actor, 'search', prefix, read, index)
   }
 
   /**
@@ -502,12 +500,10 @@ export class Application {
     field: Name,
     options: EntriesOptions = {},
   ): Promise<EntryPage<EntryOf<Type, Name>>> {
-    const { calls, registry, listPorts } = this.#wiring
+    const { registry, listPorts } = this.#wiring
     const read = (caller: Caller) =>
       fetchEntries(listPorts, { actor: registry.prefer(actor), key, field }, options, caller)
-    return withCallSite(() =>
-      calls.run(`${actor.type} entries`, key, read, { function: readName(actor, 'entries') }),
-    ) as Promise<EntryPage<EntryOf<Type, Name>>>
+    return this.#read(actor, 'entries', key, read) as Promise<EntryPage<EntryOf<Type, Name>>>
   }
 
   /**
@@ -523,11 +519,31 @@ export class Application {
     options: WatchOptionsWith<Counters> = {},
   ): AsyncGenerator<Update<ListedState<State, Counters>>, void, undefined> {
     const { fence, registry, subscriptions, cluster } = this.#wiring
+    checkActor('watch', given)
     refuseInBody(cluster, `${given.type} watch`)
     return fence.subscription(
       subscriptions.watch<ListedState<State, Counters>>(registry.prefer(given), keys, options),
     )
   }
+
+  #read<Result>(
+    actor: Actor,
+    operation: ReadOperation,
+    key: string,
+    read: (caller: Caller) => Promise<Result>,
+    index?: string,
+  ): Promise<Result> {
+    return withCallSite(() => {
+      checkActor(operation, actor)
+      const name = readName(actor, operation, index)
+      return this.#wiring.calls.run(`${actor.type} ${operation}`, key, read, { function: name })
+    })
+  }
+}
+
+function checkActor(method: string, given: Actor): void {
+  if (given?.definition === undefined)
+    throw usageError(`${method}: the first argument must be an actor type, not ${describeValue(given)}`)
 }
 
 /** The operations on actors and runs. `join`, `connect` and `simulate` provide this interface. */

@@ -31,7 +31,7 @@ export const functionNameLimits = {
 /** Replaces the names beyond a limit. */
 const otherFunctions = '(other)'
 
-type ReadOperation =
+export type ReadOperation =
   | 'search'
   | 'read'
   | 'exists'

@@ -53,7 +53,7 @@ export interface ListOptions extends ReadOptions {
   /** `next` of the previous page. Except for a range, it may also be any key. Null selects the first page. */
   readonly after?: string | null | undefined
   /** Ends the page at this cursor. Pass the `after` of the following page, so that no row falls between the two. */
-  readonly until?: string | undefined
+  readonly until?: string | null | undefined
   /** Omits this many actors at the start, after `reverse` and `after` are applied. Default: 0. */
   readonly offset?: number | undefined
   /** The page size: 1 to 10,000. */
@@ -132,7 +132,7 @@ export interface StepOutput<Value = unknown> {
 export interface LiveListOptions<Counters extends boolean>
   extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {
   /** Ends the page at this cursor. Unlike in the application, an invalid one is an error. */
-  readonly until?: string | undefined
+  readonly until?: string | null | undefined
 }
 
 /** The reads of a query. They work as on the application, but share one snapshot. */

@@ -271,10 +271,12 @@ test.each([{}, { replicas: 3 }])(
     }),
 )
 
-test('[OQ40] an invalid until is rejected', () =>
+test('[OQ40] an invalid until is rejected, and null means none', () =>
   deploy({}, async ({ members: [app] }) => {
-    for (const until of [1, null, new Date(0), {}])
+    for (const until of [1, new Date(0), {}])
       await expect(app.list(Account, '', { until } as never)).rejects.toThrow(TypeError)
+    await open(app, ['a'])
+    expect(await app.list(Account, '', { until: null })).toHaveLength(1)
     const find = (db: Pick<Database, 'find'>) => db.find(Account, 'balance', range({}), { until: 'a' })
     await expect(find(app)).rejects.toThrow('is not a cursor')
     await expect(app.query(find)).rejects.toThrow('is not a cursor')

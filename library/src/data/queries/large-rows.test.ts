@@ -188,7 +188,7 @@ test.each([
   ['commits', { changes: [{ kept: { note } }] }, true],
 ])('[OQ74] long responses with %s, which never hold up a short one', (_, item, isShared) => {
   const { type, config } = remoteServer(() => {})
-  const state = type.start({ config } as never, undefined as never)
+  const state = type.start({ config } as never, undefined as never, undefined as never)
   const reply = vi.fn()
   for (const length of [15, 15, 5]) {
     const message = { type: 'app.answered', request: 'caller', answer: { items: Array(length).fill(item) } }

@@ -29,7 +29,7 @@ import type { ListPorts } from './sources.ts'
 export const listRules: OptionRules<LiveListOptions<boolean> & FilterOptions<object>> = {
   reverse: is.boolean,
   after: is.cursor,
-  until: is.text('`next` of a page, or omit it', /./s),
+  until: is.cursor,
   offset: is.integer(0),
   limit: is.limit(longestList),
   counters: is.boolean,
@@ -136,7 +136,7 @@ async function run<State extends object>(
 /** [OQ40] With `until`, the page ends where the following one starts. */
 export function bounded(queryFor: (paging: Paging) => Query, options: ListOptions): Query {
   const query = queryFor(options)
-  if (options.until === undefined) return query
+  if (!options.until) return query
   const { from, to = '', reverse } = queryFor({ ...options, after: options.until, option: 'until' }).interval
   return { ...query, interval: reverse ? intersect(query.interval, to) : intersect(query.interval, '', from) }
 }

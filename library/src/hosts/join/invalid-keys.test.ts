@@ -8,7 +8,7 @@ import { join } from './join.ts'
 
 const Note = actor({ type: 'notes', state: () => ({ text: '' }) })
 
-test('[AP110] a member names a key or a prefix that is not a string', async () => {
+test('[AP110] a member names an actor type, a key or a prefix of the wrong type', async () => {
   const data = mkdtempSync(inFolder(tmpdir(), 'synod-keys-'))
   const app = await join({ actors: [Note], data })
   onTestFinished(async () => {
@@ -19,4 +19,11 @@ test('[AP110] a member names a key or a prefix that is not a string', async () =
   await expect(app.list(Note, { limit: 1 } as never)).rejects.toThrow('the prefix is { limit: … }')
   await expect(app.count(Note, null as never)).rejects.toThrow('the prefix is null')
   await expect(app.read(Note, 7 as never)).rejects.toThrow('must be a string, not 7 (a number)')
+  for (const given of [undefined, 'notes'] as never[]) {
+    const message = 'the first argument must be an actor type, not '
+    for (const method of ['list', 'read', 'count', 'exists'] as const)
+      await expect(Object(app)[method](given, '')).rejects.toThrow(`${method}: ${message}`)
+    expect(() => app.get(given, 'a')).toThrow(`get: ${message}`)
+    expect(() => app.watch(given, 'a')).toThrow(`watch: ${message}`)
+  }
 })
