@@ -106,10 +106,14 @@ async function applicationMetrics() {
     } finally {
       await client.close()
     }
+    // A step that fails at once would be refused.
+    let result = '{ "isSent": true }'
     const Unreadable = actor({
       ...Reminder.definition,
-      migrations: { 2: { from: [], to: ['isSent'], run: () => JSON.parse('') } },
+      migrations: { 2: { from: [], to: ['isSent'], run: () => JSON.parse(result) } },
     })
+    await orders.app.list(Unreadable, '')
+    result = ''
     expect((await orders.app.list(Unreadable, '', { allowIncomplete: true })).unreadable).toHaveLength(1)
     const api = { user: query({ run: (_, { user }) => user }) }
     const live = serve(orders.app, { api, authenticate: () => ({ user: 'guest' }) })

@@ -127,7 +127,7 @@ async function scanPage({ lists }: StartupPorts, scan: Scan, pace: Pace, dueAt: 
         scan.unreadable =
           error instanceof UnreadableState
             ? error.message
-            : `${type} ${JSON.stringify(key)} cannot be read: ${errorMessage(error)}`
+            : `${type} ${JSON.stringify(key)} cannot be read or migrated: ${errorMessage(error)}`
     }
     scan.after = key
     scan.rows += 1
