@@ -6,11 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { drive } from '../cli/src/workloads/drive.ts'
 import { prepareShop } from './checkouts.ts'
 import type { BenchReport, Figure, Measured } from './figures/figure.ts'
+import { meanOf } from './figures/mean.ts'
 import { percentile, type Value } from './figures/value.ts'
 import { checkouts } from './harness/cluster-loads.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
-import { meanOf } from './put.ts'
 
 const steady = { rate: 200, seconds: 60 }
 const maxDelayMs = 5_000

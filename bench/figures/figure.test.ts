@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { meanOf } from '../put.ts'
-import { count, type Figure, meetsFloor, ratio } from './figure.ts'
+import { count, type Figure, meetsFloor, ratio, ratioRange } from './figure.ts'
 import { Latencies } from './latencies.ts'
+import { meanOf } from './mean.ts'
 
 const ours = { rate: 900 }
 const peer = { name: 'peer', rate: 1_000 }
@@ -21,6 +21,15 @@ describe('the result of a bench', () => {
   test('has a ratio only if there is a peer', () => {
     expect(ratio({ what: '', ours, peer })).toBe(0.9)
     expect(ratio({ what: '', ours })).toBeUndefined()
+  })
+
+  test('has the range of the ratios of single rounds, if both sides ran the same rounds', () => {
+    const rangeOf = (own: number[], other: number[]) =>
+      ratioRange({ what: '', ours: { ...ours, roundRates: own }, peer: { ...peer, roundRates: other } })
+    expect(rangeOf([100, 300, 200], [100, 100, 400])).toEqual([0.5, 3])
+    expect(rangeOf([100], [100])).toBeUndefined()
+    expect(rangeOf([100, 300], [100, 100, 400])).toBeUndefined()
+    expect(ratioRange({ what: '', ours, peer })).toBeUndefined()
   })
 
   test('is printed in short form', () => {

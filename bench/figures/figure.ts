@@ -14,6 +14,10 @@ export interface Measured {
   /** Requests that were rejected without effect. They count for neither the rate nor the latency. */
   readonly rejected?: number
   readonly rejectedInWarmUp?: number
+  /** The rate of each interleaved round. */
+  readonly roundRates?: readonly number[]
+  /** The warm-up reached its time limit before the rate was steady. */
+  readonly isUnsteady?: boolean
 }
 
 export interface Figure {
@@ -44,6 +48,14 @@ export function ratio(figure: Figure): number | undefined {
   return figure.peer === undefined ? undefined : figure.ours.rate / figure.peer.rate
 }
 
+/** The lowest and the highest ratio of a single round. Undefined unless both sides ran the same two or more rounds. */
+export function ratioRange({ ours, peer }: Figure): [min: number, max: number] | undefined {
+  const [own = [], other = []] = [ours.roundRates, peer?.roundRates]
+  if (own.length < 2 || own.length !== other.length) return undefined
+  const ratios = own.map((rate, round) => rate / (other[round] as number))
+  return [Math.min(...ratios), Math.max(...ratios)]
+}
+
 /** Undefined if there is no floor, or no peer to compare with. */
 export function meetsFloor(figure: Figure): boolean | undefined {
   const { floor, ours } = figure
@@ -64,11 +76,17 @@ export function printReport(report: BenchReport, machine: Machine): void {
   print(describeMachine(machine))
   if (figures.length > 0) print(figureTable(figures))
   if (values.length > 0) print(valueTable(values))
-  for (const note of notes) print(`  ${note}`)
+  for (const note of new Set([...figures.flatMap(unsteadyNotes), ...notes])) print(`  ${note}`)
   print('')
 }
 
+function unsteadyNotes({ what, ours, peer }: Figure): string[] {
+  const names = [...(ours.isUnsteady ? ['Synod'] : []), ...(peer?.isUnsteady ? [peer.name] : [])]
+  return names.map(name => `${what}: the rate of ${name} was not steady at the end of the warm-up`)
+}
+
 function figureTable(figures: readonly Figure[]): string {
+  const ranges = figures.some(ratioRange) ? [{ title: 'range', right: true as const, value: rangeText }] : []
   const timed = figures.some(figure => figure.ours.p50Ms !== undefined)
   const times = timed
     ? [
@@ -98,12 +116,19 @@ function figureTable(figures: readonly Figure[]): string {
     { title: 'ours /s', right: true, value: figure => count(figure.ours.rate) },
     { title: 'peer /s', right: true, value: figure => figure.peer && count(figure.peer.rate) },
     { title: 'ratio', right: true, value: figure => ratio(figure)?.toFixed(2) },
+    ...ranges,
     ...times,
     ...costs,
     ...rejections,
     { title: 'floor', value: floorText },
     { title: 'peer', value: figure => figure.peer?.name },
   ])
+}
+
+function rangeText(figure: Figure): string | undefined {
+  return ratioRange(figure)
+    ?.map(bound => bound.toFixed(2))
+    .join('–')
 }
 
 function rejectionsOf(measured: Measured | undefined): string | undefined {

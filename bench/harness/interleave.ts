@@ -1,9 +1,9 @@
 /** Interleaves runs of the same load: on several systems, or with and without a feature to measure its overhead. */
 import type { Figure, Measured } from '../figures/figure.ts'
-import { meanOf } from '../put.ts'
+import { meanOf } from '../figures/mean.ts'
 
 const rounds = 20
-const maxRoundSeconds = 2
+export const maxRoundSeconds = 2
 /** For each side. */
 const warmUp = { seconds: 4, runSeconds: 2 }
 /** The minimum target for the throughput ratio. */
