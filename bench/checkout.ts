@@ -1,6 +1,6 @@
 /**
- * Measures newly paid orders: three nodes over HTTP, beside PostgreSQL with two synchronous standbys and without HTTP, and
- * beside HTTP alone. Afterwards, `verify` must prove that nothing was lost or doubled; otherwise there is no figure.
+ * Measures newly paid orders over HTTP: on three nodes, on three web processes in front of PostgreSQL with two synchronous
+ * standbys, and on HTTP alone. Afterwards, `verify` must find that Synod lost or doubled nothing; otherwise there is no figure.
  */
 
 import type { CheckoutResult } from './checkouts.ts'
@@ -10,31 +10,34 @@ import type { BenchOptions } from './harness/options.ts'
 import { startSynod } from './harness/synod-cluster.ts'
 import type { CheckoutLoad } from './loads/checkout-load.ts'
 import { measureConstant } from './peers/constant.ts'
-import { besidePostgres, missingPostgres } from './peers/postgres.ts'
-import { checkouts } from './peers/postgres-tasks.ts'
+import { findPostgres, missingPostgres } from './peers/postgres.ts'
+import { startPostgresShop } from './peers/postgres-shop.ts'
 
 const users = 64
 /** For each second of load, so that none runs out of them. */
-const ordersPerSecond = 8_000
+const ordersPerSecond = { synod: 8_000, postgres: 20_000 }
 const items = 10_000
 const floorRate = 1_000
 /** A checkout costs 10 to 30 % more until all of its code is compiled. */
-const warmUpSeconds = 40
+const defaultWarmUpSeconds = 40
 /** By default, payment shares the group of orders, and a checkout commits over two groups. */
 const oneGroup = { stock: { groups: 'orders' } }
 const threeGroups = { payment: { groups: 1 } }
 
-export async function benchCheckout({ seconds, progress }: BenchOptions): Promise<BenchReport> {
+export async function benchCheckout(options: BenchOptions): Promise<BenchReport> {
+  const { seconds, warmUp: warmUpSeconds = defaultWarmUpSeconds, progress } = options
+  const durations = { warmUpSeconds, seconds }
   progress('checkout: three nodes')
-  const { ours, proof } = await measureShop(seconds)
+  const { ours, proof } = await measureShop(durations)
   progress('checkout: three nodes, all on one item')
-  const hot = await measureShop(seconds, { items: 1 })
+  const hot = await measureShop(durations, { items: 1 })
   progress('checkout: three nodes, over three groups')
-  const apart = await measureShop(seconds, { keyspaces: threeGroups })
+  const apart = await measureShop(durations, { keyspaces: threeGroups })
   progress('checkout: three nodes, the shop in one group')
-  const together = await measureShop(seconds, { keyspaces: oneGroup })
+  const together = await measureShop(durations, { keyspaces: oneGroup })
   progress('checkout: the peers')
-  const peer = await besidePostgres(checkouts({ users, seconds, orders: 40_000 * seconds, items }))
+  const postgres = findPostgres() && (await measurePostgres(durations))
+  const peer = postgres?.peer
   const limit = { name: 'HTTP alone (Hono, a constant)', ...(await measureConstant(users, seconds)) }
   return {
     bench: 'checkout',
@@ -56,10 +59,12 @@ export async function benchCheckout({ seconds, progress }: BenchOptions): Promis
       `all on one item: ${hot.proof}`,
       `over three groups: ${apart.proof}`,
       `in one group: ${together.proof}`,
-      ...(peer === undefined ? [missingPostgres] : []),
+      postgres?.note ?? missingPostgres,
     ],
   }
 }
+
+type Durations = Pick<CheckoutLoad, 'warmUpSeconds' | 'seconds'>
 
 interface Changes {
   readonly keyspaces?: Readonly<Record<string, unknown>>
@@ -67,26 +72,44 @@ interface Changes {
 }
 
 async function measureShop(
-  seconds: number,
+  durations: Durations,
   changes: Changes = {},
 ): Promise<{ ours: Measured; proof: string }> {
   const { keyspaces } = changes
   const cluster = await startSynod(keyspaces === undefined ? {} : { config: { keyspaces } })
   try {
-    const load: CheckoutLoad = {
-      nodes: cluster.nodes,
-      users,
-      warmUpSeconds,
-      seconds,
-      orders: ordersPerSecond * (warmUpSeconds + seconds),
-      items: changes.items ?? items,
-    }
-    const { outcomes, ...ours } = await runScript<CheckoutResult>('./loads/checkout-load.ts', load, 300_000)
-    const proof = await cluster.verify()
-    const other = Object.entries(outcomes).filter(([name, count]) => name !== 'ok' && count > 0)
-    const refused = other.map(([name, count]) => `${count} ${name}`).join(', ') || 'none other than paid'
-    return { ours, proof: `verify: ${proof}; outcomes: ${refused}` }
+    const load = { ...durations, nodes: cluster.nodes, items: changes.items ?? items }
+    const { measured, outcomes } = await runLoad(load, ordersPerSecond.synod)
+    return { ours: measured, proof: `verify: ${await cluster.verify()}; ${outcomes}` }
   } finally {
     await cluster.stop()
   }
+}
+
+async function measurePostgres(
+  durations: Durations,
+): Promise<{ peer: Measured & { name: string }; note: string }> {
+  const { name, nodes, databasePids, stop } = await startPostgresShop(users)
+  try {
+    const load = { ...durations, nodes, items, beside: databasePids }
+    const { measured, outcomes } = await runLoad(load, ordersPerSecond.postgres)
+    return { peer: { name, ...measured }, note: `${name}: ${outcomes}` }
+  } finally {
+    await stop()
+  }
+}
+
+async function runLoad(
+  load: Omit<CheckoutLoad, 'users' | 'orders'>,
+  maxRate: number,
+): Promise<{ measured: Measured; outcomes: string }> {
+  const argument: CheckoutLoad = { ...load, users, orders: maxRate * (load.warmUpSeconds + load.seconds) }
+  const { outcomes, ...measured } = await runScript<CheckoutResult>(
+    './loads/checkout-load.ts',
+    argument,
+    300_000,
+  )
+  const other = Object.entries(outcomes).filter(([name, count]) => name !== 'ok' && count > 0)
+  const counts = other.map(([name, count]) => `${count} ${name}`).join(', ') || 'none other than paid'
+  return { measured, outcomes: `outcomes: ${counts}` }
 }

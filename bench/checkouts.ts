@@ -2,7 +2,7 @@
 import { drive } from '../cli/src/workloads/drive.ts'
 import { Shop } from '../cli/src/workloads/shop.ts'
 import type { Workload } from '../cli/src/workloads/workload.ts'
-import { cpuSeconds } from './figures/cpu.ts'
+import { treeCpuSeconds } from './figures/cpu.ts'
 import type { Measured } from './figures/figure.ts'
 import { percentilesOf } from './figures/latencies.ts'
 
@@ -25,15 +25,15 @@ export async function prepareShop({ nodes, users, orders, items }: ShopSize): Pr
   return shop
 }
 
-/** `servers`: process ids. Throws if no order was left. */
+/** `servers`: the processes whose CPU time counts, with that of their descendants. Throws if no order was left. */
 export async function measureCheckouts(
   shop: Pick<Workload, 'step'>,
   { users, seconds, servers }: { users: number; seconds: number; servers: readonly number[] },
 ): Promise<CheckoutResult> {
-  const before = { servers: cpuSeconds(servers), own: process.cpuUsage() }
+  const before = { servers: treeCpuSeconds(servers), own: process.cpuUsage() }
   const stop = new AbortController()
   const driven = await drive(shop, { users, seconds, rate: undefined }, () => undefined, stop.signal)
-  const after = cpuSeconds(servers)
+  const after = treeCpuSeconds(servers)
   const { user, system } = process.cpuUsage(before.own)
   const { latency, outcomes } = driven
   // Whoever runs out of orders ends early.
@@ -42,8 +42,7 @@ export async function measureCheckouts(
   return {
     rate: outcomes.ok / driven.seconds,
     ...percentilesOf(latency),
-    serverCpuUs:
-      before.servers === undefined || after === undefined ? undefined : each((after - before.servers) * 1e6),
+    serverCpuUs: each((after - before.servers) * 1e6) || undefined,
     loadCpuUs: each(user + system),
     outcomes,
   }

@@ -5,11 +5,13 @@ import { scriptArgument } from '../harness/children.ts'
 export interface CheckoutLoad extends ShopSize {
   readonly warmUpSeconds: number
   readonly seconds: number
+  /** Processes whose time counts as that of the nodes. */
+  readonly beside?: readonly number[]
 }
 
-async function load({ warmUpSeconds, seconds, ...size }: CheckoutLoad): Promise<CheckoutResult> {
+async function load({ warmUpSeconds, seconds, beside = [], ...size }: CheckoutLoad): Promise<CheckoutResult> {
   const shop = await prepareShop(size)
-  const servers = size.nodes.map(node => node.pid)
+  const servers = [...size.nodes.map(node => node.pid), ...beside]
   const measured = (howLong: number) =>
     measureCheckouts(shop, { users: size.users, seconds: howLong, servers })
   try {
