@@ -3,12 +3,15 @@
 import { quorums } from '@synod/actors'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { printJson } from '../cli/src/program/output.ts'
+import { actorDefaults, actorParts, actorSystems, actorWorkloadNames, benchActors } from './actors/actors.ts'
 import { benchAgainst } from './against.ts'
 import { benchAggregate } from './aggregate/aggregate.ts'
 import { benchApp } from './app.ts'
 import { benchChange } from './change.ts'
 import { benchCheckout } from './checkout.ts'
 import { benchContended } from './contended.ts'
+import { benchCost, costParts } from './cost/cost.ts'
+import { costWorkloads } from './cost/workloads.ts'
 import { benchDashboard } from './dashboard.ts'
 import { benchFailover } from './failover.ts'
 import { benchFeeds, feedParts } from './feeds/feeds.ts'
@@ -17,16 +20,17 @@ import { thisMachine } from './figures/machine.ts'
 import { benchGrow } from './grow.ts'
 import { installCleanup } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
+import { maxWarmUpSeconds } from './harness/warm-up.ts'
 import { benchImport, defaultRecords, importParts } from './import.ts'
 import { benchLive, liveDefaults, liveParts } from './live/live.ts'
 import { benchMessages } from './messages.ts'
-import { benchPut, warmUpSeconds } from './put.ts'
+import { benchPut } from './put.ts'
 import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
 import { benchRemoteTell } from './remote-tell.ts'
 import { benchScaling, scalingSeconds } from './scaling.ts'
 import { benchSearch, searchSeconds } from './search.ts'
-import { benchService, serviceSeconds, serviceWarmUpSeconds, systemNames } from './service/service.ts'
+import { benchService, serviceSeconds, systemNames } from './service/service.ts'
 import { workloads } from './service/workloads.ts'
 import { benchSimulation } from './simulation.ts'
 import { benchSize, defaultActors, sizeParts, sizeSeconds } from './size/size.ts'
@@ -64,6 +68,13 @@ const benches: Readonly<Record<string, Bench>> = {
   put: { run: benchPut },
   app: { run: benchApp },
   service: { run: benchService, seconds: serviceSeconds, workloads: serviceWorkloads, systems: systemNames },
+  actors: {
+    run: benchActors,
+    seconds: actorDefaults.seconds,
+    parts: actorParts,
+    workloads: actorWorkloadNames,
+    systems: actorSystems,
+  },
   table: {
     run: benchTable,
     seconds: tableDefaults.seconds,
@@ -71,6 +82,7 @@ const benches: Readonly<Record<string, Bench>> = {
     workloads: Object.keys(tableWorkloads),
     systems: tableSystems,
   },
+  cost: { run: benchCost, parts: costParts, workloads: Object.keys(costWorkloads) },
   workflows: {
     run: benchWorkflows,
     seconds: workflowDefaults.seconds,
@@ -160,7 +172,7 @@ async function bench(name: string, flags: Flags, command: Command): Promise<void
   const reports: BenchReport[] = []
   for (const one of name === 'all' && flags.against === undefined ? Object.keys(benches) : [name]) {
     const found =
-      flags.against === undefined || ['service', 'size', 'table', 'workflows'].includes(one)
+      flags.against === undefined || ['cost', 'service', 'size', 'table', 'workflows'].includes(one)
         ? benches[one]
         : againstReleased(flags.against, one)
     if (found === undefined) continue
@@ -199,7 +211,7 @@ await new Command('bench')
   .addOption(new Option('--tls', 'put: compare TLS with plaintext').conflicts(['replication', 'against']))
   .option(
     '--warm-up <seconds>',
-    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds}; table ${tableDefaults.warmUp}; workflows ${workflowDefaults.warmUp}; live ${liveDefaults.warmUp})`,
+    `a fixed warm-up of each side (default for most rates: until steady, at most ${maxWarmUpSeconds})`,
     positive,
   )
   .addOption(
@@ -210,28 +222,34 @@ await new Command('bench')
   )
   .option(
     '--rows <n>',
-    `table: issues (default ${tableDefaults.rows}); size, ready, change: rows of each kind (default 100000)`,
+    `table: issues (default ${tableDefaults.rows}); actors: counters (default ${actorDefaults.rows}); size, ready, change: rows of each kind (default 100000)`,
     rowCount,
   )
   .option('--function-indexes', 'table: declare the indexes as functions, as --against does')
-  .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
+  .option(
+    '--actors <n>',
+    `size: stored actors (default ${defaultActors}); actors: those of memory (default ${actorDefaults.actors})`,
+    actorCount,
+  )
   .option('--transfer-actors <n>', 'size: actors to send over the slow link (default: all)', actorCount)
   .addOption(
-    listOption('--parts <list>', 'size, workflows, import, live, feeds, table: run only some of', [
-      ...new Set([...sizeParts, ...workflowParts, ...importParts, ...liveParts, ...tableParts]),
-    ]),
+    listOption(
+      '--parts <list>',
+      'actors, size, workflows, import, live, feeds, table, cost: run only some of',
+      [...new Set([...sizeParts, ...workflowParts, ...importParts, ...liveParts, ...tableParts])],
+    ),
   )
   .option('--records <n>', `import: rows of the file (default ${defaultRecords})`, actorCount)
   .option('--waiting <n>', `workflows: jobs in the backlog (default ${workflowDefaults.waiting})`, actorCount)
   .option('--steps <n>', `workflows: steps of the long run (default ${workflowDefaults.steps})`, stepCount)
   .addOption(
-    listOption('--workloads <list>', 'service, table, workflows: run only some of', [
-      ...new Set([...serviceWorkloads, ...Object.keys(tableWorkloads), ...workflowWorkloads]),
+    listOption('--workloads <list>', 'actors, service, table, workflows, cost: run only some of', [
+      ...new Set(Object.values(benches).flatMap(({ workloads = [] }) => workloads)),
     ]),
   )
   .addOption(
-    listOption('--systems <list>', 'service, table, workflows: run Synod and only some of', [
-      ...new Set([...systemNames, ...tableSystems, ...workflowSystems]),
+    listOption('--systems <list>', 'actors, service, table, workflows: run Synod and only some of', [
+      ...new Set([...actorSystems, ...systemNames, ...tableSystems, ...workflowSystems]),
     ]),
   )
   .option(
@@ -254,7 +272,11 @@ await new Command('bench')
     '--profile <folder>',
     "service, workflows, live: write CPU profiles of Synod's processes, from an extra round",
   )
-  .option('--against <commit>', 'put, checkout, service, table, size, workflows: compare with another commit')
+  .option('--functions <n>', 'cost: list this many functions of each workload', positive)
+  .option(
+    '--against <commit>',
+    'put, checkout, cost, service, table, size, workflows: compare with another commit',
+  )
   .option('--json', 'print one JSON object instead of tables')
   .option('--check', 'exit with 1 if a floor or a goal is missed')
   .action(bench)

@@ -8,17 +8,17 @@ export interface BenchOptions {
   readonly replication?: string
   /** Compares puts over TLS with plaintext. */
   readonly tls?: true
-  /** The warm-up of each side of the put, service, table, workflows and live benchmarks, in seconds. */
+  /** A fixed warm-up of each side, in seconds. By default, most rate benchmarks warm up until they are steady. */
   readonly warmUp?: number
   /** So many processes of an application with three replicas, beside three processes. */
   readonly members?: number
   /** Kills of the failover bench, instead of its default. */
   readonly kills?: number
-  /** Rows of each kind in the size, ready and change benchmarks, or of the table benchmark. */
+  /** Rows of each kind in the size, ready and change benchmarks, or of the table and actors benchmarks. */
   readonly rows?: number
   /** The table benchmark declares its indexes as functions instead of lists of fields. */
   readonly functionIndexes?: true
-  /** The actors of the size benchmark. */
+  /** The actors of the size benchmark, and of the memory measurement of the actors benchmark. */
   readonly actors?: number
   /** The actors that it sends over a slow link. Default: all. */
   readonly transferActors?: number
@@ -40,6 +40,8 @@ export interface BenchOptions {
   readonly rate?: number
   /** A folder for CPU profiles of the service benchmark. */
   readonly profile?: string
+  /** The functions that the cost benchmark lists for each workload. */
+  readonly functions?: number
   /** A commit to compare with. */
   readonly against?: string
   /** Tells the waiting user what is being measured now. */

@@ -9,10 +9,12 @@ export function packageFile(name: string, file = 'package.json'): string {
   return resolve(folder ?? '', 'node_modules', name, file)
 }
 
-/** Explains how to install the packages, unless all are installed. */
+/** Explains how to install the packages, unless all are installed. A name may end in `@VERSION`, which is not checked. */
 export function missingPackages(system: string, names: readonly string[]): string | undefined {
-  if (folder !== undefined && names.every(name => existsSync(packageFile(name)))) return undefined
-  return `${system} was not measured: set SYNOD_BENCH_PEERS to a folder with the npm packages ${names.join(' ')}`
+  const isInstalled = (name: string): boolean => existsSync(packageFile(name.replace(/(?<=.)@.*/, '')))
+  if (folder !== undefined && names.every(isInstalled)) return undefined
+  const prefix = folder ?? '../peers'
+  return `${system} was not measured: run npm install --prefix ${prefix} --ignore-scripts ${names.join(' ')}, and set SYNOD_BENCH_PEERS=${prefix}`
 }
 
 export function packageVersion(name: string): string {

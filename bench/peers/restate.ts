@@ -1,17 +1,15 @@
-/** Three Restate nodes on loopback, without telemetry. Each log record is synced on two of them. */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+/** Restate on loopback, without telemetry. With three nodes, each log record is synced on two of them. */
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { stopChild } from '../harness/children.ts'
-import { owned, scratchFolder } from '../harness/cleanup.ts'
+import { scratchFolder } from '../harness/cleanup.ts'
 import { freePorts } from '../harness/ports.ts'
-import { waitFor } from '../harness/wait.ts'
 import { packageFile, packageVersion } from './packages.ts'
+import { type ServerProcess, startServer, waitForOk } from './server-process.ts'
 
 const serverPackage = '@restatedev/restate-server'
 export const restatePackages = [serverPackage, '@restatedev/restate-sdk']
-const nodes = [0, 1, 2]
 const listeners = ['fabric', 'ingress', 'admin'] as const
 type Address = (node: number, listener: (typeof listeners)[number]) => string
 
@@ -26,39 +24,18 @@ export interface RestateCluster {
   stop(): Promise<void>
 }
 
-export async function startRestate(): Promise<RestateCluster> {
+export async function startRestate(nodeCount: number): Promise<RestateCluster> {
+  const nodes = Array.from({ length: nodeCount }, (_, node) => node)
   const folder = scratchFolder('restate')
   const port = await freePorts(nodes.length * listeners.length)
   const address: Address = (node, listener) =>
     `127.0.0.1:${port + node * listeners.length + listeners.indexOf(listener)}`
-  const children = nodes.map(node => startNode(join(folder, `n${node}`), configOf(node, address)))
-  const untilOk = async (url: string, init?: RequestInit): Promise<void> => {
-    let problem = ''
-    await waitFor(
-      `Restate at ${url}`,
-      120_000,
-      async () => {
-        const exited = children.findIndex(child => child.exitCode !== null)
-        if (exited >= 0)
-          throw new Error(`Restate exited: ${readFileSync(join(folder, `n${exited}.log`), 'utf8')}`)
-        try {
-          const response = await fetch(url, { ...init, signal: AbortSignal.timeout(10_000) })
-          problem = await response.text()
-          return response.ok || undefined
-        } catch (error) {
-          problem = String(error)
-          return undefined
-        }
-      },
-      250,
-    ).catch(cause => {
-      throw new Error(`Restate is not ready: ${problem}`, { cause })
-    })
-  }
+  const servers = nodes.map(node => startNode(join(folder, `n${node}`), configOf(node, nodes, address)))
+  const untilOk = (url: string, init?: RequestInit): Promise<void> => waitForOk('Restate', servers, url, init)
   for (const node of nodes) await untilOk(`http://${address(node, 'ingress')}/restate/health`)
   return {
     name: `Restate ${packageVersion(serverPackage)}`,
-    pids: children.flatMap(child => child.pid ?? []),
+    pids: servers.flatMap(({ child }) => child.pid ?? []),
     ingress: node => `http://${address(node, 'ingress')}`,
     async register(uri) {
       const headers = { 'content-type': 'application/json' }
@@ -70,18 +47,18 @@ export async function startRestate(): Promise<RestateCluster> {
     },
     waitForHandler: (node, path) => untilOk(`http://${address(node, 'ingress')}${path}`, { method: 'POST' }),
     async stop() {
-      await Promise.all(children.map(child => stopChild(child)))
+      await Promise.all(servers.map(({ child }) => stopChild(child)))
       removeFolder(folder)
     },
   }
 }
 
-/** One partition per node instead of the default of 24, so that a small machine can batch its writes. */
-function configOf(node: number, address: Address): string {
+/** One partition per node, and at least two, instead of the default of 24, so that a small machine can batch its writes. */
+function configOf(node: number, nodes: readonly number[], address: Address): string {
   return `node-name = "n${node}"
 auto-provision = ${node === 0}
-default-replication = 2
-default-num-partitions = ${nodes.length}
+default-replication = ${Math.min(2, nodes.length)}
+default-num-partitions = ${Math.max(2, nodes.length)}
 disable-telemetry = true
 log-filter = "warn"
 listen-mode = "tcp"
@@ -95,14 +72,12 @@ admin.bind-address = "${address(node, 'admin')}"
 `
 }
 
-function startNode(data: string, config: string): ChildProcess {
+function startNode(data: string, config: string): ServerProcess {
   writeFileSync(`${data}.toml`, config)
-  const log = openSync(`${data}.log`, 'a')
   const program = packageFile(`${serverPackage}-${process.platform}-${process.arch}`, 'bin/restate-server')
-  const child = spawn(program, ['--no-logo', '--config-file', `${data}.toml`, '--base-dir', data], {
-    stdio: ['ignore', log, log],
-    env: { DO_NOT_TRACK: '1' },
-  })
-  closeSync(log)
-  return owned(child)
+  return startServer(
+    program,
+    ['--no-logo', '--config-file', `${data}.toml`, '--base-dir', data],
+    `${data}.log`,
+  )
 }

@@ -23,6 +23,7 @@ import {
 const initialBalance = 1_000_000_000
 const setupCallers = 64
 const timeoutMs = 60_000
+const retryMs = 50
 const rowsPerInsert = 250
 const insertCallers = 3
 
@@ -44,6 +45,7 @@ export class Totals {
       serverCpuUs: perOperation(this.serverCpuSeconds),
       loadCpuUs: perOperation(this.loadCpuSeconds),
       rejected,
+      roundRates: this.rates,
     }
   }
 }
@@ -82,7 +84,7 @@ export class ServiceLoad {
   }
 
   async createAccounts(): Promise<void> {
-    await this.#sendAll(Array.from({ length: accounts }, (_, account) => add(account, initialBalance)))
+    await this.sendAll(Array.from({ length: accounts }, (_, account) => add(account, initialBalance)))
     this.#expected.takeTouched()
   }
 
@@ -92,27 +94,29 @@ export class ServiceLoad {
       while (nextId < itemCount) {
         const path = `/insert/${nextId}/${Math.min(rowsPerInsert, itemCount - nextId)}`
         nextId += rowsPerInsert
-        // A system may reject writes while its disk catches up with a bulk load.
-        await waitFor(`${this.system.name}: ${path}`, timeoutMs, async () =>
-          (await this.#send({ path, changes: [] })) === 'done' ? true : undefined,
-        ).catch(cause => Promise.reject(new Error(`${cause}; last error: ${this.failures.last}`)))
+        await this.#sendUntilDone({ path, changes: [] })
       }
     })
-    await this.#sendAll([{ path: '/analyze', changes: [] }])
+    await this.sendAll([{ path: '/analyze', changes: [] }])
   }
 
   async prepare({ prepare }: Workload): Promise<void> {
-    await this.#sendAll(prepare?.() ?? [])
+    await this.sendAll(prepare?.() ?? [])
   }
 
   /** Reads every account that was written since the last check. Throws if a balance or a booking is wrong. */
   async verify(): Promise<void> {
     this.#bookings.check()
-    await this.#sendAll(this.#expected.takeTouched().map(read))
+    await this.sendAll(this.#expected.takeTouched().map(read))
   }
 
   /** Each caller's time includes its last request. Dropping requests that finish late would penalize slow systems. */
-  async round({ callers, next }: Workload, seconds: number, totals = new Totals()): Promise<void> {
+  async round(
+    { callers, next, sendsMessages }: Workload,
+    seconds: number,
+    totals = new Totals(),
+  ): Promise<void> {
+    const receivedBefore = sendsMessages ? await this.#received() : 0
     const serverBefore = this.system.cpuSeconds()
     const loadBefore = process.cpuUsage()
     const from = performance.now()
@@ -129,10 +133,12 @@ export class ServiceLoad {
         start = end
       }
     })
+    const done = totals.outcomes.done - doneBefore
+    if (sendsMessages) callerMs += callers * (await this.#waitForMessages(receivedBefore + done))
     const { user, system } = process.cpuUsage(loadBefore)
     totals.loadCpuSeconds += (user + system) / 1e6
     totals.serverCpuSeconds += this.system.cpuSeconds() - serverBefore
-    totals.rates.push(((totals.outcomes.done - doneBefore) * callers * 1_000) / callerMs)
+    totals.rates.push((done * callers * 1_000) / callerMs)
   }
 
   /** Open loop: calls arrive at random times, `rate` a second on average, whether or not earlier ones have ended. */
@@ -162,14 +168,34 @@ export class ServiceLoad {
     await Promise.all(this.#pools.map(pool => pool.destroy()))
   }
 
-  #sendAll(operations: readonly Operation[]): Promise<void> {
+  /** Sends requests that are not measured. */
+  sendAll(operations: readonly Operation[]): Promise<void> {
     const remaining = operations.values()
     return concurrently(setupCallers, async () => {
-      for (const operation of remaining) {
-        if ((await this.#send(operation)) !== 'done')
-          throw new Error(`${this.system.name}: ${this.failures.last}`)
-      }
+      for (const operation of remaining) await this.#sendUntilDone(operation)
     })
+  }
+
+  /** A system may fail requests while its disk catches up with a bulk load. A wrong response is not retried. */
+  async #sendUntilDone(operation: Operation): Promise<void> {
+    const deadline = performance.now() + timeoutMs
+    while ((await this.#send(operation)) !== 'done') {
+      if (performance.now() > deadline) throw new Error(`${this.system.name}: ${this.failures.last}`)
+      await sleep(retryMs)
+    }
+  }
+
+  async #received(): Promise<number> {
+    const responses = await Promise.all(this.#pools.map(pool => request(pool, 'GET', '/received')))
+    return responses.reduce((total, { body }) => total + Number(body), 0)
+  }
+
+  /** Resolves to the time that it waited, in milliseconds. */
+  async #waitForMessages(total: number): Promise<number> {
+    const start = performance.now()
+    const hasAll = async (): Promise<true | undefined> => (await this.#received()) >= total || undefined
+    await waitFor(`the messages of ${this.system.name}`, timeoutMs, hasAll, 10)
+    return performance.now() - start
   }
 
   async #send(operation: Operation): Promise<Outcome> {

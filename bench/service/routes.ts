@@ -1,4 +1,4 @@
-/** A web process of the service benchmark. All systems share this HTTP code, and differ only in their `Backend`. */
+/** A web process of the service and actors benchmarks. All systems share this HTTP code, and differ only in their `Backend`. */
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
@@ -29,14 +29,21 @@ export interface ProductStore {
   view(id: string): Promise<unknown>
 }
 
+export interface Messages {
+  /** Adds one to `from`, which sends a message that adds one to `to`. */
+  send(from: string, to: string): Promise<unknown>
+  /** The number of messages that this process has handled. */
+  received(): number
+}
+
 export interface Backend {
   /** Resolves to the new balance. */
   add(account: string, amount: number): Promise<number>
   read(account: string): Promise<number>
   /** Moves one unit atomically. No balance may become negative. */
-  transfer(from: string, to: string): Promise<unknown>
+  transfer?(from: string, to: string): Promise<unknown>
   /** Debits `from`, calls `charge`, and credits `to`, with durable progress. Resolves after the last step. */
-  saga(from: string, to: string, id: string): Promise<unknown>
+  saga?(from: string, to: string, id: string): Promise<unknown>
   /** The same steps as an async function. Default: `saga`, for systems with only one form. */
   readonly workflow?: Backend['saga'] | undefined
   /** A saga of three external calls. Only Synod implements it. */
@@ -47,6 +54,8 @@ export interface Backend {
   book?(id: string, booking: Booking): Promise<boolean>
   /** Only Synod has it. */
   readonly products?: ProductStore
+  /** Only the systems of the actors benchmark have it. They have no transfers and sagas. */
+  readonly messages?: Messages
   /** Whether the error guarantees that the request had no effect. */
   isRejection?(error: unknown): boolean
 }
@@ -73,11 +82,15 @@ function route(backend: Backend, url: string): Promise<unknown> {
     case 'read':
       return backend.read(first)
     case 'transfer':
-      return backend.transfer(first, second)
+      return backend.transfer?.(first, second) ?? noRoute(url)
     case 'saga':
-      return backend.saga(first, second, id)
+      return backend.saga?.(first, second, id) ?? noRoute(url)
     case 'workflow':
-      return (backend.workflow ?? backend.saga)(first, second, id)
+      return (backend.workflow ?? backend.saga)?.(first, second, id) ?? noRoute(url)
+    case 'send':
+      return backend.messages?.send(first, second) ?? noRoute(url)
+    case 'received':
+      return Promise.resolve(backend.messages?.received() ?? noRoute(url))
     case 'calls':
       return backend.calls?.(first) ?? noRoute(url)
     case 'book': {

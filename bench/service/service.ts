@@ -15,7 +15,8 @@ import { missingPackages } from '../peers/packages.ts'
 import { findPostgres, missingPostgres } from '../peers/postgres.ts'
 import { restatePackages } from '../peers/restate.ts'
 import { compareAtRate, residentMemory } from './fixed-rate.ts'
-import { MixedTotals, ServiceLoad, Totals } from './load.ts'
+import { MixedTotals, ServiceLoad } from './load.ts'
+import { type Contender, failureNotes, figuresOf, measureRounds, type Result } from './rounds.ts'
 import {
   connectSystem,
   dbosPackages,
@@ -31,9 +32,8 @@ import { type Workload, workloads } from './workloads.ts'
 import { prepareZones, zoneDelays } from './zones.ts'
 
 export const serviceSeconds = 10
-export const serviceWarmUpSeconds = 10
-/** New processes need a longer warm-up than a new workload does. */
-const firstWarmUpFactor = 3
+/** A fixed rate cannot show when the processes are warm. */
+const fixedRateWarmUpSeconds = 30
 const idleSettleMs = 30_000
 /** Linux reports CPU time in units of 10 ms, so an idle system needs a longer measurement. */
 const idleFactor = 3
@@ -61,7 +61,6 @@ interface Side {
   readonly load: ServiceLoad
   readonly network?: DelayedNetwork | undefined
 }
-type Result = Side & { readonly name: string; readonly workload: Workload; readonly totals: Totals }
 type Comparison = Required<Pick<BenchReport, 'figures' | 'values' | 'notes'>>
 
 export function benchService(options: BenchOptions): Promise<BenchReport> {
@@ -93,7 +92,7 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
       sides.push({
         id,
         network,
-        load: new ServiceLoad(await start({ hasIndexes, network })),
+        load: new ServiceLoad(await start({ bench: 'service', processes: 3, hasIndexes, network })),
       })
     }
     for (const { load } of sides) await load.createAccounts()
@@ -115,7 +114,11 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
     title: titleOf(options),
     figures: comparisons.flatMap(one => one.figures),
     values: [...comparisons.flatMap(one => one.values), ...(zones?.values ?? [])],
-    notes: [...comparisons.flatMap(one => one.notes), ...sides.flatMap(failureNotes), ...notes],
+    notes: [
+      ...comparisons.flatMap(one => one.notes),
+      ...sides.flatMap(({ load }) => failureNotes(load)),
+      ...notes,
+    ],
   }
 }
 
@@ -138,7 +141,7 @@ function selectWorkloads({ workloads: names }: BenchOptions): [name: string, wor
 }
 
 async function runWorkloads(sides: readonly Side[], options: BenchOptions): Promise<Comparison[]> {
-  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, zones, progress } = options
+  const { seconds, fsyncDelayMs, zones, progress } = options
   const comparisons: Comparison[] = []
   const selected = selectWorkloads(options)
   const firstQuery = selected.find(([, { isQuery }]) => isQuery)?.[1]
@@ -149,13 +152,8 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
     }
     progress(`service: ${workload.title}`)
     await Promise.all(sidesOf(sides, workload).map(({ load }) => load.prepare(workload)))
-    const run = (forSeconds: number): Promise<Result[]> =>
-      interleaveRounds(emptyResults(sides, workload), forSeconds, (side, roundSeconds) =>
-        side.load.round(side.workload, roundSeconds, side.totals),
-      )
-    await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
+    const results = await measureRounds(contendersOf(sides, workload), options)
     const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
-    const results = await run(seconds)
     const targets = {
       ...workload.otherTargets,
       ...(zones ? workload.zonesTargets : { postgres: target }),
@@ -194,33 +192,27 @@ function sidesOf(
   return isSynodOnly ? sides.filter(({ id }) => !(id in baselines)) : sides
 }
 
-function emptyResults(sides: readonly Side[], workload: Workload): Result[] {
-  const results = sidesOf(sides, workload).map(side => ({
-    ...side,
-    name: side.load.system.name,
+function contendersOf(sides: readonly Side[], workload: Workload): Contender[] {
+  const contenders = sidesOf(sides, workload).map(({ id, load }) => ({
+    id,
+    name: load.system.name,
+    load,
     workload,
-    totals: new Totals(),
   }))
   const { reference: id } = workload
-  if (id === undefined) return results
+  if (id === undefined) return contenders
   const { load } = sides[0] as Side
   const name = `${load.system.name}, ${id}`
-  return results.toSpliced(1, 0, {
-    id,
-    load,
-    name,
-    workload: workloads[id] as Workload,
-    totals: new Totals(),
-  })
+  return contenders.toSpliced(1, 0, { id, name, load, workload: workloads[id] as Workload })
 }
 
 async function runAtRate(sides: readonly Side[], rate: number, options: BenchOptions): Promise<Comparison> {
-  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, progress } = options
+  const { seconds, warmUp = fixedRateWarmUpSeconds, fsyncDelayMs, progress } = options
   progress(`service: ${rate} calls/s`)
   const fresh = () => sides.map(side => ({ ...side, system: side.load.system, totals: new MixedTotals() }))
   const round = ({ load, totals }: Side & { totals: MixedTotals }, roundSeconds: number): Promise<void> =>
     load.roundAtRate(rate, roundSeconds, totals)
-  await interleaveRounds(fresh(), firstWarmUpFactor * warmUp, round)
+  await interleaveRounds(fresh(), warmUp, round)
   const values = compareAtRate(await interleaveRounds(fresh(), seconds, round), fsyncDelayMs !== undefined)
   await profileAndVerify(sides, 'rate', options, load => load.roundAtRate(rate, seconds, new MixedTotals()))
   return {
@@ -277,20 +269,10 @@ function compare(
   targets: Readonly<Record<string, number | undefined>>,
   results: readonly Result[],
 ): Comparison {
-  const [synod, ...others] = results as [Result, ...Result[]]
-  const ours = synod.totals.measured()
-  if (others.length === 0) return { figures: [{ what, ours }], values: [], notes: [] }
-  const figures = others.map(({ id, name, totals }) => {
-    const ratio = targets[id]
-    return {
-      what,
-      ours,
-      peer: { name, ...totals.measured() },
-      ...(ratio !== undefined && { floor: { ratio } }),
-    }
-  })
-  const values = figures.flatMap(({ floor, peer: { name, p99Ms = 0 } }) => {
-    if (floor === undefined || maxP99Ratio === undefined) return []
+  const figures = figuresOf(what, results, targets)
+  const values = figures.flatMap(({ floor, ours, peer }) => {
+    if (floor === undefined || peer === undefined || maxP99Ratio === undefined) return []
+    const { name, p99Ms = 0 } = peer
     const goal = Math.round(maxP99Ratio * p99Ms)
     return [
       {
@@ -302,17 +284,5 @@ function compare(
       },
     ]
   })
-  const ranges = others.map(({ name, totals }) => {
-    const ratios = totals.rates.map((rate, round) => (synod.totals.rates[round] as number) / rate)
-    return `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)} × ${name}`
-  })
-  return { figures, values, notes: [`${what}, range of the rounds: ${ranges.join('; ')}`] }
-}
-
-function failureNotes({ load: { system, failures } }: Side): string[] {
-  const { rejected, unknown, last } = failures
-  if (rejected + unknown === 0) return []
-  return [
-    `${system.name}, including warm-ups: ${rejected} rejected, ${unknown} with unknown outcome; last: ${last}`,
-  ]
+  return { figures, values, notes: [] }
 }

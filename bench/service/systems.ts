@@ -1,4 +1,4 @@
-/** Starts the systems of the service benchmark: three web processes each, and the servers behind them. */
+/** Starts the systems of the service and actors benchmarks: web processes, and the servers behind them. */
 
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -15,9 +15,9 @@ import { waitFor } from '../harness/wait.ts'
 import { packageVersion } from '../peers/packages.ts'
 import { type PostgresCluster, startPostgres } from '../peers/postgres.ts'
 import { startRestate } from '../peers/restate.ts'
+import type { RestateSettings } from '../peers/restate-sdk.ts'
 import type { Command } from './routes.ts'
 import type { PostgresSettings } from './servers/postgres.ts'
-import type { RestateSettings } from './servers/restate.ts'
 import type { SynodSettings } from './servers/synod.ts'
 
 export interface System {
@@ -25,6 +25,8 @@ export interface System {
   readonly urls: readonly string[]
   /** Of the web processes. */
   readonly pids: readonly number[]
+  /** Of the servers behind them. */
+  readonly serverPids?: readonly number[]
   /** Of the web processes and their servers. Always 0 where it cannot be read. */
   cpuSeconds(): number
   /** Writes a CPU profile of each web process to `PREFIX-N.cpuprofile`. */
@@ -34,6 +36,10 @@ export interface System {
 
 /** The conditions under which a system runs. */
 export interface Setup {
+  /** The folder whose `servers/` has the scripts of the web processes. */
+  readonly bench: 'service' | 'actors'
+  /** The number of web processes, and of the nodes of Synod and Restate. */
+  readonly processes: number
   /** Whether a workload with an indexed type will run. */
   readonly hasIndexes: boolean
   /** If present, all of the system's connections pass through it. */
@@ -46,14 +52,12 @@ interface Servers {
   stop(): void | Promise<void>
 }
 
-const processes = 3
-
 /**
- * `settings` gets the index of a process, the first of three free ports for the system's own use, and the first of the
- * three ports at which other processes reach those.
+ * `settings` gets the index of a process, the first of as many free ports for the system's own use, and the first of the
+ * ports at which other processes reach those.
  */
-async function startWeb<Settings>(
-  { network }: Setup,
+export async function startWeb<Settings>(
+  { bench, processes, network }: Setup,
   script: string,
   servers: Servers,
   settings: (at: number, firstPort: number, firstAdvertisedPort: number) => Settings,
@@ -62,7 +66,7 @@ async function startWeb<Settings>(
   const relayOffset = network === undefined ? 0 : portCount
   const port = await freePorts(portCount + relayOffset)
   await network?.forward(Array.from({ length: portCount }, (_, at) => [port + relayOffset + at, port + at]))
-  const children = Array.from({ length: processes }, () => keepScript(`./service/servers/${script}.ts`))
+  const children = Array.from({ length: processes }, () => keepScript(`./${bench}/servers/${script}.ts`))
   const send = (command: (at: number) => Command<Settings>): Promise<unknown[]> =>
     Promise.all(children.map((child, at) => child.ask(command(at), 120_000)))
   await send(at => ({
@@ -74,6 +78,7 @@ async function startWeb<Settings>(
   return {
     name: servers.name,
     pids,
+    serverPids: servers.pids,
     urls: children.map((_, at) => `http://127.0.0.1:${port + relayOffset + at}`),
     cpuSeconds: () => treeCpuSeconds([...servers.pids, ...pids]),
     async profile(prefix, during) {
@@ -96,7 +101,7 @@ export async function synodSystem(
   name = 'Synod',
   checkout: string = root,
 ): Promise<System & { readonly secret: string; readonly memberUrls: string[] }> {
-  const folder = scratchFolder('service')
+  const folder = scratchFolder(setup.bench)
   const secret = randomUUID()
   let addresses: string[] = []
   const system = await startWeb<SynodSettings>(
@@ -104,7 +109,7 @@ export async function synodSystem(
     'synod',
     { name, pids: [], stop: () => removeFolder(folder) },
     (at, port, advertisedPort) => {
-      addresses = Array.from({ length: processes }, (_, n) => `127.0.0.1:${advertisedPort + n}`)
+      addresses = Array.from({ length: setup.processes }, (_, n) => `127.0.0.1:${advertisedPort + n}`)
       return {
         library: programsOf(checkout).library,
         hasIndexes: setup.hasIndexes,
@@ -172,7 +177,7 @@ export async function dbosSystem(setup: Setup): Promise<System> {
 }
 
 export async function restateSystem(setup: Setup): Promise<System> {
-  const cluster = await startRestate()
+  const cluster = await startRestate(setup.processes)
   let handlerPort = 0
   const system = await startWeb<RestateSettings>(setup, 'restate', cluster, (at, port) => {
     handlerPort = port

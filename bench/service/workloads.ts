@@ -36,6 +36,8 @@ export interface Workload {
   readonly writesIndexedType?: true
   /** It reads the items, and runs only on the systems that store them. */
   readonly isQuery?: true
+  /** Each request sends a message. A round ends when all have been received. */
+  readonly sendsMessages?: true
   /** The requests that create its rows. */
   prepare?(): Operation[]
   next(): Operation
@@ -87,7 +89,7 @@ function count(rows: number): Operation {
   }
 }
 
-const below = (bound: number): number => Math.floor(Math.random() * bound)
+export const below = (bound: number): number => Math.floor(Math.random() * bound)
 
 /** A random hour of 19 years in one of 1,000 rooms. Few requests overlap a booking, so nearly all of them write. */
 function book(): Operation {

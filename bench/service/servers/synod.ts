@@ -16,7 +16,7 @@ export type SynodSettings = { readonly library: string; readonly hasIndexes: boo
   | { readonly urls: string[]; readonly token: string }
 )
 
-interface Member {
+export interface Member {
   readonly name: string
   readonly members: Readonly<Record<string, string>>
   readonly peerPort: number
