@@ -13,9 +13,10 @@ import { interleave, type Load } from './harness/interleave.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { programsOf } from './harness/programs.ts'
 import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
-import { warmUpSeconds } from './put.ts'
 
 const callerCounts = [1, 64, 512]
+/** Fixed, because the orders for the whole run are created beforehand. */
+const warmUpSeconds = 30
 const comparable: ReadonlySet<string> = new Set(['put', 'checkout', 'all'])
 
 /** `name`: `put`, `checkout`, or `all` of both. */

@@ -7,10 +7,12 @@ import { quorums } from '@synod/actors'
 import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import type { BenchReport, Figure, Measured } from './figures/figure.ts'
+import { meanOf, rejectedIn } from './figures/mean.ts'
 import { keepScript } from './harness/children.ts'
 import { scratchFolder } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { type SynodCluster, type SynodOptions, startSynod } from './harness/synod-cluster.ts'
+import { warmUp } from './harness/warm-up.ts'
 import type { PutLoad, PutResult } from './loads/put-load.ts'
 import { buildEtcdLoad, etcdVersion, loadEtcd, missingForEtcd, startEtcd } from './peers/etcd.ts'
 import { benchQuorums, benchTls, benchVr } from './put-variants.ts'
@@ -21,14 +23,7 @@ const heldToFloor = new Set([64, 512])
 
 /** How many turns each side gets. */
 const rounds = 4
-/**
- * Before anything counts. A request costs up to twice as much until a node has compiled its code, and has been through its
- * files once.
- */
-export const warmUpSeconds = 30
-/** The sides warm up in turns, because V8 drops the compiled code of a process that has been idle for some time. */
-const warmUpTurnSeconds = 5
-/** Again, in each turn. */
+/** A short warm-up at the start of each turn. */
 const turnWarmUpSeconds = 1
 
 type Load = Omit<PutLoad, 'urls' | 'keyspace'>
@@ -64,65 +59,45 @@ export async function benchPut(options: BenchOptions): Promise<BenchReport> {
 /** Returns our result, and the peer's if its load program exists. */
 async function underLoad(
   callers: number,
-  { seconds, warmUp }: BenchOptions,
+  options: BenchOptions,
   program: string | undefined,
 ): Promise<[ours: Measured, peer?: Measured]> {
   const sides: Side[] = []
   try {
     sides.push(await synodSide())
     if (program !== undefined) sides.push(await etcdSide(program))
-    return (await inRounds(sides, callers, seconds, warmUp)) as [Measured, Measured?]
+    return (await inRounds(sides, callers, options.seconds, options.warmUp)) as [Measured, Measured?]
   } finally {
     for (const side of sides) await side.stop()
   }
 }
 
-/** The sides take turns under the same load. */
+/** The sides take turns under the same load. Without `fixedWarmUpSeconds`, they warm up until they are steady. */
 export async function inRounds(
   sides: readonly Side[],
   callers: number,
   seconds: number,
-  warmUp = warmUpSeconds,
+  fixedWarmUpSeconds?: number,
 ): Promise<Measured[]> {
   const load = { callers, keys: 10_000, valueBytes: 100 }
-  const warmUps: Measured[][] = sides.map(() => [])
-  for (let warm = 0; warm < warmUp; warm += warmUpTurnSeconds) {
-    const turn = { ...load, warmUpSeconds: 0, seconds: warmUpTurnSeconds }
-    for (const [at, side] of sides.entries()) warmUps[at]?.push(await side.measure(turn))
-  }
-  const turns: Measured[][] = sides.map(() => [])
+  const results = sides.map(side => ({ side, warmUps: [] as Measured[], turns: [] as Measured[] }))
+  const unsteady = await warmUp(results, fixedWarmUpSeconds, async ({ side, warmUps }, turnSeconds) => {
+    const measured = await side.measure({ ...load, warmUpSeconds: 0, seconds: turnSeconds })
+    warmUps.push(measured)
+    return measured.rate
+  })
   for (let round = 0; round < rounds; round++) {
-    for (const [at, side] of sides.entries()) {
+    for (const { side, turns } of results) {
       const turn = { ...load, warmUpSeconds: turnWarmUpSeconds, seconds: seconds / rounds }
-      turns[at]?.push(await side.measure(turn))
+      turns.push(await side.measure(turn))
     }
   }
-  return turns.map((measured, at) => ({
-    ...meanOf(measured),
-    rejectedInWarmUp: rejectedIn(warmUps[at] ?? []),
+  return results.map(result => ({
+    ...meanOf(result.turns),
+    roundRates: result.turns.map(({ rate }) => rate),
+    isUnsteady: unsteady.has(result),
+    rejectedInWarmUp: rejectedIn(result.warmUps),
   }))
-}
-
-function rejectedIn(turns: readonly Measured[]): number {
-  return turns.reduce((sum, { rejected = 0 }) => sum + rejected, 0)
-}
-
-/**
- * Combines turns of equal length by their mean. For percentiles this is an approximation: the exact value cannot be
- * computed from those of the turns.
- */
-export function meanOf(turns: readonly Measured[]): Measured {
-  const mean = (of: (turn: Measured) => number | undefined) =>
-    turns.reduce((sum, turn) => sum + (of(turn) ?? Number.NaN), 0) / turns.length
-  const known = (value: number) => (Number.isNaN(value) ? undefined : value)
-  return {
-    rate: mean(turn => turn.rate),
-    p50Ms: mean(turn => turn.p50Ms),
-    p99Ms: mean(turn => turn.p99Ms),
-    serverCpuUs: known(mean(turn => turn.serverCpuUs)),
-    loadCpuUs: known(mean(turn => turn.loadCpuUs)),
-    rejected: rejectedIn(turns),
-  }
 }
 
 function notes(missing: readonly string[]): string[] {

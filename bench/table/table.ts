@@ -4,28 +4,27 @@ import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { checkOut } from '../../test/releases/released.ts'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import { type BenchReport, count, type Figure, type Measured } from '../figures/figure.ts'
+import { meanOf } from '../figures/mean.ts'
 import type { Value } from '../figures/value.ts'
 import { atExit } from '../harness/cleanup.ts'
 import { interleaveRounds } from '../harness/interleave.ts'
 import type { BenchOptions } from '../harness/options.ts'
+import { warmUp } from '../harness/warm-up.ts'
 import { findPostgres, missingPostgres } from '../peers/postgres.ts'
-import { meanOf } from '../put.ts'
 import { heapMb, type Setup, type System, startPostgresTable, startSqlite, startSynod } from './systems.ts'
 import { tableWorkloads, type WorkloadName } from './workloads.ts'
 
-export const tableDefaults = { rows: 300_000, seconds: 4, warmUp: 2 } as const
+export const tableDefaults = { rows: 300_000, seconds: 4 } as const
 export const tableParts = ['single', 'replicated'] as const
 export const tableSystems = ['synod', 'sqlite', 'postgres'] as const
 const againstTarget = 0.95
-/** Three processes share the cores with their compilers, and new processes have the most to compile. */
-const warmUpFactors = { replicated: 2, first: 3 }
 /** A system has settled when it uses less than this share of a core. */
 const settled = { coreShare: 0.25, intervalMs: 200, maxIntervals: 25, maxIntervalsAfterLoading: 300 }
 
 type Start = (setup: Setup) => Promise<System>
 type Side = System & { readonly id: string }
 type Sample = Measured & Readonly<Record<'done' | 'cpuSeconds' | 'stallMs', number>>
-type Result = Side & { readonly samples: Sample[] }
+type Result = Side & { readonly samples: Sample[]; readonly isUnsteady: boolean }
 type Findings = { readonly figures: Figure[]; readonly values: Value[]; readonly notes: string[] }
 
 export async function benchTable(options: BenchOptions): Promise<BenchReport> {
@@ -43,14 +42,12 @@ export async function benchTable(options: BenchOptions): Promise<BenchReport> {
     const sides = await Promise.all(selected.map(async ([id, start]) => ({ id, ...(await start(setup)) })))
     for (const side of sides) await settle(side, settled.maxIntervalsAfterLoading)
     const hasTargets = part === 'single' && rows === tableDefaults.rows && !hasFunctionIndexes
-    const warmUp = options.warmUp ?? tableDefaults.warmUp * (part === 'single' ? 1 : warmUpFactors.replicated)
-    for (const [at, workload] of workloads.entries()) {
+    for (const workload of workloads) {
       const { title, target } = tableWorkloads[workload]
       const what = `${part === 'single' ? '1 process' : '3 processes'}: ${title}`
       progress(`table: ${what}`)
       const targets = { against: againstTarget, ...(hasTargets && { postgres: target }) }
-      await measure(sides, workload, warmUp * (at === 0 ? warmUpFactors.first : 1))
-      compare(what, await measure(sides, workload, options.seconds), targets, findings)
+      compare(what, await measure(sides, workload, options), targets, findings)
     }
     for (const side of sides) await side.stop()
   }
@@ -77,9 +74,18 @@ async function selectSystems(
   return starts.set('against', setup => startSynod(setup, `Synod ${against}`, checkout))
 }
 
-async function measure(sides: readonly Side[], workload: WorkloadName, seconds: number): Promise<Result[]> {
-  const results = sides.map((side): Result => ({ ...side, samples: [] }))
-  await interleaveRounds(results, seconds, async (side, roundSeconds) => {
+async function measure(
+  sides: readonly Side[],
+  workload: WorkloadName,
+  options: BenchOptions,
+): Promise<Result[]> {
+  const unsteady = await warmUp(
+    sides,
+    options.warmUp,
+    async (side, seconds) => (await sample(side, workload, seconds)).rate,
+  )
+  const results = sides.map((side): Result => ({ ...side, samples: [], isUnsteady: unsteady.has(side) }))
+  await interleaveRounds(results, options.seconds, async (side, roundSeconds) => {
     side.samples.push(await sample(side, workload, roundSeconds))
   })
   for (const { callers } of sides) await callers.callAll('verify')
@@ -124,10 +130,12 @@ function compare(
   what: string,
   results: readonly Result[],
   targets: Readonly<Record<string, number>>,
-  { figures, values, notes }: Findings,
+  { figures, values }: Findings,
 ): void {
-  const measured = ({ samples }: Result): Measured => ({
+  const measured = ({ samples, isUnsteady }: Result): Measured => ({
     ...meanOf(samples),
+    roundRates: samples.map(({ rate }) => rate),
+    isUnsteady,
     serverCpuUs:
       (1e6 * sum(samples.map(one => one.cpuSeconds))) / sum(samples.map(one => one.done)) || undefined,
   })
@@ -137,12 +145,9 @@ function compare(
   const peer = first && { name: first.name, value: stallMs(first) }
   values.push({ what: `${what}, longest stall`, ours: stallMs(synod), unit: 'ms', ...(peer && { peer }) })
   if (others.length === 0) figures.push({ what, ours })
-  const ranges = others.map(other => {
+  for (const other of others) {
     const ratio = targets[other.id]
     const floor = ratio === undefined ? {} : { floor: { ratio } }
     figures.push({ what, ours, peer: { name: other.name, ...measured(other) }, ...floor })
-    const ratios = other.samples.map(({ rate }, round) => (synod.samples[round] as Sample).rate / rate)
-    return `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)} × ${other.name}`
-  })
-  if (ranges.length > 0) notes.push(`${what}, range of the rounds: ${ranges.join('; ')}`)
+  }
 }

@@ -1,18 +1,20 @@
 /** The start delay of a job while many wait in another queue. */
 import { count } from '../figures/figure.ts'
 import { latencyRatio, percentile, type Value } from '../figures/value.ts'
+import type { BenchOptions } from '../harness/options.ts'
 import { type Processes, processCount } from '../harness/processes.ts'
 import type { Member } from './member.ts'
 import { withMembers } from './systems.ts'
 
 const heapMb = 256
+const warmUpSeconds = 8
 
 /** The baseline runs first, so that background work for the backlog cannot slow it too. */
 export function benchBacklog({
   waiting,
   seconds,
-  warmUp,
-}: Readonly<Record<'waiting' | 'seconds' | 'warmUp', number>>): Promise<{ values: Value[] }> {
+  warmUp = warmUpSeconds,
+}: BenchOptions & { readonly waiting: number }): Promise<{ values: Value[] }> {
   return withMembers({ heapMb }, async members => {
     const measure = (): Promise<number[]> => probe(members, warmUp).then(() => probe(members, seconds))
     const baseline = await measure()

@@ -8,6 +8,7 @@ import { interleaveRounds } from '../harness/interleave.ts'
 import type { BenchOptions } from '../harness/options.ts'
 import { programsOf } from '../harness/programs.ts'
 import { waitFor } from '../harness/wait.ts'
+import { warmUp } from '../harness/warm-up.ts'
 import { sharedWorkloads, variants, type Workload } from './job-load.ts'
 import { soak } from './soak.ts'
 import {
@@ -43,7 +44,7 @@ const floors: Readonly<Record<string, number>> = {
 }
 
 /** `checkout`: the sources of `against`. */
-type Options = BenchOptions & { readonly warmUp: number; readonly checkout: string | undefined }
+type Options = BenchOptions & { readonly checkout: string | undefined }
 
 interface Side {
   readonly system: System
@@ -74,26 +75,28 @@ async function round({ system, workload }: Side, produceSeconds: number): Promis
 
 type Totals = Readonly<Record<'runs' | 'seconds' | 'cpuSeconds', number>>
 
-async function measure(
-  sides: readonly Side[],
-  { warmUp, seconds }: Pick<Options, 'warmUp' | 'seconds'>,
-): Promise<Measured[]> {
+async function measure(sides: readonly Side[], options: BenchOptions): Promise<Measured[]> {
   // Producers can outrun the workers. They then stop early, so that the rounds of all sides are about equally long.
   const states = sides.map(side => ({ side, produceShare: 0.5, rounds: [] as Totals[] }))
-  for (const phaseSeconds of [warmUp, seconds]) {
-    for (const state of states) state.rounds = []
-    await interleaveRounds(states, phaseSeconds, async (state, roundSeconds) => {
-      const produceSeconds = state.produceShare * roundSeconds
-      const totals = await round(state.side, produceSeconds)
-      state.produceShare = Math.max(0.1, produceSeconds / totals.seconds)
-      state.rounds.push(totals)
-    })
+  const run = async (state: (typeof states)[number], roundSeconds: number): Promise<Totals> => {
+    const produceSeconds = state.produceShare * roundSeconds
+    const totals = await round(state.side, produceSeconds)
+    state.produceShare = Math.max(0.1, produceSeconds / totals.seconds)
+    return totals
   }
-  return states.map(({ rounds }) => {
+  const rateOf = ({ runs, seconds }: Totals): number => runs / seconds
+  const unsteady = await warmUp(states, options.warmUp, (state, seconds) => run(state, seconds).then(rateOf))
+  await interleaveRounds(states, options.seconds, async (state, seconds) => {
+    state.rounds.push(await run(state, seconds))
+  })
+  return states.map(state => {
+    const { rounds } = state
     const total = (field: keyof Totals): number => sum(rounds.map(one => one[field]))
     return {
       rate: total('runs') / total('seconds'),
       serverCpuUs: (total('cpuSeconds') * 1e6) / total('runs') || undefined,
+      roundRates: rounds.map(rateOf),
+      isUnsteady: unsteady.has(state),
     }
   })
 }

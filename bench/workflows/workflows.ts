@@ -16,7 +16,7 @@ export const workflowWorkloads: readonly string[] = [
   'soak',
 ]
 export const workflowSystems: readonly string[] = Object.keys(baselines)
-export const workflowDefaults = { seconds: 8, warmUp: 8, waiting: 1_000_000, steps: 10_000 } as const
+export const workflowDefaults = { seconds: 8, waiting: 1_000_000, steps: 10_000 } as const
 
 export async function benchWorkflows(given: BenchOptions): Promise<BenchReport> {
   const checkout = given.against === undefined ? undefined : await checkOut(given.against)
