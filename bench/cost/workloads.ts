@@ -79,7 +79,7 @@ function checkLength(rows: readonly unknown[], length: number): void {
 export interface Program {
   readonly definitions: Pick<Synod.JoinOptions, 'actors' | 'runs'>
   /** `storedRows`: the issues that the table has. */
-  callsOf(app: Synod.App, storedRows: number): Record<WorkloadName, () => unknown>
+  callsOf(app: Synod.Joined, storedRows: number): Record<WorkloadName, () => unknown>
 }
 
 export function programOf({ actor, job, queue, range, unique }: typeof Synod): Program {
@@ -108,7 +108,7 @@ export function programOf({ actor, job, queue, range, unique }: typeof Synod): P
     run: () => onJob(),
   })
 
-  function callsOf(app: Synod.App, storedRows: number): Record<WorkloadName, () => unknown> {
+  function callsOf(app: Synod.Joined, storedRows: number): Record<WorkloadName, () => unknown> {
     let [nextCounter, nextId] = [0, storedRows]
     let after: string | undefined
     const waitingJobs: (() => void)[] = []

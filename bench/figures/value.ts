@@ -5,7 +5,7 @@ export interface Value {
   /** The measured value, for example `write after a kill, p99`. */
   readonly what: string
   readonly ours: number
-  readonly unit: 'ns' | 'µs' | 'ms' | 's' | 'B' | 'kB' | 'MB' | '×'
+  readonly unit: 'ns' | 'µs' | 'ms' | 's' | 'B' | 'kB' | 'MB' | '×' | 'instructions'
   /** Absent if this line has no peer, or if the peer is not installed. */
   readonly peer?: { readonly name: string; readonly value: number }
   /** The largest value that meets the goal. */
@@ -44,7 +44,11 @@ export function valueTable(values: readonly Value[]): string {
     { title: '', value: value => value.what },
     { title: 'ours', right: true, value: value => sized(value.ours, value.unit) },
     { title: 'peer', right: true, value: value => value.peer && sized(value.peer.value, value.unit) },
-    { title: 'ratio', right: true, value: value => timesPeer(value)?.toFixed(2) },
+    {
+      title: 'ratio',
+      right: true,
+      value: value => timesPeer(value)?.toFixed(value.unit === 'instructions' ? 3 : 2),
+    },
     { title: 'goal', value: goalText },
     { title: 'peer', value: value => value.peer?.name },
   ])
