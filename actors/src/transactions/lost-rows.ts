@@ -8,7 +8,7 @@ import { reloadFeeds } from './feed-marks.ts'
 import { repairWindow } from './label-window.ts'
 import { lockRows } from './prepared-locks.ts'
 import { afterPrefix, rowKey, table } from './rows.ts'
-import { workOf } from './work.ts'
+import { prefixesOf, workOf } from './work.ts'
 
 export function isLost(lost: readonly LostRange[], key: string): boolean {
   return lost.some(({ from, to }) => from <= key && (to === undefined || key < to))
@@ -59,9 +59,10 @@ export function doubtfulItems(lost: readonly LostRange[], log: readonly unknown[
   const isAllDoubtful = lost.some(({ from }) => from < 'v/')
   for (const command of log as readonly Command[]) {
     if (!('operations' in command)) continue
-    const { locks, prefixes } = workOf(command.operations)
-    if (!isAllDoubtful && prefixes.length === 0 && !locks.some(({ item }) => isUnknown(item))) continue
-    for (const { item, mode } of locks) if (mode !== 'shared') doubtful.add(item)
+    const work = workOf(command.operations)
+    if (!isAllDoubtful && prefixesOf(work).length === 0 && !work.locks.some(({ item }) => isUnknown(item)))
+      continue
+    for (const { item, mode } of work.locks) if (mode !== 'shared') doubtful.add(item)
   }
   return [...doubtful]
 }

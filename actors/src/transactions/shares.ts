@@ -29,18 +29,16 @@ export function byGroup(map: ShardMap, keys: readonly OnKey[]): ByGroup | Mispla
 
 /** One share per group. The first share belongs to the coordinating group, which holds the first operation's key. */
 export function sharesOf(map: ShardMap, operations: readonly Operation[]): readonly Share[] | Misplaced {
-  const [only] = operations
-  if (only !== undefined && operations.length === 1) return planOne(map, only)
-  const groups = byGroup(map, operations)
-  if ('misplaced' in groups) return groups
-  return [...groups].map(([group, positions]) => ({ group, operations: numbered(operations, positions) }))
-}
-
-/** The usual case of a single operation. */
-function planOne(map: ShardMap, operation: Operation): readonly Share[] | Misplaced {
-  const group = groupFor(map, operation)
-  if (group === undefined) return { misplaced: 0, detail: unknownKeyspace(map, operation.keyspace) }
-  return [{ group, operations: [{ index: 0, operation }] }]
+  const shares: { readonly group: string; readonly operations: Numbered[] }[] = []
+  for (let index = 0; index < operations.length; index++) {
+    const operation = operations[index] as Operation
+    const group = groupFor(map, operation)
+    if (group === undefined) return { misplaced: index, detail: unknownKeyspace(map, operation.keyspace) }
+    const share = shares.find(one => one.group === group)
+    if (share === undefined) shares.push({ group, operations: [{ index, operation }] })
+    else share.operations.push({ index, operation })
+  }
+  return shares
 }
 
 /** [KS3] Undefined also for a new value in a keyspace that ends. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { unbounded } from '../concurrency/escrow.ts'
 import { locksOf } from '../concurrency/lock-modes.ts'
 import { add, append, check, del, get, numbered, put, scan } from './one-shard.fixture.ts'
-import { workOf } from './work.ts'
+import { prefixesOf, workOf } from './work.ts'
 
 const key = fc.constantFrom('a', 'b', 'c')
 const operation = fc.oneof(
@@ -19,7 +19,8 @@ const operation = fc.oneof(
 test('[CC1, CC6] a command locks the same keys in its rows as a leader in its memory', () => {
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 5 }), operations => {
-      const { steps, locks, prefixes } = workOf(numbered(operations))
+      const work = workOf(numbered(operations))
+      const [{ steps, locks }, prefixes] = [work, prefixesOf(work)]
       const request = locksOf(operations)
       expect(new Map(locks.map(({ item, mode }) => [item, mode]))).toEqual(request.items)
       expect(locks).toHaveLength(request.items.size)
