@@ -12,15 +12,18 @@ export function partitionPoint(length: number, isBefore: (index: number) => bool
   return low
 }
 
-/** The value of `key`, which is first created if the map has none. Also for a `WeakMap`. */
+/**
+ * The value of `key`, which is first created if the map has none. Also for a `WeakMap`. A frequent caller passes a function that
+ * is declared once, because a closure is allocated even if the map has the key.
+ */
 export function getOrCreate<Key, Value>(
   map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
   key: NoInfer<Key>,
-  create: () => NoInfer<Value>,
+  create: (key: NoInfer<Key>) => NoInfer<Value>,
 ): Value {
   const known = map.get(key)
   if (known !== undefined) return known
-  const value = create()
+  const value = create(key)
   map.set(key, value)
   return value
 }

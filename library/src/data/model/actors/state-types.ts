@@ -3,7 +3,7 @@
  * `schema.state` declares it. Every read and every write compares a state with these types, so no order of releases can make
  * a method compute with a value of another type.
  */
-import { getOrCreate, placeAt } from '@synod/runtime/protocol'
+import { placeAt } from '@synod/runtime/protocol'
 import { Collection } from '../../collections/model/collection.ts'
 import { hashSuffix } from '../indexes/field-values.ts'
 import { isDate } from '../values/value.ts'
@@ -48,24 +48,28 @@ export interface Mismatch {
 
 const typesByDefinition = new WeakMap<Actor['definition'], StateTypes>()
 
-export function typesOf({ definition, columns, isInternal, isOutbox }: Actor): StateTypes {
-  return getOrCreate(typesByDefinition, definition, () => {
-    const { schema, removed = [] } = definition
-    const state = definition.state()
-    const defaults = Object.fromEntries(
-      Object.entries(state).filter(([, value]) => !(value instanceof Counter || value instanceof Collection)),
-    )
-    const schemaFields = fieldsOfSchema(schema?.state, defaults).filter(name => !removed.includes(name))
-    const lookedUp = (path: readonly string[]): string[] =>
-      schema?.state ? namesLookedUp(schema.state, defaults, path) : []
-    const required = fieldTypesOf(defaults).map(type => {
-      // The records of the library have formats of their own. An outbox is the row of an application's actor.
-      if (isInternal && !isOutbox) return opened(type, () => [])
-      return schemaFields.includes(type.name) ? opened(type, lookedUp) : type
-    })
-    const names = new Set([...Object.keys(state), ...schemaFields, ...Object.values(columns ?? {})])
-    return { defaults, required, schemaFields, names: [...names] }
+export function typesOf(actor: Actor): StateTypes {
+  return typesByDefinition.get(actor.definition) ?? deriveTypes(actor)
+}
+
+function deriveTypes({ definition, columns, isInternal, isOutbox }: Actor): StateTypes {
+  const { schema, removed = [] } = definition
+  const state = definition.state()
+  const defaults = Object.fromEntries(
+    Object.entries(state).filter(([, value]) => !(value instanceof Counter || value instanceof Collection)),
+  )
+  const schemaFields = fieldsOfSchema(schema?.state, defaults).filter(name => !removed.includes(name))
+  const lookedUp = (path: readonly string[]): string[] =>
+    schema?.state ? namesLookedUp(schema.state, defaults, path) : []
+  const required = fieldTypesOf(defaults).map(type => {
+    // The records of the library have formats of their own. An outbox is the row of an application's actor.
+    if (isInternal && !isOutbox) return opened(type, () => [])
+    return schemaFields.includes(type.name) ? opened(type, lookedUp) : type
   })
+  const names = new Set([...Object.keys(state), ...schemaFields, ...Object.values(columns ?? {})])
+  const types = { defaults, required, schemaFields, names: [...names] }
+  typesByDefinition.set(definition, types)
+  return types
 }
 
 /** Leaves a field to the schema, apart from the nested fields that it skips while it validates their siblings. */

@@ -15,7 +15,11 @@ import { firstState, foreignValue, holdsActor, type Row, type StoredActor, state
 const counterNames = new WeakMap<Actor, readonly string[]>()
 
 export function countersOf(actor: Actor): readonly string[] {
-  return getOrCreate(counterNames, actor, () => [...firstState(actor).counters.keys()])
+  return getOrCreate(counterNames, actor, findCounters)
+}
+
+function findCounters(actor: Actor): readonly string[] {
+  return [...firstState(actor).counters.keys()]
 }
 
 /** The row of an actor, and then those of its counters. */

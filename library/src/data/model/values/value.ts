@@ -14,10 +14,10 @@ type Fields = Record<string, unknown>
 /** Within the braces of its tag. */
 const dateTagBytes = 35
 
-/** The prototype test spares plain objects a call into C++. The second test also accepts dates of other realms. */
+/** The tests of the class spare plain objects a call into C++. An object of another realm passes them. */
 export function isDate(value: unknown): value is Date {
   if (typeof value !== 'object' || value === null) return false
-  return Object.getPrototypeOf(value) !== Object.prototype && types.isDate(value)
+  return (value instanceof Date || !(value instanceof Object)) && types.isDate(value)
 }
 
 /** Returned in place of a copy. Each enclosing array or object adds its step to the path. */
@@ -138,12 +138,15 @@ function rejected(part: unknown): Unstorable {
 export function copyValue(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return withNext(value.map(copyValue), nextOf(value))
-  const names = Object.keys(value)
-  if (names.length === 0 && isDate(value)) return new Date(value.getTime())
-  const copy: Fields = {}
-  for (const name of names) {
-    const part = (value as Fields)[name]
-    if (part !== undefined) copy[name] = copyValue(part)
+  if (isDate(value)) return new Date(value.getTime())
+  // Spread syntax keeps the layout of the object, which V8 would otherwise build field by field.
+  const copy: Fields = { ...value }
+  for (const name in copy) {
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this form of the test from a `for in` loop.
+    if (!Object.prototype.hasOwnProperty.call(copy, name)) continue
+    const part = copy[name]
+    if (part === undefined) delete copy[name]
+    else if (typeof part === 'object') copy[name] = copyValue(part)
   }
   return copy
 }
@@ -154,7 +157,8 @@ export function valuesEqual(one: unknown, other: unknown): boolean {
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false
   if (Array.isArray(one) || Array.isArray(other)) {
     if (!Array.isArray(one) || !Array.isArray(other) || one.length !== other.length) return false
-    return nextOf(one) === nextOf(other) && one.every((part, at) => valuesEqual(part, other[at]))
+    for (let at = 0; at < one.length; at++) if (!valuesEqual(one[at], other[at])) return false
+    return nextOf(one) === nextOf(other)
   }
   const names = Object.keys(one)
   if (names.length !== Object.keys(other).length) return false
