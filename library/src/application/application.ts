@@ -121,16 +121,13 @@ export class Application {
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On> {
     checkActor('get', actor)
     checkKey(actor.type, key)
-    return refTo(actor, (method, argumentBytes = argumentBytesOf(method.args)) =>
-      withCallSite(() =>
-        this.#wiring.calls.run(
-          `${actor.type}.${method.name}`,
-          key,
-          caller => this.#wiring.actorCalls.call(this.#wiring.registry.require(actor), key, method, caller),
-          { argumentBytes, function: methodName(actor.type, method.name) },
-        ),
-      ),
-    )
+    const { calls, actorCalls, registry } = this.#wiring
+    return refTo(actor, (method, argumentBytes = argumentBytesOf(method.args)) => {
+      const named = methodName(actor.type, method.name)
+      const call = (caller: Caller): Promise<unknown> =>
+        actorCalls.call(registry.require(actor), key, method, caller)
+      return withCallSite(() => calls.run(named.name, key, call, { argumentBytes, function: named }))
+    })
   }
 
   /**

@@ -7,7 +7,6 @@ import { inSpan } from '@synod/cluster/client/tracing.ts'
 import { collectionsOf } from '../collections/model/fields.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { Draft, type Method } from '../model/actors/draft.ts'
-import { rowKey } from '../model/actors/keys.ts'
 import { recordMethodOf } from '../model/actors/records.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { StoredActor } from '../model/actors/row.ts'
@@ -126,7 +125,7 @@ export class BatchExecutor {
   ): Execution {
     const added: UniqueEntry[] = []
     const {
-      entry: { group },
+      entry: { group, row },
       actor,
       key,
       calls,
@@ -138,7 +137,7 @@ export class BatchExecutor {
     }
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
     const { draft, results } = gate.attempt(
-      rowKey(actor.type, key),
+      row,
       stored.row,
       shared =>
         new Draft(actor, key, stored, group, this.#registry, obligations).fireTimers(
@@ -231,5 +230,6 @@ export function release(method: Method | undefined, calls: readonly Call[], wait
 
 function runMethod(draft: Draft, { method, caller, context }: Call): unknown {
   if (method === undefined) return draft.timers.stuck
-  return context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method, caller.spans?.[0])))
+  const span = caller.spans?.[0]
+  return context.runInAsyncScope(inSpan, undefined, span, () => draft.run(method, span))
 }

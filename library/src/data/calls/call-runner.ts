@@ -119,7 +119,7 @@ export class CallRunner {
     // [FC4] The worker counts a run, not the call that waits for it.
     const usage = stats && named && !runKinds.has(named.kind) ? new CallMeter(stats, named) : undefined
     const start = async (open?: OpenRequest): Promise<Result> =>
-      call({ dueAt: await begin(waitedMs), open, spans: span && [span], usage })
+      await call({ dueAt: await begin(waitedMs), open, spans: span && [span], usage })
     const role = details?.isBackground ? 'background' : details?.kind === 'run' ? 'openEnded' : undefined
     return log === undefined
       ? start()

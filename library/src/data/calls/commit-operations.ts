@@ -24,7 +24,7 @@ export function commitOperations(
     if (operation.op === 'add' && !isClaimed) return { yields: true, ...operation }
     if ((operation.op !== 'put' && operation.op !== 'delete') || operation.key !== draft.rowKey)
       return operation
-    return isLabelled ? { indexLabels: labelsOf(draft), ...operation } : operation
+    return isLabelled ? { ...operation, indexLabels: labelsOf(draft) } : operation
   })
 }
 

@@ -16,7 +16,7 @@ import {
 } from '@synod/cluster/client/optimistic-retry.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { keyspace, rowKey } from '../model/actors/keys.ts'
+import { keyspace } from '../model/actors/keys.ts'
 import type { StoredActor } from '../model/actors/row.ts'
 import {
   countersOf,
@@ -157,9 +157,8 @@ export class RetryLoop {
   /** [CQ5] A batch that waits must not hold its state, so it loads the state again. */
   #start(batch: Batch): Promise<void> {
     const { entry } = batch
-    const row = rowKey(batch.actor.type, batch.key)
-    const known = batch.first?.stored ?? this.#cache.latest(entry, row)
-    const stored = known ?? (entry.group.isHere ? entry.group.changeStream.stored(row) : undefined)
+    const known = batch.first?.stored ?? this.#cache.latest(entry)
+    const stored = known ?? (entry.group.isHere ? entry.group.changeStream.stored(entry.row) : undefined)
     // The result of a saga step has passed no admission control (CQ1).
     const argumentBytes = batch.actor.isInternal
       ? heapSizeOf(batch.calls.map(({ method }) => method?.args))
@@ -167,7 +166,7 @@ export class RetryLoop {
     const reserved = this.#reserve(batch, heapSizeOf(stored?.row?.state) + argumentBytes)
     return reserved === undefined
       ? this.#run(batch, known)
-      : reserved.then(() => this.#run(batch, this.#cache.latest(entry, row)))
+      : reserved.then(() => this.#run(batch, this.#cache.latest(entry)))
   }
 
   /** Returns a promise if the batch must wait before it holds a value of this heap size. */
@@ -184,8 +183,8 @@ export class RetryLoop {
   }
 
   async #run(batch: Batch, cached: StoredActor | undefined): Promise<void> {
-    const { entry, actor, key, caller } = batch
-    const at = { keyspace, key: rowKey(actor.type, key) }
+    const { entry, actor, caller } = batch
+    const at = { keyspace, key: entry.row }
     const nowMs = this.#store.environment.nowMs()
     let isRetry = batch.first?.conflicts !== undefined
     const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended) || entry.hasMissedRuns || isRetry

@@ -82,7 +82,8 @@ export class CommitBatcher {
   }
 
   async #send(parts: readonly Part[], mayMerge = false): Promise<void> {
-    const operations = parts.flatMap(part => part.operations)
+    const operations: Operation[] = []
+    for (const part of parts) for (const operation of part.operations) operations.push(operation)
     const merged = mayMerge && operations.some(hasRanges) ? mergeRanges(operations, this.#groupOf) : undefined
     assert(
       merged === undefined || merged.positions.length === operations.length,

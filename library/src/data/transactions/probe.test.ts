@@ -106,9 +106,7 @@ test('[AP214] a conflict repeats only its own batch, and later calls to that act
     await other.get(Log, 'b').append('other')
     const { cache } = app.wiring.actorCalls
     const latest = cache.latest.bind(cache)
-    vi.spyOn(cache, 'latest').mockImplementation((entry, row) =>
-      row === 'b/logs' ? stale : latest(entry, row),
-    )
+    vi.spyOn(cache, 'latest').mockImplementation(entry => (entry.row === 'b/logs' ? stale : latest(entry)))
     const append = vi.spyOn(Log.definition.on, 'append')
     const commits = vi.spyOn(Store.prototype, 'commitAlone')
     const calls = ['a', 'b', 'c', 'b'].map((key, at) => app.get(Log, key).append(`${key}${at}`))

@@ -21,7 +21,7 @@ import { LogOutput } from '@synod/cluster/node/logging/log-output.ts'
 import { flushStandardError, withStandardError } from '@synod/cluster/node/logging/standard-error.ts'
 import { waitText } from '@synod/cluster/node/status/readiness.ts'
 import { monotonicMs } from '@synod/runtime/host'
-import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
+import { type ActorId, actorOf, address, getOrCreate, nodeId, withCode } from '@synod/runtime/protocol'
 import { type App, Application } from '../../application/application.ts'
 import { startBackgroundWork } from '../../application/build-phase.ts'
 import type { Definitions } from '../../application/definitions.ts'
@@ -194,9 +194,13 @@ export class Member {
     const node = nodeId(config.node)
     const offsetsMs = () => this.#hosted?.running.links().map(({ clock }) => clock?.offsetMs) ?? []
     const wallClock = new WallClock({ monotonicMs, localMs: () => Date.now(), offsetsMs })
+    // Each call asks for the state several times.
+    const replicaIds = new Map<string, ActorId>()
+    const idOf = (group: string): ActorId =>
+      getOrCreate(replicaIds, group, () => actorOf(replicaAddress(node, group)))
     this.#replicas = replicasOf(initialMap, {
       node,
-      state: group => this.#hosted?.running.kernel?.state(actorOf(replicaAddress(node, group))),
+      state: group => this.#hosted?.running.kernel?.state(idOf(group)),
       members: group => this.#hosted?.map().groups[group]?.members ?? [],
       monotonicMs,
       wallMs: () => wallClock.now(),

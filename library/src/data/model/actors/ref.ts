@@ -12,13 +12,21 @@ export function refTo<On extends Methods>(
 ): Ref<On> {
   const ref: Record<string, unknown> = {}
   for (const name of Object.keys(actor.definition.on)) {
-    ref[name] = async (given?: unknown, surplus?: unknown) => {
-      if (surplus !== undefined) rejectOptions(`${actor.type}.${name}`, surplus)
-      // The method runs later. Until then, the caller may change its objects.
-      if (actor.isInternal)
-        return call({ name, args: actor.sharesValues ? given : copyTree(given), origin: actor })
-      const json = captureJson(given, onlyStoresArguments(actor, name))
-      return call({ name, args: json === undefined ? copyOf(given) : json.value, origin: actor }, json?.bytes)
+    // An async function would add a promise and two microtasks to each call.
+    ref[name] = (given?: unknown, surplus?: unknown): Promise<unknown> => {
+      try {
+        if (surplus !== undefined) rejectOptions(`${actor.type}.${name}`, surplus)
+        // The method runs later. Until then, the caller may change its objects.
+        if (actor.isInternal)
+          return call({ name, args: actor.sharesValues ? given : copyTree(given), origin: actor })
+        const json = captureJson(given, onlyStoresArguments(actor, name))
+        return call(
+          { name, args: json === undefined ? copyOf(given) : json.value, origin: actor },
+          json?.bytes,
+        )
+      } catch (error) {
+        return Promise.reject(error)
+      }
     }
   }
   return ref as Ref<On>
