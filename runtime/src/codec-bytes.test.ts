@@ -1,6 +1,13 @@
 /** Known answers for an update of msgpackr. The codec relies on options and hooks that the library does not document. */
 import { expect, test } from 'vitest'
-import { decode, decodeReceived, encodeIfLossless, encodeUnshared, hasDoubtfulText } from './codec.ts'
+import {
+  decode,
+  decodeReceived,
+  decodeUnshared,
+  encodeIfLossless,
+  encodeUnshared,
+  hasDoubtfulText,
+} from './codec.ts'
 
 const knownBytes: readonly (readonly [string, unknown])[] = [
   ['4040a161cc40cb4270000000000000', { value: { value: 'a', version: 64 }, version: 2 ** 40 }],
@@ -43,7 +50,7 @@ test.each([encodeUnshared, encodeIfLossless])('%o writes the known bytes', encod
 
 test('the known bytes are read', () => {
   for (const [hex, value] of [...knownBytes, ...olderBytes])
-    expect(decode(Buffer.from(hex, 'hex'))).toStrictEqual(value)
+    for (const read of [decode, decodeUnshared]) expect(read(Buffer.from(hex, 'hex'))).toStrictEqual(value)
   for (const [hex, value] of knownBytes) expect(decodeReceived(Buffer.from(hex, 'hex'))).toStrictEqual(value)
 })
 

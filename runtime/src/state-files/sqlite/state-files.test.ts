@@ -237,3 +237,15 @@ test('[DF34] adjacent point reads share one block, which is never older than ano
   await committed
   expect(values.map(textOf)).toEqual(['old', undefined, undefined, 'old'])
 })
+
+test('[DF34] a borrowed value equals the copy, and only the copy outlives the block', async () => {
+  const { files, write } = start()
+  const file = files.create('a')
+  const rows: Row[] = [...numbered(100, value), ['large', 'x'.repeat(20_000)]]
+  await write(batchOf(rows))
+  expect(rows.map(([key]) => [key, textOf(file.get(key, true))])).toEqual(rows)
+  expect(file.get('k000001x', true)).toBeUndefined()
+  const [borrowed, copy] = [file.get('k000001', true), file.get('k000001')]
+  file.get('k000099')
+  expect([borrowed?.length, textOf(copy)]).toEqual([0, value])
+})
