@@ -29,7 +29,7 @@ export function* hashing(entries: Iterable<readonly [string, unknown]>): Walk<st
 }
 
 /** FNV-1a over UTF-16 code units. */
-function hashText(text: string, seed: number): number {
+export function hashText(text: string, seed: number): number {
   let hash = seed
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
   return hash

@@ -4,11 +4,10 @@ import type { Json } from '@synod/runtime/protocol'
 import { assert } from '@synod/runtime/protocol'
 import type { IndexLabels } from '../concurrency/ranges.ts'
 import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
-import { Entry, lookUp, tableNamed, valueIn } from '../replicated/store/data.ts'
+import { Entry, lookUp, tableNamed } from '../replicated/store/data.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
-import { type ReadPlan, RowReader } from '../replicated/store/row-reader.ts'
+import { heapSizeIn, type ReadPlan, RowReader } from '../replicated/store/row-reader.ts'
 import { dataOf } from '../replicated/store/store.ts'
-import { heapSizeOf } from '../replicated/store/stored-value.ts'
 import { limits, sizeOf } from './limits.ts'
 import { type Stored, table } from './rows.ts'
 
@@ -90,8 +89,7 @@ export function valueAt(
 export function heapSizeAt(store: ReadonlyStore, name: string): number {
   const data = dataOf(store)
   assert(data !== undefined, 'sizes are read from a live store')
-  const row = lookUp(data, tableNamed(data, 'v'), name)
-  return (row instanceof Entry && row.valueBytes) || heapSizeOf(valueIn(row))
+  return heapSizeIn(lookUp(data, tableNamed(data, 'v'), name))
 }
 
 /** [RM24] The `sizeOf` of a value that has just been read. A row in memory keeps it. */
@@ -107,7 +105,7 @@ export function cachedSizeOf(store: ReadonlyStore, name: string, value: Json, en
 export type ValueReader = RowReader<Stored>
 
 /** [RM24] For the rows of one page, from a live store. */
-export function valueReader(store: ReadonlyStore, plan: ReadPlan): ValueReader {
+export function valueReader(store: ReadonlyStore, plan: ReadPlan = {}): ValueReader {
   const data = dataOf(store)
   assert(data !== undefined, 'pages are read from a live store')
   return new RowReader<Stored>(data, tableNamed(data, 'v'), plan, ({ value }) => sizeOf(value))

@@ -2,9 +2,11 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { decode, encode } from '@synod/runtime/protocol'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { trimCache } from './cache.ts'
+import { tableNamed } from './data.ts'
 import { dirtyBytes } from './file.ts'
+import { RowReader } from './row-reader.ts'
 import { checkpoint, diskStore } from './store.fixture.ts'
 
 test('[RM18] a value is the same before and after its eviction', () => {
@@ -33,7 +35,9 @@ test('[RM18] a value is the same before and after its eviction', () => {
       checkpoint(data)
       expect(data.cache.bytes).toBe(0)
       expect([...writer.scan()]).toEqual([['v/a', before]])
-      expect(writer.get('v/a')).toEqual(before)
+      // The first miss of a name is not copied, and the second is.
+      data.cache.missed = undefined
+      for (let miss = 0; miss < 2; miss++, trimCache(data)) expect(writer.get('v/a')).toEqual(before)
     }),
     { examples: [...changedByCodec, 5n, Buffer.from('a'), Uint8Array.of(1)].map(value => [value]) },
   )
@@ -76,6 +80,18 @@ test('[RM19] stored bytes do not retain their batch', () => {
   expect((writer.get('v/a') as Uint8Array).buffer.byteLength).toBeLessThan(100)
 })
 
+test('[RM19] bytes from the file are copied out of their block', () => {
+  const { data, writer, file } = diskStore()
+  writer.put('v/a', { bytes: Buffer.from('abc') })
+  writer.commit()
+  checkpoint(data)
+  const block = Buffer.from(file.get('dv/a') as Uint8Array)
+  vi.spyOn(file, 'get').mockReturnValue(block)
+  const row = new RowReader(data, tableNamed(data, 'v'), {}, () => 1).get('a')
+  block.fill(0)
+  expect(row).toStrictEqual({ bytes: Buffer.from('abc') })
+})
+
 const list = <Item>(length: number, item: (at: number) => Item) => Array.from({ length }, (_, at) => item(at))
 
 test.each<[string, (row: number) => unknown]>([
@@ -90,7 +106,7 @@ test.each<[string, (row: number) => unknown]>([
     collect()
     return getHeapStatistics().used_heap_size
   }
-  const { data, writer } = diskStore()
+  const { data, writer, reopen, budget } = diskStore()
   const before = usedBytes()
   for (let row = 0; row < 3_000; row++) {
     const batch = encode([`the name of row ${row}`, valueFor(row), 'x'.repeat(5_000)])
@@ -100,4 +116,11 @@ test.each<[string, (row: number) => unknown]>([
   }
   const ratio = (usedBytes() - before) / dirtyBytes(data)
   expect(ratio).toBeLessThan(2)
+
+  checkpoint(data)
+  budget.cacheBytes = 1e9
+  const cold = reopen()
+  const beforeReads = usedBytes()
+  for (let row = 0; row < 1_000; row++) cold.writer.table('v').get(`the name of row ${row}`)
+  expect((usedBytes() - beforeReads) / cold.data.cache.bytes).toBeLessThan(2)
 })

@@ -1,5 +1,6 @@
 import { seededRandom } from '@synod/runtime/simulation'
 import { expect, test, vi } from 'vitest'
+import { checkStore } from './check.ts'
 import { type StoreData, tableNamed } from './data.ts'
 import { freeze, nextBatch, thaw } from './file.ts'
 import { RowReader } from './row-reader.ts'
@@ -8,8 +9,8 @@ import { checkpoint, diskStore, noLimits } from './store.fixture.ts'
 const nameOf = (n: number): string => `${10_000 + n}`
 const lengthOf = (row: string): number => row.length
 
-function readerOf(data: StoreData, limit: number, isAscending = true, measure = lengthOf) {
-  return new RowReader(data, tableNamed(data, 'v'), { limit, isAscending }, measure)
+function readerOf(data: StoreData, isSinglePass = false, measure = lengthOf) {
+  return new RowReader(data, tableNamed(data, 'v'), { isSinglePass }, measure)
 }
 
 function filled(count: number, cacheBytes: number) {
@@ -20,54 +21,78 @@ function filled(count: number, cacheBytes: number) {
   return { ...store, ...store.reopen() }
 }
 
-function fileReadsOf(data: StoreData, from: number, to: number, step = 1): number {
-  const [reader, before] = [readerOf(data, to - from), data.fileReads]
+function fileReadsOf(data: StoreData, from: number, to: number, isSinglePass = false): number {
+  const [reader, before] = [readerOf(data, isSinglePass), data.fileReads]
   let missing = 0
-  for (let n = from; n < to; n += step) if (reader.get(nameOf(n)) === undefined) missing++
+  for (let n = from; n < to; n++) if (reader.get(nameOf(n)) === undefined) missing++
   expect(missing).toBe(0)
   return data.fileReads - before
 }
 
-test('[RM24] a cold page reads each row once, and none when it repeats', () => {
-  const { data } = filled(3_000, 200_000)
-  const fileReadsOfPage = (): number => {
-    const [before, reader] = [data.fileReads, readerOf(data, 25, false)]
-    for (let n = 0; n < 25; n++) reader.get(nameOf(97 * n))
+test('[RM24] a page caches a row at its second miss, and a single pass never does', () => {
+  const { data } = filled(100, 200_000)
+  expect([1, 2, 3].map(() => fileReadsOf(data, 0, 25, true))).toEqual([25, 25, 25])
+  expect([fileReadsOf(data, 0, 25), tableNamed(data, 'v').rows.size]).toEqual([25, 0])
+  expect([fileReadsOf(data, 0, 25), fileReadsOf(data, 0, 25)]).toEqual([25, 0])
+})
+
+test('[RM24] rows that are read once leave the others in the cache', () => {
+  const { data, writer } = filled(10_000, 1_000_000)
+  for (let round = 0; round < 4; round++) fileReadsOf(data, 0, 100)
+  fileReadsOf(data, 100, 5_000)
+  for (let n = 5_000; n < 10_000; n++) writer.get(`v/${nameOf(n)}`)
+  expect(fileReadsOf(data, 0, 100)).toBe(0)
+  expect(data.cache.entries.length).toBeLessThan(100 + 1_024 + 300)
+})
+
+test('[RM24] the first miss of a call is cached briefly, and the second one stays', () => {
+  const { data, writer } = filled(4_000, 10_000_000)
+  const readsOf = (from: number, to = from + 1): number => {
+    const before = data.fileReads
+    for (let n = from; n < to; n++) writer.get(`v/${nameOf(n)}`)
     return data.fileReads - before
   }
-  expect([fileReadsOfPage(), fileReadsOfPage()]).toEqual([25, 0])
+  const absent = 5_000
+  expect([readsOf(absent), readsOf(0, 1_000), readsOf(0, 1_000)]).toEqual([1, 1_000, 0])
+  readsOf(1_000, 1_100)
+  expect(readsOf(0)).toBe(1)
+  readsOf(1_100, 4_000)
+  expect([readsOf(0), readsOf(absent)]).toEqual([0, 0])
 })
 
-test('[RM24] a long page reads ahead, and leaves the rows of calls in the cache', () => {
-  const { data } = filled(3_000, 200_000)
-  fileReadsOf(data, 2_500, 3_000)
-  fileReadsOf(data, 0, 100)
-  fileReadsOf(data, 0, 100)
-  expect(fileReadsOf(data, 100, 2_500)).toBeLessThan(130)
-  expect(fileReadsOf(data, 0, 100)).toBe(0)
+test('[RM24] a cycle over as many rows as fit ends up in the cache', () => {
+  const { data } = filled(40_000, 20_000_000)
+  for (let round = 0; round < 10; round++) fileReadsOf(data, 0, 40_000)
+  expect(fileReadsOf(data, 0, 40_000)).toBeLessThan(400)
 })
 
-test('[RM24] a long page is cached if the cache has capacity, or if it repeats', () => {
-  const { data } = filled(3_000, 300_000)
-  fileReadsOf(data, 0, 400)
-  expect(fileReadsOf(data, 0, 400)).toBe(0)
-  for (let n = 1_000; n < 3_000; n += 200) fileReadsOf(data, n, n + 200)
-  for (let round = 0; round < 400; round++) fileReadsOf(data, 500, 800)
-  expect(fileReadsOf(data, 500, 800)).toBe(0)
+test('[RM19] an entry that leaves the cache leaves probation too', () => {
+  const { data, writer } = filled(100, 2_000)
+  for (let n = 0; n < 100; n++) writer.get(`v/${nameOf(n)}`)
+  writer.put(`v/${nameOf(99)}`, 'changed')
+  expect(new Set(data.cache.probation.filter(Boolean))).toEqual(new Set(data.cache.entries))
 })
 
-test('[RM24] reading ahead stops if the wanted rows are sparse', () => {
-  const { data, file } = filled(3_000, 0)
-  const page = vi.spyOn(file, 'page')
-  fileReadsOf(data, 0, 3_000, 20)
-  expect(page).toHaveBeenCalledTimes(1)
+test('[RM24] a row has the same heap size in the file, on probation and in the cache', () => {
+  const { data, writer } = filled(1, 10_000)
+  const heapSize = (): number => {
+    const reader = readerOf(data, true)
+    reader.get(nameOf(0))
+    return reader.heapSize()
+  }
+  expect(heapSize()).toBe(256)
+  writer.get(`v/${nameOf(0)}`)
+  expect(heapSize()).toBe(256)
+  writer.put(`v/${nameOf(0)}`, 'x'.repeat(100))
+  expect(heapSize()).toBe(156)
 })
 
 test('[RM24] a cached row is measured once for each of its values', () => {
   const { data, writer } = filled(1, 10_000)
+  writer.get(`v/${nameOf(0)}`)
   const measure = vi.fn(lengthOf)
   const sizeOfRow = (): number => {
-    const reader = readerOf(data, 1, false, measure)
+    const reader = readerOf(data, false, measure)
     reader.get(nameOf(0))
     return reader.size
   }
@@ -78,15 +103,15 @@ test('[RM24] a cached row is measured once for each of its values', () => {
   expect(measure).toHaveBeenCalledTimes(2)
 })
 
-test.each([0, 5_000, 50_000])(
-  '[RM24] pages match a model across writes and checkpoints (%i bytes)',
+test.each([0, 5_000, 50_000, 5_000_000])(
+  '[RM24] pages and calls match a model across writes and checkpoints (%i bytes)',
   bytes => {
     const random = seededRandom(bytes + 1)
-    const { data, file, writer } = diskStore(bytes)
-    const model = new Map<string, string>()
+    const { data, file, writer } = filled(4_000, bytes)
+    const model = new Map(Array.from({ length: 4_000 }, (_, n) => [nameOf(n), 'x'.repeat(200)]))
     for (let round = 0; round < 60; round++) {
       for (let writes = random.pick([1, 200]); writes > 0; writes--) {
-        const [name, value] = [nameOf(random.integer(0, 600)), 'x'.repeat(random.integer(1, 99))]
+        const [name, value] = [nameOf(random.integer(0, 4_100)), 'x'.repeat(random.integer(1, 99))]
         if (random.chance(0.3) && model.delete(name)) writer.delete(`v/${name}`)
         else writer.put(`v/${name}`, model.set(name, value).get(name))
       }
@@ -96,12 +121,16 @@ test.each([0, 5_000, 50_000])(
         freeze(data, {})
         file.writeSync(nextBatch(data, noLimits) as never)
       }
-      const reader = readerOf(data, 1_000, random.chance(0.8))
+      const called = Array.from({ length: 100 }, () => nameOf(random.integer(0, 4_100)))
+      expect(called.map(name => writer.get(`v/${name}`))).toEqual(called.map(name => model.get(name)))
+      const reader = readerOf(data, random.chance(0.7))
       const names = []
-      for (let n = 0; n < 620; n += random.pick([-2, 0, 1, 1, 2, 9])) names.push(nameOf(n))
+      for (let n = random.integer(0, 4_000); names.length < 200; n += random.pick([-2, 0, 1, 1, 2, 9]))
+        names.push(nameOf(n))
       expect(names.map(name => reader.get(name) && [reader.get(name), reader.size])).toEqual(
         names.map(name => model.get(name) && [model.get(name), model.get(name)?.length]),
       )
+      checkStore(data)
     }
   },
 )

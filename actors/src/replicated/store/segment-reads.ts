@@ -1,4 +1,5 @@
 /** [IX8] Reads, counts and skips the entries of an index through its segments, and fills in those that it needs. */
+import { missesAgain } from './cache.ts'
 import type { StoreData } from './data.ts'
 import { scanNames } from './scan.ts'
 import {
@@ -32,8 +33,8 @@ export const skipLimits = { unitsPerStep: 3_000, unitsPerRead: 50, charactersPer
 /** Reading a longer segment for a few of its entries would cost more than the cache saves. */
 const maxCachedSpan = 512
 
-/** [IX10] A read of up to `lookupEntries` is a lookup, as in a unique check. */
-const admission = { lookupEntries: 2, period: 32 } as const
+/** [IX10] One in so many reads creates a segment although it does not repeat. */
+const admissionPeriod = 32
 
 /**
  * The entries of a range. The index must not change during the iteration. `limit` is the number that the caller expects to
@@ -51,7 +52,7 @@ export function* cachedNames(
     let at = segmentAt(segments, start, reverse)
     const { count, names: cached } = segments.all[at] as Segment
     if (cached === undefined) {
-      const size = sizeToCache(store, segments, limit)
+      const size = sizeToCache(store, segments, start, limit)
       if (size === 0) {
         const expectedRows = limit !== undefined && limit >= 1 && limit <= segments.span ? limit : undefined
         return yield* scanNames(store, store.local, { from, to, reverse, expectedRows })
@@ -67,14 +68,19 @@ export function* cachedNames(
 }
 
 /** [IX10] The number of entries of a new segment for a read that has missed, or 0 if the read bypasses the segments. */
-function sizeToCache({ cache }: StoreData, segments: Segments, limit: number | undefined): number {
+function sizeToCache(
+  { cache }: StoreData,
+  segments: Segments,
+  start: string,
+  limit: number | undefined,
+): number {
   const { span } = segments
   if (span > maxCachedSpan) return 0
   if (limit === undefined || hasSpareCapacity(cache)) return span
   // The limit may come from a client.
   if (!Number.isInteger(limit) || limit < 1) return 0
-  const isPage = limit > admission.lookupEntries && limit <= span
-  return isPage || ++segments.misses % admission.period === 0 ? Math.min(span, limit + 1) : 0
+  const repeats = limit <= span && missesAgain(cache, start)
+  return repeats || ++segments.misses % admissionPeriod === 0 ? Math.min(span, limit + 1) : 0
 }
 
 /**

@@ -154,16 +154,29 @@ test('[IX10] a lookup in a large index reads only its value, and is cached if it
   expect(entriesRead(value, 2)).toBe(1)
   expect(entriesRead({ from: '1009000x\0', to: '1009000x\x01' }, 2)).toBe(0)
   expect(data.cache.segmentBytes).toBe(segmentBytes)
-  for (let n = 0; n < 32; n++) entriesRead(value, 2)
+  expect(entriesRead(value, 2)).toBeGreaterThan(0)
   expect(entriesRead(value, 2)).toBe(0)
 })
 
-test.each([false, true])('[IX10] a page of a large index caches only its entries (reverse: %s)', reverse => {
-  const { entriesRead } = crowdedIndex()
-  const range = { from: '1007000', to: '1008000', reverse }
-  expect(entriesRead(range, 25)).toBe(27)
-  expect(entriesRead(range, 25)).toBe(0)
+test('[IX10] lookups of ascending values end up in a segment', () => {
+  const { data, entriesRead } = crowdedIndex()
+  const lookUp = (n: number) => entriesRead({ from: `1009000x${n}\0`, to: `1009000x${n}\x01` }, 1)
+  for (let n = 0; n < 32; n++) lookUp(n)
+  const { fileReads } = data
+  lookUp(32)
+  expect(data.fileReads).toBe(fileReads)
 })
+
+test.each([false, true])(
+  '[IX10] a repeated page of a large index caches its entries (reverse: %s)',
+  reverse => {
+    const { entriesRead } = crowdedIndex()
+    const range = { from: '1007000', to: '1008000', reverse }
+    expect(entriesRead(range, 25)).toBe(25)
+    expect(entriesRead(range, 25)).toBe(27)
+    expect(entriesRead(range, 25)).toBe(0)
+  },
+)
 
 test.each([1, 2, 3])('[IX12] a pinned scan returns the entries of its start (seed %i)', seed => {
   Object.assign(segmentLimits, { span: 4 })

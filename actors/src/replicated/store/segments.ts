@@ -29,7 +29,7 @@ export interface Segments {
   /** The estimated heap size of the segments without their names. */
   fenceBytes: number
   nameBytes: number
-  /** [IX10] The reads that would gain little from a segment, and have found none. */
+  /** [IX10] The reads that have found no segment, and do not repeat. */
   misses: number
 }
 

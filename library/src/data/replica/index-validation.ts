@@ -112,11 +112,7 @@ export class IndexValidation {
     const { changeStream, environment } = this.#ports
     const { actorsPerStep, bytesPerStep, stepMs } = validationLimits
     assert(changeStream.store !== undefined, 'an index is checked while its replica has a store')
-    const reader = valueReader(changeStream.store, {
-      limit: actorsPerStep,
-      isAscending: true,
-      isSinglePass: true,
-    })
+    const reader = valueReader(changeStream.store, { isSinglePass: true })
     const endMs = environment.nowMs() + stepMs
     const batch = new Map<string, unknown>()
     let [actors, bytes, batchBytes] = [0, 0, 0]

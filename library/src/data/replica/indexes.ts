@@ -386,7 +386,7 @@ export class Indexes {
         const listed = rest.withCounters
           ? this.#keysWithCounters(type, rest)
           : cachedKeysUnder(keys, prefix, rest, rest.limit)
-        return this.#rowsAt(type, listed, key => key, rest, !rest.reverse)
+        return this.#rowsAt(type, listed, key => key, rest)
       }
       const entries = mapped(this.#changeStream.rows(range.prefix, range.after), ({ row, kept }) => ({
         row,
@@ -410,7 +410,7 @@ export class Indexes {
       const positions = mergesUnknown
         ? positionsWithUnknown(index, exact, rest)
         : index.cachedScan(rest, rest.limit)
-      return this.#rowsAt(actor.type, positions, keyAt, rest, false)
+      return this.#rowsAt(actor.type, positions, keyAt, rest)
     })
     const spec = seek.skip?.fold
     const size = start?.rest === undefined ? start?.skipped : undefined
@@ -470,17 +470,18 @@ export class Indexes {
     positions: Keys,
     keyIn: (position: string) => string,
     { limit, maxBytes }: Seek,
-    isAscending: boolean,
   ): ReturnType<typeof firstRows<Entry>> {
     const { store } = this.#changeStream
     assert(store !== undefined, 'rows are read within `whenReady`')
-    const reader = valueReader(store, { limit, isAscending })
+    const reader = valueReader(store)
     const entries = mapped(positions, position => {
       const { row, kept } = this.#changeStream.read(rowKey(type, keyIn(position)), reader)
       return { row, kept, position }
     })
     // `firstRows` measures each row before it takes the next one.
-    return firstRows(entries, limit, maxBytes, ({ kept }) => readBytesOf(kept, kept && reader.size))
+    return firstRows(entries, limit, maxBytes, ({ kept }) =>
+      readBytesOf(kept, kept && reader.size, reader.heapSize),
+    )
   }
 
   #index(actor: Actor, name: string): IndexReader {

@@ -80,8 +80,12 @@ const heapWeight = maxPageBytes / (oldLimitBytes() / 4)
 const unmeasuredBytes = maxPageBytes / 10_000 / 25 / heapWeight
 
 /** [OQ70] What a row counts towards the limits of a read: the size of its JSON, or more if the heap is too small for its objects. */
-export function readBytesOf(row: unknown, size: number = sizeOf((row ?? null) as Json)): number {
-  return size <= unmeasuredBytes ? size : Math.max(size, heapWeight * heapSizeOf(row))
+export function readBytesOf(
+  row: unknown,
+  size: number = sizeOf((row ?? null) as Json),
+  heapSize: (row: unknown) => number = heapSizeOf,
+): number {
+  return size <= unmeasuredBytes ? size : Math.max(size, heapWeight * heapSize(row))
 }
 
 export function contains({ from, to }: Interval, position: string): boolean {
