@@ -82,7 +82,8 @@ export function onKeysRead(
   if (ask.claim !== undefined) heardBy(context, call, from)
   else if (message.ageMs === undefined) answered(context, call, from)
   ask.staleness &&= withPart(ask.staleness, message)
-  if (ask.keys.length > 1) ask.room -= sizeOfValues(message.values)
+  // A group limits its own response, so only the sum of several needs a check.
+  if (ask.keys.length > call.work.positions.length) ask.room -= sizeOfValues(message.values)
   if (message.values.length < call.work.positions.length || ask.room < 0) {
     const detail = `the ${ask.keys.length} values are larger than ${mebibytes(limits.resultBytes)}: read fewer at once`
     endRead(context, ask, 'refused', detail, 'tooLarge')
