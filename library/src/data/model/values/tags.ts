@@ -61,7 +61,7 @@ export function tag(value: unknown): Json {
  */
 export function untag(json: unknown, subject?: string): unknown {
   if (typeof json !== 'object' || json === null) return json
-  if (Array.isArray(json)) return json.map(part => untag(part, subject))
+  if (Array.isArray(json)) return untagItems(json, subject)
   // Spread syntax keeps the layout of the object.
   let copy: Fields | undefined
   for (const name in json) {
@@ -74,6 +74,11 @@ export function untag(json: unknown, subject?: string): unknown {
     copy[name] = untag(part, subject)
   }
   return copy ?? { ...json }
+}
+
+/** A closure in `untag` itself would make each of its calls allocate a context. */
+function untagItems(items: readonly unknown[], subject: string | undefined): unknown[] {
+  return items.map(item => untag(item, subject))
 }
 
 /** The most common tag needs none of the arrays of `untagSpecial`. */
@@ -135,11 +140,20 @@ const storedDate =
 function storedTime(text: string): number | undefined {
   if (!storedDate.test(text)) return undefined
   const year = 100 * twoDigits(text, 0) + twoDigits(text, 2)
-  const [month, day] = [twoDigits(text, 5) - 1, twoDigits(text, 8)]
-  const dayMs = Date.UTC(year, month, day)
-  if (day > 28 && dayMs >= Date.UTC(year, month + 1)) return undefined
+  const month = twoDigits(text, 5) - 1
+  const days = daysBefore(year, month) + twoDigits(text, 8) - 1
+  if (days >= daysBefore(year, month + 1)) return undefined
   const seconds = 60 * (60 * twoDigits(text, 11) + twoDigits(text, 14)) + twoDigits(text, 17)
-  return dayMs + 1_000 * seconds + 10 * twoDigits(text, 20) + text.charCodeAt(22) - 48
+  return 1_000 * (86_400 * days + seconds) + 10 * twoDigits(text, 20) + text.charCodeAt(22) - 48
+}
+
+/** From 1970 to the start of a month, where January is 0. `Date.UTC` would cost a call into the runtime. */
+function daysBefore(year: number, month: number): number {
+  // In years that start in March, the leap day comes last, and every five months have 153 days.
+  const years = month < 2 ? year - 1 : year
+  const months = month < 2 ? month + 10 : month - 2
+  const leapDays = (years >> 2) - ((years / 100) | 0) + ((years / 400) | 0)
+  return 365 * years + leapDays + (((153 * months + 2) / 5) | 0) - 719_468
 }
 
 function twoDigits(text: string, at: number): number {
