@@ -120,6 +120,8 @@ test.each<[string, (row: number) => unknown]>([
   checkpoint(data)
   budget.cacheBytes = 1e9
   const cold = reopen()
+  // A full cache does not copy these rows.
+  cold.data.cache.segmentBytes = 0.9e9
   const beforeReads = usedBytes()
   for (let row = 0; row < 1_000; row++) cold.writer.table('v').get(`the name of row ${row}`)
   expect((usedBytes() - beforeReads) / cold.data.cache.bytes).toBeLessThan(2)

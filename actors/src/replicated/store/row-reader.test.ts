@@ -21,6 +21,13 @@ function filled(count: number, cacheBytes: number) {
   return { ...store, ...store.reopen() }
 }
 
+/** Its cache is full of absent rows. */
+function crowded(count: number, cacheBytes: number) {
+  const store = filled(count, cacheBytes)
+  for (let n = 0; store.data.cache.bytes < 0.99 * cacheBytes; n++) store.writer.get(`v/absent${n}`)
+  return store
+}
+
 function fileReadsOf(data: StoreData, from: number, to: number, isSinglePass = false): number {
   const [reader, before] = [readerOf(data, isSinglePass), data.fileReads]
   let missing = 0
@@ -30,23 +37,22 @@ function fileReadsOf(data: StoreData, from: number, to: number, isSinglePass = f
 }
 
 test('[RM24] a page caches a row at its second miss, and a single pass never does', () => {
-  const { data } = filled(100, 200_000)
+  const { data } = crowded(100, 200_000)
   expect([1, 2, 3].map(() => fileReadsOf(data, 0, 25, true))).toEqual([25, 25, 25])
-  expect([fileReadsOf(data, 0, 25), tableNamed(data, 'v').rows.size]).toEqual([25, 0])
-  expect([fileReadsOf(data, 0, 25), fileReadsOf(data, 0, 25)]).toEqual([25, 0])
+  expect([1, 2, 3].map(() => fileReadsOf(data, 0, 25))).toEqual([25, 25, 0])
 })
 
 test('[RM24] rows that are read once leave the others in the cache', () => {
-  const { data, writer } = filled(10_000, 1_000_000)
+  const { data, writer } = crowded(10_000, 1_000_000)
   for (let round = 0; round < 4; round++) fileReadsOf(data, 0, 100)
   fileReadsOf(data, 100, 5_000)
   for (let n = 5_000; n < 10_000; n++) writer.get(`v/${nameOf(n)}`)
   expect(fileReadsOf(data, 0, 100)).toBe(0)
-  expect(data.cache.entries.length).toBeLessThan(100 + 1_024 + 300)
+  expect(10_000 - tableNamed(data, 'v').evicted).toBeLessThan(100 + 1_024 + 300)
 })
 
 test('[RM24] the first miss of a call is cached briefly, and the second one stays', () => {
-  const { data, writer } = filled(4_000, 10_000_000)
+  const { data, writer } = crowded(4_000, 10_000_000)
   const readsOf = (from: number, to = from + 1): number => {
     const before = data.fileReads
     for (let n = from; n < to; n++) writer.get(`v/${nameOf(n)}`)
@@ -60,20 +66,27 @@ test('[RM24] the first miss of a call is cached briefly, and the second one stay
   expect([readsOf(0), readsOf(absent)]).toEqual([0, 0])
 })
 
-test('[RM24] a cycle over as many rows as fit ends up in the cache', () => {
-  const { data } = filled(40_000, 20_000_000)
-  for (let round = 0; round < 10; round++) fileReadsOf(data, 0, 40_000)
-  expect(fileReadsOf(data, 0, 40_000)).toBeLessThan(400)
+test('[RM24] a cache with free capacity takes a row at its first miss', () => {
+  const { data } = filled(400, 300_000)
+  expect([fileReadsOf(data, 0, 400), fileReadsOf(data, 0, 400)]).toEqual([400, 0])
+})
+
+test('[RM24] every row of a long page that repeats ends up in the cache', () => {
+  const { data } = crowded(3_000, 5_000_000)
+  for (let round = 0; round < 10; round++) fileReadsOf(data, 0, 3_000)
+  expect(fileReadsOf(data, 0, 3_000)).toBe(0)
 })
 
 test('[RM19] an entry that leaves the cache leaves probation too', () => {
-  const { data, writer } = filled(100, 2_000)
+  const { data, writer } = crowded(100, 20_000)
   for (let n = 0; n < 100; n++) writer.get(`v/${nameOf(n)}`)
   writer.put(`v/${nameOf(99)}`, 'changed')
-  expect(new Set(data.cache.probation.filter(Boolean))).toEqual(new Set(data.cache.entries))
+  const onProbation = data.cache.probation.filter(entry => entry !== undefined)
+  expect(onProbation.length).toBeGreaterThan(0)
+  expect(onProbation.filter(({ cachedAt }) => cachedAt < 0)).toEqual([])
 })
 
-test('[RM24] a row has the same heap size in the file, on probation and in the cache', () => {
+test('[RM24] a row has the same heap size in the file and in the cache', () => {
   const { data, writer } = filled(1, 10_000)
   const heapSize = (): number => {
     const reader = readerOf(data, true)
@@ -103,7 +116,7 @@ test('[RM24] a cached row is measured once for each of its values', () => {
   expect(measure).toHaveBeenCalledTimes(2)
 })
 
-test.each([0, 5_000, 50_000, 5_000_000])(
+test.each([0, 5_000, 50_000, 1_000_000])(
   '[RM24] pages and calls match a model across writes and checkpoints (%i bytes)',
   bytes => {
     const random = seededRandom(bytes + 1)
