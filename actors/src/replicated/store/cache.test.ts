@@ -65,7 +65,8 @@ test('[RM19] the cache keeps a hot row within its budget, and scans bypass it', 
     hotReads += data.fileReads
     expect(data.cache.bytes).toBeLessThanOrEqual(20_000)
   }
-  expect(hotReads).toBe(0)
+  // It is read again when its probation ends, and then stays (RM24).
+  expect(hotReads).toBe(1)
   const cached = data.cache.entries.map(({ name }) => name)
   expect([...writer.scan()]).toHaveLength(500)
   expect(data.cache.entries.map(({ name }) => name)).toEqual(cached)

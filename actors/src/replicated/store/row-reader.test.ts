@@ -48,7 +48,7 @@ test('[RM24] rows that are read once leave the others in the cache', () => {
   fileReadsOf(data, 100, 5_000)
   for (let n = 5_000; n < 10_000; n++) writer.get(`v/${nameOf(n)}`)
   expect(fileReadsOf(data, 0, 100)).toBe(0)
-  expect(10_000 - tableNamed(data, 'v').evicted).toBeLessThan(100 + 1_024 + 300)
+  expect(10_000 - tableNamed(data, 'v').evicted).toBeLessThan(100 + 256 + 300)
 })
 
 test('[RM24] the first miss of a call is cached briefly, and the second one stays', () => {
@@ -59,10 +59,10 @@ test('[RM24] the first miss of a call is cached briefly, and the second one stay
     return data.fileReads - before
   }
   const absent = 5_000
-  expect([readsOf(absent), readsOf(0, 1_000), readsOf(0, 1_000)]).toEqual([1, 1_000, 0])
-  readsOf(1_000, 1_100)
+  expect([readsOf(absent), readsOf(0, 250), readsOf(0, 250)]).toEqual([1, 250, 0])
+  readsOf(250, 300)
   expect(readsOf(0)).toBe(1)
-  readsOf(1_100, 4_000)
+  readsOf(300, 4_000)
   expect([readsOf(0), readsOf(absent)]).toEqual([0, 0])
 })
 
