@@ -582,6 +582,31 @@ test('[SC14] a step replaces a field that older code declares beside its optiona
   expect(await outcomeOf({}, release(state), release(state, { migrations }))).toEqual({ size: 0 })
 })
 
+describe('[SC14] a step does not replace a result that other code has stored', () => {
+  const run = ({ credit }: { credit: number }) => ({ balance: credit })
+  const rename = { from: ['credit'], to: ['balance'], defaults: { credit: 0 }, run }
+  const empty = { from: [], to: [] }
+
+  test('if only a client has had the version of the row', () =>
+    deploy({ actors: [] }, async ({ members: [app], connect }) => {
+      await start(app, release({ credit: 0 }))
+      const client = connect({ actors: [] })
+      const type = await start(client, release({ balance: 0 }, { migrations: { 2: empty } }))
+      await client.get(type, 'a').create({ balance: 500 })
+      const next = release({ balance: 0 }, { migrations: { 2: empty, 3: rename } })
+      await expect(start(app, next)).rejects.toThrow('balance instead of credit')
+    }))
+
+  test('if a later member has declared both fields', () =>
+    deploy({ actors: [] }, async ({ members: [app] }) => {
+      await start(app, release({ credit: 0 }))
+      await app.get(await start(app, release({ balance: 0 })), 'a').create({ balance: 500 })
+      await start(app, release({ credit: 0, balance: 0 }))
+      const next = release({ balance: 0 }, { migrations: { 2: rename } })
+      await expect(start(app, next)).rejects.toThrow('balance instead of credit')
+    }))
+})
+
 test('[SC10] a client can correct its step before a row has that version', () =>
   deploy({ actors: [] }, async ({ members: [app], connect }) => {
     const first = await start(app, release({ total: 0 }))

@@ -258,14 +258,11 @@ function requireInput(actor: Actor, key: string, row: Row, state: State, { from,
   const has = (name: string): boolean => Object.hasOwn(state, name)
   const stored = from.some(has) ? undefined : to.find(has)
   if (from[0] === undefined || stored === undefined) return
-  // Code that declares both has stored no result, and merely lacks an optional or added input.
-  const { shapes } =
+  // Code that declares both has stored no result, and merely lacks an optional or added input. A pair shows that other code wrote the row.
+  const { shapes = {} } =
     actor.earlierDefaults?.history?.starts.find(({ version }) => version === (row.form ?? 1)) ?? {}
-  if (
-    shapes === undefined ||
-    (Object.hasOwn(shapes, stored) && from.some(name => Object.hasOwn(shapes, name)))
-  )
-    return
+  const declaresBoth = Object.hasOwn(shapes, stored) && from.some(name => Object.hasOwn(shapes, name))
+  if (declaresBoth && !row.pairs?.some(([added]) => added === stored)) return
   throw renameError(actor, actorIn(key)?.key ?? '', [from[0], stored], false)
 }
 
