@@ -14,10 +14,10 @@ type Fields = Record<string, unknown>
 /** Within the braces of its tag. */
 const dateTagBytes = 35
 
-/** The tests of the class spare plain objects a call into C++. An object of another realm passes them. */
+/** The first test spares other objects a call into C++. `instanceof` would miss the dates of another realm, or of a mocked clock. */
 export function isDate(value: unknown): value is Date {
   if (typeof value !== 'object' || value === null) return false
-  return (value instanceof Date || !(value instanceof Object)) && types.isDate(value)
+  return (value as Partial<Date>).getTime !== undefined && types.isDate(value)
 }
 
 /** Returned in place of a copy. Each enclosing array or object adds its step to the path. */
