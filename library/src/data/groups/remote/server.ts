@@ -58,7 +58,7 @@ interface ServerState {
 const chunkBytes = 1 << 20
 /** [CN31] Enough for a chunk at 1 Mbit/s. */
 export const maxChunkMs = 15_000
-/** [OQ74] Responses that wait for the request for their next chunk. A single one may exceed `bytes`. */
+/** [OQ74] Responses that wait for the request for their next chunk. The largest does not count towards `bytes`. */
 const pendingLimits = { responses: 100, bytes: oldLimitBytes() / 8, waitMs: maxChunkMs } as const
 
 const server: ActorType<ServerState, ServerRequest | QueryCompletion, OnQuery> = {
@@ -102,8 +102,9 @@ function rowBytesOf(items: readonly unknown[]): number {
 
 function hasRoom(pending: ServerState['pending'], { bytes }: PendingResponse): boolean {
   if (pending.size >= pendingLimits.responses) return false
-  const heldBytes = [...pending.values()].reduce((sum, response) => sum + response.bytes, 0)
-  return bytes === 0 || heldBytes === 0 || heldBytes + bytes <= pendingLimits.bytes
+  const sizes = [bytes, ...Array.from(pending.values(), response => response.bytes)]
+  // Otherwise a large response that its caller has abandoned would block all others until it expires.
+  return sizes.reduce((sum, size) => sum + size) - Math.max(...sizes) <= pendingLimits.bytes
 }
 
 function endOfChunk(items: readonly unknown[], from: number): number {
