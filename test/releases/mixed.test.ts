@@ -123,8 +123,10 @@ describe('an upgrade', () => {
     const forAdmins = ['status', 'links', 'groups', 'map', 'log/kv.0'].map(name => `/admin/${name}`)
     for (const path of [...forClients, ...forAdmins]) {
       const fields = async (id: string) => fieldsOf(await nodes.admin(new URL(path, nodes.url(id))))
+      // `/` needs no token, so it now tells no more than `/readyz`.
+      const isKept = (field: string) => !field.startsWith('.paths./.get.')
       // Some appear when a node has measured them.
-      await expect.poll(async () => missing(await fields(old), await fields('n1'))).toEqual([])
+      await expect.poll(async () => missing(await fields(old), await fields('n1')).filter(isKept)).toEqual([])
     }
     const metrics = async (id: string) =>
       new Set((await (await asOwner(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
