@@ -121,13 +121,17 @@ describe('an upgrade', () => {
     await asOwner(`${nodes.url(0)}/kv/kv/a`, { method: 'PUT', body: '1' })
     const forClients = ['/healthz', '/readyz', '/kv/kv/a', '/kv/kv', '/openapi.json']
     const forAdmins = ['status', 'links', 'groups', 'map', 'log/kv.0'].map(name => `/admin/${name}`)
-    for (const path of [...forClients, ...forAdmins]) {
-      const fields = async (id: string) => fieldsOf(await nodes.admin(new URL(path, nodes.url(id))))
-      // `/` needs no token, so it now tells no more than `/readyz`.
-      const isKept = (field: string) => !field.startsWith('.paths./.get.')
-      // Some appear when a node has measured them.
-      await expect.poll(async () => missing(await fields(old), await fields('n1')).filter(isKept)).toEqual([])
+    const responses = [...forClients, ...forAdmins]
+    const fields = async (id: string) => {
+      const bodies = await Promise.all(responses.map(path => nodes.admin(new URL(path, nodes.url(id)))))
+      return fieldsOf(Object.fromEntries(responses.map((path, at) => [path, bodies[at]])))
     }
+    // The changelog lists these.
+    const isRemoved = (field: string) => field.includes('.paths./.get.') || field.endsWith('.disk.sweepBytes')
+    // Some appear when a node has measured them.
+    await expect
+      .poll(async () => missing(await fields(old), await fields('n1')).filter(field => !isRemoved(field)))
+      .toEqual([])
     const metrics = async (id: string) =>
       new Set((await (await asOwner(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
     expect(missing(await metrics(old), await metrics('n1'))).toEqual([])
