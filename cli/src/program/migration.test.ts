@@ -44,12 +44,15 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   expect(await run('check', '--ignore', 'state,duplicate')).toMatchObject({ code: 0 })
   for (const mistake of [['--ignore', 'duplicates'], ['usres']])
     expect(await run('check', ...mistake)).toMatchObject({ code: 2 })
+  expect(await dump(app)).toEqual(before)
   expect(await run('migrate')).toMatchObject({
     code: 1,
     err: expect.stringMatching(/also after a rollback.*member n1 defines users with version 1 .*--force/s),
   })
   expect(await runWith(reader, 'app', 'migrate', '--force', ...module)).toMatchObject({ code: 2 })
-  expect(await dump(app)).toEqual(before)
+  // Like any client, `migrate` has recorded its definition when it connected (SC10, SC16).
+  const withoutRecord = (rows: typeof before) => rows.filter(({ key }) => key !== '/~versions/users')
+  expect(withoutRecord(await dump(app))).toEqual(withoutRecord(before))
 
   app.wiring.define([User])
   await app.wiring.checkInitialStates(() => undefined)
