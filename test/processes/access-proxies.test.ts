@@ -25,7 +25,8 @@ const ports = new Map<string, Readonly<Record<Way, number>>>()
 const servers = [0, 1, 2, 3, 4, 5, 6]
 
 beforeAll(async () => {
-  const [nginx, haproxy] = await Promise.all([ensureServer('nginx'), ensureServer('haproxy')])
+  // One at a time, because apt locks its lists.
+  const [nginx, haproxy] = [await ensureServer('nginx'), await ensureServer('haproxy')]
   for (const version of versions) {
     const straight = await freeBasePort()
     const execPath = version === process.versions.node ? process.execPath : await ensureNode(version)

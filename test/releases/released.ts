@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { cachedFolder } from '../build/cached-folder.ts'
 import { root } from '../processes/cluster.fixture.ts'
@@ -90,8 +90,10 @@ export async function installationOf(commit: string): Promise<string> {
     const install = ['install', '--prefer-offline', '--frozen-lockfile', '--prod', '--ignore-scripts']
     await run(join(root, 'node_modules', '.bin', 'pnpm'), install, { cwd: draft })
     // The examples import this development dependency.
-    if (existsSync(join(draft, 'cluster/src/app/package.json')))
-      symlinkSync('../src/app', join(draft, 'cluster/node_modules/synod'))
+    const library = libraryFolderIn(draft)
+    const modules = join(draft, existsSync(join(draft, 'library')) ? 'library' : 'cluster', 'node_modules')
+    if (existsSync(join(library, 'package.json')))
+      symlinkSync(relative(modules, library), join(modules, 'synod'))
   })
   return folder
 }
