@@ -1,8 +1,6 @@
 /** Random transactions with queries, under faults and beside other code. `queries-random.test.ts` runs one seed in the CI suite. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { Draft } from '../model/actors/draft.ts'
-import { positionsIn } from '../model/indexes/index-values.ts'
-import { indexIds, labelsOf } from '../model/indexes/labels.ts'
+import { EntryChanges } from '../model/indexes/entry-changes.ts'
 import { through } from '../replica/seek.ts'
 import { OwnWrites } from './own-writes.ts'
 import { runQueries, type Scenario } from './query-workload.fixture.ts'
@@ -32,17 +30,9 @@ test.each(scenarios)(
 
 const bugs: Record<string, () => unknown> = {
   'labels omit the removed entries'() {
-    const { operations } = Draft.prototype
-    // The labels that an operation already has take precedence.
-    vi.spyOn(Draft.prototype, 'operations').mockImplementation(function (this: Draft) {
-      const { actor, key, rowKey, row } = this
-      const current = [...indexIds(actor).keys()]
-        .flatMap(name => positionsIn(actor, name, { row: rowKey, kept: row }) ?? [])
-        .concat(row === undefined ? [] : key)
-      const indexLabels = labelsOf(this).filter(label => typeof label === 'number' || current.includes(label))
-      return operations
-        .call(this)
-        .map(one => (one.op === 'put' || one.op === 'delete' ? { ...one, indexLabels } : one))
+    const { to } = EntryChanges.prototype
+    vi.spyOn(EntryChanges.prototype, 'to').mockImplementation(function (this: EntryChanges, row) {
+      return to.call(this, row).map(change => ({ ...change, removed: [] }))
     })
   },
   'the versions of returned rows are not checked': () =>
