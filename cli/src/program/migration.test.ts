@@ -51,7 +51,8 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   })
   expect(await runWith(reader, 'app', 'migrate', '--force', ...module)).toMatchObject({ code: 2 })
   // Like any client, `migrate` has recorded its definition when it connected (SC10, SC16).
-  const withoutRecord = (rows: typeof before) => rows.filter(({ key }) => key !== '/~versions/users')
+  const withoutRecord = (rows: unknown) =>
+    (rows as { key: string }[]).filter(({ key }) => key !== '/~versions/users')
   expect(withoutRecord(await dump(app))).toEqual(withoutRecord(before))
 
   app.wiring.define([User])
