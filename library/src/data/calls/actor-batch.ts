@@ -19,7 +19,7 @@ import { OutboxFull } from '../timers/model/agenda.ts'
 import type { DropRecorder } from './dropped-runs.ts'
 import type { StateReservation } from './large-states.ts'
 import { OutboxWait } from './outbox-wait.ts'
-import type { CacheEntry, RowCache } from './row-cache.ts'
+import { type CacheEntry, forgetIfRemote, type RowCache } from './row-cache.ts'
 import type { BacklogGate } from './timer-backlog.ts'
 
 export interface Call {
@@ -185,6 +185,8 @@ export class BatchExecutor {
     version: number,
   ): void {
     this.#cache.store(entry, draft, version)
+    // A caller may make its next call before the batch has ended.
+    if (entry.waiting?.length === 0) forgetIfRemote(entry)
     entry.hasMissedRuns = draft.timers.hasMissedRuns
     this.#drops.record(draft)
     shareTransactionId(calls, caller)
