@@ -109,7 +109,7 @@ export function programOf({ actor, job, queue, range, unique }: typeof Synod): P
   })
 
   function callsOf(app: Synod.Joined, storedRows: number): Record<WorkloadName, () => unknown> {
-    let [nextCounter, nextId] = [0, storedRows]
+    let [nextCounter, nextId, listed] = [0, storedRows, 0]
     let after: string | undefined
     const waitingJobs: (() => void)[] = []
     onJob = () => waitingJobs.shift()?.()
@@ -140,7 +140,8 @@ export function programOf({ actor, job, queue, range, unique }: typeof Synod): P
       async list() {
         const page = await app.list(Issues, '', { limit: costWorkloads.list.size, after })
         checkLength(page, costWorkloads.list.size)
-        after = page.next
+        listed += page.length
+        after = listed % tableRows === 0 ? undefined : page.next
       },
       update: () =>
         app
