@@ -15,7 +15,7 @@ async function output(fixture: string, signal: AbortSignal): Promise<string> {
 
 test('[CQ7] a write runs a fixed number of functions', async ({ signal }) => {
   const functions = await output('call-path.fixture.ts', signal)
-  expect(functions.trim().split('\n').length, functions).toBe(254)
+  expect(functions.trim().split('\n').length, functions).toBe(255)
 })
 
 test('[CQ8] a write of a record does a fixed amount of work per row', async ({ signal }) => {

@@ -131,22 +131,37 @@ export function kindMismatchIn(actor: Actor, state: object): Mismatch | undefine
   return mismatchAmong(typesOf(actor).required, state as State, true)
 }
 
-/** A nested field may be missing, because the variants of a union and the keys of a map differ from their default. */
 function mismatchAmong(types: readonly FieldType[], state: State, isRequired: boolean): Mismatch | undefined {
-  for (const { name, kind, nested } of types) {
-    const value = state[name]
-    const actual = kindOf(value)
-    if (actual === kind || (kind === undefined && actual === 'object')) {
-      const inner = nested.length === 0 ? undefined : mismatchAmong(nested, value as State, false)
-      if (inner !== undefined) return { ...inner, path: [name, ...inner.path] }
-    } else if (actual === 'undefined' || actual === 'function') {
-      // No state holds a function, so that is an inherited property, such as `constructor`.
-      if (isRequired) return { path: [name], reason: ' is missing' }
-    } else if (kind !== undefined && actual !== 'null') {
-      return { path: [name], reason: ` is ${describeKind(actual)}, but its default is ${describeKind(kind)}` }
-    }
+  let at = 0
+  let mismatch: Mismatch | undefined
+  // V8 reads a field several times faster in this loop than by its name, and states usually keep the declared order.
+  for (const name in state) {
+    if (mismatch !== undefined || types[at]?.name !== name) break
+    mismatch = mismatchOf(types[at++] as FieldType, state[name], isRequired)
   }
-  return undefined
+  for (; mismatch === undefined && at < types.length; at++) {
+    const type = types[at] as FieldType
+    mismatch = mismatchOf(type, state[type.name], isRequired)
+  }
+  return mismatch
+}
+
+/** A nested field may be missing, because the variants of a union and the keys of a map differ from their default. */
+function mismatchOf(
+  { name, kind, nested }: FieldType,
+  value: unknown,
+  isRequired: boolean,
+): Mismatch | undefined {
+  const actual = kindOf(value)
+  if (actual === kind || (kind === undefined && actual === 'object')) {
+    const inner = nested.length === 0 ? undefined : mismatchAmong(nested, value as State, false)
+    return inner && { ...inner, path: [name, ...inner.path] }
+  }
+  // No state holds a function, so that is an inherited property, such as `constructor`.
+  if (actual === 'undefined' || actual === 'function')
+    return isRequired ? { path: [name], reason: ' is missing' } : undefined
+  if (kind === undefined || actual === 'null') return undefined
+  return { path: [name], reason: ` is ${describeKind(actual)}, but its default is ${describeKind(kind)}` }
 }
 
 /** The type errors that `schema.state` finds. The caller must own `state`, which has no hidden fields, counters or collections. */
