@@ -28,6 +28,8 @@ const nodeFlags = [
   // A heap of a fixed size is collected at the same points in each run.
   ...[`--initial-old-space-size=${heapMb}`, `--max-old-space-size=${heapMb}`],
   ...['--min-semi-space-size=16', '--max-semi-space-size=16'],
+  // A full collection discards optimized code, so one more or less would change the count by several percent.
+  ...['--heap-growing-percent=1000', '--no-incremental-marking'],
   // A short warm-up then optimizes the code that a server would optimize within its first minutes.
   ...['--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=300'],
   // V8 writes the address of each function into the working directory.
