@@ -60,11 +60,13 @@ export interface Committer {
   /** The conflicts of attempts that ran elsewhere. */
   readonly conflicts?: ConflictHistory | undefined
   /** Further keys to claim after this operation has failed. */
-  readonly contendedWith?: (failed: Operation) => readonly OnKey[]
+  readonly contendedWith?: ((failed: Operation) => readonly OnKey[]) | undefined
   /** [CL20] Whether the keys may lie in several groups. */
   readonly spansGroups?: (keys: readonly OnKey[]) => boolean
   /** Releases the claims. */
   giveUp(keys: readonly OnKey[]): void
+  /** Receives the results of the attempt that has committed. */
+  readonly onCommitted?: ((results: readonly OperationResult[]) => void) | undefined
   /** A conflict has aborted an attempt. */
   readonly onConflict?: (() => void) | undefined
   /** Until the deadline. */
@@ -91,14 +93,10 @@ export async function untilCommitted<Result>(
   contended: readonly OnKey[] = [],
   earlier: readonly Operation[] = [],
 ): Promise<Result> {
-  const claimed = new Map<string, OnKey>()
-  const claim = (keys: readonly OnKey[]) => {
-    for (const key of keys) claimed.set(qualifiedKey(key), key)
+  let claimed = distinct(contended)
+  const giveUp = (): void => {
+    if (claimed.length > 0) committer.giveUp(claimed)
   }
-  const giveUp = () => {
-    if (claimed.size > 0) committer.giveUp([...claimed.values()])
-  }
-  claim(contended)
   let snapshot = noRows
   const conflicts = committer.conflicts ?? new ConflictHistory()
   /** The retries that a range has failed, although they tried to hold it. */
@@ -111,9 +109,8 @@ export async function untilCommitted<Result>(
   let hasDeferredHold = false
   try {
     for (;;) {
-      const keys = [...claimed.values()]
       held?.release()
-      const rows = keys.length > 0 ? await byKey(keys, committer.claim(keys)) : snapshot
+      const rows = claimed.length > 0 ? await byKey(claimed, committer.claim(claimed)) : snapshot
       held = toHold && (await committer.hold?.(toHold, tookMs))
       const prefetched = held === undefined ? rows : underHold
       const leftMs = committer.leftMs()
@@ -126,21 +123,26 @@ export async function untilCommitted<Result>(
         defersHold = false,
       } = await (toHold === undefined ? run() : retryRanges(run, committer, { held, toHold, failedRetries }))
       if (operations.every(operation => isSeenIn(snapshot, operation))) return result
-      if (claimed.size === 0 && held === undefined && committer.paces?.mustClaim(operations) === true) {
-        claim(contendedIn(operations))
+      const hasClaims = claimed.length > 0 || held !== undefined
+      if (!hasClaims && committer.paces?.mustClaim(operations) === true) {
+        claimed = distinct(contendedIn(operations))
         continue
       }
-      const commit = committer.commit(
-        held?.passTo(operations) ?? operations,
-        claimed.size > 0 || held !== undefined,
-      )
-      const conflict = await conflictOf(operations, commit)
-      if (conflict === undefined) {
-        if (claimed.size === 0) return result
+      const isReadOnly = operations.every(isCheck)
+      let conflict: Refused
+      try {
+        const commit = committer.commit(held?.passTo(operations) ?? operations, hasClaims)
+        const results = await (isReadOnly ? readOnly(commit) : commit)
+        committer.onCommitted?.(results)
+        if (claimed.length === 0) return result
         committer.paces?.hadTurn(operations)
         // The commit has ended the claims on its keys.
-        for (const operation of operations) claimed.delete(qualifiedKey(operation))
+        const ended = new Set(operations.map(qualifiedKey))
+        claimed = claimed.filter(key => !ended.has(qualifiedKey(key)))
         return result
+      } catch (error) {
+        if (!isConflict(error)) throw error
+        conflict = error
       }
       const last = operations[conflict.operation] as Operation
       conflicts.add(last, conflict.message)
@@ -149,19 +151,20 @@ export async function untilCommitted<Result>(
       tookMs = leftMs - committer.leftMs()
       toHold = operations.some(hasRanges) && (hasDeferredHold || !defersHold) ? operations : undefined
       hasDeferredHold ||= defersHold
-      if (operations.every(isCheck)) {
+      if (isReadOnly) {
         giveUp()
-        claimed.clear()
+        claimed = []
         snapshot = toHold === undefined ? await readSnapshot(operations, committer) : noRows
         continue
       }
-      const next = [
+      const next = distinct([
+        ...claimed,
         ...contendedIn(operations, conflict.operation),
         ...(committer.contendedWith?.(last) ?? []),
-      ]
+      ])
       // While further claims wait in one group, these would keep others waiting in another.
-      if (next.some(key => !claimed.has(qualifiedKey(key))) || committer.spansGroups?.(keys)) giveUp()
-      claim(next)
+      if (next.length > claimed.length || committer.spansGroups?.(claimed)) giveUp()
+      claimed = next
     }
   } catch (error) {
     throw committer.leftMs() <= maxReserveMs ? conflicts.addTo(error) : error
@@ -234,18 +237,8 @@ export function isRejection(error: unknown): error is DefiniteError {
   return error instanceof DefiniteError && !(error instanceof Unavailable)
 }
 
-/** The refusal of the failed check, or undefined if the commit succeeded. */
-async function conflictOf(
-  operations: readonly Operation[],
-  commit: Promise<unknown>,
-): Promise<Refused | undefined> {
-  try {
-    await (operations.every(isCheck) ? readOnly(commit) : commit)
-    return undefined
-  } catch (error) {
-    if (isConflict(error)) return error
-    throw error
-  }
+function distinct(keys: readonly OnKey[]): readonly OnKey[] {
+  return keys.length < 2 ? keys : [...new Map(keys.map(key => [qualifiedKey(key), key])).values()]
 }
 
 /**

@@ -37,7 +37,7 @@ import type { SourcePorts } from '../data/snapshots/source.ts'
 import { Store } from '../data/store/store.ts'
 import type { DropReport } from '../data/timers/model/timer-pass.ts'
 import { ConstraintRecord } from '../data/transactions/constraint-record.ts'
-import { uniqueLookup, uniqueProbe } from '../data/transactions/unique-lookup.ts'
+import { uniqueLookup } from '../data/transactions/unique-lookup.ts'
 import { validatedReads } from '../data/transactions/validated-query.ts'
 import { Freshness } from '../data/watch/freshness.ts'
 import { Subscriptions } from '../data/watch/watch.ts'
@@ -155,9 +155,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     indexes.onFinding = (...found) => onIndexFinding({ constraints, environment, warn, hasEnded }, ...found)
   const actorCalls = new ActorCalls(store, groups, registry, drops, {
     lookUp: uniqueLookup(lists),
-    probe: uniqueProbe(lists),
     beforeWrite: (draft, caller) => constraints.beforeWrite(draft, caller),
-    isRecorded: draft => constraints.isRecorded(draft),
     obligationsOf: constraints.known.obligationsOf,
     recover: (...failed) => constraints.recover(...failed),
   })

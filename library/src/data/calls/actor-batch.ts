@@ -2,7 +2,6 @@
 
 import type { Operation, OperationResult } from '@synod/actors'
 import type { AsyncContext } from '@synod/cluster/client/async-context.ts'
-import type { ConflictHistory } from '@synod/cluster/client/conflict-history.ts'
 import { inSpan } from '@synod/cluster/client/tracing.ts'
 import { collectionsOf } from '../collections/model/fields.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -39,11 +38,8 @@ export interface ActorQueue {
   readonly waiting: Call[]
   /** [WT25] A call that waits for the outbox, and the later calls of its batch. */
   readonly deferred: Call[]
-  /**
-   * What the current batch does. It is `committing` on the direct path, and `retrying` in the retry loop. While it is
-   * `splitting`, a rejected batch runs again in parts, and a waiting call must not overtake any of them.
-   */
-  phase: 'idle' | 'committing' | 'retrying' | 'splitting'
+  /** A rejected batch runs again in parts, and a waiting call must not overtake any of them. */
+  isSplitting: boolean
 }
 
 /** Calls that share a commit. */
@@ -59,7 +55,6 @@ export interface Batch {
   reservation: StateReservation | undefined
   /** Whether an attempt has looked up unique values. A retry then needs a read point. */
   hasLookedUp: boolean
-  readonly first: FirstAttempt | undefined
   /** Represents all calls in requests. */
   readonly caller: Caller
 }
@@ -71,16 +66,6 @@ export interface Execution {
   readonly added: readonly UniqueEntry[]
 }
 
-/** What the first attempt of a batch leaves to its retry loop. */
-export interface FirstAttempt {
-  readonly caller: Caller
-  readonly stored: StoredActor | undefined
-  /** Set if the methods have already run on `stored`. */
-  readonly execution?: Execution | undefined
-  /** Set if its commit has conflicted. */
-  readonly conflicts?: ConflictHistory | undefined
-}
-
 /** [UQ1] Looks up the values that calls add to unique indexes. The commit must include the checks. */
 export type UniqueLookup = (
   entries: readonly UniqueEntry[],
@@ -90,11 +75,8 @@ export type UniqueLookup = (
 
 export interface UniquePorts {
   readonly lookUp: UniqueLookup
-  /** [UQ17] Returns the checks for the commit, if the local replicas show at once that the values are free. */
-  probe(entries: readonly UniqueEntry[], caller: Caller): readonly Operation[] | undefined
   /** [UQ3] Returns a promise if the constraints of the draft's type must be recorded before its commit. */
   beforeWrite(draft: Draft, caller: Caller): Promise<void> | undefined
-  isRecorded(draft: Draft): boolean
   /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
   obligationsOf(actor: Actor): Obligations | undefined
   /** [UQ10] Throws unless the write should run again. The next call for the same write gets the result as `earlier`. */
@@ -118,7 +100,7 @@ export class BatchExecutor {
 
   /** Fires the due timers, and then runs the methods, unless a backlog of timers holds them. */
   execute(
-    batch: Pick<Batch, 'queue' | 'entry' | 'actor' | 'key' | 'calls' | 'gate'>,
+    batch: Batch,
     stored: StoredActor,
     timers: TimerUniqueness | undefined,
     obligations: Obligations | undefined,
@@ -156,7 +138,7 @@ export class BatchExecutor {
    * call, because a call must fail even if a later one removes its duplicate.
    */
   #runMethods(
-    { queue: { deferred }, entry, calls }: Pick<Batch, 'queue' | 'entry' | 'calls'>,
+    { queue: { deferred }, entry, calls }: Batch,
     draft: Draft,
     added: UniqueEntry[],
   ): (() => void)[] {
@@ -179,7 +161,7 @@ export class BatchExecutor {
   }
 
   onCommitted(
-    { entry, calls, caller }: Pick<Batch, 'entry' | 'calls' | 'caller'>,
+    { entry, calls, caller }: Batch,
     draft: Draft,
     settlers: Execution['settlers'],
     version: number,

@@ -21,19 +21,24 @@ export class CallQueue extends Semaphore<() => void> {
     this.#nowMs = nowMs
   }
 
-  /** Throws `Unavailable` if `work` would start too late to meet its deadline. */
-  async run<Result>({ dueAt }: Caller, work: () => Promise<Result>): Promise<Result> {
-    if (!this.tryAcquire()) await this.#wait(dueAt)
-    const startedAt = this.#nowMs()
+  async run<Result>(caller: Caller, work: () => Promise<Result>): Promise<Result> {
+    if (!this.tryAcquire()) await this.wait(caller)
+    const startedMs = this.#nowMs()
     try {
       return await work()
     } finally {
-      this.#meanDurationMs += (this.#nowMs() - startedAt - this.#meanDurationMs) / 8
-      this.release()
+      this.end(startedMs)
     }
   }
 
-  async #wait(dueAt: number): Promise<void> {
+  /** Releases the place of work that has run. */
+  end(startedMs: number): void {
+    this.#meanDurationMs += (this.#nowMs() - startedMs - this.#meanDurationMs) / 8
+    this.release()
+  }
+
+  /** Acquires a place. Throws `Unavailable` if the work would start too late to meet its deadline. */
+  async wait({ dueAt }: Caller): Promise<void> {
     await new Promise<void>(resume => {
       this.enqueue(resume, dueAt)
       this.admit()

@@ -196,6 +196,9 @@ export class Store {
       },
       onConflict: caller.spans && (() => recordRetry(caller, 'conflict')),
       leftMs: () => caller.dueAt - environment.nowMs(),
+      // V8 copies an object quickly only if the copy adds no field.
+      contendedWith: undefined,
+      onCommitted: undefined,
     }
   }
 
@@ -270,7 +273,9 @@ export class Store {
   }
 
   spansGroups(rows: readonly OnKey[]): boolean {
-    return !this.hasOneGroup && new Set(rows.map(({ key }) => this.#groupOf(key))).size > 1
+    if (this.hasOneGroup || rows.length < 2) return false
+    const first = this.#groupOf((rows[0] as OnKey).key)
+    return rows.some(({ key }) => this.#groupOf(key) !== first)
   }
 
   /** In a transaction of its own. `hasClaims`: others wait for it. */

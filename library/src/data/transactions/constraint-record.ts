@@ -145,14 +145,6 @@ export class ConstraintRecord {
     return this.declare(actor, caller) ?? (hasRecorded ? this.refresh(caller) : undefined)
   }
 
-  /** Whether `beforeWrite` has nothing to do for any write of this draft. */
-  isRecorded({ actor, obligations }: Draft): boolean {
-    return (
-      obligations?.actor === undefined &&
-      (uniqueIndexesOf(actor).length === 0 || this.#declared.get(actor) === true)
-    )
-  }
-
   /** Records the constraints of a definition once. Returns a promise until that has succeeded. */
   declare(actor: Actor, caller: Caller): Promise<void> | undefined {
     const known = this.#declared.get(actor)

@@ -1,7 +1,7 @@
 /** [UQ1] A write that adds a value to a unique index makes a validated query for that value. */
 
 import { DefiniteError } from '@synod/cluster/client/errors.ts'
-import type { UniqueLookup, UniquePorts } from '../calls/actor-batch.ts'
+import type { UniqueLookup } from '../calls/actor-batch.ts'
 import { NewerState } from '../model/actors/row.ts'
 import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { isIndexFailure } from '../model/indexes/index-values.ts'
@@ -33,14 +33,6 @@ export function uniqueLookup(lists: ListPorts): UniqueLookup {
     }
   }
   return lookUp
-}
-
-/** [UQ17] The checks that the commit needs, if the local replicas show at once that no actor has any of the values. */
-export function uniqueProbe(lists: ListPorts): UniquePorts['probe'] {
-  return (entries, caller) => {
-    const ranges = new RangeReader({ lists, caller, mayBeStale: true })
-    return ranges.probe(entries) ? ranges.checks : undefined
-  }
 }
 
 /**
