@@ -26,6 +26,8 @@ export const newestClusterVersion: number = 9
 export const featureVersions = {
   /** Every worker observes the version in the record of a feed (CF17). */
   feedVersions: 9,
+  /** A batch of a log has its own table of shapes (RM10). */
+  batchShapes: 9,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

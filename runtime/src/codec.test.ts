@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto'
 import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
-import { decode, decodeReceived, encode } from './codec.ts'
-import { replaced, shapes } from './codec-shapes.ts'
+import { decode, decodeLogValue, decodeReceived, encode, encodeLogValue } from './codec.ts'
+import { batchShapes, replaced, shapes } from './codec-shapes.ts'
 import { wireVersion } from './mesh/handshake.ts'
 
 const plain = fc.anything({
@@ -74,9 +74,35 @@ describe('listed shapes', () => {
     }
   })
 
-  test('take one byte each, and no two are the same', () => {
-    expect(shapes.length).toBeLessThanOrEqual(32)
-    expect(new Set(shapes).size).toBe(shapes.length)
+  test.for([{ table: shapes }, { table: batchShapes }])(
+    'take one byte each, and no two are the same',
+    ({ table }) => {
+      expect(table.length).toBeLessThanOrEqual(32)
+      expect(new Set(table).size).toBe(table.length)
+    },
+  )
+
+  test('[RM10] a batch is read back from either table, and leaves the first table in use', () => {
+    const record = fc
+      .tuple(fc.constantFrom(...shapes, ...batchShapes), fc.jsonValue({ maxDepth: 2 }))
+      .map(([shape, value]) => Object.fromEntries(shape.split(',').map(key => [key, value])))
+    fc.assert(
+      fc.property(fc.array(record), commands => {
+        const batch = { timeMs: 70, wallMs: 17e11, commands, rules: 9 }
+        const before = Buffer.from(encode(batch))
+        const bytes = encodeLogValue(batch)
+        expect(decodeLogValue(bytes)).toStrictEqual(decode(before))
+        expect(decodeLogValue(before)).toStrictEqual(decode(before))
+        expect(before.equals(encode(batch))).toBe(true)
+      }),
+    )
+    const cyclic: unknown[] = []
+    cyclic.push(cyclic)
+    expect(() => encodeLogValue({ timeMs: 0, wallMs: 0, commands: cyclic, rules: 9 })).toThrow(RangeError)
+    expect([...encode({ value: 1, version: 2 })]).toEqual([0x40, 1, 2])
+    expect([...encodeLogValue({ timeMs: 1, wallMs: 2, commands: [], rules: 9 })]).toEqual([
+      0x40, 1, 2, 0x90, 9,
+    ])
   })
 
   test('belong to this wire version and file format: after a change raise both, or only the first if everything stays readable', () => {

@@ -63,7 +63,7 @@ import { ticketFor } from '../../library/src/runs/queues/model/definition.ts'
 import { queueRow, slotsRow } from '../../library/src/runs/queues/model/queue-actor.ts'
 import { actorId, address, nodeId } from '../../runtime/src/address.ts'
 import { clusterVersions } from '../../runtime/src/cluster-version.ts'
-import { replaced, shapes } from '../../runtime/src/codec-shapes.ts'
+import { batchShapes, replaced, shapes } from '../../runtime/src/codec-shapes.ts'
 import { closeCodes } from '../../runtime/src/mesh/close-codes.ts'
 import { exchangeQuery } from '../../runtime/src/mesh/exchange.ts'
 import { encodeEnvelopes, encodePiece, encodePing, encodePong } from '../../runtime/src/mesh/frame.ts'
@@ -90,9 +90,9 @@ export function addSamples(inventory: Inventory): void {
     ...handshake(),
   }))
     inventory.add(subject, ...itemsOf(value))
-  for (const [index, shape] of shapes.entries()) {
-    inventory.add(`codec shape ${String(index).padStart(2, '0')}`, shape)
-  }
+  for (const [table, all] of Object.entries({ 'codec shape': shapes, 'codec shape of a batch': batchShapes }))
+    for (const [index, shape] of all.entries())
+      inventory.add(`${table} ${String(index).padStart(2, '0')}`, shape)
   for (const { type } of [orders, stock, payment]) inventory.add(`actor ${type}`)
   inventory.add(`file name ${quoted(nodeName(0))}`)
 }

@@ -4,11 +4,13 @@
  * this file.
  */
 import {
-  decode,
+  decodeLogValue,
   encode,
+  encodeLogValue,
   newestClusterVersion,
   type Outbox,
   oldestClusterVersion,
+  supports,
 } from '@synod/runtime/protocol'
 import { chain } from './digest.ts'
 import type { Applied, ApplyContext, StateMachine, TellChange } from './state-machine.ts'
@@ -65,11 +67,11 @@ export function encodeBatch({
   commands,
   rules = newestClusterVersion,
 }: NewBatch): Uint8Array {
-  return encode({ timeMs, wallMs, commands, rules })
+  return (supports(rules, 'batchShapes') ? encodeLogValue : encode)({ timeMs, wallMs, commands, rules })
 }
 
 export function decodeBatch(value: Uint8Array): Batch {
-  const { timeMs, wallMs = timeMs, commands, rules = 0 } = decode(value) as StoredBatch
+  const { timeMs, wallMs = timeMs, commands, rules = 0 } = decodeLogValue(value) as StoredBatch
   return { timeMs, wallMs, commands, rules }
 }
 
@@ -96,7 +98,8 @@ export function applyBatch(
   const history = host.digest
   for (const command of commands) {
     host.index++
-    const context = { index: host.index, timeMs: host.timeMs, wallMs, clusterVersion, history, changed }
+    const { index, timeMs } = host
+    const context = { index, timeMs, wallMs, clusterVersion, history, changed, onWrite: undefined }
     const applied = applyOne(machine, host.store, writer, command, context)
     if (machine.countFrom !== undefined) host.index = Math.max(host.index, machine.countFrom(command))
     after?.(command, applied)

@@ -63,7 +63,9 @@ export interface ApplyContext {
   /** For recordings, on the leader only: what a transaction changes. It has no effect. */
   readonly changed?: TellChange | undefined
   /** Reports to the host of a replica the value that a write replaces, and its index labels. It has no effect. */
-  readonly onWrite?: (item: string, previous: Json | undefined, labels?: readonly (number | string)[]) => void
+  readonly onWrite?:
+    | ((item: string, previous: Json | undefined, labels?: readonly (number | string)[]) => void)
+    | undefined
 }
 
 /** Null stands for a missing value, undefined for one that is too long to be told. */
