@@ -25,13 +25,16 @@ export interface RangeRead {
  */
 export type IndexLabels = readonly (number | string)[]
 
+/** `app/acme/couriers/ann` → `couriers` */
+export function typeIn(item: string): string {
+  const start = item.indexOf('/', item.indexOf('/') + 1) + 1
+  const end = item.indexOf('/', start)
+  return start === 0 ? '' : item.slice(start, end < 0 ? undefined : end)
+}
+
 /** `app/acme/couriers/ann` → `app/couriers` */
 export function scopeOf(item: string): string {
-  const first = item.indexOf('/') + 1
-  const second = item.indexOf('/', first) + 1
-  if (second === 0) return item.slice(0, first)
-  const third = item.indexOf('/', second)
-  return item.slice(0, first) + item.slice(second, third < 0 ? undefined : third)
+  return item.slice(0, item.indexOf('/') + 1) + typeIn(item)
 }
 
 /** Undefined if the writer has not evaluated the index. */

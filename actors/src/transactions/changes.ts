@@ -7,14 +7,14 @@ import { plus } from '../big-integer.ts'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { trustedLabels } from '../upgrade/placeholder-labels.ts'
 import { invalidate, track, trackedIndexes } from '../upgrade/tracked-predicates.ts'
-import { isRecordKey, markUnchecked, setGuards } from './constraints.ts'
+import { guardsIn, isRecordKey, markUnchecked, setGuards } from './constraints.ts'
 import { recordErasure } from './dedup/redaction.ts'
-import { isFeedKey, markForFeeds } from './feed-marks.ts'
+import { activeFeeds, isFeedKey, markForFeeds } from './feed-marks.ts'
 import { eraseLabels, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
 import { table } from './rows.ts'
-import { type PlannedOperation, rowOf } from './work.ts'
+import { type PlannedOperation, rowOf, typeOf } from './work.ts'
 
 /**
  * For each keyspace, the contents of a value by measure (`goods`, `money`). Must be pure. An undefined value is a
@@ -44,6 +44,8 @@ export function applyWrites(
   const values = table.values(store)
   const isTracking = trackedIndexes(store) !== undefined
   const grown = steps.length > 1 ? new Set<Json>() : undefined
+  let guards = guardsIn(store)
+  let feeds = activeFeeds(store)
   let labelled: LabelledWrite[] | undefined
   let erased: number[] | undefined
   for (const { operation, lock } of steps) {
@@ -74,11 +76,12 @@ export function applyWrites(
     context.changed?.(tx, item, was, recordedValue(value))
     context.onWrite?.(item, before?.value, operation.op === 'put' ? operation.indexLabels : undefined)
     if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
-      if (isRecordKey(operation.key)) setGuards(store, value)
-      else markUnchecked(store, operation, item, added)
-      markForFeeds(store, operation.key, before?.value, value, added)
+      if (isRecordKey(operation.key)) guards = setGuards(store, value)
+      else markUnchecked(store, guards, operation, lock, added)
+      feeds = markForFeeds(store, feeds, operation.key, before?.value, value, added)
       labelled ??= []
-      labelled.push({ item, labels: trustedLabels(operation, before?.value, context) })
+      const labels = trustedLabels(operation, before?.value, context)
+      labelled.push({ key: operation.key, type: typeOf(lock), labels })
     }
     if (operation.op === 'delete' && operation.erases !== undefined) {
       recordErasure(store, operation.erases, context)

@@ -4,12 +4,13 @@
  * if a writer knows it, but has checked another definition.
  */
 import type { Json } from '@synod/runtime/protocol'
-import { type IndexLabels, scopeOf } from '../concurrency/ranges.ts'
+import type { IndexLabels } from '../concurrency/ranges.ts'
 import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import { hash32, placement } from '../sharding/shard-map.ts'
 import { indexedKeyspace } from './label-window.ts'
 import type { Operation } from './operations.ts'
 import { rowKey, table } from './rows.ts'
+import { type ItemLock, typeOf } from './work.ts'
 
 /** The part of an entry in the application's record that a group reads. The record is an array of entries. */
 export interface GuardedConstraint {
@@ -30,7 +31,7 @@ export interface ConstraintWatch {
 }
 
 /** An element of the row `constraints`, which is derived from the record. */
-type Guard = readonly [scope: string, id: number, type: string, index: string, watch?: ConstraintWatch]
+export type Guard = readonly [scope: string, id: number, type: string, index: string, watch?: ConstraintWatch]
 
 const keySuffix = '0000000~constraints/#constraints'
 const markSuffix = '0000000~constraints/#marks'
@@ -68,7 +69,7 @@ export function entriesOfRecord<Entry extends GuardedConstraint>(record: unknown
 }
 
 /** Keeps the constraints in a small row in memory, so that no write has to look for the record on disk. */
-export function setGuards(store: Store, record: Json | undefined): void {
+export function setGuards(store: Store, record: Json | undefined): readonly Guard[] {
   const guards = entriesOfRecord(record)
     .filter(({ rejectsOtherWriters }) => rejectsOtherWriters)
     .map(({ type, index, watch }): Guard => {
@@ -77,6 +78,7 @@ export function setGuards(store: Store, record: Json | undefined): void {
     })
   if (guards.length > 0) store.put(rowKey.constraints, guards)
   else if (store.has(rowKey.constraints)) store.delete(rowKey.constraints)
+  return guards
 }
 
 /** For a group whose values may have changed without a write. */
@@ -86,18 +88,22 @@ export function reloadGuards(store: Store): void {
   setGuards(store, item === undefined ? undefined : values.get(item)?.value)
 }
 
+const noGuards: readonly Guard[] = []
+
+export function guardsIn(store: ReadonlyStore): readonly Guard[] {
+  return (store.get(rowKey.constraints) as readonly Guard[] | undefined) ?? noGuards
+}
+
 /** Why the writer may not make this change, if it may not. */
 export function missingConstraint(
-  store: ReadonlyStore,
+  guards: readonly Guard[],
   operation: Operation,
-  item: string,
+  lock: ItemLock,
 ): string | undefined {
-  if (operation.keyspace !== indexedKeyspace || !mayAddEntry(operation)) return undefined
-  const guards = store.get(rowKey.constraints) as readonly Guard[] | undefined
-  if (guards === undefined) return undefined
-  const own = scopeOf(item)
+  if (guards.length === 0 || operation.keyspace !== indexedKeyspace || !mayAddEntry(operation))
+    return undefined
   const labels = (operation.op === 'put' ? operation.indexLabels : undefined) ?? []
-  const missing = guards.find(guard => guard[0] === own && !admits(guard, labels))
+  const missing = guards.find(guard => guard[2] === typeOf(lock) && !admits(guard, labels))
   if (missing === undefined || isPlaceholder(operation)) return undefined
   const [, , type, index] = missing
   return constraintRejection(type, index)
@@ -121,12 +127,17 @@ function isChecked(watch: ConstraintWatch, labels: IndexLabels): boolean {
 }
 
 /** [TX80] For a write that is being applied. The mark is in the shard of the write, so no backup has one without the other. */
-export function markUnchecked(store: Store, operation: Operation, item: string, version: number): void {
-  const guards = store.get(rowKey.constraints) as readonly Guard[] | undefined
-  if (guards === undefined || operation.op !== 'put' || isPlaceholder(operation)) return
-  const own = scopeOf(item)
-  for (const [scope, , , , watch] of guards) {
-    if (scope !== own || watch === undefined || isChecked(watch, operation.indexLabels ?? [])) continue
+export function markUnchecked(
+  store: Store,
+  guards: readonly Guard[],
+  operation: Operation,
+  lock: ItemLock,
+  version: number,
+): void {
+  if (operation.op !== 'put') return
+  for (const { 2: type, 4: watch } of guards) {
+    if (watch === undefined || type !== typeOf(lock)) continue
+    if (isChecked(watch, operation.indexLabels ?? []) || isPlaceholder(operation)) continue
     const values = table.values(store)
     const place = `${indexedKeyspace}/${constraintMarkKeys[placement(operation.key) >>> 28]}`
     const before = values.get(place)?.value

@@ -10,7 +10,7 @@ import type { ReadonlyStore, ReadonlyTable } from '../replicated/state-machine.t
 import { isTrackedSince } from '../upgrade/tracked-predicates.ts'
 import type { NumberedResult, RefusedOperation } from './commands.ts'
 import { failedCondition } from './conditions.ts'
-import { missingConstraint } from './constraints.ts'
+import { type Guard, guardsIn, missingConstraint } from './constraints.ts'
 import { rangeConflict } from './label-window.ts'
 import { limits, resultsTooLarge, sizeOf } from './limits.ts'
 import type { Operation, OperationResult } from './operations.ts'
@@ -43,6 +43,7 @@ type Refusing = Omit<RefusedOperation, 'operation'>
 interface View {
   readonly store: ReadonlyStore
   readonly values: ReadonlyTable<Stored>
+  readonly guards: readonly Guard[]
   readonly version: number
   /** The values after the previous operations (undefined: deleted). Kept only if others may see them. */
   readonly written: Map<string, Stored | undefined> | undefined
@@ -64,6 +65,7 @@ export function evaluate(
   const view: View = {
     store,
     values: table.values(store),
+    guards: guardsIn(store),
     version,
     written: many ? new Map() : undefined,
     room,
@@ -87,7 +89,7 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
   if (step.lock === undefined) return scanned(view, step.operation)
   const { operation } = step
   const { item, mode } = step.lock
-  const missing = missingConstraint(view.store, operation, item)
+  const missing = missingConstraint(view.guards, operation, step.lock)
   if (missing !== undefined) return { reason: 'invalid', detail: missing }
   switch (operation.op) {
     case 'put':

@@ -58,17 +58,21 @@ export function activeFeeds(store: ReadonlyStore): readonly ActiveFeed[] {
   return (store.get(rowKey.feeds) as readonly ActiveFeed[] | undefined) ?? none
 }
 
-/** For a write to the keyspace of actors that is being applied. `position` is that of the applying command. */
+/**
+ * For a write to the keyspace of actors that is being applied. `position` is that of the applying command. It takes the active
+ * feeds before the write, and returns those after it.
+ */
 export function markForFeeds(
   store: Store,
+  active: readonly ActiveFeed[],
   key: string,
   before: Json | undefined,
   after: Json | undefined,
   position: number,
-): void {
-  if (key.startsWith(recordInfix, 1) && typeIn(before) !== typeIn(after)) reloadFeeds(store)
-  const feeds = activeFeeds(store)
-  if (feeds === none) return
+): readonly ActiveFeed[] {
+  const isChanged = key.startsWith(recordInfix, 1) && typeIn(before) !== typeIn(after)
+  if (isChanged) reloadFeeds(store)
+  const feeds = isChanged ? activeFeeds(store) : active
   for (const [name, type] of feeds) {
     const actorKey = ownerOf(key, type)
     const mark = actorKey && feedMarkKey(name, actorKey)
@@ -76,6 +80,7 @@ export function markForFeeds(
     if (mark && mark.length <= limits.keyLength)
       table.values(store).put(`${indexedKeyspace}/${mark}`, { value: true, version: position })
   }
+  return feeds
 }
 
 /** Keeps the feeds in a small row in memory, so that no write has to look for their records on disk. */

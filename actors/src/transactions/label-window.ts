@@ -11,7 +11,6 @@ import {
   type IndexLabels,
   type RangeRead,
   RangeSearch,
-  scopeOf,
 } from '../concurrency/ranges.ts'
 import type { ApplyContext, ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import { placement } from '../sharding/shard-map.ts'
@@ -63,7 +62,8 @@ interface ScopeHistory {
 }
 
 export interface LabelledWrite {
-  readonly item: string
+  readonly key: string
+  readonly type: string
   readonly labels: IndexLabels | undefined
 }
 
@@ -124,15 +124,19 @@ export function recordWrites(store: Store, writes: readonly LabelledWrite[], con
   const changes: [string, IndexLabels, number][] = []
   let { scopes } = before
   let bytes = 0
-  for (const { item, labels = noLabels } of writes) {
-    const scope = scopeOf(item)
-    const key = scopeKey(scope)
-    const history = store.get(key) as ScopeHistory | undefined
-    const updated = afterWrite(history ?? unwritten, labels, position)
-    if (history === undefined) scopes += 1
-    if (updated !== history) store.put(key, updated)
+  let last: { readonly type: string; readonly scope: string; history: ScopeHistory } | undefined
+  for (const { key, type, labels = noLabels } of writes) {
+    if (last?.type !== type) {
+      const scope = `${indexedKeyspace}/${type}`
+      const history = store.get(scopeKey(scope)) as ScopeHistory | undefined
+      if (history === undefined) scopes += 1
+      last = { type, scope, history: history ?? unwritten }
+    }
+    const { scope, history } = last
+    last.history = afterWrite(history, labels, position)
+    if (last.history !== history) store.put(scopeKey(scope), last.history)
     if (!labels.some(label => typeof label === 'string')) continue
-    changes.push([scope, labels, placement(item.slice(indexedKeyspace.length + 1))])
+    changes.push([scope, labels, placement(key)])
     bytes += windowLimits.writeBytes + scope.length
     for (const label of labels)
       bytes += windowLimits.labelBytes + (typeof label === 'string' ? label.length : 0)
