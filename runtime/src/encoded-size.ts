@@ -7,7 +7,8 @@ export function exceedsEncodedSize(bytes: number, value: unknown): boolean {
   let remaining = bytes - ownSize(value, objects)
   while (objects.length > 0 && remaining >= 0) {
     const object = objects.pop() as Record<string, unknown>
-    if (Array.isArray(object)) for (const item of object) remaining -= ownSize(item, objects)
+    if (Array.isArray(object))
+      for (let at = 0; at < object.length; at++) remaining -= ownSize(object[at], objects)
     else for (const name in object) remaining -= ownSize(object[name], objects)
   }
   return remaining < 0

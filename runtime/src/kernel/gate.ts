@@ -67,7 +67,9 @@ export class Gate {
     const { held } = batch
     this.committing = undefined
     // An idle actor keeps its last batch.
-    Object.assign(batch, { isDurable: true, writes: [], held: [] })
+    batch.isDurable = true
+    batch.writes = []
+    batch.held = []
     for (const effect of held) effect()
   }
 }
@@ -82,9 +84,10 @@ export function estimateBytes(value: unknown, depth = 0): number {
   if (typeof value === 'string') return itemBytes + value.length
   if (typeof value !== 'object' || value === null || depth === maxDepth) return itemBytes
   if (ArrayBuffer.isView(value)) return itemBytes + value.byteLength
-  const items: readonly unknown[] = Array.isArray(value) ? value : Object.values(value)
-  const step = Math.ceil(items.length / sampledItems)
   let bytes = itemBytes
-  for (let at = 0; at < items.length; at += step) bytes += step * estimateBytes(items[at], depth + 1)
+  if (Array.isArray(value)) {
+    const step = Math.ceil(value.length / sampledItems)
+    for (let at = 0; at < value.length; at += step) bytes += step * estimateBytes(value[at], depth + 1)
+  } else for (const name in value) bytes += estimateBytes((value as Record<string, unknown>)[name], depth + 1)
   return bytes
 }

@@ -72,10 +72,10 @@ export class Recordings {
 
   constructor({ node, folder, subjects, links, tellOthers, recordValues = true }: RecordingOptions) {
     if (!recordValues) writeFileSync(join(folder, 'values.rec'), '', { mode: 0o600 })
-    const process = randomBytes(8).toString('hex')
+    const id = randomBytes(8).toString('hex')
     const precise = new PreciseClock()
     const clock = { monotonicMs, wallMs: (atMs: number) => precise.wallMs(atMs) }
-    const about = () => ({ node, process, clocks: this.#clocks() })
+    const about = () => ({ node, process: id, clocks: this.#clocks() })
     const open = (name: keyof typeof sizes) =>
       new RingFile(join(folder, `${name}.rec`), sizes[name].blockBytes, sizes[name].blocks)
     const begin = (file: RingFile, first = file.next) =>
@@ -91,7 +91,9 @@ export class Recordings {
     this.tape = new EventLog(join(folder, 'tape.rec'), 'node', about)
     const hasDied = archiveCrashTail(detail, kept)
     this.#detail = begin(detail)
-    this.recorder = new Recorder(this.#detail, subjects, monotonicMs, write => queueMicrotask(write))
+    // After all microtasks, so that a turn shares its write with the requests that it has ended.
+    const afterMicrotasks = (write: () => void): void => queueMicrotask(() => process.nextTick(write))
+    this.recorder = new Recorder(this.#detail, subjects, monotonicMs, afterMicrotasks)
     this.#requests = begin(requests)
     this.#subject = new SubjectWriter(this.#requests)
     this.#archive = begin(kept, kept.next + (hasDied ? 1 : 0))
