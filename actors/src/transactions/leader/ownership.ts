@@ -11,7 +11,7 @@ export function owns(assignment: Assignment, group: string, keyspace: string, ke
 
 function shardAt(assignment: Assignment, group: string, keyspace: string, at: number) {
   return assignment.shards.find(
-    shard => shard.group === group && shard.keyspace === keyspace && at >= shard.from && at < shard.to,
+    shard => at >= shard.from && at < shard.to && shard.group === group && shard.keyspace === keyspace,
   )
 }
 

@@ -4,7 +4,7 @@ import type { Server } from 'node:http'
 import { hostname } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { isDeepStrictEqual, types } from 'node:util'
-import { pendingRebuild, replicaAddress } from '@synod/actors'
+import { pendingRebuild, replicaType } from '@synod/actors'
 import { detached } from '@synod/cluster/client/tracing.ts'
 import type { NodeConfig } from '@synod/cluster/config/config.ts'
 import { urlOfMember } from '@synod/cluster/config/endpoint.ts'
@@ -21,7 +21,7 @@ import { LogOutput } from '@synod/cluster/node/logging/log-output.ts'
 import { flushStandardError, withStandardError } from '@synod/cluster/node/logging/standard-error.ts'
 import { waitText } from '@synod/cluster/node/status/readiness.ts'
 import { monotonicMs } from '@synod/runtime/host'
-import { type ActorId, actorOf, address, getOrCreate, nodeId, withCode } from '@synod/runtime/protocol'
+import { type ActorId, actorId, address, getOrCreate, nodeId, withCode } from '@synod/runtime/protocol'
 import { type App, Application } from '../../application/application.ts'
 import { startBackgroundWork } from '../../application/build-phase.ts'
 import type { Definitions } from '../../application/definitions.ts'
@@ -196,8 +196,7 @@ export class Member {
     const wallClock = new WallClock({ monotonicMs, localMs: () => Date.now(), offsetsMs })
     // Each call asks for the state several times.
     const replicaIds = new Map<string, ActorId>()
-    const idOf = (group: string): ActorId =>
-      getOrCreate(replicaIds, group, () => actorOf(replicaAddress(node, group)))
+    const idOf = (group: string): ActorId => getOrCreate(replicaIds, group, () => actorId(replicaType, group))
     this.#replicas = replicasOf(initialMap, {
       node,
       state: group => this.#hosted?.running.kernel?.state(idOf(group)),
@@ -503,7 +502,7 @@ function requireSameSettings(settings: Settings, options: JoinOptions): void {
 async function whenRebuilt({ running, map }: HostedNode): Promise<void> {
   const deadline = monotonicMs() + maxCheckWaitMs
   const rebuildsAlone = (group: string): boolean =>
-    pendingRebuild(running.kernel?.state(actorOf(replicaAddress(running.node, group))))?.hasPeers === false
+    pendingRebuild(running.kernel?.state(actorId(replicaType, group)))?.hasPeers === false
   while (Object.keys(map().groups).some(rebuildsAlone) && monotonicMs() < deadline)
     await environment.sleep(rebuildPollMs)
 }
