@@ -59,9 +59,10 @@ export class Retention implements RecordSettings {
     return Number.isFinite(wallMs) ? Math.floor(wallMs) : undefined
   }
 
-  order(wallMs: number): number {
-    this.#order = Math.max(this.#order + 1, wallMs * 1_000)
-    return this.#order
+  order(wallMs: number, count = 1): number {
+    const first = Math.max(this.#order + 1, wallMs * 1_000)
+    this.#order = first + count - 1
+    return first
   }
 
   hasCapacity(group: Group): boolean {

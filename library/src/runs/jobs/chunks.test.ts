@@ -55,7 +55,18 @@ test('[JB70] the starts of a bulk, of a transaction and of one turn share chunks
     ])
     const [first, urgent, last] = keys.map(key => placeOf(key)?.chunkKey)
     expect([first === last, first === urgent]).toEqual([true, false])
-    expect([rowsOf(cluster, chunkType).length, journalsOf(cluster)]).toEqual([6, []])
+    expect([rowsOf(cluster, chunkType).length, journalsOf(cluster)]).toEqual([5, [keys[1]]])
+  }))
+
+test('[JB70] no job takes more than one operation of its transaction', () =>
+  withCluster(async cluster => {
+    const app = await paused(cluster, Echo)
+    const key = await app.transaction(async tx => {
+      await Promise.all(range(999).map(n => tx.get(Ledger, `l${n}`).append('booked')))
+      return tx.start(Echo, { n: 7 })
+    })
+    await app.queues.resume(Mail)
+    expect(await app.handle(Echo, key).result()).toBe(7)
   }))
 
 test('[JB70] an option, large arguments or a definition that cannot be granted needs a journal', () =>

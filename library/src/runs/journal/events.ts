@@ -18,6 +18,8 @@ export interface Start {
   readonly withinMs?: number | undefined
   readonly atMs?: number | undefined
   readonly maxWaitMs?: number | undefined
+  /** [QU4] The time of its ticket, if it enters a queue at once. */
+  readonly place?: ((wallMs: number) => number) | undefined
   /** The key of the run that must end first. */
   readonly predecessor?: string | undefined
   /** [JB60] If set, the run does not begin until an operator retries it. */

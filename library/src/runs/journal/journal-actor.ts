@@ -197,7 +197,8 @@ export function journalActor(
     else if (!request.hasGeneratedKey) settings.requireCapacity(type, context.key)
     const wallMs = settings.wallMs(type, context.key)
     const timed = limitWait(request, replaced, wallMs)
-    const journal = newJournal(timed, effectsOn(state, context), signals)
+    const order = (): number => request.place?.(wallMs ?? 0) ?? settings.order(wallMs ?? 0)
+    const journal = newJournal(timed, { ...effectsOn(state, context), order }, signals)
     if (timed.dueByMs !== undefined) journal.dueByMs = timed.dueByMs
     journal.progressMs = settings.nowMs(type, context.key) + (timed.delayMs ?? 0)
     journal.startedAtMs = wallMs

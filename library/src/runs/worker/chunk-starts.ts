@@ -51,7 +51,7 @@ export class ChunkStarts {
     return writer
   }
 
-  /** Starts all of these jobs of one type, or none. Resolves to their keys. */
+  /** Starts all of these jobs of one queue, or none. Resolves to their keys. */
   start(runType: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
     const [job] = jobs
     if (job === undefined || jobs.length > 1) return this.#commit(runType, jobs, caller)
@@ -88,7 +88,7 @@ export class ChunkStarts {
     return this.#ports.transact(async tx => {
       const writer = new ChunkWriter(tx, this.#ports)
       const keys = writer.add(jobs)
-      await writer.flush()
+      await writer.flush(jobs.length > chunkLimits.jobs)
       return keys
     }, caller)
   }

@@ -8,12 +8,14 @@ import type { Transaction } from '../../data/model/transaction.ts'
 import { type ChunkActors, changeChunk, createChunk } from '../jobs/model/chunk-actor.ts'
 import {
   type Chunk,
+  type ChunkedJob,
   type ChunkPlace,
   type ChunkStart,
   chunkKeyFor,
   chunkLimits,
   chunkType,
   encodePayload,
+  jobIn,
   jobKey,
 } from '../jobs/model/chunks.ts'
 import type { StartOptions } from '../jobs/model/definition.ts'
@@ -22,10 +24,12 @@ import type { Start } from '../journal/events.ts'
 import { storedTraceOf } from '../journal/step-spans.ts'
 import { grantLimits, isGrantable } from '../queues/model/grants.ts'
 
+type PlacedStart = Start & { readonly place: NonNullable<Start['place']> }
+
 /** A start that was validated, and fits into a chunk. */
 export interface NewJob {
   readonly runType: Saga
-  readonly start: Start
+  readonly start: PlacedStart
   readonly encodedArgs: string
 }
 
@@ -37,7 +41,7 @@ export function mayShareChunk({ specs: [step], steps }: Saga, options: StartOpti
 }
 
 /** Undefined if the arguments are too large. */
-export function newJob(runType: Saga, start: Start, span: CallSpan | undefined): NewJob | undefined {
+export function newJob(runType: Saga, start: PlacedStart, span: CallSpan | undefined): NewJob | undefined {
   const encodedArgs = encodePayload({ value: start.args, trace: span && storedTraceOf(span) })
   return encodedArgs.length <= grantLimits.jobBytes ? { runType, start, encodedArgs } : undefined
 }
@@ -71,10 +75,7 @@ export class ChunkWriter {
     this.#ports = ports
   }
 
-  /**
-   * Returns the keys of these jobs of one type. The clock of their queue's group must be known. [QU4] They arrive now, even
-   * in a chunk that was opened earlier, and share one reading of the clock, so that their tickets are consecutive.
-   */
+  /** Returns the keys of these jobs of one queue. The clock of its group must be known. */
   add(jobs: readonly NewJob[]): string[] {
     const queue = jobs[0]?.start.definition[0]?.queue?.name ?? ''
     const wallMs = this.#ports.settings.wallMs(chunkType, chunkKeyFor(queue, '')) ?? 0
@@ -94,7 +95,7 @@ export class ChunkWriter {
       last.args.length < chunkLimits.jobs &&
       last.argsLength + encodedArgs.length <= chunkLimits.argsLength
     const chunk = fits ? last : this.#open(job, queue, wallMs)
-    chunk.orders.push(this.#ports.settings.order(wallMs))
+    chunk.orders.push(start.place(wallMs))
     chunk.queueKeys.push(start.definition[0]?.queue?.key ?? '')
     chunk.argsLength += encodedArgs.length
     return jobKey(chunk.key, chunk.args.push(encodedArgs) - 1)
@@ -116,16 +117,20 @@ export class ChunkWriter {
   }
 
   /** [JB75] It rejects if a promotion stops halfway, because a commit would then lose that job. */
-  flush(): Promise<unknown> {
-    return Promise.all([this.#create(), ...this.#promotions.values()])
+  flush(mayBeFull = true): Promise<unknown> {
+    return Promise.all([this.#create(mayBeFull), ...this.#promotions.values()])
   }
 
-  /** Later jobs go into further chunks. */
-  #create(): Promise<unknown> {
+  /** Later jobs go into further chunks. [JB70] A chunk takes two operations, which a full transaction lacks for a single job. */
+  #create(mayBeFull = true): Promise<unknown> {
+    const [tx, { store }] = [this.#tx, this.#ports]
     return Promise.all(
-      this.#chunks
-        .splice(0)
-        .map(open => createChunk(this.#tx, this.#ports.store, open.key, headOf(open), open.args)),
+      this.#chunks.splice(0).map(open => {
+        const { key: chunkKey, first, args } = open
+        if (args.length > 1 || !mayBeFull) return createChunk(tx, store, chunkKey, headOf(open), args)
+        const job = jobIn(headOf(open), { chunkKey, position: 0 }) as ChunkedJob
+        return tx.get(store.actor(first.runType.type), job.key).adopt({ job, encodedArgs: first.encodedArgs })
+      }),
     )
   }
 }
@@ -145,8 +150,9 @@ function headOf({ first, wallMs, orders, queueKeys, argsLength }: OpenChunk): Ch
     startedAtMs: wallMs,
     queuedAt,
     size: orders.length,
-    offsets:
-      orders.at(-1) === queuedAt + orders.length - 1 ? undefined : orders.map(order => order - queuedAt),
+    offsets: orders.every((order, at) => order === queuedAt + at)
+      ? undefined
+      : orders.map(order => order - queuedAt),
     queueKeys: queueKeys.some(key => key !== '') ? queueKeys : undefined,
     argsLength,
     waiting: orders.map((_, position) => position),

@@ -100,6 +100,14 @@ export function queuesOf({ specs, steps, workflow }: Saga): readonly Queue[] {
   )
 }
 
+/** [QU26] The queue and the key of the first step, if the steps of that key run one at a time. */
+export function orderedKeyOf({ steps }: Saga, { definition }: Start): string | undefined {
+  const { name = '', queue } = definition.find(({ retired }) => !retired) ?? {}
+  return queue && (steps[name] as Step).queue?.limits.perKey?.concurrency === 1
+    ? `${queue.name} ${queue.key}`
+    : undefined
+}
+
 /** Undefined if the first step is a wait, or has a condition or a queue. */
 export function firstTask({ specs }: Saga): Task | undefined {
   const first = specs.find(({ retired }) => !retired)

@@ -76,8 +76,8 @@ export interface RecordSettings {
   wallMs(type: string, key: string): number | undefined
   /** All clocks of the record's group. */
   now(type: string, key: string): ClusterTime
-  /** [QU4] The same in microseconds, but higher than in the previous call. */
-  order(wallMs: number): number
+  /** [QU4] The same in microseconds, but higher than in the previous call. It is the first of `count` reserved values. */
+  order(wallMs: number, count?: number): number
 }
 
 /** The work for this key succeeded earlier, and was not repeated. Its result is no longer stored. */
