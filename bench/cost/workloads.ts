@@ -1,7 +1,7 @@
 /** The operations whose cost is counted. Each run makes the same calls in the same order. */
 import { createHash } from 'node:crypto'
 import type * as Synod from '../../library/src/index.ts'
-import type { Issue } from '../table/issues.ts'
+import { emptyIssue, type Issue, issueWith } from '../table/issues.ts'
 
 export interface Workload {
   readonly title: string
@@ -56,20 +56,7 @@ function keyOf(id: number): string {
 
 function issue(id: number): Issue {
   const at = below(text.length - 448)
-  return {
-    project: `p${id % projects}`,
-    number: Math.floor(id / projects),
-    title: text.slice(at, at + 48),
-    body: text.slice(at + 48, at + 448),
-    status: ['open', 'started', 'done'][id % 3] as string,
-    priority: id % 5,
-    assignee: `u${id % 5_003}`,
-    author: `u${id % 4_001}`,
-    labels: [`l${id % 7}`, `l${7 + (id % 11)}`],
-    isArchived: false,
-    createdAt: new Date(17e11 + id * 1_000),
-    updatedAt: new Date(17e11 + id * 1_000),
-  }
+  return issueWith(id, tableRows, text.slice(at, at + 48), text.slice(at + 48, at + 448), 17e11)
 }
 
 function checkLength(rows: readonly unknown[], length: number): void {
@@ -90,10 +77,7 @@ export function programOf({ actor, job, queue, range, unique }: typeof Synod): P
   })
   const Issues = actor({
     type: 'issues',
-    state: (): Issue => ({
-      ...{ project: '', number: 0, title: '', body: '', status: '', priority: 0, assignee: '', author: '' },
-      ...{ labels: [], isArchived: false, createdAt: new Date(0), updatedAt: new Date(0) },
-    }),
+    state: emptyIssue,
     index: {
       recent: ['project', 'updatedAt'],
       assignee: ['assignee', 'status'],

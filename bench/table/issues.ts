@@ -1,7 +1,7 @@
 /** The rows of the table benchmark, and the operations that each system implements. */
 import { createHash } from 'node:crypto'
 
-export type Issue = ReturnType<typeof issue>
+export type Issue = ReturnType<typeof issueWith>
 export type Edit = Pick<Issue, 'priority' | 'updatedAt'>
 export type Entry = readonly [key: string, issue: Issue]
 type Result<Value> = Value | Promise<Value>
@@ -37,23 +37,35 @@ export function placeOf(id: number, rows: number): { project: string; number: nu
   return { project: `p${id % projects}`, number: Math.floor(id / projects) }
 }
 
+export function emptyIssue(): Issue {
+  return {
+    ...{ project: '', number: 0, title: '', body: '', status: '', priority: 0, assignee: '', author: '' },
+    ...{ labels: [], isArchived: false, createdAt: new Date(0), updatedAt: new Date(0) },
+  }
+}
+
 /** About 700 bytes as JSON. No index has the order of the keys. */
-export function issue(id: number, rows: number) {
-  const createdAt = new Date(Date.UTC(2020, 0) + id * 1_000)
+export function issue(id: number, rows: number): Issue {
+  return issueWith(id, rows, hash(`title ${id}`, 36), hash(`body ${id}`, 300), Date.UTC(2020, 0))
+}
+
+/** `firstMs`: when issue 0 was created. */
+export function issueWith(id: number, rows: number, title: string, body: string, firstMs: number) {
+  const createdMs = firstMs + id * 1_000
   const { project, number } = placeOf(id, rows)
   return {
     project,
     number,
-    title: hash(`title ${id}`, 36),
-    body: hash(`body ${id}`, 300),
+    title,
+    body,
     status: ['open', 'started', 'done'][id % 3] as string,
     priority: id % 5,
     assignee: `u${id % 5_003}`,
     author: `u${id % 4_001}`,
     labels: [`l${id % 7}`, `l${7 + (id % 11)}`],
     isArchived: false,
-    createdAt,
-    updatedAt: new Date(createdAt),
+    createdAt: new Date(createdMs),
+    updatedAt: new Date(createdMs),
   }
 }
 

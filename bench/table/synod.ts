@@ -6,7 +6,7 @@ import type * as Synod from '../../library/src/index.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { timeoutMs } from '../harness/processes.ts'
 import { type Copies, type Row, writeCopies } from '../size/seed.ts'
-import { type Entry, type Issue, issue, keyOf, type Table } from './issues.ts'
+import { type Entry, emptyIssue, type Issue, issue, keyOf, type Table } from './issues.ts'
 
 export interface SynodSettings {
   /** The URL of the entry module of `synod`. */
@@ -33,10 +33,7 @@ export async function openSynod(
   })
   const Issues = actor({
     type,
-    state: (): Issue => ({
-      ...{ project: '', number: 0, title: '', body: '', status: '', priority: 0, assignee: '', author: '' },
-      ...{ labels: [], isArchived: false, createdAt: new Date(0), updatedAt: new Date(0) },
-    }),
+    state: emptyIssue,
     index: hasFunctionIndexes ? functions : (fields() as typeof functions),
   })
   const server = createServer((_, response) => response.writeHead(404).end()).listen(port, '127.0.0.1')
