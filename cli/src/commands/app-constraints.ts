@@ -26,7 +26,7 @@ async function withConstraints<Result>(
     const app = await connectCommand(await findCluster(options, { isDataOnly: true }), { actors, deadlineMs })
     return await use(app.constraints).finally(app.close)
   } catch (error) {
-    throw error instanceof SynodError ? new Failure(printable(error.message)) : error
+    throw error instanceof SynodError ? new Failure(error.message) : error
   }
 }
 

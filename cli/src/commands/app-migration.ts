@@ -93,7 +93,7 @@ async function withClient<Result>(
   } catch (error) {
     if (!(error instanceof SynodError)) throw error
     const code = error instanceof AccessDenied ? exitCode.usage : exitCode.failed
-    throw new Failure(`${printable(error.message)}\n${outcome}`, code)
+    throw new Failure(`${error.message}\n${outcome}`, code)
   } finally {
     endProgress()
   }

@@ -75,6 +75,18 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   })
 })
 
+test('[SC16] a refused definition is printed on several lines', async () => {
+  const Other = actor({ type: 'users', state: () => ({ mail: '', age: 'unknown' }) })
+  const site = await startOrders(1, { actors: [Other] })
+  onTestFinished(site.stop)
+  await site.app.get(Other, 'ann').create({ age: 'old' })
+  for (const command of [['migrate'], ['enforce', 'users']]) {
+    const { err } = await cluster('app', ...command, ...module, '--url', site.url, '--token', site.token)
+    expect(err).toContain('no changes were applied.\n- ')
+    expect(err).not.toContain('\\u000a')
+  }
+})
+
 test('[MG13] a check that reaches no cluster exits with 1', async () => {
   const site = await startOrders(1)
   await site.stop()

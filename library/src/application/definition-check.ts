@@ -1,5 +1,7 @@
 /** [SC11] Keeps every call away from a definition until it has been tried on the stored actors of its type. It writes nothing. */
+
 import { Unavailable } from '@synod/cluster/client/errors.ts'
+import { printable } from '@synod/cluster/text/printable.ts'
 import { renamedTypes } from '../data/migration/renamed-types.ts'
 import { type StartupPorts, scanAtStartup } from '../data/migration/startup-scan.ts'
 import type { Actor } from '../data/model/actors/definition.ts'
@@ -84,7 +86,7 @@ export class DefinitionCheck {
       throw new IncompatibleDefinition(
         [
           'this code cannot start, because it would misread stored actors or admit duplicates; no changes were applied.',
-          ...reasons.slice(0, maxReportedReasons).map(reason => `- ${reason}.`),
+          ...reasons.slice(0, maxReportedReasons).map(reason => `- ${printable(reason)}.`),
           'If the stored actors are only local test data, you can discard them: stop the members, and delete their data folders.',
         ].join('\n'),
       )
