@@ -255,15 +255,17 @@ export function runSteps(actor: Actor, original: object, row: Row, key: string):
 /** [SC14] Code without this step may have stored its result already. The step would replace that value with one that it computes from defaults. */
 function requireInput(actor: Actor, key: string, row: Row, state: State, { from, to }: Step): void {
   requireNoRename(actor, key, row, state, from)
-  const has = (name: string): boolean => Object.hasOwn(state, name)
-  const stored = from.some(has) ? undefined : to.find(has)
-  if (from[0] === undefined || stored === undefined) return
-  // Code that declares both has stored no result, and merely lacks an optional or added input. A pair shows that other code wrote the row.
-  const { shapes = {} } =
-    actor.earlierDefaults?.history?.starts.find(({ version }) => version === (row.form ?? 1)) ?? {}
-  const declaresBoth = Object.hasOwn(shapes, stored) && from.some(name => Object.hasOwn(shapes, name))
-  if (declaresBoth && !row.pairs?.some(([added]) => added === stored)) return
-  throw renameError(actor, actorIn(key)?.key ?? '', [from[0], stored], false)
+  const result = to.find(name => Object.hasOwn(state, name))
+  if (from[0] === undefined || result === undefined) return
+  const shapes = shapesOfWriter(actor, row, result)
+  if (!from.some(name => Object.hasOwn(state, name) || Object.hasOwn(shapes, name)))
+    throw renameError(actor, actorIn(key)?.key ?? '', [from[0], result], false)
+}
+
+/** The fields of the last member of the row's version, or none if other code must have stored this field. */
+function shapesOfWriter(actor: Actor, { form = 1, pairs }: Row, field: string): object {
+  const { shapes = {} } = actor.earlierDefaults?.history?.starts.find(({ version }) => version === form) ?? {}
+  return Object.hasOwn(shapes, field) && !pairs?.some(([added]) => added === field) ? shapes : {}
 }
 
 /** [MT2] The value that a step receives for a field, which the row may lack. */
