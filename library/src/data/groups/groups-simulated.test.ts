@@ -1,7 +1,6 @@
 /** Several groups under faults. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Simulation } from '@synod/runtime/simulation'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { keyIn } from '../../app.fixture.ts'
 import type { App } from '../../application/application.ts'
 import { simulate } from '../../hosts/simulation/simulate.ts'
@@ -23,15 +22,6 @@ const Taking = saga({
 
 const keys = [0, 1, 2, 3, 4].map(group => keyIn(group))
 const ringMs = 600_000
-
-// [RM25] If two clocks of a group are ahead when it restarts, their lead counts as downtime, and a delay ends early.
-beforeEach(() => {
-  const { setClock } = Simulation.prototype
-  vi.spyOn(Simulation.prototype, 'setClock').mockImplementation(function (this: Simulation, node, skewMs) {
-    setClock.call(this, node, node === 'n1' ? skewMs : 0)
-  })
-})
-afterEach(() => void vi.restoreAllMocks())
 
 /** Until all have rung. Each update is the next state of its actors, and none rings early. */
 async function follow(app: App, armedMs: number): Promise<void> {

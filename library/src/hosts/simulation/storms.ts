@@ -9,6 +9,7 @@ import {
   type Application as Outside,
   type Random,
   type Simulation,
+  without,
 } from '@synod/runtime/simulation'
 import { maxQueryWaitMs } from '../../data/groups/remote/protocol.ts'
 import type { Replica } from '../../data/replica/replicas.ts'
@@ -31,6 +32,12 @@ const maxBusyMs = 3_600_000
 const alone = { lookMs: 20, longWaitMs: 3_600_000, cleanupMs: 1_200 } as const
 /** Workers keep polling while a queue is at its limit. After this long without any other activity, their polls are skipped too. */
 const maxPollingMs = 15_000
+/**
+ * [RM25] A group measures its downtime with the earlier clock of two members. So two fast clocks, or a slow one that the next
+ * restart omits, would end a delay early. In place of these faults, the clock of one node is ahead by varying amounts.
+ */
+const clockFaults = new Set(['skew', 'jump', 'still'])
+const clockLeadsMs = [0, 500, 10_000, 3_600_000, 25 * 3_600_000]
 
 export class Storms {
   readonly #sim: Simulation
@@ -67,12 +74,18 @@ export class Storms {
   async run(processes: readonly Process[]): Promise<never> {
     const leader = () => processes.find(({ leads }) => leads)?.node
     const forFiles = this.#random.fork('state files')
+    const forClocks = this.#random.fork('clocks')
+    const fastNode = forClocks.pick(this.#sim.nodes)
     const storm = () =>
       this.#isOver ||
-      this.#sim.nemesis({ ...drawMix(this.#random), stateFaults: drawStateFaults(forFiles) }, leader)
+      this.#sim.nemesis(
+        { ...without(drawMix(this.#random), clockFaults), stateFaults: drawStateFaults(forFiles) },
+        leader,
+      )
     storm()
     for (let busyMs = 0; busyMs < maxBusyMs; busyMs += lookMs) {
       await this.#environment.sleep(lookMs)
+      if (!this.#isOver && forClocks.chance(0.1)) this.#sim.setClock(fastNode, forClocks.pick(clockLeadsMs))
       if (this.#losesDisk && !this.#isOver && this.#random.chance(0.1)) {
         this.#losesDisk = !loseDisk(this.#sim, this.#random, processes)
       }
