@@ -113,7 +113,8 @@ export function onHeartbeat(
 ): void {
   if (refused(state, from, message.ballot, now, out)) return
   claimChosen(state, message.ballot, message.chosen, out)
-  toProposer(state, { type: 'heard', leader: nodeOf(from), ballot: message.ballot }, out)
+  const leader = nodeOf(from)
+  if (leader !== state.place.node) toProposer(state, { type: 'heard', leader, ballot: message.ballot }, out)
   onConfirm(state, from, message, now, out)
 }
 

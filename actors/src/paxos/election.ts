@@ -98,11 +98,11 @@ function askOthers(state: ProposerState, own: Of<'preVoted'>, out: Outbox): void
   }
 }
 
-/** Our acceptor received a leader's heartbeat, and has promised nothing above its ballot. */
+/** Our acceptor received another member's heartbeat, and has promised nothing above its ballot. */
 export function onHeard(state: ProposerState, message: Of<'heard'>, now: Now, out: Outbox): void {
   const { electionMinMs, electionMaxMs } = state.place.tuning
   const own = ownBallot(state.phase)
-  if (message.leader === state.place.node || compareBallots(message.ballot, state.leaderBallot) < 0) return
+  if (compareBallots(message.ballot, state.leaderBallot) < 0) return
   if (own !== undefined && compareBallots(own, message.ballot) > 0) return
   if (takesOver(state, message.ballot)) return
   const isNew = own !== undefined || message.leader !== state.leader

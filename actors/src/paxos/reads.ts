@@ -105,7 +105,13 @@ function completeReads(state: ProposerState, reads: ReadRound[], round: number, 
 }
 
 /** The highest round that a majority has answered, counting answers to later rounds. */
-function quorumRound(phase: Leading, majority: number): number {
-  const rounds = [...phase.heard.values()].map(heard => heard.round).sort((left, right) => right - left)
-  return rounds[majority - 1] ?? 0
+function quorumRound({ heard, confirmedRound }: Leading, majority: number): number {
+  let highest = confirmedRound
+  for (const { round } of heard.values()) {
+    if (round <= highest) continue
+    let count = 0
+    for (const other of heard.values()) if (other.round >= round) count++
+    if (count >= majority) highest = round
+  }
+  return highest
 }
