@@ -29,9 +29,9 @@ export interface HeartbeatFrame extends Claim {
   readonly kind: 'ping' | 'pong'
   readonly stampMs: number
   /** The sender's wall clock, in a pong. */
-  readonly wallMs?: number
+  readonly wallMs?: number | undefined
   /** In a ping. */
-  readonly purpose?: PingPurpose
+  readonly purpose?: PingPurpose | undefined
 }
 
 /**
@@ -115,10 +115,8 @@ export function decodeFrame(bytes: Uint8Array, peer: NodeId, self: NodeId): Mesh
       const [, , , stampMs, wallMs, purposeIndex] = fields
       if (!isTime(stampMs)) throw new FrameError('no time stamp')
       if (wallMs !== undefined && !isTime(wallMs)) throw new FrameError('no wall clock')
-      const heartbeat = { kind: kind === pingKind ? 'ping' : 'pong', incarnation, turn, stampMs } as const
       const purpose = isCount(purposeIndex) ? pingPurposes[purposeIndex] : undefined
-      if (purpose !== undefined) return { ...heartbeat, purpose }
-      return wallMs === undefined ? heartbeat : { ...heartbeat, wallMs }
+      return { kind: kind === pingKind ? 'ping' : 'pong', incarnation, turn, stampMs, wallMs, purpose }
     }
     case pieceKind: {
       const [, , , at, of, bytes] = fields
