@@ -10,7 +10,7 @@ import {
   type MapAnswer,
   type NotLeader,
   replicaAddress,
-  replicaNow,
+  replicaData,
   replicaType,
   type ShardMap,
 } from '@synod/actors'
@@ -29,7 +29,7 @@ export const requestDeadline = (): number => performance.now() + requestTimeoutM
 /** Whether this node leads the directory, which only one node believes most of the time. */
 export function leadsDirectory({ kernel }: Pick<RunningNode, 'kernel'>): boolean {
   const state = kernel?.state(actorId(replicaType, directoryGroup))
-  return state !== undefined && replicaNow(state).role === 'leader'
+  return state !== undefined && replicaData(state).leads
 }
 
 export type Asking = Pick<GatewayNode, 'ask'>

@@ -112,15 +112,14 @@ export class Discovery {
     const known = present.nodes()
     for (const peers of [this.#claims, this.#informed, this.#laterByPeer])
       for (const id of peers.keys()) if (!known.some(member => member.id === id)) peers.delete(id)
-    const isLinked = (id: string): boolean =>
-      node.links().some(link => link.peer === id && link.state === 'connected')
+    const linked = node.links().flatMap(({ peer, state }): string[] => (state === 'connected' ? [peer] : []))
     // [ME21] A sole founder that has left would create a second cluster once its disk is erased.
     const probed = this.#ticks++ % ticksPerFounderProbe === 0 ? this.#ports.secondCluster?.founder : undefined
     const targets = [...known, ...present.configured()].filter(
       ({ id }) =>
         id !== self.id &&
         (id === probed || !known.some(member => member.id === id && member.hasLeft)) &&
-        !(node.ready() && this.#informed.get(id) === this.#isAccidental && isLinked(id)),
+        !(node.ready() && this.#informed.get(id) === this.#isAccidental && linked.includes(id)),
     )
     const claims = [...this.#claims.values()].filter(({ attemptsLeft }) => attemptsLeft > 0)
     await Promise.all([

@@ -87,7 +87,8 @@ export type MonitoredAlert = keyof typeof expressions
 /** Counting many sagas takes time, so the next evaluation waits for this multiple of the last one's duration. */
 const pauseFactor = 200
 const maxPauseMs = 15_000
-const minPauseMs = 2_500
+/** Just below the shortest duration of a rule, so that every fifth tick evaluates. */
+const minPauseMs = 4_500
 
 export class HealthMonitor {
   readonly #collect: () => readonly Metric[]

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path'
 import type { ActorId } from '../../address.ts'
+import { type AlignedInterval, alignedInterval } from '../../aligned-interval.ts'
 import type { Activities } from '../../budget/activities.ts'
 import { activitiesOf } from '../../budget/budget.ts'
 import { withBallast } from '../../storage/ballast.ts'
@@ -28,7 +29,7 @@ export class StateDirectory implements FileSettings {
   /** Called before a background commit is submitted. An error fails that commit. */
   beforeCommit: (() => void) | undefined
   readonly #actors = new Map<ActorId, ActorFiles>()
-  #timer: NodeJS.Timeout | undefined
+  #timer: AlignedInterval | undefined
 
   constructor(dataFolder: string, limits: Partial<StateLimits> = {}, readOnly = false) {
     // Files are opened later, when the working directory may have changed.
@@ -41,7 +42,7 @@ export class StateDirectory implements FileSettings {
     const files = this.#actors.get(actor) ?? new ActorFiles(this, actor)
     this.#actors.set(actor, files)
     if (!this.readOnly && !this.isClosed)
-      this.#timer ??= setInterval(() => this.#tick(), this.limits.scrubStepMs).unref()
+      this.#timer ??= alignedInterval(() => this.#tick(), this.limits.scrubStepMs)
     return files
   }
 
@@ -92,7 +93,7 @@ export class StateDirectory implements FileSettings {
 
   close(): void {
     this.isClosed = true
-    clearInterval(this.#timer)
+    this.#timer?.stop()
     for (const actor of this.#actors.values()) actor.close()
   }
 
