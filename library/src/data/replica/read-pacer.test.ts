@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { sliceLimits } from '../budget/time-slices.ts'
 import { maxUnpausedMs, ReadPacer } from './read-pacer.ts'
 
 /** A real event loop, with a clock that only the reads advance. */
@@ -29,7 +28,20 @@ test('[OQ42] reads that become ready together leave time for the event loop, and
   clock.isRunning = false
   expect(iterations).toEqual(iterations.toSorted((a, b) => a - b))
   const sizes = [...Map.groupBy(iterations, iteration => iteration).values()].map(({ length }) => length)
-  expect(Math.max(...sizes)).toBeLessThanOrEqual(maxUnpausedMs + sliceLimits.minSliceMs)
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(2 * maxUnpausedMs)
+})
+
+test('[OQ42] all reads of a slice run before the first of their callers continues', async () => {
+  const { clock, read } = setUp()
+  read(maxUnpausedMs)
+  const settledMs = await Promise.all(
+    Array.from({ length: 2 * maxUnpausedMs }, async () => {
+      await read(1)
+      return clock.nowMs
+    }),
+  )
+  clock.isRunning = false
+  expect([...new Set(settledMs)]).toEqual([2 * maxUnpausedMs, 3 * maxUnpausedMs])
 })
 
 test('[OQ42] short reads never pause, and a paused read reports its error', async () => {
