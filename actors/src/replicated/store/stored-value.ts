@@ -12,7 +12,6 @@ export interface Detached {
   value: unknown
   /** The estimated heap size, for V8 without pointer compression. */
   bytes: number
-  readonly isInPlace: boolean
 }
 
 /** V8 copies shorter strings instead of slicing them. */
@@ -28,9 +27,8 @@ const twoByteUnit = /[\u0100-\uffff]/
 /** Returned for a value that the codec may change. */
 const notPlain = Symbol('not plain')
 
-/** `isInPlace` omits the copy of a plain value. It must have been decoded alone, so that its strings are slices of only its own bytes. */
-export function detached(value: unknown, isInPlace = false): Detached {
-  const result: Detached = { value: undefined, bytes: 0, isInPlace }
+export function detached(value: unknown): Detached {
+  const result: Detached = { value: undefined, bytes: 0 }
   result.value = copyOf(value, result, maxDepth)
   if (result.value !== notPlain) return result
   const encoded = tryEncode(value)
@@ -112,33 +110,33 @@ function copyOfString(text: string, size: Detached): string | typeof notPlain {
   if (!text.isWellFormed()) return notPlain
   const { length } = text
   size.bytes += stringBytes(text)
-  if (length < minSliceLength || size.isInPlace) return text
+  if (length < minSliceLength) return text
   if (length <= maxFlatLength) return detachedName(text)
   // Slicing flattens the concatenation into new memory.
   return length > maxSliceLength ? text : ` ${text}`.slice(1)
 }
 
 function copyOfArray(items: unknown[], size: Detached, depth: number): unknown {
-  const copy = size.isInPlace ? items : [...items]
+  const copy = [...items]
   size.bytes += arrayBytes(copy.length)
   for (let at = 0; at < copy.length; at++) {
     const item = copyOf(copy[at], size, depth)
     if (item === notPlain) return notPlain
-    if (!size.isInPlace) copy[at] = item
+    copy[at] = item
   }
   return copy
 }
 
 function copyOfObject(fields: object, size: Detached, depth: number): unknown {
   if (Object.getPrototypeOf(fields) !== Object.prototype) return notPlain
-  const copy = (size.isInPlace ? fields : { ...fields }) as Record<string, unknown>
+  const copy = { ...fields } as Record<string, unknown>
   let count = 0
   let hasIndexes = false
   for (const name in copy) {
     if (name === '__proto__' || !name.isWellFormed()) return notPlain
     const field = copyOf(copy[name], size, depth)
     if (field === notPlain) return notPlain
-    if (!size.isInPlace) copy[name] = field
+    copy[name] = field
     size.bytes += nameBytes(name)
     // Integer names come first.
     if (count++ === 0) hasIndexes = isDigit(name, 0)
