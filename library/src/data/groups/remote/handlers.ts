@@ -33,6 +33,7 @@ import { batchBytes, firstRows, isSkipPending, readBytesOf } from '../../replica
 import type { Barriers } from '../barriers.ts'
 import type { Group } from '../groups.ts'
 import { commitFor, maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
+import { noteAgreement, textHashOf } from './compared-rows.ts'
 import {
   type AnyResponse,
   type GroupQuery,
@@ -379,22 +380,26 @@ function servedBy(
 
 function indexedRows(
   group: Group,
-  { index, after, limit }: QueryOf<'indexedRows'>,
+  { index, after, limit, agreed }: QueryOf<'indexedRows'>,
   ports: HandlerPorts,
 ): QueryResponses['indexedRows'] | undefined {
   const own = ownIndex(index, ports)
   if (own === undefined) return { items: [], more: false }
   if (own.actor.earlierDefaults?.isLoaded === false) return undefined
-  const definitionId = definitionIdOf(own.actor, ports)
+  const code = { definitionId: definitionIdOf(own.actor, ports), textHash: textHashOf(own) }
+  const start =
+    after && agreed?.definitionId === code.definitionId
+      ? noteAgreement(group, own, agreed.textHash, after)
+      : after
   const items: IndexedRow[] = []
   let bytes = 0
-  for (const change of group.indexes.ofType(index.type, after)) {
-    if (items.length >= limit || bytes > batchBytes) return { items, more: true, definitionId }
+  for (const change of group.indexes.ofType(index.type, start)) {
+    if (items.length >= limit || bytes > batchBytes) return { items, more: true, ...code }
     const item = { ...change, positions: positionsIn(own.actor, own.index, change) }
     items.push(item)
     bytes += readBytesOf(item)
   }
-  return { items, more: false, definitionId }
+  return { items, more: false, ...code }
 }
 
 function choice(

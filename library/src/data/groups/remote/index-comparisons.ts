@@ -1,5 +1,5 @@
 /**
- * [OQ16] Compares an index function with that of a member, on all stored rows. A query cannot show the actors that the member's
+ * [OQ16] Compares an index function with that of a member, on stored rows. A query cannot show the actors that the member's
  * function omits from its range, so this finds an edit for which the application has not declared another version.
  */
 import { Unavailable } from '@synod/cluster/client/errors.ts'
@@ -12,6 +12,7 @@ import { positionsIn } from '../../model/indexes/index-values.ts'
 import type { NamedIndex } from '../../replica/indexes.ts'
 import type { Group } from '../groups.ts'
 import type { Received, RemoteClient } from './client.ts'
+import { comparisonLimits, noteAgreement, textHashOf } from './compared-rows.ts'
 import { type IndexedRow, indexId, type QueryOf } from './protocol.ts'
 
 /** A response that an index has served. */
@@ -19,15 +20,7 @@ export interface Served extends Pick<Received<QueryOf<'page'>>, 'member'> {
   readonly definitionId?: string | undefined
 }
 
-/** The rows of a page, and the comparisons that a process remembers for each of its definitions. */
-export const comparisonLimits = { rows: 1_000, remembered: 1_000 }
-
-interface Comparison {
-  /** The rows up to this one have agreed. */
-  after?: string
-  /** Whether the values are the same. Undefined while no attempt is running or has finished. */
-  result?: boolean | Promise<boolean | undefined> | undefined
-}
+type Result = boolean | Promise<boolean | undefined>
 
 /** A row without a value is no evidence, because one process may lack a migration step. */
 export function differsFrom({ actor, index }: NamedIndex, row: IndexedRow): boolean {
@@ -38,8 +31,8 @@ export function differsFrom({ actor, index }: NamedIndex, row: IndexedRow): bool
 export class IndexComparisons {
   readonly #members: RemoteClient
   readonly #environment: Environment
-  /** By group, index, and the member's definition. */
-  readonly #comparisons = new WeakMap<Actor, Map<string, Comparison>>()
+  /** By group, index, and the member's definition: whether that has the same values. */
+  readonly #results = new WeakMap<Actor, Map<string, Result>>()
 
   constructor(members: RemoteClient, environment: Environment) {
     this.#members = members
@@ -57,9 +50,7 @@ export class IndexComparisons {
     caller: Caller,
   ): Promise<boolean | undefined> {
     if (served.definitionId === undefined) return true
-    const comparison = this.#comparisonOf(group, index, served)
-    comparison.result ??= this.#compare(group, index, served, comparison)
-    const { result } = comparison
+    const result = this.#resultOf(group, index, served)
     const isSame = typeof result === 'boolean' ? result : await this.#awaitResult(result, caller)
     if (isSame !== undefined) return this.#note(group, index, isSame)
     if (this.#environment.nowMs() < caller.dueAt) return undefined
@@ -81,7 +72,23 @@ export class IndexComparisons {
   /** For a response that has shown a difference itself. Later ones of that definition are not used either. */
   reject(group: Group, index: NamedIndex, served: Served): void {
     if (served.definitionId === undefined) return
-    this.#comparisonOf(group, index, served).result = this.#note(group, index, false)
+    this.#resultsOf(index.actor).set(keyOf(group, index, served), this.#note(group, index, false))
+  }
+
+  #resultOf(group: Group, index: NamedIndex, served: Served): Result {
+    const results = this.#resultsOf(index.actor)
+    const key = keyOf(group, index, served)
+    return getOrCreate(results, key, () => {
+      const settle = (isSame?: boolean): void => {
+        if (results.get(key) !== result) return
+        if (isSame === undefined) results.delete(key)
+        else results.set(key, isSame)
+      }
+      const result = this.#compare(group, index, served)
+      // The callers that still wait receive an error through `result`.
+      result.then(settle, () => settle())
+      return result
+    })
   }
 
   #note(group: Group, { actor, index }: NamedIndex, isSame: boolean): boolean {
@@ -89,38 +96,34 @@ export class IndexComparisons {
     return isSame
   }
 
-  #comparisonOf(group: Group, { actor, index }: NamedIndex, { definitionId }: Served): Comparison {
-    const all = getOrCreate(this.#comparisons, actor, () => new Map<string, Comparison>())
-    if (all.size > comparisonLimits.remembered) all.clear()
-    return getOrCreate(all, `${group.name} ${definitionId} ${index}`, () => ({}))
+  #resultsOf(actor: Actor): Map<string, Result> {
+    const known = this.#results.get(actor)
+    const results = known !== undefined && known.size < comparisonLimits.remembered ? known : new Map()
+    this.#results.set(actor, results)
+    return results
   }
 
-  /** [OQ64] If it fails, the next caller continues it. */
-  async #compare(
-    group: Group,
-    index: NamedIndex,
-    { member, definitionId }: Served,
-    comparison: Comparison,
-  ): Promise<boolean | undefined> {
-    const id = indexId(index.actor, index.index)
-    const query = { type: 'indexedRows', index: id, limit: comparisonLimits.rows, point: 0 } as const
-    let isSame: boolean | undefined
-    try {
-      while (isSame === undefined) {
-        const page = await this.#members.round(
-          group,
-          { ...query, after: comparison.after },
-          { prefer: member },
-        )
-        if (page === undefined || page.definitionId !== definitionId) break
-        if (comparison.result === false || page.items.some(row => differsFrom(index, row))) isSame = false
-        else if (page.more) comparison.after = (page.items.at(-1) as IndexedRow).row
-        else isSame = true
-      }
-      return isSame
-    } finally {
-      // `reject` may have recorded a difference meanwhile.
-      comparison.result &&= isSame
+  /** [OQ64] The first page is always compared, because equal texts can call different helpers. */
+  async #compare(group: Group, index: NamedIndex, served: Served): Promise<boolean | undefined> {
+    const textHash = textHashOf(index)
+    const query = {
+      type: 'indexedRows',
+      index: indexId(index.actor, index.index),
+      limit: comparisonLimits.rows,
+      agreed: { textHash, definitionId: served.definitionId },
+      point: 0,
+    } as const
+    for (let after: string | undefined; ; ) {
+      const response = await this.#members.round(group, { ...query, after }, { prefer: served.member })
+      if (response === undefined || response.definitionId !== served.definitionId) return undefined
+      const { items, more, textHash: other = textHash } = response
+      if (items.some(row => differsFrom(index, row))) return false
+      if (!more || other === textHash) return true
+      after = noteAgreement(group, index, other, (items.at(-1) as IndexedRow).row)
     }
   }
+}
+
+function keyOf(group: Group, { index }: NamedIndex, { definitionId }: Served): string {
+  return `${group.name} ${definitionId} ${index}`
 }

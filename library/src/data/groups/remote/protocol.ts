@@ -186,6 +186,8 @@ export type GroupQuery =
       readonly type: 'indexedRows'
       readonly barrier?: Barrier
       readonly index: IndexId
+      /** [OQ64] The sender's function has agreed with this definition up to `after`. Its member skips further rows that have. */
+      readonly agreed?: { readonly textHash: number; readonly definitionId: string | undefined }
       readonly after: string | undefined
       readonly limit: number
       readonly point: number
@@ -261,6 +263,8 @@ export interface QueryResponses extends RunResponses {
     readonly items: readonly IndexedRow[]
     readonly more: boolean
     readonly definitionId?: string
+    /** [OQ64] Of the member's function. 0.8.0 does not send it. */
+    readonly textHash?: number
   }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
