@@ -28,6 +28,8 @@ export const featureVersions = {
   feedVersions: 9,
   /** A batch of a log has its own table of shapes (RM10). */
   batchShapes: 9,
+  /** A small state is stored as a text (VL9). */
+  textStates: 9,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

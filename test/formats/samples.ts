@@ -51,6 +51,7 @@ import { actor } from '../../library/src/data/model/actors/definition.ts'
 import { keyspace } from '../../library/src/data/model/actors/keys.ts'
 import { rowsOf } from '../../library/src/data/model/actors/stored-actor.ts'
 import { encodeElements } from '../../library/src/data/model/indexes/encoding.ts'
+import { toText } from '../../library/src/data/model/values/text.ts'
 import { cursorOf } from '../../library/src/data/replica/cursor.ts'
 import { storedName } from '../../library/src/data/replica/index-definitions.ts'
 import { sortable } from '../../library/src/data/replica/timer-index.ts'
@@ -236,6 +237,9 @@ function encodings(): Record<string, Uint8Array> {
   ])
   return {
     'sample backup frame': encodeFrame({ type: 'end', groups: ['g'] }),
+    'sample state text': Buffer.from(
+      toText({ a: ['é', 600, -1.5, null, false, true], at: new Date(7) }) as string,
+    ),
     'sample mesh envelope': encodeEnvelopes(claim, [envelope]),
     'sample mesh fragment': encodePiece(claim, { at: 1, of: 9, bytes }),
     'sample mesh ping': encodePing(claim, 1),

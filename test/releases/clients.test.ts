@@ -1,4 +1,5 @@
 /** The `connect` clients and the CLI of the previous release, with an application during and after its upgrade. */
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { release } from '../../cluster/src/config/release.ts'
@@ -115,7 +116,7 @@ async function connectSeller(library: typeof current, members: Offices, name: st
   const Total = actor({ type: 'totals', state: () => ({ sales: 0 }), on: { add: total => ++total.sales } })
   const Receipt = actor({
     type: 'receipts',
-    state: () => ({ seller: '', code: '' }),
+    state: () => ({ seller: '', code: '', validFrom: new Date(0) }),
     index: { seller: 'seller', code: unique(receipt => receipt.code.toLowerCase()) },
   })
   const Count = job({
@@ -146,7 +147,7 @@ async function connectSeller(library: typeof current, members: Offices, name: st
   return { sell, close: () => app.close() }
 }
 
-test('[CN4, LV19, LV20] clients of both releases lose and repeat nothing during an upgrade, a rollback and finalization', async () => {
+test('[CN4, LV19, LV20, VL9] clients of both releases lose and repeat nothing during an upgrade, a rollback and finalization', async () => {
   const source = await previousSources()
   const released = officeOf(source)
   let program = released
@@ -180,8 +181,15 @@ test('[CN4, LV19, LV20] clients of both releases lose and repeat nothing during 
     const { code, stderr } = await cli('upgrade', '--confirm', '--url', `${members.url(0)}/_synod`)
     expect([code, stderr]).toEqual([1, expect.stringContaining('connect client of an earlier release')])
   })
+  const hasTextRow = (): boolean =>
+    globSync(join(source, 'data/**/{node.db*,state/*.db*}')).some(file =>
+      readFileSync(file).includes('$text'),
+    )
+  expect(hasTextRow()).toBe(false)
   await sellers.shift()?.close()
   await sellDuring(() => finalize(members))
+  // The client learns the new version with its next handshake.
+  await expect.poll(() => sellers[0]?.sell().then(hasTextRow)).toBe(true)
   await expect(connectSeller(libraryIn(source), members, 'late')).rejects.toMatchObject({
     name: 'AccessDenied',
     message: expect.stringContaining(`upgrade its synod package to ${release}`),

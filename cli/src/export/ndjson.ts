@@ -10,7 +10,7 @@ import { isMarkerKey, parseEntryKey } from '@synod/library/data/collections/mode
 import { isErasureKey } from '@synod/library/data/erasure/model/marker-format.ts'
 import { carried } from '@synod/library/data/groups/layout.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
-import { isRow } from '@synod/library/data/model/actors/row.ts'
+import { isRow, treeIn } from '@synod/library/data/model/actors/row.ts'
 import { internalTypes } from '@synod/library/data/model/internal-types.ts'
 import { tag } from '@synod/library/data/model/values/tags.ts'
 import { clockJumpKeys } from '@synod/library/data/timers/model/clock-jumps.ts'
@@ -159,7 +159,7 @@ function isLibraryRecord({ type, key }: ActorName, value: unknown): boolean {
 }
 
 function isJournal(value: unknown): boolean {
-  return isRow(value) && isJournalState(value.state as object)
+  return isRow(value) && isJournalState(treeIn(value))
 }
 
 /** Only its owner distinguishes a workflow's history or stream from an actor's collection. */

@@ -5,7 +5,7 @@ import { counted } from '@synod/cluster/text/format.ts'
 import { isErasureKey, isPurgeNotice } from '@synod/library/data/erasure/model/marker-format.ts'
 import { onceType } from '@synod/library/data/idempotency/model/once.ts'
 import { actorIn, keyspace as actorKeyspace } from '@synod/library/data/model/actors/keys.ts'
-import { isRow } from '@synod/library/data/model/actors/row.ts'
+import { isRow, treeIn } from '@synod/library/data/model/actors/row.ts'
 import { jobsIn } from '@synod/library/runs/jobs/model/chunks.ts'
 import { scheduleType } from '@synod/library/runs/jobs/model/rows.ts'
 import { isDeletable } from '@synod/library/runs/journal/journal.ts'
@@ -50,8 +50,8 @@ export function findOmissions(
   for (const { key, value } of rowsIn(copies, hasActors ? [actorKeyspace] : [])) {
     const type = actorIn(key)?.type
     if (type === undefined || !isRow(value)) continue
-    const kind = kindOf(key, type, value.state as object)
-    if (kind === undefined) add('bufferedSignals', bufferedSignals(value.state as object)?.length ?? 0)
+    const kind = kindOf(key, type, treeIn(value))
+    if (kind === undefined) add('bufferedSignals', bufferedSignals(treeIn(value))?.length ?? 0)
     else addRow(kind, type)
     for (const { start, completion } of jobsIn(key, value))
       addRow(completion === undefined ? 'unfinishedSagas' : 'completedRuns', start.type)

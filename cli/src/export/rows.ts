@@ -1,6 +1,7 @@
 /** Reads the rows of a backup. */
 
 import type { GroupStates, Keys } from '@synod/cluster/backup/group-states.ts'
+import { shownValue } from '@synod/library/data/model/actors/row-encoding.ts'
 import { clockJumpsIn } from '@synod/library/data/timers/model/clock-jumps.ts'
 
 export type Row = Keys[number] & {
@@ -24,7 +25,7 @@ export function* rowsIn({ groups, keys }: GroupStates, keyspaces: readonly strin
         yield {
           keyspace,
           key: item.slice(keyspace.length + 1),
-          value,
+          value: shownValue(value),
           version,
           clockMs: position.timeMs,
           jumpsMs,

@@ -4,7 +4,7 @@ import { type Operation, sizeOf } from '@synod/actors'
 import { type Heads, headIn, markerKey } from '@synod/library/data/collections/model/format.ts'
 import { garbageMarker } from '@synod/library/data/collections/model/writes.ts'
 import { carried } from '@synod/library/data/groups/layout.ts'
-import type { Row } from '@synod/library/data/model/actors/row.ts'
+import type { TreeRow } from '@synod/library/data/model/actors/row.ts'
 import { decodeRow, encodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
 import { scheduledIn } from '@synod/library/data/timers/model/agenda.ts'
 import { isMessage } from '@synod/library/data/timers/model/timers.ts'
@@ -164,7 +164,7 @@ export class Batch {
     let row = actorRowOf(record)
     if (row?.timers !== undefined) {
       const { timeMs, jumpsMs } = clock(record)
-      row = carried(record.value as Json, timeMs, -jumpsMs) as unknown as Row
+      row = carried(record.value as Json, timeMs, -jumpsMs) as unknown as TreeRow
     }
     if (row !== undefined && heads !== undefined) row = { ...row, collections: heads }
     // [OB8] A receiver may be imported later.
@@ -208,10 +208,10 @@ function lengthOf(heads: Heads): number {
 
 /** Adds what survives of the stored row. No request in its outbox is lost (WT8, OB8). */
 function replacement(
-  stored: Row,
-  row: Row | undefined,
+  stored: TreeRow,
+  row: TreeRow | undefined,
   replaces: readonly string[] | undefined,
-): Row | undefined {
+): TreeRow | undefined {
   if (row !== undefined && replaces !== undefined) {
     const retained = Object.entries(stored.collections ?? {}).filter(([field]) => !replaces.includes(field))
     const collections = { ...Object.fromEntries(retained), ...row.collections }

@@ -13,11 +13,12 @@ import {
   type VersionDefaults,
 } from '@synod/library/data/model/actors/earlier-defaults.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
-import { isFields, isRow, type Row, withDefaults } from '@synod/library/data/model/actors/row.ts'
+import { isFields, isRow, type TreeRow, withDefaults } from '@synod/library/data/model/actors/row.ts'
 import {
   decodeRow,
   encodeRow,
   isTaggedRow,
+  isTextRow,
   stateVersionOf,
 } from '@synod/library/data/model/actors/row-encoding.ts'
 import { valuesEqual } from '@synod/library/data/model/values/value.ts'
@@ -232,7 +233,7 @@ export class ExportRows {
       this.#noteType(type, 1).add(counter)
       return { ...owner, value: undefined, actor: { counters: { [counter]: value as number } } }
     }
-    if (!isRow(value)) {
+    if (!isRow(value) || isTextRow(value)) {
       if (this.#foreignValues++ === 0)
         this.#reporter.warning(`line ${line} holds no actor state; such rows are imported as plain keys`)
       return undefined
@@ -242,7 +243,7 @@ export class ExportRows {
     this.#noteType(type, stateVersionOf(value))
     if (isTaggedRow(value)) untagInput([value.state, value.outbox])
     const target = await this.#targetOf(type)
-    const row = target.admit(owner.key, this.#withDefaults(type, value, target)) as Json & Row
+    const row = target.admit(owner.key, this.#withDefaults(type, value, target)) as Json & TreeRow
     if (row !== value) checkValue(row, socketLimits.rowLevels)
     for (const request of value.outbox ?? []) {
       if (isMessage(request)) this.#pendingMessages += 1
@@ -262,7 +263,7 @@ export class ExportRows {
   }
 
   /** A default that the target has recorded too is left out, so that an import into the source finds identical rows. */
-  #withDefaults(type: string, stored: Json & Row, { record, versions }: TargetType): Json & Row {
+  #withDefaults(type: string, stored: Json & TreeRow, { record, versions }: TargetType): Json & TreeRow {
     const source = this.#sources.get(type) ?? []
     const version = stateVersionOf(stored)
     if (source.length === 0) return stored
@@ -278,9 +279,9 @@ export class ExportRows {
         (version !== record?.version || known?.[name] !== undefined) &&
         !paired.includes(name),
     )
-    const row = decodeRow<Row>(stored)
+    const row = decodeRow(stored)
     const state = withDefaults(row.state as object, row, Object.fromEntries(needed))
-    return state === row.state ? stored : (encodeRow({ ...row, state: state as Json }) as Json & Row)
+    return state === row.state ? stored : (encodeRow({ ...row, state: state as Json }) as Json & TreeRow)
   }
 
   /** Returns the counter names of the type. */

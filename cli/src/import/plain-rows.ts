@@ -12,9 +12,9 @@ import {
   firstState,
   hideRemoved,
   migratedState,
-  type Row,
   rowOf,
   storableState,
+  type TreeRow,
 } from '@synod/library/data/model/actors/row.ts'
 import { encodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
 import { checked } from '@synod/library/data/model/actors/schema.ts'
@@ -246,7 +246,7 @@ export class ActorRows implements PlainRows {
     return this.#typed.convert(name, value, initial, this.#options.tagged === true)
   }
 
-  #record(key: string, given: Row, parts: ActorParts, line: number): ImportRecord {
+  #record(key: string, given: TreeRow, parts: ActorParts, line: number): ImportRecord {
     const row = this.#options.target.admit(key, given)
     const schema = this.#actor.definition.schema?.state
     // Like any write, and unlike a read, an import must also keep the limits of the schema.

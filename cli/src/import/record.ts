@@ -8,7 +8,7 @@ import {
   packedEntries,
 } from '@synod/library/data/collections/model/format.ts'
 import { actorIn, rowKey } from '@synod/library/data/model/actors/keys.ts'
-import type { Row } from '@synod/library/data/model/actors/row.ts'
+import type { TreeRow } from '@synod/library/data/model/actors/row.ts'
 import { asJson, untag } from '@synod/library/data/model/values/tags.ts'
 import { flawOf, flawText, isPlainJson, type Json } from '@synod/runtime/protocol'
 import { isCheckpointKey } from './checkpoint.ts'
@@ -73,8 +73,8 @@ export function tenantOf(key: string): string {
   return slash < 0 ? key : key.slice(0, slash)
 }
 
-export function actorRowOf({ actor, value }: ImportRecord): Row | undefined {
-  return actor && (value as Row | undefined)
+export function actorRowOf({ actor, value }: ImportRecord): TreeRow | undefined {
+  return actor && (value as TreeRow | undefined)
 }
 
 export function counterKeyOf(record: ImportRecord, name: string): string {

@@ -13,7 +13,7 @@ import { definitionDigest, historyAfter } from '@synod/library/data/model/actors
 import { type InitialStateRecord, initialStateOf } from '@synod/library/data/model/actors/initial-state.ts'
 import { knownNames, type Pair, withPairs } from '@synod/library/data/model/actors/pairs.ts'
 import { asStarted, recordedReader, startOf } from '@synod/library/data/model/actors/recorded-type.ts'
-import { holdsActor, type Row, stateOf } from '@synod/library/data/model/actors/row.ts'
+import { holdsActor, stateOf, type TreeRow } from '@synod/library/data/model/actors/row.ts'
 import { decodeRow, stateVersionOf } from '@synod/library/data/model/actors/row-encoding.ts'
 import { shapeOf } from '@synod/library/data/model/actors/shapes.ts'
 import { typesOf } from '@synod/library/data/model/actors/state-types.ts'
@@ -67,7 +67,7 @@ export class TargetType {
   }
 
   /** Returns the row to store, which lists the pairs that a process of the target may not know (SC15). Throws `InvalidRow`. */
-  admit(key: string, given: Row): Row {
+  admit(key: string, given: TreeRow): TreeRow {
     if (!holdsActor(given)) return given
     const row = this.#withPairs(given)
     const [module, deployed, version] = [this.#module, this.#deployed, stateVersionOf(row)]
@@ -82,7 +82,7 @@ export class TargetType {
     return row
   }
 
-  #withPairs(row: Row): Row {
+  #withPairs(row: TreeRow): TreeRow {
     const has = (name: string): boolean => Object.hasOwn(row.state as object, name)
     const reader = this.#deployed ?? this.#module
     const all = [
@@ -96,12 +96,12 @@ export class TargetType {
   }
 
   /** The results of the deployed steps are unknown, so defaults stand for them. Undefined if the record has no such steps. */
-  #afterSteps(deployed: Actor, stored: Row): Row | undefined {
+  #afterSteps(deployed: Actor, stored: TreeRow): TreeRow | undefined {
     const [version, form] = [stateVersionOf(stored), deployed.definition.version ?? 1]
     if (version === form) return stored
     const steps = recordedSteps(this.versions, version, form)
     if (version > form || this.versions.some(({ migratesTo = 0 }) => migratesTo > version)) return undefined
-    const [row, changed] = [decodeRow<Row>(stored), fieldsOfSteps(steps)]
+    const [row, changed] = [decodeRow(stored), fieldsOfSteps(steps)]
     const state = {
       ...without(row.state as Fields, changed),
       ...only(initialStateOf(deployed).fields, changed),
@@ -111,7 +111,7 @@ export class TargetType {
 }
 
 /** A step may throw anything. */
-function read(actor: Actor, key: string, row: Row, typeRemedy: string): void {
+function read(actor: Actor, key: string, row: TreeRow, typeRemedy: string): void {
   try {
     stateOf(actor, key, row)
   } catch (error) {

@@ -4,6 +4,7 @@ import { Failure } from '@synod/cluster/process/failure.ts'
 import { assemble, recordingOf, requestRecordsOf, rootsOf, type Trace } from '@synod/cluster/recording'
 import type { FoundRequest } from '@synod/cluster/recording/find-requests.ts'
 import { isPartOfCall } from '@synod/cluster/recording/origin.ts'
+import { shownValue } from '@synod/library/data/model/actors/row-encoding.ts'
 import type { Requested } from '@synod/runtime/host'
 import type { Recorded, Span } from '../admin-client/recorded.ts'
 import { timeOfDay } from './output.ts'
@@ -111,7 +112,7 @@ async function traceIn(recorded: Recorded, span: Span, { spanId }: FoundRequest,
   const recording = recordingOf(blocks)
   const root = recording.requests.find(one => one.spanId === spanId)
   if (root === undefined) return undefined
-  const trace = assemble(recording, root)
+  const trace = assemble(recording, root, shownValue)
   const isWhole = trace.choices.every(({ disks, members }) => disks.length === members)
   return { root, trace, missing, isWhole }
 }
@@ -138,7 +139,7 @@ async function followTransaction(
     const atMs = recording.at(root)
     return follow(recorded, root.traceId, { near: { fromMs: atMs, toMs: atMs + longestMs }, maxDetailBytes })
   }
-  const trace = assemble(recording, root)
+  const trace = assemble(recording, root, shownValue)
   const { traceId, name: route, startMs: atMs, endMs, spans } = trace
   const request = {
     traceId,

@@ -15,21 +15,24 @@ export interface Change {
   readonly after?: Json
 }
 
+/** [VL11] Converts a stored value for display. */
+export type Show = (stored: Json | undefined) => Json | undefined
+
 /** One for each key, or for each field that differs, in the order of the first writes. */
-export function changesOf(recording: Recording, transactions: readonly string[]): readonly Change[] {
+export function changesOf(recording: Recording, transactions: readonly string[], show: Show): Change[] {
   const notes = transactions
     .flatMap(transaction => recording.changed.get(transaction) ?? [])
     .sort((one, other) => recording.at(one) - recording.at(other))
   const byKey = Map.groupBy(notes, ({ actor, attributes }) => `${groupOf(actor)} ${attributes.key}`)
-  return [...byKey.values()].flatMap(changeOf)
+  return [...byKey.values()].flatMap(writes => changeOf(writes, show))
 }
 
 /** From the value before the first write to the value after the last one. */
-function changeOf(writes: readonly Noted[]): readonly Change[] {
+function changeOf(writes: readonly Noted[], show: Show): readonly Change[] {
   const [first] = writes
   if (first === undefined) return []
   const place = { group: groupOf(first.actor), key: String(first.attributes.key) }
-  return differences(place, first.attributes.before, writes.at(-1)?.attributes.after)
+  return differences(place, show(first.attributes.before), show(writes.at(-1)?.attributes.after))
 }
 
 function differences(place: Change, before: Json | undefined, after: Json | undefined): readonly Change[] {

@@ -128,6 +128,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     environment,
     remoteClient: ports.isPartial ? remote : undefined,
     waits,
+    clusterVersion,
     isActorType: type => registry.actors.has(type),
     clockReading: ports.clockReading,
   })

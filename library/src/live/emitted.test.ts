@@ -2,7 +2,7 @@ import { expect, expectTypeOf, test, vi } from 'vitest'
 import { z } from 'zod'
 import { entryKey, entryPrefix, type Head } from '../data/collections/model/format.ts'
 import { keyspace, rowKey } from '../data/model/actors/keys.ts'
-import type { Row } from '../data/model/actors/row.ts'
+import type { TreeRow } from '../data/model/actors/row.ts'
 import { readEmitted } from '../data/queries/emitted.ts'
 import { Store } from '../data/store/store.ts'
 import { type QueryDatabase, query, type Saga, serve, simulate, type Workflow, workflow } from '../index.ts'
@@ -172,7 +172,8 @@ function echoIn(cluster: Cluster) {
   const { store } = cluster.app.wiring
   const caller = () => ({ dueAt: cluster.nowMs() + 5_000 })
   const key = rowKey('echoes', 'a')
-  const row = async () => (await store.readRows([{ keyspace, key }], caller()))[0]?.value as unknown as Row
+  const row = async () =>
+    (await store.readRows([{ keyspace, key }], caller()))[0]?.value as unknown as TreeRow
   const put = (key: string, value: object) =>
     store.commit([{ op: 'put', keyspace, key, value: JSON.parse(JSON.stringify(value)) }], caller())
   return {

@@ -1,12 +1,12 @@
 /** [SG17] Brings the journals that releases before 0.8.0 have stored to the current schema. The row changes with its next write. */
-import type { Row } from '../data/model/actors/row.ts'
+import type { TreeRow } from '../data/model/actors/row.ts'
 import type { StoredJournal } from '../runs/journal/journal-format.ts'
 
 /** The newest `form` that 0.7.0 gave the row of a journal. A leader of 0.8.0 requires it in a poll (SG53). */
 export const lastJournalForm = 4
 
 /** [SG53] Up to 0.7.0, the forms 2 to 4 hid a journal from older workers. They have the same schema as form 1. */
-export function internalFormOf({ form = 1, state }: Row): number {
+export function internalFormOf({ form = 1, state }: TreeRow): number {
   return form <= lastJournalForm && '$saga' in (state as object) ? 1 : form
 }
 

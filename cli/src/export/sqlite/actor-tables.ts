@@ -21,7 +21,7 @@ import {
   type Row,
   stateOf,
 } from '@synod/library/data/model/actors/row.ts'
-import { decodeRow, stateVersionOf } from '@synod/library/data/model/actors/row-encoding.ts'
+import { decodeRow, stateVersionOf, storedFields } from '@synod/library/data/model/actors/row-encoding.ts'
 import { decodeRecord } from '@synod/library/data/model/values/tags.ts'
 import { errorMessage } from '@synod/runtime/errors'
 import { getOrCreate } from '@synod/runtime/lookup'
@@ -177,11 +177,7 @@ export class ActorTables {
 
   #stored(key: string, row: Row): Converted {
     const [version, recorded] = [stateVersionOf(row), this.#recorded]
-    if (
-      recorded !== undefined &&
-      version === this.#initial.version &&
-      missingIn(recorded, row.state as object)
-    )
+    if (recorded !== undefined && version === this.#initial.version && missingIn(recorded, storedFields(row)))
       stateOf(recorded, rowKey(recorded.type, key), row)
     this.#versions.set(version, (this.#versions.get(version) ?? 0) + 1)
     const stored = decodeRow(row).state as Fields

@@ -61,8 +61,19 @@ export interface RawWriteGuard {
   readonly keyspace: string
   /** Whether a write to this key can cause a loss. */
   covers(key: string): boolean
+  /** [VL11] A stored value as an operator reads and compares it. */
+  shown(value: Json): Json
   /** `written` is undefined for a deletion. */
   lossOf(key: string, stored: Json, written: Json | undefined): Loss | undefined
+}
+
+/** [VL11] Replaces the stored values in a response of the session, or in a part of one. */
+export function withShownValues<Part extends object>(guard: RawWriteGuard | undefined, part: Part): Part {
+  if (guard === undefined) return part
+  if (Array.isArray(part)) return part.map(item => withShownValues(guard, item)) as Part
+  if ('value' in part) return { ...part, value: guard.shown(part.value as Json) }
+  const name = ['outcome', 'results', 'values', 'entries'].find(holder => holder in part)
+  return name ? { ...part, [name]: withShownValues(guard, Reflect.get(part, name) as object) } : part
 }
 
 export interface Loss {

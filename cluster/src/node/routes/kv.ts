@@ -6,7 +6,7 @@ import { bytesRead } from '../backpressure/value-bytes.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { readResponse } from '../gateway/buffer-limits.ts'
 import { requestOf } from '../gateway/http-request.ts'
-import { askSession, type TransactingNode } from '../gateway/node.ts'
+import { askSession, type TransactingNode, withShownValues } from '../gateway/node.ts'
 import { parseKey, parseName, rejectShopWrites } from '../gateway/operations.ts'
 import { failure, failureOf, readFailure } from '../gateway/outcome.ts'
 import { parse } from '../gateway/parse.ts'
@@ -141,7 +141,7 @@ async function get(c: Context, node: TransactingNode, deadlineMs: number): Promi
   const at = place(c)
   const asked = await askSession(node, { type: 'read', keys: [at], deadlineMs, ...maxAgeOf(c) }, requestOf(c))
   if (asked.status !== 'answered') return readFailure(c, asked)
-  const answer = asked.result
+  const answer = withShownValues(node.rawWriteGuard?.(), asked.result)
   if (answer.type !== 'read') throw new Error(`the session answered a read with ${answer.type}`)
   if (answer.status === 'refused') return noKeyspace(c, answer.detail)
   if (answer.status !== 'ok') return failure(c, answer.status, answer.detail)
@@ -172,7 +172,7 @@ async function scan(c: Context, node: TransactingNode, deadlineMs: number): Prom
   } as const
   const asked = await askSession(node, request, requestOf(c))
   if (asked.status !== 'answered') return readFailure(c, asked)
-  const answer = asked.result
+  const answer = withShownValues(node.rawWriteGuard?.(), asked.result)
   if (answer.type !== 'scanned') throw new Error(`the session answered a scan with ${answer.type}`)
   if (answer.status === 'refused' && node.quorums?.has(keyspace)) throw new HttpProblem(answer.detail)
   if (answer.status === 'refused') return noKeyspace(c, answer.detail)

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, sameJson } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { principalIn, requestOf } from '../gateway/http-request.ts'
 import {
@@ -37,6 +37,8 @@ interface Write {
 interface Inspected extends Write {
   readonly version: number
   readonly loss: Loss | undefined
+  /** The stored value, if `value` shows it. */
+  readonly stored: Json | undefined
 }
 
 const maxAttempts = 5
@@ -51,14 +53,21 @@ export async function guardedTransact(
   c: Context,
   node: TransactingNode,
   deadlineMs: number,
-  operations: readonly Operation[],
+  given: readonly Operation[],
 ): Promise<ServiceReply<Guarded>> {
   const guard = node.rawWriteGuard?.()
-  const writes = guard === undefined ? [] : guardedWrites(c, guard, operations)
-  if (guard === undefined || writes.length === 0) return transact(c, node, deadlineMs, operations)
+  if (guard === undefined) return transact(c, node, deadlineMs, given)
+  const startedMs = performance.now()
+  // [VL11] The store compares stored forms, so each one replaces the expected value that shows it.
+  const compared = await inspect(c, node, () => deadlineMs, guard, expectedValues(guard, given))
+  if (compared.status !== 'answered') return compared
+  const operations = [...given]
+  for (const { index, stored } of compared.result)
+    if (stored !== undefined) operations[index] = { ...given[index], equals: stored } as Operation
+  const writes = guardedWrites(c, guard, operations)
+  if (writes.length === 0) return transact(c, node, deadlineMs, operations)
   const rejects = rejectsLoss(c)
   const hasKey = idempotencyKey(c) !== undefined
-  const startedMs = performance.now()
   const elapsedMs = (): number => Math.floor(performance.now() - startedMs)
   const timeoutMs = (): number => (rejects ? Math.max(1, deadlineMs - elapsedMs()) : deadlineMs)
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
@@ -101,6 +110,14 @@ export async function guardedTransact(
   }
   throw rejection(
     'the actor kept changing while this write was checked for data loss; no changes were applied. Call a method instead: synod app call',
+  )
+}
+
+function expectedValues(guard: RawWriteGuard, operations: readonly Operation[]): readonly Write[] {
+  return operations.flatMap(({ keyspace, key, ...rest }, index) =>
+    'equals' in rest && keyspace === guard.keyspace && guard.covers(key)
+      ? { key, index, value: rest.equals }
+      : [],
   )
 }
 
@@ -150,7 +167,8 @@ async function inspect(
     if (result.status === 'ok') {
       for (const [at, { value, version }] of result.values.entries()) {
         const write = batch[at] as Write
-        rows.push({ ...write, version, loss: guard.lossOf(write.key, value, write.value) })
+        const stored = sameJson(guard.shown(value), write.value ?? null) ? value : undefined
+        rows.push({ ...write, version, stored, loss: guard.lossOf(write.key, value, write.value) })
       }
     } else if (result.status === 'refused' && batchSize > 1) {
       // A read of valid keys is rejected only for its size.

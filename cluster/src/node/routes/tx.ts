@@ -6,7 +6,7 @@ import { bytesOfResults } from '../backpressure/value-bytes.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { withBufferSpace } from '../gateway/buffer-limits.ts'
 import { requestOf } from '../gateway/http-request.ts'
-import { askSession, type TransactingNode } from '../gateway/node.ts'
+import { askSession, type TransactingNode, withShownValues } from '../gateway/node.ts'
 import { parseTransaction, transactionJsonSchema } from '../gateway/operations.ts'
 import { failure, failureOf } from '../gateway/outcome.ts'
 import { problem } from '../gateway/problem.ts'
@@ -99,7 +99,7 @@ function outcomeResponse(
     return problem(c, status, 'refused', detail + hint, { members: { id, reason, operation } })
   }
   if (outcome.status !== 'committed') return failure(c, failureOf(outcome), outcome.detail, id)
-  const { results } = outcome
+  const results = withShownValues(node.rawWriteGuard?.(), outcome.results)
   const answer = () => c.json<object>({ id, status: 'committed', results, warnings })
   const bytes = bytesOfResults(results) + (warnings === undefined ? 0 : JSON.stringify(warnings).length)
   if (bytes <= smallBytes) return answer()

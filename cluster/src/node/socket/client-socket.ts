@@ -19,6 +19,7 @@ import {
   type RawWriteGuard,
   requestOfSession,
   unrecordIfOverloaded,
+  withShownValues,
 } from '../gateway/node.ts'
 import { rejectShopWrites } from '../gateway/operations.ts'
 import { parse } from '../gateway/parse.ts'
@@ -282,7 +283,7 @@ export class ClientSocket {
 
   #ask(number: number, request: SessionRequest, open: OpenRequest): void {
     requestOfSession(this.#door.node, request, open, reply => {
-      if (reply.status === 'answered') this.#onAnswer(number, reply.result, open)
+      if (reply.status === 'answered') this.#onAnswer(number, this.#shown(reply.result), open)
       else this.#answer(number, { type: 'failed', ...unrecordIfOverloaded(open, reply) }, open)
     })
   }
@@ -295,7 +296,7 @@ export class ClientSocket {
     }
     try {
       requestOfSession(this.#door.node, request, read.open, reply => {
-        if (reply.status === 'answered') return this.#onRead(read, reply.result)
+        if (reply.status === 'answered') return this.#onRead(read, this.#shown(reply.result))
         if (reply.status === 'overloaded') {
           if (this.#reads.postpone(read)) return
           read.open.isRecorded = read.hasWaited
@@ -305,6 +306,11 @@ export class ClientSocket {
     } catch (error) {
       fail(this.#failure(error))
     }
+  }
+
+  /** [VL11] Only a `connect` client, which has sent a handshake, decodes rows itself. */
+  #shown(answer: SessionAnswer): SessionAnswer {
+    return Number.isFinite(this.#knows) ? answer : withShownValues(this.#door.node.rawWriteGuard?.(), answer)
   }
 
   #onRead(read: Read, answer: SessionAnswer): void {

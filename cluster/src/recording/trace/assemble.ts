@@ -1,7 +1,7 @@
 /** Makes the trace of a request: its spans, the path that the caller waited for, and where the time went. */
 import { callsOf } from '../calls.ts'
 import { eventsDuring } from '../causes.ts'
-import { type Change, changesOf } from '../changes.ts'
+import { type Change, changesOf, type Show } from '../changes.ts'
 import { type Choice, choicesOf } from '../choices.ts'
 import { explainRequest } from '../explain.ts'
 import { exportedSpans } from '../exported-spans.ts'
@@ -47,7 +47,7 @@ export interface Trace {
   readonly left: number
 }
 
-export function assemble(recording: Recording, root: Root): Trace {
+export function assemble(recording: Recording, root: Root, show: Show = value => value): Trace {
   const { story, messages, path, choices, ...found } = follow(recording, root, false)
   const { beganMs: startMs, endedMs: endMs } = story
   const error = recording.notes.find(({ name, process, attributes }) => {
@@ -69,7 +69,7 @@ export function assemble(recording: Recording, root: Root): Trace {
     path: path.segments,
     messages: passagesOf(messages, path),
     choices,
-    changes: changesOf(recording, story.transactions),
+    changes: changesOf(recording, story.transactions, show),
     phases,
     lines: narrativeOf({
       spans,

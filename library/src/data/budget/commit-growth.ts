@@ -8,7 +8,8 @@ import { isMarkerKey, parseEntryKey } from '../collections/model/format.ts'
 import { feedJobPrefix } from '../feeds/model/format.ts'
 import { mutationKeyInfix, onceType } from '../idempotency/model/records.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
-import { isRow, type Row } from '../model/actors/row.ts'
+import { isRow, type Row, treeIn } from '../model/actors/row.ts'
+import { shownValue } from '../model/actors/row-encoding.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { storedSizeOf } from '../model/values/tags.ts'
 
@@ -83,12 +84,12 @@ function changeOf(operation: Operation, stored: StoredRow): RowChange | undefine
   if (operation.op !== 'put') return undefined
   const { value, version } = operation
   const isInternal = internalTypes.includes(actorIn(key)?.type ?? '') || isJournal(value)
-  const before = stored(key)
-  const bytes = storedSizeOf(value) - (before === undefined ? 0 : storedSizeOf(before))
+  const before = shownValue(stored(key))
+  const bytes = storedSizeOf(shownValue(value)) - (before === undefined ? 0 : storedSizeOf(before))
   const isLarger = version === 0 || (!isInternal && bytes > 0)
   return { rowKey: key, actor: { isInternal }, isLarger, isSmaller: bytes < 0 }
 }
 
 function isJournal(value: unknown): boolean {
-  return isRow(value) && isJournalState(value.state as object)
+  return isRow(value) && isJournalState(treeIn(value))
 }

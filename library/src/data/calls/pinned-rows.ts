@@ -1,7 +1,7 @@
 /** [SG39] The latest known copies of some rows of which this process has no replica. They may be stale. */
 import { heapSizeOf } from '@synod/actors'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import type { StoredActor } from '../model/actors/row.ts'
+import { type StoredActor, treeIn } from '../model/actors/row.ts'
 
 interface Pin {
   count: number
@@ -30,6 +30,6 @@ export class PinnedRows {
     const pin = this.#pins.get(row)
     if (pin === undefined) return
     const stored = read()
-    pin.stored = heapSizeOf(stored.row?.state) > smallRowBytes ? undefined : stored
+    pin.stored = heapSizeOf(treeIn(stored.row)) > smallRowBytes ? undefined : stored
   }
 }

@@ -16,7 +16,7 @@ import {
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import type { StoredActor } from '../model/actors/row.ts'
+import { type StoredActor, treeIn } from '../model/actors/row.ts'
 import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf } from '../model/environment.ts'
 import {
@@ -154,7 +154,7 @@ export class RetryLoop {
   /** Reads the leader's row without a quorum round. Undefined if the batch had to wait for memory. */
   async #guess(batch: Batch): Promise<StoredActor | undefined> {
     const stored = await this.#store.guessActor(batch.actor, batch.key, batch.caller)
-    return this.#reserve(batch, heapSizeOf(stored.row?.state))?.then(() => undefined) ?? stored
+    return this.#reserve(batch, heapSizeOf(treeIn(stored.row)))?.then(() => undefined) ?? stored
   }
 
   /** Returns the function that makes the next attempt. */
@@ -188,7 +188,7 @@ export class RetryLoop {
     const { entry, actor, key, calls, caller } = batch
     const stored = snapshot?.stored ?? (await this.#store.readActor(actor, key, caller, prefetched))
     const isValidated = snapshot?.isValidated ?? true
-    const reloaded = isValidated ? this.#retryIfLarger(batch, prefetched, stored.row?.state) : undefined
+    const reloaded = isValidated ? this.#retryIfLarger(batch, prefetched, treeIn(stored.row)) : undefined
     if (reloaded !== undefined) return reloaded
     const time = entry.group.timeFor(stored.row, caller)
     if (time !== undefined) await time
@@ -242,7 +242,7 @@ export class RetryLoop {
 function bytesOf({ entry, actor, calls }: Batch, known: StoredActor | undefined): number {
   const stored = known ?? (entry.group.isHere ? entry.group.changeStream.stored(entry.row) : undefined)
   const argumentBytes = actor.isInternal ? heapSizeOf(calls.map(({ method }) => method?.args)) : 0
-  return heapSizeOf(stored?.row?.state) + argumentBytes
+  return heapSizeOf(treeIn(stored?.row)) + argumentBytes
 }
 
 /** Counters change without the row's version, and a timer may have become due during the read. */

@@ -10,7 +10,7 @@ import type { Groups } from '../groups/groups.ts'
 import { durationOf, markOf, type RetentionMark } from '../idempotency/model/periods.ts'
 import { onceType, type Period, type RecordSettings } from '../idempotency/model/records.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
-import { isRow } from '../model/actors/row.ts'
+import { isRow, treeIn } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
 import type { OutboxRequest } from '../timers/model/timers.ts'
@@ -56,7 +56,7 @@ export async function scanTenant(
     // A collection entry can have any shape, including that of a journal.
     const stored = !isAuxiliary(name) && isRow(value) ? value : undefined
     const journal = journals.decode(row, stored)
-    const state = (stored?.state ?? {}) as object
+    const state = treeIn(stored)
     return {
       ...name,
       ...markOf(state),

@@ -1,6 +1,7 @@
 /** The replication groups of the actors. With the option `replicas`, a process queries those that it lacks (remote/). */
 
 import { placement } from '@synod/actors'
+import { supports } from '@synod/runtime/protocol'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { firstDue, type Row } from '../model/actors/row.ts'
 import type { Caller, ClusterTime, Environment } from '../model/environment.ts'
@@ -22,6 +23,7 @@ export interface GroupPorts {
   readonly environment: Environment
   /** Undefined if every process has a replica of every group. */
   readonly remoteClient: RemoteClient | undefined
+  clusterVersion(): number
   /** Whether the application defines an actor with this type. */
   isActorType(type: string): boolean
   /** Why the node of this process is not ready yet. */
@@ -89,6 +91,8 @@ export class Group {
   }
 
   readonly unique = (): string => this.#ports.environment.unique()
+
+  readonly allowsText = (): boolean => supports(this.#ports.clusterVersion(), 'textStates')
 
   /** By the clock of this group. */
   readonly now = (): ClusterTime => this.clock.now()

@@ -12,7 +12,7 @@ import {
   type StoredJournal,
 } from '../../runs/journal/journal-format.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import { isRow } from '../model/actors/row.ts'
+import { isRow, treeIn } from '../model/actors/row.ts'
 
 /** Throws a `TypeError` if it is no choice. */
 export function checkReplicas(replicas: unknown): void {
@@ -55,8 +55,8 @@ export function refuseOtherLayout(data: string, map: ShardMap): void {
  */
 export function carried(value: Json, laterMs: number, steadyLaterMs = 0): Json {
   if (!isRow(value)) return value
-  const { state, timers, steady } = value
-  const journal = journalIn(state as object)
+  const [state, { timers, steady }] = [treeIn(value), value]
+  const journal = journalIn(state)
   const offsetMs = journal?.workflow?.steadyOffsetMs
   if (timers === undefined && offsetMs === undefined) return value
   const shifted = (times: NonNullable<typeof timers>, byMs: number): Json =>
@@ -66,7 +66,7 @@ export function carried(value: Json, laterMs: number, steadyLaterMs = 0): Json {
   const fields = workflow && encodeJournal({ ...journal, workflow } as StoredJournal, $sagaHead)
   return {
     ...(value as object),
-    ...(fields && { state: { ...(state as object), ...fields } as Json }),
+    ...(fields && { state: { ...state, ...fields } as Json }),
     ...(timers && { timers: shifted(timers, laterMs) }),
     ...(steady && { steady: shifted(steady, steadyLaterMs) }),
   }

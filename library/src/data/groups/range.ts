@@ -5,6 +5,7 @@ import { heapSizeOf, sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
+import { growthOnDecoding } from '../model/actors/row-encoding.ts'
 import type { ChangeStream, Commit } from '../replica/change-stream.ts'
 import type { Group } from './groups.ts'
 
@@ -100,8 +101,6 @@ export function snapshotRows(group: Group, name: RangeName, maxBytes: number): C
 
 export function snapshotBytes({ row, kept }: Change): number {
   // The share allows for objects of twice the size of their JSON.
-  return (
-    row.length +
-    Math.max(snapshotLimits.overheadBytes + sizeOf(kept as unknown as Json), heapSizeOf(kept) / 2)
-  )
+  const heapBytes = heapSizeOf(kept) + growthOnDecoding(kept)
+  return row.length + Math.max(snapshotLimits.overheadBytes + sizeOf(kept as unknown as Json), heapBytes / 2)
 }

@@ -8,8 +8,8 @@ import type { Json } from '@synod/runtime/protocol'
 import { isJournalState } from '../../runs/journal/journal-format.ts'
 import { headIn, jsonBytes, parseEntryKey } from '../collections/model/format.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
-import { isFields, isRow, type Row } from '../model/actors/row.ts'
-import { isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
+import { isFields, isRow, type Row, type TreeRow } from '../model/actors/row.ts'
+import { isTaggedRow, shownValue, stateVersionOf } from '../model/actors/row-encoding.ts'
 import { describeRequest, isMessage, timerIn } from '../timers/model/timers.ts'
 import { isApplicationType, storedHeads } from './summary.ts'
 
@@ -21,11 +21,14 @@ const maxPreviousBytes = 2_048
 export const rawWriteGuard: RawWriteGuard = {
   keyspace,
   covers: row => isApplicationType((parseEntryKey(row) ?? actorIn(row))?.type ?? ''),
+  shown: shownValue,
   lossOf(row, stored, written): Loss | undefined {
     const entry = parseEntryKey(row)
     if (entry === undefined) {
-      const after = isRow(written) ? written : undefined
-      return isRow(stored) ? actorLoss(actorIn(row) as ActorName, stored, after) : undefined
+      const after = isRow(written) ? shownValue(written) : undefined
+      return isRow(stored)
+        ? actorLoss(actorIn(row) as ActorName, shownValue<Row>(stored) as TreeRow, after)
+        : undefined
     }
     const lost = entryCount(stored) - entryCount(written)
     if (lost <= 0) return undefined
@@ -34,7 +37,7 @@ export const rawWriteGuard: RawWriteGuard = {
   },
 }
 
-function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss | undefined {
+function actorLoss(name: ActorName, before: TreeRow, after: Row | undefined): Loss | undefined {
   const collections = storedHeads(before).flatMap(([field, { generation, length }]) => {
     const head = isFields(after?.collections) ? headIn(after.collections, field) : undefined
     const retained = head?.generation === generation && Number.isInteger(head.length) ? head.length : 0

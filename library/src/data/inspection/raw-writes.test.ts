@@ -1,7 +1,10 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { SessionRequest } from '@synod/actors'
 import { gateway, type Reply } from '@synod/cluster/node/gateway.fixture.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { encodeRow } from '../model/actors/row-encoding.ts'
+import { toText } from '../model/values/text.ts'
 import { rawWriteGuard } from './loss.ts'
 
 const withTimer = { state: {}, timers: { remind: 1 } }
@@ -87,4 +90,45 @@ test('on a slow disk, a conflict does not use up the deadline of a write that on
 test('with reject, no write is sent after the deadline', async () => {
   const result = await put([], reject, () => vi.advanceTimersByTime(600_000))
   expect(result).toMatchObject({ status: 503, isWritten: false })
+})
+
+test('[VL11] reads show a text as its tree, and a comparison accepts that tree', async () => {
+  const row = { value: { $text: toText({ at: new Date(0) }) as string }, version: 1 }
+  const tree = encodeRow({ state: { at: new Date(0) } as never })
+  const entries = [{ key: 'ann/wallets', ...row }]
+  const { app, node } = gateway((request: SessionRequest): Reply => {
+    if (request.type === 'scan') return { type: 'scanned', status: 'ok', entries, more: false }
+    if (request.type !== 'transact') return { type: 'read', status: 'ok', values: [row] }
+    const { operations } = request
+    const operation = operations.findIndex(
+      one => 'equals' in one && !isDeepStrictEqual(one.equals, row.value),
+    )
+    return {
+      type: 'transacted',
+      id: { session: 's', sequence: 1 },
+      outcome:
+        operation < 0
+          ? {
+              status: 'committed',
+              results: operations.map(({ op }) => (op === 'get' ? row : { version: 2 })),
+            }
+          : { status: 'refused', reason: 'checkFailed', operation, detail: 'another value' },
+    }
+  })
+  Object.assign(node, { rawWriteGuard: () => rawWriteGuard })
+  const ask = async (path: string, body?: object): Promise<unknown> =>
+    (await app.request(path, body && { method: 'POST', body: JSON.stringify(body) })).json()
+  const [path, place] = ['/kv/app/ann%2Fwallets', { keyspace: 'app', key: 'ann/wallets' }]
+  expect(await ask(path)).toEqual({ value: tree, version: 1 })
+  expect(await ask('/kv/app')).toMatchObject({ entries: [{ value: tree }] })
+  const operations = [
+    { op: 'get', ...place },
+    { op: 'check', ...place, equals: tree },
+  ]
+  expect(await ask('/tx', { operations })).toMatchObject({ results: [{ value: tree }, {}] })
+  expect(await ask(`${path}/cas`, { expect: tree, value: tree })).toEqual({ swapped: true })
+  expect(await ask(`${path}/cas`, { expect: { state: {} }, value: tree })).toEqual({ swapped: false })
+  expect(await ask(`${path}/cas`, { expect: tree, value: { state: {} } })).toMatchObject({
+    detail: expect.stringContaining('the types of its dates'),
+  })
 })

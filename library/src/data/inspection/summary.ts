@@ -5,8 +5,8 @@ import type { Json } from '@synod/runtime/protocol'
 import { isEncodedJournal, journalIn } from '../../runs/journal/journal-format.ts'
 import type { Head } from '../collections/model/format.ts'
 import { typeForm } from '../model/actors/definition.ts'
-import { isFields, isRow, type Row } from '../model/actors/row.ts'
-import { encodeRow, isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
+import { isFields, isRow, type Row, type TreeRow } from '../model/actors/row.ts'
+import { encodeRow, isTaggedRow, shownValue, stateVersionOf } from '../model/actors/row-encoding.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { hasTagKeys } from '../model/values/tags.ts'
@@ -32,7 +32,7 @@ export function summarize(
   const empty = { type, key, version, timers: [], collections: [], pendingSagas: [] }
   if (version === 0) return empty
   if (!isRow(value)) return { ...empty, state: value as Json, isInvalid: true }
-  const shown = withJournalAsTree(value)
+  const shown = withJournalAsTree(shownValue(value) as TreeRow)
   const { runs = [], messages } = Object.groupBy(value.outbox ?? [], one =>
     isMessage(one) ? 'messages' : 'runs',
   )
@@ -56,7 +56,7 @@ export function summarize(
 }
 
 /** A journal looks the same in both of its stored forms (SG61). */
-function withJournalAsTree(row: Row): Row {
+function withJournalAsTree(row: TreeRow): TreeRow {
   const state = row.state as object
   const $saga = isEncodedJournal(state) ? journalIn(state) : undefined
   if ($saga === undefined) return row

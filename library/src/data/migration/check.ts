@@ -16,7 +16,7 @@ import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
 import { initialStateOf, sampleDelayMs } from '../model/actors/initial-state.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import { isRow, type Row } from '../model/actors/row.ts'
+import { isRow, type Row, treeIn } from '../model/actors/row.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import { internalTypes } from '../model/internal-types.ts'
@@ -178,7 +178,7 @@ class Checker {
     let current: CurrentRow | undefined
     try {
       this.#types.get(type)?.visit(key, found.value as unknown as Row)
-      current = currentRow(actor, key, found, () => '')
+      current = currentRow(actor, key, found, { unique: () => '', allowsText: () => false })
     } catch (error) {
       this.#problems.add(subjectOfUnreadable(actor, error), [key], error)
     }
@@ -230,7 +230,7 @@ class Checker {
       this.#count(type, false)
       const problem = run.workflow === undefined ? incompatibility(run, journal) : undefined
       if (problem !== undefined) this.#problems.add({ kind: 'run', type }, [key], problem)
-    } else if (journal !== undefined || (isRow(value) && !isJournalState(value.state as object))) {
+    } else if (journal !== undefined || (isRow(value) && !isJournalState(treeIn(value)))) {
       if (this.#unchecked.has(type) || this.#unchecked.size < maxUncheckedTypes)
         this.#unchecked.set(type, (this.#unchecked.get(type) ?? 0) + 1)
     }

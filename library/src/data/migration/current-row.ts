@@ -3,8 +3,9 @@ import type { Operation } from '@synod/actors'
 import { checkValueSizes } from '@synod/cluster/client/size-limits.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { CollectionWrites } from '../collections/model/writes.ts'
+import type { Group } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { migratedRow } from '../model/actors/draft.ts'
+import { migratedRow, textRowOf } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { hideRemoved, isPresent, migratedState, NewerState, type Row, rowOf } from '../model/actors/row.ts'
 import { decodeRow, encodeRow, stateVersionOf } from '../model/actors/row-encoding.ts'
@@ -12,6 +13,8 @@ import { checked } from '../model/actors/schema.ts'
 import { UnreadableState } from '../model/actors/unreadable.ts'
 import type { Subject } from './problems.ts'
 import type { ScannedRow } from './scanner.ts'
+
+type Writer = Pick<Group, 'unique' | 'allowsText'>
 
 export interface CurrentRow {
   /** Both are decoded. They are the same object unless the stored row is outdated. */
@@ -24,14 +27,14 @@ export interface CurrentRow {
 }
 
 /** Throws if a call could not read the row, or could not store its migrated state. */
-export function currentRow(actor: Actor, key: string, found: ScannedRow, unique: () => string): CurrentRow {
+export function currentRow(actor: Actor, key: string, found: ScannedRow, group: Writer): CurrentRow {
   const storedRow = decodeRow(found.value as unknown as Row)
   if (isPresent(actor, storedRow)) return { storedRow, row: storedRow, puts: [], bytes: 0 }
-  const collections = new CollectionWrites(actor, key, unique)
+  const collections = new CollectionWrites(actor, key, group.unique)
   const row = isOlderPlaceholder(actor, storedRow)
     ? { ...storedRow, ...rowOf(actor, migratedState(actor, found.key, undefined) as Json, {}) }
     : migratedRow(actor, found.key, storedRow, collections)
-  const value = encodeRow(row) as unknown as Json
+  const value = ((group.allowsText() && textRowOf(actor, row)) || encodeRow(row)) as unknown as Json
   const puts: Operation[] = [
     ...collections.entryPuts(row.collections),
     { op: 'put', keyspace, key: found.key, value, version: found.version },

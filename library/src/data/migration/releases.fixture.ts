@@ -1,9 +1,11 @@
 /** One actor type in two releases. The second renames a field, turns an array into a collection, and adds a unique index. */
+
 import { z } from 'zod'
 import type { Application } from '../../application/application.ts'
 import { actor, collection, counter, unique } from '../../index.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
-import type { Row } from '../model/actors/row.ts'
+import type { TreeRow } from '../model/actors/row.ts'
+import { shownValue } from '../model/actors/row-encoding.ts'
 
 /** These are functions, because a module for `--module` must export only one definition of the type. */
 export function oldUser() {
@@ -76,9 +78,9 @@ export async function storedRow(
   { wiring: { calls, store } }: Application,
   key: string,
   type = 'users',
-): Promise<Row | null> {
+): Promise<TreeRow | null> {
   const [found] = await calls.unrecorded(caller => store.read([{ keyspace, key: rowKey(type, key) }], caller))
-  return found?.value as unknown as Row | null
+  return shownValue(found?.value) as unknown as TreeRow | null
 }
 
 /** Every row with its version. */

@@ -97,9 +97,7 @@ export class Rewriter {
     const { lists, record } = this.#ports
     let kind: DataProblemKind | undefined
     try {
-      const { storedRow, row, puts, bytes } = currentRow(actor, key, found, () =>
-        lists.store.environment.unique(),
-      )
+      const { storedRow, row, puts, bytes } = currentRow(actor, key, found, lists.groups.of(found.key))
       if (puts.length === 0) return undefined
       kind = 'state'
       requireValidState(actor, key, row)

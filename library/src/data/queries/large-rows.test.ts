@@ -5,6 +5,7 @@ import type { Application } from '../../application/application.ts'
 import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { remoteServer } from '../groups/remote/server.ts'
 import { rowKey } from '../model/actors/keys.ts'
+import { toText } from '../model/values/text.ts'
 import { ChangeStream } from '../replica/change-stream.ts'
 import { maxPageBytes, readBytesOf } from '../replica/seek.ts'
 import { Store } from '../store/store.ts'
@@ -27,6 +28,11 @@ test('[OQ70] a row counts as its share of the heap', () => {
   const objects = Array.from({ length: 1_000 }, () => ({ a: 1 }))
   expect(readBytesOf(objects)).toBeGreaterThan(5 * readBytesOf('x'.repeat(JSON.stringify(objects).length)))
   expect(readBytesOf(`€${note}`) / rowBytes).toBeCloseTo(2, 1)
+})
+
+test('[VL10] a text counts as its decoded objects', () => {
+  const state = { items: Array.from({ length: 60 }, () => ({})) }
+  expect(readBytesOf({ $text: toText(state) }) / readBytesOf({ state })).toBeCloseTo(1, 0)
 })
 
 test('[OQ70] a search and concurrent reads of a query stop loading rows at its limit', () => {

@@ -12,8 +12,8 @@ import { type RunPhase, runPhase } from '../../runs/journal/phase.ts'
 import { stalledMs, waitingFor } from '../../runs/journal/status.ts'
 import { onceType } from '../idempotency/model/records.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { isRow, type Row } from '../model/actors/row.ts'
-import { decodeRow } from '../model/actors/row-encoding.ts'
+import { isRow, type Row, treeIn } from '../model/actors/row.ts'
+import { decodeRow, isTextRow } from '../model/actors/row-encoding.ts'
 import type { ChangeStream } from './change-stream.ts'
 import type { RunCount } from './run-index.ts'
 
@@ -63,7 +63,7 @@ export class JournalIndex {
 
   /** Journals are recognized by their shape, so that those of a type that was removed from the code stay visible. */
   isJournal(row: string, kept: Row | undefined): kept is Row {
-    if (!isRow(kept) || !isJournalState(kept.state as object)) return false
+    if (isTextRow(kept) || !isRow(kept) || !isJournalState(treeIn(kept))) return false
     const type = actorIn(row)?.type
     return type !== undefined && type !== onceType && !this.#isActorType(type)
   }

@@ -24,6 +24,7 @@
  * A priority and a key together are a _flow_. A chunk has one entry in `a`, and one in `q` for each of its flows (JB77).
  */
 import { type IndexDefinition, sizeOf } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
 import { isSettled } from '../../runs/jobs/model/chunk-transitions.ts'
 import {
   type Chunk,
@@ -45,7 +46,7 @@ import { maxPriority } from '../../runs/queues/model/definition.ts'
 import { grantLimits } from '../../runs/queues/model/grants.ts'
 import { decodeOnce, onceType } from '../idempotency/model/once.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { isRow, type Row } from '../model/actors/row.ts'
+import { isRow, type Row, treeIn } from '../model/actors/row.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
 import { chunkEntry, listsOf } from './chunk-lists.ts'
 import { sortable } from './timer-index.ts'
@@ -77,12 +78,12 @@ export const runIndex: IndexDefinition = rowIndex({
 
 export function entriesOf(row: string, stored: Row | undefined): Entries | undefined {
   if (!isRow(stored)) return undefined
-  const [state, type] = [stored.state as object, actorIn(row)?.type]
+  const [state, type] = [treeIn(stored), actorIn(row)?.type]
   const [chunkKey, chunk] = [chunkKeyIn(row), chunkIn(stored)]
   if (chunkKey !== undefined && chunk !== undefined) {
     const entries = chunkEntries(chunkKey, chunk)
     if (isSettled(chunk) && chunk.start.retention?.completedMs === undefined)
-      addResult(entries, row, stored, sizeOf(stored.state) + chunk.argsLength, 0)
+      addResult(entries, row, stored, sizeOf(treeIn(stored) as Json) + chunk.argsLength, 0)
     return entries
   }
   if (type === undefined || (type === onceType ? stored.timers === undefined : !isJournalState(state)))
@@ -139,7 +140,7 @@ function addWork(entries: Entries, row: string, stored: Row, { ready, tickets = 
       if (status !== 'paused' && endMs !== undefined) tally.push([`h/${queue}`, 1])
       continue
     }
-    size ??= sizeMark(sizeOf(stored.state), waiting.isGrantable)
+    size ??= sizeMark(sizeOf(treeIn(stored) as Json), waiting.isGrantable)
     const order = sortable(waiting.order)
     const line = `${queue}/${waiting.lane}/${priorityText(waiting.priority)}`
     const [flow, entry] = [`${line}${key}`, `${order}${size}${row}`]
@@ -154,10 +155,11 @@ function addWork(entries: Entries, row: string, stored: Row, { ready, tickets = 
 function addPayload(entries: Entries, row: string, stored: Row, head: JournalHead): void {
   const { retains, retainedBytes = 0 } = head
   if (retains === 'result') addResult(entries, row, stored, retainedBytes)
-  else if (retains === 'run') addResult(entries, row, stored, sizeOf(stored.state) + retainedBytes, 0)
+  else if (retains === 'run')
+    addResult(entries, row, stored, sizeOf(treeIn(stored) as Json) + retainedBytes, 0)
   else if (retains === 'failure') {
     entries.positions.push(`failures/${sortable(head.atMs)}${row}`)
-    entries.tally.push([byteCounters.failures, sizeOf(stored.state) + retainedBytes])
+    entries.tally.push([byteCounters.failures, sizeOf(treeIn(stored) as Json) + retainedBytes])
   }
 }
 

@@ -2,7 +2,7 @@
 import type { IndexDefinition } from '@synod/actors'
 import { blockageOf, parseScheduleKey, type ScheduleState, scheduleType } from '../../runs/jobs/model/rows.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { isRow, type Row } from '../model/actors/row.ts'
+import { isRow, type Row, treeIn } from '../model/actors/row.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
 import type { ChangeStream } from './change-stream.ts'
 import { earliestOf, leadingNumber, sortable } from './timer-index.ts'
@@ -34,7 +34,7 @@ export const scheduleIndex: IndexDefinition = rowIndex({
 })
 
 function delayOf(row: Row): Pick<ScheduleDelay, 'cause' | 'sinceMs'> {
-  const state = row.state as unknown as ScheduleState
+  const state = treeIn(row) as ScheduleState
   const blockage = blockageOf(state)
   if (blockage !== undefined)
     return {

@@ -5,6 +5,7 @@ import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
+import { growthOnDecoding } from '../model/actors/row-encoding.ts'
 import type { Folded, FoldSpec } from '../model/indexes/fold.ts'
 import type { StoredShape } from './field-indexes.ts'
 
@@ -85,7 +86,8 @@ export function readBytesOf(
   size: number = sizeOf((row ?? null) as Json),
   heapSize: (row: unknown) => number = heapSizeOf,
 ): number {
-  return size <= unmeasuredBytes ? size : Math.max(size, heapWeight * heapSize(row))
+  const heapBytes = growthOnDecoding(row) + (size <= unmeasuredBytes ? 0 : heapSize(row))
+  return Math.max(size, heapWeight * heapBytes)
 }
 
 export function contains({ from, to }: Interval, position: string): boolean {

@@ -1,10 +1,12 @@
 /** Random deployments that add, change, rename and remove constraints, compared with a map of rows. */
+
 import { constraintKeys } from '@synod/actors'
 import { seededRandom } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { actor, each, Refused, UniqueViolation, unique } from '../../index.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import { shownValue } from '../model/actors/row-encoding.ts'
 import { type Deployment, deploy } from '../queries/deployments.fixture.ts'
 import { entryIn, isRecorded } from './constraint-entries.ts'
 import { writeByName } from './users.fixture.ts'
@@ -146,7 +148,7 @@ class Run {
     const found = await calls.unrecorded(caller => store.read(rows, caller))
     this.rows.clear()
     for (const [at, { value }] of found.entries())
-      if (value !== null) this.rows.set(keys[at] as string, Object(value).state)
+      if (value !== null) this.rows.set(keys[at] as string, Object(shownValue(value)).state)
   }
 
   async step(): Promise<void> {

@@ -4,6 +4,7 @@ import { heapSizeOf } from '@synod/actors'
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'
 import { rangeError } from '@synod/runtime/protocol'
+import { growthOnDecoding } from '../model/actors/row-encoding.ts'
 
 const maxBytes = oldLimitBytes() / 4
 
@@ -15,7 +16,7 @@ export class HeldRows {
   add(row: string, found: Found | undefined): number {
     let size = this.#sizes.get(row)
     if (size === undefined && found !== undefined) {
-      size = heapSizeOf(found.value)
+      size = heapSizeOf(found.value) + growthOnDecoding(found.value)
       this.#sizes.set(row, size)
       this.#bytes += size
     }

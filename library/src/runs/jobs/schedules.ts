@@ -6,7 +6,7 @@ import { usageError, withoutUndefined } from '@synod/runtime/protocol'
 import { checkType } from '../../data/model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../../data/model/actors/keys.ts'
 import type { Registry } from '../../data/model/actors/registry.ts'
-import { isRow } from '../../data/model/actors/row.ts'
+import { isRow, treeIn } from '../../data/model/actors/row.ts'
 import type { Caller } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { seekRows, type TargetPorts } from '../../data/queries/stored-rows.ts'
@@ -188,7 +188,7 @@ async function listSchedules(
 
 function statusOf(key: string, row: unknown): ScheduleStatus | undefined {
   if (!isRow(row)) return undefined
-  const state = row.state as unknown as ScheduleState
+  const state = treeIn(row) as ScheduleState
   const { schedule, lastKey } = state
   if (!schedule) return undefined
   const { args: _, ...options } = schedule

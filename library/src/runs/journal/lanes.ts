@@ -1,5 +1,5 @@
 /** What a journal waits for: a worker in a lane (SG41), or a slot in a queue. Pure. */
-import { isFields, type Row } from '../../data/model/actors/row.ts'
+import { isFields, type Row, treeIn } from '../../data/model/actors/row.ts'
 import {
   actionFor,
   allSteps,
@@ -85,7 +85,7 @@ export function currentJournalIn(
   row: Row | undefined,
   isWanted?: (head: JournalHead) => unknown,
 ): StoredJournal | undefined {
-  const state = row?.state
+  const state = treeIn(row)
   if (!isFields(state) || state.isAsked !== undefined) return undefined
   if (isWanted !== undefined && isEncodedJournal(state) && !isWanted(state.$sagaHead)) return undefined
   const journal = journalIn(state)

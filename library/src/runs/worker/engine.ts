@@ -10,7 +10,7 @@ import type { FunctionStats } from '../../data/calls/function-stats.ts'
 import type { LaneCapacity } from '../../data/groups/remote/client-protocol.ts'
 import { rowKey } from '../../data/model/actors/keys.ts'
 import type { Registry } from '../../data/model/actors/registry.ts'
-import type { Row } from '../../data/model/actors/row.ts'
+import { type Row, treeIn } from '../../data/model/actors/row.ts'
 import type { Environment } from '../../data/model/environment.ts'
 import { labelOf, runName } from '../../data/model/function-names.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
@@ -284,7 +284,7 @@ export class RunEngine {
   /** [SG24] Reports the signals whose run has not started within the retention period. */
   async #logExpiredSignals({ type, key }: RunName, before: Row): Promise<void> {
     const { store, log } = this.#ports
-    const signals = bufferedSignals(before.state as object)
+    const signals = bufferedSignals(treeIn(before))
     if (signals === undefined || (await store.read({ type, key })) !== undefined) return
     for (const { name } of signals) {
       log('warn', `signal ${name} expired, because run ${type} ${key} did not start`, { saga: type, key })

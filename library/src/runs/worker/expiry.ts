@@ -5,7 +5,7 @@ import { smallRowBytes } from '../../data/budget/heap-allowance.ts'
 import type { Group } from '../../data/groups/groups.ts'
 import type { PeriodSettings } from '../../data/idempotency/model/periods.ts'
 import { keyspace } from '../../data/model/actors/keys.ts'
-import type { Row } from '../../data/model/actors/row.ts'
+import { type Row, treeIn } from '../../data/model/actors/row.ts'
 import type { Caller } from '../../data/model/environment.ts'
 import type { Store } from '../../data/store/store.ts'
 import { overdueMs } from '../../data/timers/model/timers.ts'
@@ -62,10 +62,7 @@ export class RunExpiry {
     const journal = currentJournalIn(row)
     if (journal === undefined || !this.#group.journals.isJournal(key, row) || row.collections !== undefined)
       return false
-    if (
-      !isDeletable(journal) ||
-      missingRetentionMs(row.state as object, periodOfRun(journal), this.#settings) > 0
-    )
+    if (!isDeletable(journal) || missingRetentionMs(treeIn(row), periodOfRun(journal), this.#settings) > 0)
       return false
     // Large rows fire a few at a time, so each would wait for the whole delay.
     return heapSizeOf(row) <= smallRowBytes

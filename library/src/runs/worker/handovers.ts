@@ -1,7 +1,7 @@
 /** Lets the leader of a group check a deduplication ID as soon as its active run has changed (../jobs/SPEC.md, JB16). */
 import type { Group } from '../../data/groups/groups.ts'
 import { actorIn, rowKey } from '../../data/model/actors/keys.ts'
-import type { Change } from '../../data/model/actors/row.ts'
+import { type Change, treeIn } from '../../data/model/actors/row.ts'
 import { failingStepOf } from '../jobs/model/handover.ts'
 import { type DedupeState, dedupeType } from '../jobs/model/rows.ts'
 import { currentJournalIn } from '../journal/lanes.ts'
@@ -32,7 +32,7 @@ export function followActiveRuns({ changeStream }: Group, { leads, check }: Hand
     const name = actorIn(row)
     const key = name && dedupeKeyOfRun(name)
     if (key === undefined) return
-    const state = changeStream.stored(rowKey(dedupeType, key))?.row?.state as DedupeState | undefined
+    const state = treeIn(changeStream.stored(rowKey(dedupeType, key))?.row) as Partial<DedupeState>
     if (state?.waiting !== undefined && state.waiting.after === name?.key) void request(key)
   }
   changeStream.follow({

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { summarize } from '../../data/inspection/summary.ts'
 import { rowKey } from '../../data/model/actors/keys.ts'
-import type { Row } from '../../data/model/actors/row.ts'
+import type { TreeRow } from '../../data/model/actors/row.ts'
 import { decodeRow } from '../../data/model/actors/row-encoding.ts'
 import { asJson } from '../../data/model/values/tags.ts'
 import { entriesOf } from '../../data/replica/run-entries.ts'
@@ -21,7 +21,7 @@ test.each([
     service.deploy({ debit: append('debited'), charge: { call: () => new Date(9) } })
     expect(await service.run('a', { args })).toMatchObject({ charge: new Date(9) })
     await service.sleep(100)
-    expect(changeStreamOf(service).stored(row)?.row?.state).toHaveProperty([field])
+    expect(decodeRow(changeStreamOf(service).stored(row)?.row)?.state).toHaveProperty([field])
     expect((await service.status('a', 1))?.args).toEqual(args)
     const stored = { value: changeStreamOf(service).stored(row)?.row, version: 1 }
     const { state } = summarize(
@@ -41,10 +41,10 @@ test('[SG61] each stored head gives the entries that its text would give', () =>
       debit: { ...append('debited'), undo: append('refunded') },
       charge: { call, maxAttempts: 2, undo: { call: () => undefined } },
     })
-    const rows: Row[] = []
+    const rows: TreeRow[] = []
     changeStreamOf(service).follow({
       changed: ({ changes }) =>
-        rows.push(...changes.filter(one => one.row === row).map(one => one.kept as Row)),
+        rows.push(...changes.filter(one => one.row === row).map(one => one.kept as TreeRow)),
       ended: () => undefined,
     })
     void service.run('a', { delayMs: 500 })

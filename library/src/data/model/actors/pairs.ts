@@ -8,7 +8,7 @@
 import { headIn } from '../../collections/model/format.ts'
 import type { Actor } from './definition.ts'
 import { actorIn } from './keys.ts'
-import type { Row } from './row.ts'
+import type { Row, TreeRow } from './row.ts'
 import { typesOf } from './state-types.ts'
 import { renameError } from './unreadable.ts'
 
@@ -56,7 +56,7 @@ export function requireNoRename(
  * Lists the pairs of a row that is about to replace `before`. Of those with the same old field, it keeps only the latest: a process
  * that knows that one has also read the earlier ones.
  */
-export function withPairs(actor: Actor, row: Row, before: Row | undefined): Row {
+export function withPairs(actor: Actor, row: TreeRow, before: Row | undefined): TreeRow {
   const all = pairsFor(actor, before?.pairs)
   if (all.length === 0 && row.pairs === undefined) return row
   const { pairs: _, ...rest } = row

@@ -22,7 +22,7 @@ import {
   otherKind,
   type Release,
 } from './release-series.fixture.ts'
-import { type Row, stateOf } from './row.ts'
+import { stateOf, type TreeRow } from './row.ts'
 import { RowCheck } from './row-check.ts'
 import { Invalid } from './schema.ts'
 import { declaredBy } from './shapes.ts'
@@ -38,7 +38,7 @@ interface Process {
 }
 
 interface Stored {
-  readonly row: Row
+  readonly row: TreeRow
   readonly facts: Readonly<Record<string, Fact>>
   readonly writers: readonly Release[]
 }

@@ -19,7 +19,7 @@ import { extendedSteps, lossySteps, removedButDeclared, undeclaredFields } from 
 import type { Pair } from './pairs.ts'
 import { loadVersions, withDefinition } from './recorded-defaults.ts'
 import { holdsActor, isFields, isRow, type Row, stateOf } from './row.ts'
-import { stateVersionOf } from './row-encoding.ts'
+import { stateVersionOf, storedFields } from './row-encoding.ts'
 import { mayAdd, partAt } from './schema.ts'
 import { isOpen, shapeIn } from './shapes.ts'
 import { type Mismatch, typesOf } from './state-types.ts'
@@ -120,9 +120,9 @@ export class RowCheck {
     if (mismatch !== undefined) throw mismatchError(actor, key, mismatch)
     const lost = this.#lostDefaults.find(name => !Object.hasOwn(state, name))
     if (lost !== undefined) throw lostDefaultError(actor, key, lost)
-    if (this.#added.every(name => Object.hasOwn(row.state as object, name))) return
+    if (this.#added.every(name => Object.hasOwn(storedFields(row), name))) return
     for (const name of actor.earlierDefaults?.hidden ?? [])
-      if (Object.hasOwn(row.state as object, name) && !actor.definition.removed?.includes(name))
+      if (Object.hasOwn(storedFields(row), name) && !actor.definition.removed?.includes(name))
         this.hiddenValues.add(name)
   }
 

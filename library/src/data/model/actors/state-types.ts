@@ -38,6 +38,8 @@ export interface StateTypes {
   readonly schemaFields: readonly string[]
   /** All declared top-level fields, including the optional ones, the counters and the collections. */
   readonly names: readonly string[]
+  /** Whether a default is an empty object. The names in such a field differ from row to row. */
+  readonly hasMap: boolean
 }
 
 export interface Mismatch {
@@ -67,9 +69,15 @@ function deriveTypes({ definition, columns, isInternal, isOutbox }: Actor): Stat
     return schemaFields.includes(type.name) ? opened(type, lookedUp) : type
   })
   const names = new Set([...Object.keys(state), ...schemaFields, ...Object.values(columns ?? {})])
-  const types = { defaults, required, schemaFields, names: [...names] }
+  const types = { defaults, required, schemaFields, names: [...names], hasMap: hasMap(state) }
   typesByDefinition.set(definition, types)
   return types
+}
+
+function hasMap(value: unknown): boolean {
+  if (kindOf(value) !== 'object' || value instanceof Counter || value instanceof Collection) return false
+  const parts = Object.values(value as State)
+  return parts.length === 0 || parts.some(hasMap)
 }
 
 /** Leaves a field to the schema, apart from the nested fields that it skips while it validates their siblings. */

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { headIn } from '../../collections/model/format.ts'
 import type { Row } from '../actors/row.ts'
-import { isTaggedRow } from '../actors/row-encoding.ts'
+import { isTaggedRow, storedFields } from '../actors/row-encoding.ts'
 import { untag } from '../values/tags.ts'
 import { isDate } from '../values/value.ts'
 
@@ -38,14 +38,14 @@ export function valueAt(value: unknown, path: FieldPath, depth = 0): unknown {
 }
 
 export function lacksField(row: Row, [name]: FieldPath): boolean {
-  return !Object.hasOwn(row.state as object, name)
+  return !Object.hasOwn(storedFields(row), name)
 }
 
 /** Only the indexed field is decoded. `fallback` is the value of the path in the initial state. */
 export function storedValueAt(row: Row, path: FieldPath, fallback: unknown): unknown {
   const [name] = path
   if (!lacksField(row, path)) {
-    const stored: unknown = Reflect.get(row.state as object, name)
+    const stored = storedFields(row)[name]
     return valueAt(isTaggedRow(row) ? untag(stored) : stored, path, 1)
   }
   if (headIn(row.collections, name) !== undefined) throw new TypeError(`${name} is stored as a collection`)

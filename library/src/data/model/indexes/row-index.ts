@@ -2,7 +2,7 @@
 import type { IndexDefinition, Tally } from '@synod/actors'
 import { isJournalState } from '../../../runs/journal/journal-format.ts'
 import { keyspace } from '../actors/keys.ts'
-import { isFields, type Row } from '../actors/row.ts'
+import { isFields, type Row, treeIn } from '../actors/row.ts'
 
 /** The functions must be pure. `kept` may be any JSON value (AP37). */
 export interface RowIndex {
@@ -55,7 +55,7 @@ export function coversType(type: string): (item: string) => boolean {
 }
 
 function hasBackgroundWork({ value }: { readonly value: Row | null }): boolean {
-  if (!isFields(value?.state)) return false
-  const { timers, dates, outbox, state } = value
-  return (timers ?? dates ?? outbox) !== undefined || isJournalState(state) || '$chunk' in state
+  const state = treeIn(value)
+  if (!isFields(state)) return false
+  return Boolean(value?.timers ?? value?.dates ?? value?.outbox) || isJournalState(state) || '$chunk' in state
 }

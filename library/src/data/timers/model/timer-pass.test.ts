@@ -5,6 +5,7 @@ import { BacklogGate } from '../../calls/timer-backlog.ts'
 import { actor, type Context, type TimerContext } from '../../model/actors/definition.ts'
 import { Draft } from '../../model/actors/draft.ts'
 import type { StoredActor } from '../../model/actors/row.ts'
+import { decodeRow } from '../../model/actors/row-encoding.ts'
 import { Renewal } from '../plans.fixture.ts'
 import type { TimerDue } from './agenda.ts'
 import type { SharedPass } from './timer-pass.ts'
@@ -47,7 +48,7 @@ function subject(timers: Record<string, TimerDue>, handlers: Record<string, Hand
   }
   const settle = (seconds: number): string => {
     while (commit(seconds).isChanged);
-    return (kept.row?.state as { log: string[] } | undefined)?.log.join(' ') ?? ''
+    return (decodeRow(kept.row)?.state as { log: string[] } | undefined)?.log.join(' ') ?? ''
   }
   commit(0, ({ timer }) => {
     for (const [name, due] of Object.entries(timers)) timer(name, due)

@@ -5,7 +5,7 @@
 import { placement } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../../../data/model/actors/keys.ts'
-import { isFields, type Row } from '../../../data/model/actors/row.ts'
+import { isFields, type Row, treeIn } from '../../../data/model/actors/row.ts'
 import { decodeRecord, encodeRecord } from '../../../data/model/values/tags.ts'
 import type { RunEffects, Start } from '../../journal/events.ts'
 import type { RunRetention, StepSpec, Ticket } from '../../journal/journal.ts'
@@ -144,13 +144,13 @@ export function chunkKeyIn(row: string): string | undefined {
 
 /** The row may hold any JSON value (AP37). */
 export function chunkIn(row: Row | null | undefined): Chunk | undefined {
-  const chunk = (row?.state as { readonly $chunk?: Chunk } | null | undefined)?.$chunk
+  const chunk = (treeIn(row) as { readonly $chunk?: Chunk }).$chunk
   return isFields(chunk?.start?.step?.queue) && Array.isArray(chunk.waiting) ? chunk : undefined
 }
 
 /** By position: the encoded payloads. That of a job which has left the chunk is empty. */
 export function argsIn(row: Row | null | undefined): readonly string[] {
-  return (row?.state as { readonly args?: string[] } | null | undefined)?.args ?? []
+  return (treeIn(row) as { readonly args?: string[] }).args ?? []
 }
 
 /** Undefined if the job has left the chunk. */

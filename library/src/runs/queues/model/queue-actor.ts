@@ -2,7 +2,7 @@
 
 import { type Actor, actor, type Context } from '../../../data/model/actors/definition.ts'
 import { actorIn, rowKey } from '../../../data/model/actors/keys.ts'
-import { isRow } from '../../../data/model/actors/row.ts'
+import { isRow, treeIn } from '../../../data/model/actors/row.ts'
 import type { ClusterTime } from '../../../data/model/environment.ts'
 import { valuesEqual } from '../../../data/model/values/value.ts'
 import type { QueueLease } from '../../../upgrade/queue-leases.ts'
@@ -38,7 +38,7 @@ export function queueIn(row: string): string | undefined {
 }
 
 export function stateIn(row: unknown): QueueState | undefined {
-  return isRow(row) ? (row.state as unknown as QueueState) : undefined
+  return isRow(row) ? (treeIn(row) as QueueState) : undefined
 }
 
 /** Upper bounds for the slots that the journals of one group hold. */
