@@ -31,7 +31,7 @@ test('[OQ70] a row counts as its share of the heap', () => {
 })
 
 test('[VL10] a text counts as its decoded objects', () => {
-  const state = { items: Array.from({ length: 60 }, () => ({})) }
+  const state = { items: Array.from({ length: 20 }, () => ({})) }
   expect(readBytesOf({ $text: toText(state) }) / readBytesOf({ state })).toBeCloseTo(1, 0)
 })
 

@@ -46,8 +46,8 @@ const nested = (levels: number): object => (levels === 1 ? {} : { a: nested(leve
 
 test.each<[string, object]>([
   ['too many values', { a: Array(textLimits.values - 1).fill(0) }],
-  ['too many fractions', { a: Array(11).fill(0.5) }],
-  ['too many levels', nested(65)],
+  ['too many fractions', { a: Array(4).fill(0.5) }],
+  ['too many levels', nested(textLimits.values + 1)],
   ['too many characters', { a: 'x'.repeat(textLimits.length) }],
   ['a bigint', { a: 1n }],
   ['undefined', { a: [undefined] }],
@@ -63,7 +63,7 @@ test.each<[string, object]>([
 test('[VL8] a state at the limits has a text', () => {
   const longest = { a: 'x'.repeat(textLimits.length - 6) }
   expect(textOf(longest)).toHaveLength(textLimits.length)
-  for (const state of [{ a: Array(textLimits.values - 2).fill(0) }, nested(64), longest])
+  for (const state of [{ a: Array(textLimits.values - 2).fill(0) }, nested(textLimits.values), longest])
     expect(fromText(textOf(state))).toEqual(state)
 })
 

@@ -13,8 +13,8 @@ type Fields = Record<string, unknown>
 
 const kinds = { string: 0, natural: 1, number: 2, constant: 3, date: 4, array: 5, object: 6 } as const
 const constants = [null, false, true]
-/** A decoded state then takes about 8 KiB of heap at most (CQ5), and has at most 64 levels. A larger one is faster to copy than to decode. */
-export const textLimits = { values: 64, length: 4_096 } as const
+/** A decoded state then takes about 8 KiB of heap at most (CQ5), and has few levels. A larger one is faster to copy than to decode. */
+export const textLimits = { values: 24, length: 4_096 } as const
 /** Any other number than a natural one counts as this many further values, because its digits take that long to parse. */
 const digitsWeight = 5
 /** It excludes most IDs, because each new list of names costs as much as a hundred values. */
