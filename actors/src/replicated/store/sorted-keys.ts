@@ -2,9 +2,9 @@ import { partitionPoint } from '@synod/runtime/protocol'
 
 /**
  * Keys in order (UTF-16 code units), so that scans need not sort everything each time. They lie in blocks of at most
- * 512 keys, so that an insertion shifts only one small array. Plain data, which survives `structuredClone`.
+ * 128 keys, so that an insertion shifts only one small array. Plain data, which survives `structuredClone`.
  */
-const blockLimit = 512
+const blockLimit = 128
 
 export interface SortedKeys {
   /** The blocks are in order. Each is sorted, and none is empty. */
