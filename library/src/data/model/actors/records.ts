@@ -102,7 +102,9 @@ function assign(definition: RecordDefinition, method: string, state: Fields, fie
     const value = given[name]
     const field = state[name]
     if (value === undefined) continue
-    if (field instanceof Counter) setCounter(field, value, `${subject}: ${name}`)
+    // Their `instanceof` calls a function, which most fields can do without.
+    if (typeof field !== 'object') state[name] = value
+    else if (field instanceof Counter) setCounter(field, value, `${subject}: ${name}`)
     else if (field instanceof Collection) setEntries(field, value, `${subject}: ${name}`)
     else state[name] = value
   }

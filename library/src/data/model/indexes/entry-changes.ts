@@ -3,7 +3,7 @@ import type { Actor } from '../actors/definition.ts'
 import { rowKey } from '../actors/keys.ts'
 import type { Row } from '../actors/row.ts'
 import { fieldIndexOf, haveSameFields } from './field-index.ts'
-import { positionsIn, requirePositions } from './index-values.ts'
+import { keyOf, positionsIn, requirePositions } from './index-values.ts'
 
 /** In the order of the actor's indexes. Null where the function fails. */
 type Entries = readonly (readonly string[] | null)[]
@@ -72,7 +72,8 @@ export class EntryChanges {
   /** Throws if an index function fails for the row. */
   check(row: Row | undefined): void {
     const change = { row: this.#rowKey, kept: row }
-    const entries = this.#names.map(name => requirePositions(this.#actor, name, change))
+    const key = keyOf(this.#rowKey)
+    const entries = this.#names.map(name => requirePositions(this.#actor, name, change, key))
     this.#after = { row, entries, changes: undefined }
   }
 
@@ -112,6 +113,7 @@ export class EntryChanges {
 
 /** Those of `entries` that `others` lacks. */
 export function missingIn(others: readonly string[], entries: readonly string[]): readonly string[] {
+  if (others === entries) return none
   if (others.length === 0 || entries.length === 0) return entries
   if (entries.length === 1) return others.includes(entries[0] as string) ? none : entries
   const known = new Set(others)

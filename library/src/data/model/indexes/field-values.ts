@@ -37,17 +37,16 @@ export function valueAt(value: unknown, path: FieldPath, depth = 0): unknown {
   return valueAt(Object.hasOwn(value, name) ? Reflect.get(value, name) : null, path, depth + 1)
 }
 
-export function lacksField(row: Row, [name]: FieldPath): boolean {
-  return !Object.hasOwn(storedFields(row), name)
+export function lacksField(row: Row, path: FieldPath): boolean {
+  return !Object.hasOwn(storedFields(row), path[0])
 }
 
 /** Only the indexed field is decoded. `fallback` is the value of the path in the initial state. */
 export function storedValueAt(row: Row, path: FieldPath, fallback: unknown): unknown {
-  const [name] = path
-  if (!lacksField(row, path)) {
-    const stored = storedFields(row)[name]
-    return valueAt(isTaggedRow(row) ? untag(stored) : stored, path, 1)
-  }
+  const name = path[0]
+  const fields = storedFields(row)
+  if (Object.hasOwn(fields, name))
+    return valueAt(isTaggedRow(row) ? untag(fields[name]) : fields[name], path, 1)
   if (headIn(row.collections, name) !== undefined) throw new TypeError(`${name} is stored as a collection`)
   if (fallback !== varyingDefault) return fallback
   throw new TypeError(

@@ -20,7 +20,8 @@ const digitsWeight = 5
 /** It excludes most IDs, because each new list of names costs as much as a hundred values. */
 const isValidName = (name: string): boolean => /^(?!__proto__$)[A-Za-z_$]+\d?$/.test(name)
 /** For each hash, the latest names and an object that has them. A `Map` would take longer to hash them than the values take to decode. */
-const shapes = Array.from({ length: 256 }, () => ({ names: '', template: {} as Fields }))
+const shapes = Array.from({ length: 256 }, () => ({ names: '', count: 0, template: {} as Fields }))
+type Shape = (typeof shapes)[number]
 
 /** The text of the current call, the position in it, and the number of values that may still follow, which is negative after a failure. */
 let [text, at, left] = ['', 0, 0]
@@ -57,10 +58,13 @@ function write(value: unknown): void {
     write(value.getTime())
   } else {
     const keys = Object.keys(value)
-    const names = keys.length <= left && keys.every(isValidName) ? keys.join() : fail()
-    if (names === undefined) return
-    append(kinds.object, names.length, names)
-    for (const field of Object.values(value)) write(field)
+    const names = keys.length <= left ? keys.join() : fail()
+    // A name with a comma would be read as two.
+    if (names === undefined || shapeOf(names, 0, names.length)?.count !== keys.length) fail()
+    else {
+      append(kinds.object, names.length, names)
+      for (const field of Object.values(value)) write(field)
+    }
   }
 }
 
@@ -108,22 +112,23 @@ function read(): unknown {
     left -= digitsWeight
     return /^-?\d[\d.e+-]*$/.test(digits) && Number.isFinite(Number(digits)) ? Number(digits) : fail()
   }
-  const fields = { ...((kind === kinds.object && templateOf(start, n)) || fail()) }
+  const fields = { ...((kind === kinds.object && shapeOf(text, start, n)?.template) || fail()) }
   // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this test, and stores a field faster in this loop than by its name.
   for (const name in fields) if (Object.prototype.hasOwnProperty.call(fields, name)) fields[name] = read()
   return fields
 }
 
-/** An object with the names in this part of the text. Undefined unless they are valid and distinct. */
-function templateOf(start: number, length: number): Fields | undefined {
-  const hash = length && 31 * length + 7 * text.charCodeAt(start + (length >> 1)) + text.charCodeAt(start)
-  const shape = shapes[hash & 255] as (typeof shapes)[number]
+/** For the names in this part of a string. Undefined unless they are valid and distinct. The next call may change the result. */
+function shapeOf(source: string, start: number, length: number): Shape | undefined {
+  const hash = length && 31 * length + 7 * source.charCodeAt(start + (length >> 1)) + source.charCodeAt(start)
+  const shape = shapes[hash & 255] as Shape
   // `startsWith` and the comparison of a slice are slower.
-  if (shape.names.length === length && text.indexOf(shape.names, start) === start) return shape.template
-  const keys = length === 0 ? [] : text.substring(start, start + length).split(',')
+  if (shape.names.length === length && source.indexOf(shape.names, start) === start) return shape
+  const keys = length === 0 ? [] : source.substring(start, start + length).split(',')
   if (keys.length > left || !keys.every(isValidName) || new Set(keys).size < keys.length) return undefined
   shape.template = { ...Object.fromEntries(keys.map(name => [name, null])) }
   // Unlike a slice, these names do not keep the text alive.
   shape.names = Object.keys(shape.template).join()
-  return shape.template
+  shape.count = keys.length
+  return shape
 }

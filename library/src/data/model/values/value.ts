@@ -115,7 +115,9 @@ function tryCopyArray(array: readonly unknown[], levels: number, found: Captured
 
 function tryCopyFields(fields: Fields, levels: number, found: Captured): unknown {
   const copy: Fields = {}
-  for (const name of Object.keys(fields)) {
+  for (const name in fields) {
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this form of the test from a `for in` loop.
+    if (!Object.prototype.hasOwnProperty.call(fields, name)) continue
     if (name === '__proto__' || !name.isWellFormed()) return rejected({ [name]: null })
     const field = fields[name]
     if (field === undefined) {
