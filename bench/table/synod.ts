@@ -2,6 +2,7 @@
 import { createServer } from 'node:http'
 import { rowKey } from '../../library/src/data/model/actors/keys.ts'
 import { tag } from '../../library/src/data/model/values/tags.ts'
+import { toText } from '../../library/src/data/model/values/text.ts'
 import type * as Synod from '../../library/src/index.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { timeoutMs } from '../harness/processes.ts'
@@ -72,10 +73,13 @@ export function writeIssues(template: string, target: string, rows: number): Pro
   )
   const copier = ([prefix, name, stored]: Row): Copies | undefined => {
     if (!name.endsWith(first)) return undefined
+    // The copies have the stored form that the measured commit has given to the first row.
+    const stateOf = (row: Issue): object =>
+      '$text' in stored.value ? { $text: toText(row) } : { state: tag(row) }
     const copy = (id: number): Row => [
       prefix,
       name.slice(0, -first.length) + rowKey(type, keys[id] as string),
-      { ...stored, value: { ...stored.value, state: tag(issue(id, rows)) } },
+      { ...stored, value: { ...stored.value, ...stateOf(issue(id, rows)) } },
     ]
     return { count: ids.length, row: at => copy(ids[at] as number) }
   }
