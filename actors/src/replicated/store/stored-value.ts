@@ -18,8 +18,6 @@ export interface Detached {
 const minSliceLength = 13
 /** A longer string is not a slice of a much larger one. */
 const maxSliceLength = 6_000
-/** Dates and IDs are read character by character, and a slice costs each of those reads a further miss of the CPU cache. */
-const maxFlatLength = 40
 const maxDepth = 100
 /** Objects with more fields are usually hash tables. */
 const maxFastFields = 16
@@ -80,7 +78,7 @@ function objectBytes(fields: number): number {
   return 48 + fields * (fields > maxFastFields ? 72 : 16)
 }
 
-/** A flat string, which V8 compares faster than a slice. */
+/** A flat string, which V8 compares and reads faster than a slice. */
 export function detachedName(name: string): string {
   return name.length < minSliceLength ? name : [name.slice(0, 1), name.slice(1)].join('')
 }
@@ -108,12 +106,8 @@ function copyOf(value: unknown, size: Detached, depth: number): unknown {
 
 function copyOfString(text: string, size: Detached): string | typeof notPlain {
   if (!text.isWellFormed()) return notPlain
-  const { length } = text
   size.bytes += stringBytes(text)
-  if (length < minSliceLength) return text
-  if (length <= maxFlatLength) return detachedName(text)
-  // Slicing flattens the concatenation into new memory.
-  return length > maxSliceLength ? text : ` ${text}`.slice(1)
+  return text.length > maxSliceLength ? text : detachedName(text)
 }
 
 function copyOfArray(items: unknown[], size: Detached, depth: number): unknown {
