@@ -6,7 +6,7 @@ import { batchesOf, type GroupOf } from './commit-batcher.ts'
 
 export type Read = (rows: readonly OnKey[], caller: Caller, isShared?: boolean) => Promise<readonly Found[]>
 
-interface Part extends PromiseWithResolvers<readonly Found[]> {
+interface Part extends Omit<PromiseWithResolvers<readonly Found[]>, 'promise'> {
   /** Of one actor. */
   readonly rows: readonly OnKey[]
   readonly caller: Caller
@@ -16,9 +16,14 @@ export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
   let waiting: Part[] = []
   const send = async (parts: readonly Part[]) => {
     try {
-      const keys = parts.flatMap(({ rows }) => rows)
-      const found = [...(await read(keys, callerOf(parts), parts.length > 1))]
-      for (const { rows, resolve } of parts) resolve(found.splice(0, rows.length))
+      const keys: OnKey[] = []
+      for (const { rows } of parts) for (const row of rows) keys.push(row)
+      const found = await read(keys, callerOf(parts), parts.length > 1)
+      let end = 0
+      for (const { rows, resolve } of parts) {
+        end += rows.length
+        resolve(found.slice(end - rows.length, end))
+      }
     } catch (error) {
       // The request was too large, or has stalled.
       const mayWorkAlone = parts.length > 1 && isRejection(error)
@@ -33,9 +38,8 @@ export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
     waiting = []
     for (const own of groups.values()) for (const parts of batchesOf(own)) void send(parts)
   }
-  return (rows, caller) => {
-    const part = { ...Promise.withResolvers<readonly Found[]>(), rows, caller }
-    if (waiting.push(part) === 1) defer(flush)
-    return part.promise
-  }
+  return (rows, caller) =>
+    new Promise((resolve, reject) => {
+      if (waiting.push({ rows, caller, resolve, reject }) === 1) defer(flush)
+    })
 }

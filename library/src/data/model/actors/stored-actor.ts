@@ -24,17 +24,17 @@ function findCounters(actor: Actor): readonly string[] {
 
 /** The row of an actor, and then those of its counters. */
 export function rowsOf(actor: Actor, key: string): readonly OnKey[] {
-  const own = { keyspace, key: rowKey(actor.type, key) }
-  return [own, ...countersOf(actor).map(name => ({ keyspace, key: rowKey(`${actor.type}#${name}`, key) }))]
+  const rows = [{ keyspace, key: rowKey(actor.type, key) }]
+  for (const name of countersOf(actor)) rows.push({ keyspace, key: rowKey(`${actor.type}#${name}`, key) })
+  return rows
 }
 
 /** Decodes the result of reading `rowsOf`. */
-export function storedActorOf(actor: Actor, [own, ...values]: readonly Found[]): StoredActor {
-  return {
-    row: own === undefined || own.version === 0 ? undefined : (own.value as unknown as Row),
-    version: own?.version ?? 0,
-    ...(countersOf(actor).length > 0 && { counters: storedCounters(actor, values) }),
-  }
+export function storedActorOf(actor: Actor, found: readonly Found[]): StoredActor {
+  const version = found[0]?.version ?? 0
+  const row = version === 0 ? undefined : (found[0]?.value as unknown as Row)
+  if (countersOf(actor).length === 0) return { row, version }
+  return { row, version, counters: storedCounters(actor, found.slice(1)) }
 }
 
 export function storedCounters(actor: Actor, found: readonly Found[]): Record<string, number | undefined> {
