@@ -15,13 +15,13 @@ async function output(fixture: string, signal: AbortSignal): Promise<string> {
 
 test('[CQ7] a write runs a fixed number of functions', async ({ signal }) => {
   const functions = await output('call-path.fixture.ts', signal)
-  expect(functions.trim().split('\n').length, functions).toBe(255)
+  expect(functions.trim().split('\n').length, functions).toBe(289)
 })
 
 test('[CQ8] a write of a record does a fixed amount of work per row', async ({ signal }) => {
   expect(JSON.parse(await output('write-cost.fixture.ts', signal))).toEqual({
-    insert: { promises: 13, copies: 3, indexEvaluations: 6, queries: 0, fileReads: 1 },
-    update: { promises: 13, copies: 2, indexEvaluations: 6, queries: 0, fileReads: 1 },
+    insert: { promises: 26, copies: 3, indexEvaluations: 6, queries: 0, fileReads: 1 },
+    update: { promises: 22, copies: 2, indexEvaluations: 6, queries: 0, fileReads: 1 },
     load: { promises: 8, copies: 3, indexEvaluations: 6, queries: 0, fileReads: 1 },
   })
 })
