@@ -60,7 +60,8 @@ export class Retention implements RecordSettings {
   }
 
   order(wallMs: number, count = 1): number {
-    const first = Math.max(this.#order + 1, wallMs * 1_000)
+    // Values beyond this millisecond would put the steps behind those that other processes start later.
+    const first = Math.max(this.#order + 1, wallMs * 1_000 - Math.max(0, count - 1_000))
     this.#order = first + count - 1
     return first
   }
