@@ -4,19 +4,14 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation } from '@synod/actors'
-import { type Json, sameJson } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { principalIn, requestOf } from '../gateway/http-request.ts'
-import {
-  askSession,
-  type Loss,
-  type RawWriteGuard,
-  type ServiceReply,
-  type TransactingNode,
-} from '../gateway/node.ts'
+import type { Loss, RawWriteGuard, ServiceReply, TransactingNode } from '../gateway/node.ts'
 import { hasPermission } from '../gateway/permissions.ts'
 import { scopeOf } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
+import { mapRows, withStoredValues } from '../gateway/stored-rows.ts'
 import { type LossWarning, onLossHeader } from './actor-messages.ts'
 import { idempotencyKey, isRetry } from './idempotency.ts'
 import { type Transacted, transact } from './transact.ts'
@@ -37,8 +32,6 @@ interface Write {
 interface Inspected extends Write {
   readonly version: number
   readonly loss: Loss | undefined
-  /** The stored value, if `value` shows it. */
-  readonly stored: Json | undefined
 }
 
 const maxAttempts = 5
@@ -58,12 +51,10 @@ export async function guardedTransact(
   const guard = node.rawWriteGuard?.()
   if (guard === undefined) return transact(c, node, deadlineMs, given)
   const startedMs = performance.now()
-  // [VL11] The store compares stored forms, so each one replaces the expected value that shows it.
-  const compared = await inspect(c, node, () => deadlineMs, guard, expectedValues(guard, given))
+  const source = { node, guard, open: requestOf(c), timeoutMs: () => deadlineMs }
+  const compared = await withStoredValues(source, given)
   if (compared.status !== 'answered') return compared
-  const operations = [...given]
-  for (const { index, stored } of compared.result)
-    if (stored !== undefined) operations[index] = { ...given[index], equals: stored } as Operation
+  const operations = compared.result
   const writes = guardedWrites(c, guard, operations)
   if (writes.length === 0) return transact(c, node, deadlineMs, operations)
   const rejects = rejectsLoss(c)
@@ -71,7 +62,15 @@ export async function guardedTransact(
   const elapsedMs = (): number => Math.floor(performance.now() - startedMs)
   const timeoutMs = (): number => (rejects ? Math.max(1, deadlineMs - elapsedMs()) : deadlineMs)
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
-    const inspected = await inspect(c, node, timeoutMs, guard, writes)
+    const inspected = await mapRows(
+      { ...source, timeoutMs },
+      writes,
+      (write, value, version): Inspected => ({
+        ...write,
+        version,
+        loss: guard.lossOf(write.key, value, write.value),
+      }),
+    )
     if (inspected.status !== 'answered') return inspected
     const rows = inspected.result
     if (rejects && rows.some(({ loss }) => loss !== undefined)) {
@@ -113,14 +112,6 @@ export async function guardedTransact(
   )
 }
 
-function expectedValues(guard: RawWriteGuard, operations: readonly Operation[]): readonly Write[] {
-  return operations.flatMap(({ keyspace, key, ...rest }, index) =>
-    'equals' in rest && keyspace === guard.keyspace && guard.covers(key)
-      ? { key, index, value: rest.equals }
-      : [],
-  )
-}
-
 function guardedWrites(c: Context, guard: RawWriteGuard, operations: readonly Operation[]): readonly Write[] {
   const token = scopeOf(principalIn(c))
   // The transaction itself reports the missing permission.
@@ -144,39 +135,6 @@ function rejectsLoss(c: Context): boolean {
   const mode = c.req.header(onLossHeader) ?? 'reject'
   if (mode !== 'reject' && mode !== 'warn') throw new HttpProblem(`${onLossHeader} must be reject or warn`)
   return mode === 'reject'
-}
-
-/** Holds the values of only one read at a time. */
-async function inspect(
-  c: Context,
-  node: TransactingNode,
-  timeoutMs: () => number,
-  guard: RawWriteGuard,
-  writes: readonly Write[],
-): Promise<ServiceReply<readonly Inspected[]>> {
-  const rows: Inspected[] = []
-  let batchSize = writes.length
-  while (rows.length < writes.length) {
-    const batch = writes.slice(rows.length, rows.length + batchSize)
-    const keys = batch.map(({ key }) => ({ keyspace: guard.keyspace, key }))
-    const reply = await askSession(node, { type: 'read', keys, deadlineMs: timeoutMs() }, requestOf(c))
-    if (reply.status !== 'answered')
-      return reply.status === 'unknown' ? { ...reply, status: 'unavailable' } : reply
-    const { result } = reply
-    if (result.type !== 'read') throw new Error(`the session responded to a read with ${result.type}`)
-    if (result.status === 'ok') {
-      for (const [at, { value, version }] of result.values.entries()) {
-        const write = batch[at] as Write
-        const stored = sameJson(guard.shown(value), write.value ?? null) ? value : undefined
-        rows.push({ ...write, version, stored, loss: guard.lossOf(write.key, value, write.value) })
-      }
-    } else if (result.status === 'refused' && batchSize > 1) {
-      // A read of valid keys is rejected only for its size.
-      batchSize = Math.ceil(batchSize / 4)
-    } else
-      return { status: result.status === 'refused' ? 'unavailable' : result.status, detail: result.detail }
-  }
-  return { status: 'answered', result: rows }
 }
 
 function withVersions(operations: readonly Operation[], rows: readonly Inspected[]): readonly Operation[] {
