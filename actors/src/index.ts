@@ -43,7 +43,7 @@ export type { ReadPointRequest, ReadPointResponse } from './replicated/follower-
 export * from './replicated/group.ts'
 export type * from './replicated/log.ts'
 export { defaultTuning as defaultLogTuning } from './replicated/log-tuning.ts'
-export { decodeBatch } from './replicated/machine-host.ts'
+export { decodeBatch, encodeBatch } from './replicated/machine-host.ts'
 export type * from './replicated/not-leader.ts'
 export type * from './replicated/queries.ts'
 export type * from './replicated/state-machine.ts'

@@ -7,12 +7,13 @@ import {
   type CutAnswer,
   coordinatorType,
   dataGroups,
+  encodeBatch,
   type GroupConfig,
   type GroupLog,
   type ScanAnswer,
   type ShardMap,
 } from '@synod/actors'
-import { type Activities, address, encode, errorMessage, type NodeId } from '@synod/runtime/protocol'
+import { type Activities, address, errorMessage, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, backupFormat } from './format.ts'
 import { type Asking, answerMs, ask, askForData, maxTries, pauseMs } from './requests.ts'
@@ -248,8 +249,8 @@ async function valuesBetween(
     const log = await askForData<GroupLog>(asker, node, group, { type: 'group.log', from: next(), to })
     if (log === undefined || log.base >= next() || tries === maxTries) break
     const chosen = log.slots.filter(one => one.chosen && one.slot >= next())
-    for (const { timeMs, wallMs, commands, rules } of chosen) {
-      const value = encode({ timeMs, wallMs, commands, rules })
+    for (const batch of chosen) {
+      const value = encodeBatch(batch)
       values.push(value)
       bytes += value.length
     }

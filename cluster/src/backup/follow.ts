@@ -1,7 +1,7 @@
 /** Follows the logs of all groups, for the moments after a backup (SPEC.md, BU9 and BU11). */
 import { crc32 } from 'node:zlib'
-import type { GroupConfig, GroupLog } from '@synod/actors'
-import { encode, type NodeId } from '@synod/runtime/protocol'
+import { encodeBatch, type GroupConfig, type GroupLog } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { cutThrough } from './collect.ts'
 import type { Position, Positions } from './format.ts'
@@ -45,10 +45,7 @@ export async function* chosenAfter(
     const has = log !== undefined && log.base < next
     const found = has ? log.slots.filter(one => one.chosen) : []
     if (found.length > 0) {
-      const values = found.map(({ timeMs, wallMs, commands, rules }) =>
-        encode({ timeMs, wallMs, commands, rules }),
-      )
-      yield { group, slot: next, values }
+      yield { group, slot: next, values: found.map(encodeBatch) }
       next += found.length
       tries = 0
       lacking.clear()
