@@ -39,7 +39,7 @@ export interface ReplicaTuning {
 
 export const defaultReplicaTuning: ReplicaTuning = {
   flushSlots: 10_000,
-  flushKeys: 128_000,
+  flushKeys: 32_000,
   flushSlice: 512,
   flushBytes: 4 << 20,
   rowBytes: maxRowBytes - (1 << 20),
