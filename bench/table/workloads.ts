@@ -7,14 +7,14 @@ import { entriesOf, type Issue, issue, keyOf, placeOf, type Table } from './issu
 
 /** `target`: a multiple of PostgreSQL's rate. Writes run last, because `cold` and `list` expect the initial rows. */
 export const tableWorkloads = {
-  get: { title: 'get of any row', callers: 16, target: 0.9 },
+  get: { title: 'get of any row', callers: 16, target: 1.3 },
   hot: { title: 'get among 1,000 rows', callers: 16, target: 3 },
   page: { title: 'page of 25, by an index', callers: 16, target: 1.2 },
   cold: { title: 'page of 25, from any place of an index', callers: 16, target: 0.4 },
-  list: { title: 'list the whole type, in rows', callers: 1, target: 0.5 },
-  update: { title: 'update an indexed field', callers: 16, target: 0.7 },
-  insert: { title: 'insert', callers: 16, target: 0.5 },
-  load: { title: 'load, 200 per transaction, in rows', callers: 2, target: 0.2 },
+  list: { title: 'list the whole type, in rows', callers: 1, target: 0.7 },
+  update: { title: 'update an indexed field', callers: 16, target: 1 },
+  insert: { title: 'insert', callers: 16, target: 0.6 },
+  load: { title: 'load, 200 per transaction, in rows', callers: 2, target: 0.25 },
 } as const
 export type WorkloadName = keyof typeof tableWorkloads
 
