@@ -1,8 +1,9 @@
 /** The table on Synod. With `--function-indexes`, it needs only the API of release 759e6106. */
+
 import { createServer } from 'node:http'
+import { toText } from '@synod/runtime/protocol'
 import { rowKey } from '../../library/src/data/model/actors/keys.ts'
 import { tag } from '../../library/src/data/model/values/tags.ts'
-import { toText } from '../../library/src/data/model/values/text.ts'
 import type * as Synod from '../../library/src/index.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { timeoutMs } from '../harness/processes.ts'

@@ -9,8 +9,8 @@ export default defineConfig({
   // The pages may stand behind a proxy's path (server/pages/pages.ts).
   base: './',
   plugins: [react(), tailwind()],
-  // Of Node's modules, the lab's simulator uses three functions.
-  resolve: { alias: { 'node:timers': nodeStandIn, 'node:zlib': nodeStandIn } },
+  // Of Node's modules, the lab's simulator uses four functions.
+  resolve: { alias: { 'node:timers': nodeStandIn, 'node:util': nodeStandIn, 'node:zlib': nodeStandIn } },
   build: {
     target: 'es2024',
     emptyOutDir: true,

@@ -1,5 +1,6 @@
 /** The formats that types do not show: constants, and the output of key builders and encoders for fixed inputs. */
 
+import { toText } from '@synod/runtime/protocol'
 import { leafOf } from '../../actors/src/registers/digest.ts'
 import { everybody } from '../../actors/src/registers/stamp.ts'
 import { hashEntries } from '../../actors/src/replicated/digest.ts'
@@ -51,7 +52,6 @@ import { actor } from '../../library/src/data/model/actors/definition.ts'
 import { keyspace } from '../../library/src/data/model/actors/keys.ts'
 import { rowsOf } from '../../library/src/data/model/actors/stored-actor.ts'
 import { encodeElements } from '../../library/src/data/model/indexes/encoding.ts'
-import { toText } from '../../library/src/data/model/values/text.ts'
 import { cursorOf } from '../../library/src/data/replica/cursor.ts'
 import { storedName } from '../../library/src/data/replica/index-definitions.ts'
 import { sortable } from '../../library/src/data/replica/timer-index.ts'

@@ -1,8 +1,8 @@
 /** Reads the rows of a backup. */
 
 import type { GroupStates, Keys } from '@synod/cluster/backup/group-states.ts'
-import { shownValue } from '@synod/library/data/model/actors/row-encoding.ts'
 import { clockJumpsIn } from '@synod/library/data/timers/model/clock-jumps.ts'
+import { shownValue } from '@synod/runtime/protocol'
 
 export type Row = Keys[number] & {
   readonly keyspace: string

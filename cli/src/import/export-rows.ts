@@ -18,13 +18,12 @@ import {
   decodeRow,
   encodeRow,
   isTaggedRow,
-  isTextRow,
   stateVersionOf,
 } from '@synod/library/data/model/actors/row-encoding.ts'
 import { valuesEqual } from '@synod/library/data/model/values/value.ts'
 import { isMessage } from '@synod/library/data/timers/model/timers.ts'
 import { getOrCreate } from '@synod/runtime/lookup'
-import type { Json } from '@synod/runtime/protocol'
+import { isTextRow, type Json } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { emptyReading, readRow } from '../verify/shop-data.ts'
 import { isCheckpointKey } from './checkpoint.ts'

@@ -2,8 +2,9 @@
 
 import { quoted } from '@synod/cluster/config/command.ts'
 import { isFields } from '@synod/library/data/model/actors/row.ts'
-import { isTagKey, parseBigint } from '@synod/library/data/model/values/tags.ts'
-import { isDate, maxDepth } from '@synod/library/data/model/values/value.ts'
+import { parseBigint } from '@synod/library/data/model/values/tags.ts'
+import { maxDepth } from '@synod/library/data/model/values/value.ts'
+import { isDate, isTagKey } from '@synod/runtime/protocol'
 import { excerpt, InvalidRow, type Reporter, untagInput } from './record.ts'
 import type { ColumnType } from './table/values.ts'
 import { isZeroDate, looksLikeTime, type TimeOptions, TimeParser } from './times.ts'

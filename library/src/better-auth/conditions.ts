@@ -1,6 +1,6 @@
 /** Evaluates the `where` clauses of Better Auth as its SQL adapters do. */
+import { isDate } from '@synod/runtime/protocol'
 import type { Where } from 'better-auth'
-import { isDate } from '../data/model/values/value.ts'
 import type { Row } from './rows.ts'
 
 export type Conditions = readonly Where[]

@@ -1,10 +1,9 @@
 /** The actors that store one row of a Better Auth model, record its deletion, and issue serial IDs. */
+import { isDate, isTagKey } from '@synod/runtime/protocol'
 import { type Actor, actor, type Context, type IndexElement } from '../data/model/actors/definition.ts'
 import type { Schema } from '../data/model/actors/schema.ts'
 import { hashIfLong, hashSuffix } from '../data/model/indexes/field-values.ts'
 import { unique } from '../data/model/indexes/markers.ts'
-import { isTagKey } from '../data/model/values/tags.ts'
-import { isDate } from '../data/model/values/value.ts'
 import { adapterIndexId } from '../upgrade/adapter-indexes.ts'
 
 /** By column name. Better Auth passes arrays and JSON as strings. */

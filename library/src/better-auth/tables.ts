@@ -1,7 +1,7 @@
 /** Derives actor types and their indexes from the schema of Better Auth. */
+import { isDate } from '@synod/runtime/protocol'
 import type { BetterAuthOptions } from 'better-auth'
 import { getAuthTables } from 'better-auth/db'
-import { isDate } from '../data/model/values/value.ts'
 import { converted, schemaOf } from './column-types.ts'
 import { type Index, type Row, type RowActor, rowActor } from './rows.ts'
 

@@ -1,7 +1,8 @@
 /** Converts the values of an application to those of SQLite, and derives the types of columns. */
+
 import { isFields } from '@synod/library/data/model/actors/row.ts'
 import { needsTags } from '@synod/library/data/model/values/tags.ts'
-import { isDate } from '@synod/library/data/model/values/value.ts'
+import { isDate } from '@synod/runtime/protocol'
 
 export type SqlValue = string | number | bigint | Uint8Array | null
 export type Fields = Readonly<Record<string, unknown>>

@@ -1,6 +1,8 @@
 /** [FU34] Classifies a commit of the library by its effect on storage, for the calls of members and of clients alike. */
+
 import type { Operation } from '@synod/actors'
 import { storageGrowth } from '@synod/cluster/node/capacity/growth.ts'
+import { shownValue } from '@synod/runtime/protocol'
 import { placeOf } from '../../runs/jobs/model/chunks.ts'
 import { isJournalState } from '../../runs/journal/journal-format.ts'
 import { queueIn, slotsRow } from '../../runs/queues/model/queue-actor.ts'
@@ -9,7 +11,6 @@ import { feedJobPrefix } from '../feeds/model/format.ts'
 import { mutationKeyInfix, onceType } from '../idempotency/model/records.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import { isRow, type Row, treeIn } from '../model/actors/row.ts'
-import { shownValue } from '../model/actors/row-encoding.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { storedSizeOf } from '../model/values/tags.ts'
 

@@ -1,10 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { SessionRequest } from '@synod/actors'
 import { gateway, type Reply } from '@synod/cluster/node/gateway.fixture.ts'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, toText } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { encodeRow } from '../model/actors/row-encoding.ts'
-import { toText } from '../model/values/text.ts'
 import { rawWriteGuard } from './loss.ts'
 
 const withTimer = { state: {}, timers: { remind: 1 } }

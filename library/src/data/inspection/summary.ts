@@ -1,12 +1,12 @@
 /** Describes a stored row without the definition of its type. A raw write may have stored any value in it. Pure. */
 
 import type { ActorName, ActorSummary, TimerSummary } from '@synod/cluster/node/routes/actor-messages.ts'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, shownValue } from '@synod/runtime/protocol'
 import { isEncodedJournal, journalIn } from '../../runs/journal/journal-format.ts'
 import type { Head } from '../collections/model/format.ts'
 import { typeForm } from '../model/actors/definition.ts'
 import { isFields, isRow, type Row, type TreeRow } from '../model/actors/row.ts'
-import { encodeRow, isTaggedRow, shownValue, stateVersionOf } from '../model/actors/row-encoding.ts'
+import { encodeRow, isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { hasTagKeys } from '../model/values/tags.ts'

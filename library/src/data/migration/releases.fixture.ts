@@ -1,11 +1,11 @@
 /** One actor type in two releases. The second renames a field, turns an array into a collection, and adds a unique index. */
 
+import { shownValue } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import type { Application } from '../../application/application.ts'
 import { actor, collection, counter, unique } from '../../index.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { TreeRow } from '../model/actors/row.ts'
-import { shownValue } from '../model/actors/row-encoding.ts'
 
 /** These are functions, because a module for `--module` must export only one definition of the type. */
 export function oldUser() {

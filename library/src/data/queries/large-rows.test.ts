@@ -1,11 +1,11 @@
 /** Reads of more rows than fit into the heap, whose limit is 8 MiB here. A page then has at most 2 MiB. */
 
+import { toText } from '@synod/runtime/protocol'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { remoteServer } from '../groups/remote/server.ts'
 import { rowKey } from '../model/actors/keys.ts'
-import { toText } from '../model/values/text.ts'
 import { ChangeStream } from '../replica/change-stream.ts'
 import { maxPageBytes, readBytesOf } from '../replica/seek.ts'
 import { Store } from '../store/store.ts'

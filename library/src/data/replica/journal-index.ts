@@ -1,5 +1,6 @@
 /** The unfinished sagas in this process's replica of a group, and notifications of their changes. */
 
+import { isTextRow } from '@synod/runtime/protocol'
 import { chunkedJournal, chunkRow, placeOf } from '../../runs/jobs/model/chunks.ts'
 import { hasParkedStep, type SagaState } from '../../runs/journal/journal.ts'
 import {
@@ -13,7 +14,7 @@ import { stalledMs, waitingFor } from '../../runs/journal/status.ts'
 import { onceType } from '../idempotency/model/records.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row, treeIn } from '../model/actors/row.ts'
-import { decodeRow, isTextRow } from '../model/actors/row-encoding.ts'
+import { decodeRow } from '../model/actors/row-encoding.ts'
 import type { ChangeStream } from './change-stream.ts'
 import type { RunCount } from './run-index.ts'
 

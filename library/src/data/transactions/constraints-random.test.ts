@@ -1,12 +1,12 @@
 /** Random deployments that add, change, rename and remove constraints, compared with a map of rows. */
 
 import { constraintKeys } from '@synod/actors'
+import { shownValue } from '@synod/runtime/protocol'
 import { seededRandom } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { actor, each, Refused, UniqueViolation, unique } from '../../index.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { shownValue } from '../model/actors/row-encoding.ts'
 import { type Deployment, deploy } from '../queries/deployments.fixture.ts'
 import { entryIn, isRecorded } from './constraint-entries.ts'
 import { writeByName } from './users.fixture.ts'

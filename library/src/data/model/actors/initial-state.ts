@@ -2,10 +2,10 @@
  * [AP82] Compares the initial state of a definition with the recorded one. The record of each type is a replicated row, so a
  * replaced disk and a restored backup have it too. Its key belongs to no actor.
  */
-import type { Json } from '@synod/runtime/protocol'
+import { isDate, type Json } from '@synod/runtime/protocol'
 import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
-import { copyValue, isDate, valuesEqual } from '../values/value.ts'
+import { copyValue, valuesEqual } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import { type Fields, unbound, type VersionDefaults, without } from './earlier-defaults.ts'
 import { firstState, isFields, storableState } from './row.ts'

@@ -1,10 +1,11 @@
 /** [FI1 to FI3] Reads the values of a field index from a state or a stored row. It runs no code of the application. */
+
 import { createHash } from 'node:crypto'
+import { isDate } from '@synod/runtime/protocol'
 import { headIn } from '../../collections/model/format.ts'
 import type { Row } from '../actors/row.ts'
 import { isTaggedRow, storedFields } from '../actors/row-encoding.ts'
 import { untag } from '../values/tags.ts'
-import { isDate } from '../values/value.ts'
 
 /** The names that lead to a field, such as `['address', 'city']`. */
 export type FieldPath = readonly [string, ...string[]]

@@ -1,9 +1,8 @@
 /** [OQ30] The declarations in `index`: lists of fields, and `unique` and `each`, which mark an index without changing its values. */
 
 import { rejectOptions } from '@synod/cluster/config/unknown-options.ts'
-import { usageError } from '@synod/runtime/protocol'
+import { isTagKey, usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
-import { isTagKey } from '../values/tags.ts'
 import { type IndexResult, maxElements } from './encoding.ts'
 import type { FieldIndex, FieldList } from './field-types.ts'
 import { pathOf, valueAt } from './field-values.ts'

@@ -3,19 +3,15 @@
  * such keys itself, and an untagged row stores them unchanged. So a reader never infers tags from keys: the row records
  * that it is tagged, and only then do the application's own keys of this form have an additional `$` (VL2).
  */
-import { type Json, usageError } from '@synod/runtime/protocol'
+import { isDate, isTagKey, type Json, tag, usageError } from '@synod/runtime/protocol'
 import { nextOf, restoreCursors, storedCursors } from './pages.ts'
-import { isDate } from './value.ts'
+
+export { tag }
 
 type Fields = Record<string, unknown>
 
-const tagKey = /^\$+(date|bigint|undefined|utf16)$/
 const isoDate =
   /^((?:[+-]\d\d)?\d{4}-\d\d-(\d\d))(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?))?$/
-
-export function isTagKey(name: string): boolean {
-  return tagKey.test(name)
-}
 
 /** Whether `untag` would change this JSON, or reject it. */
 export function hasTagKeys(json: unknown): boolean {
@@ -37,22 +33,6 @@ export function needsTags(value: unknown, isForStore = true): boolean {
     )
   for (const name in value) if (needsTags((value as Fields)[name], isForStore)) return true
   return isDate(value)
-}
-
-export function tag(value: unknown): Json {
-  if (value === undefined) return { $undefined: true }
-  if (typeof value === 'bigint') return { $bigint: String(value) }
-  // `JSON.stringify` escapes unpaired surrogates, which UTF-8 would replace.
-  if (typeof value === 'string' && !value.isWellFormed()) return { $utf16: JSON.stringify(value) }
-  if (typeof value !== 'object' || value === null) return value as Json
-  if (Array.isArray(value)) return value.map(tag)
-  if (isDate(value)) return { $date: value.toISOString() }
-  const fields: Record<string, Json> = {}
-  for (const name of Object.keys(value)) {
-    const part = (value as Fields)[name]
-    if (part !== undefined) fields[name[0] === '$' && tagKey.test(name) ? `$${name}` : name] = tag(part)
-  }
-  return fields
 }
 
 /**
@@ -93,7 +73,7 @@ function untagSpecial(json: object, subject: string | undefined): unknown {
   for (const field of fields) {
     const [name, part] = field
     field[1] = untag(part, subject)
-    if (!tagKey.test(name)) continue
+    if (!isTagKey(name)) continue
     if (name.startsWith('$$')) {
       field[0] = name.slice(1)
       continue
@@ -204,8 +184,7 @@ export function storedSizeOf(value: unknown): number {
     return next === undefined ? size : size + next.length + cursorEntryBytes
   }
   for (const name of Object.keys(value))
-    size +=
-      name.length + (name[0] === '$' && tagKey.test(name) ? 5 : 4) + storedSizeOf((value as Fields)[name])
+    size += name.length + (name[0] === '$' && isTagKey(name) ? 5 : 4) + storedSizeOf((value as Fields)[name])
   return size === 2 && isDate(value) ? sizeOfTag(value) : size
 }
 

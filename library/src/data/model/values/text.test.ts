@@ -1,16 +1,15 @@
 import { heapSizeOf } from '@synod/actors'
-import { decode, encode, type Json } from '@synod/runtime/protocol'
+import { decode, encode, fromText, type Json, shownValue, textLimits, toText } from '@synod/runtime/protocol'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Actor, actor } from '../actors/definition.ts'
 import { Draft, textRowOf } from '../actors/draft.ts'
 import { isRow, type Row, stateOf, type TreeRow } from '../actors/row.ts'
-import { decodeRow, encodeRow, growthOnDecoding, shownValue } from '../actors/row-encoding.ts'
+import { decodeRow, encodeRow, growthOnDecoding } from '../actors/row-encoding.ts'
 import { rowWrite } from '../indexes/entry-changes.ts'
 import { positionsIn } from '../indexes/index-values.ts'
 import { each } from '../indexes/markers.ts'
 import { withNext } from './pages.ts'
-import { fromText, textLimits, toText } from './text.ts'
 import { capture } from './value.ts'
 
 const names = fc.constantFrom('a', 'b', 'c', 'line2', '$date', '$$date', '$text', 'constructor', 'state')

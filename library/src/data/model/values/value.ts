@@ -2,8 +2,7 @@
  * Validates, copies, measures and compares the values that an application stores (SPEC.md). A value is JSON, but may also contain
  * dates, bigints, pages, `undefined` in arrays, and strings with unpaired surrogates. `tags.ts` has their stored form.
  */
-import { types } from 'node:util'
-import { type Flaw, flawOf, flawText, usageError } from '@synod/runtime/protocol'
+import { type Flaw, flawOf, flawText, isDate, usageError } from '@synod/runtime/protocol'
 import { nextOf, withNext } from './pages.ts'
 
 /** The store's limit for JSON. A row may be a few levels deeper, which leaves space for tags. */
@@ -13,12 +12,6 @@ type Fields = Record<string, unknown>
 
 /** Within the braces of its tag. */
 const dateTagBytes = 35
-
-/** The first test spares other objects a call into C++. `instanceof` would miss the dates of another realm, or of a mocked clock. */
-export function isDate(value: unknown): value is Date {
-  if (typeof value !== 'object' || value === null) return false
-  return (value as Partial<Date>).getTime !== undefined && types.isDate(value)
-}
 
 /** Returned in place of a copy. Each enclosing array or object adds its step to the path. */
 export class Unstorable implements Flaw {

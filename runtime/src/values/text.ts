@@ -6,8 +6,7 @@
  * 64 on, with six bits of `n` each, and then one below 64, with the last three bits and the kind. `n` is the value of a natural number,
  * the index of a constant, the length of an array, or the length of the characters, digits or names that follow. A date precedes its time.
  */
-import { nextOf } from './pages.ts'
-import { isDate } from './value.ts'
+import { isDate } from './tree.ts'
 
 type Fields = Record<string, unknown>
 
@@ -51,7 +50,8 @@ function write(value: unknown): void {
   } else if (value === null || typeof value === 'boolean') append(kinds.constant, constants.indexOf(value))
   else if (Array.isArray(value)) {
     append(kinds.array, value.length)
-    if (value.length > left || nextOf(value) !== undefined) fail()
+    // A text has no place for the cursor of a page.
+    if (value.length > left || 'next' in value) fail()
     else for (const item of value) write(item)
   } else if (isDate(value)) {
     append(kinds.date, 0)
