@@ -40,7 +40,12 @@ export function applyDecide(
   const at = old.omitsKeyPositions ? undefined : placeOf(command.operations)
   const version = context.index
   const votes = command.type === 'decide' ? command.votes : noVotes
-  const own = evaluate(store, work, { version, decides: true, room: roomFor(context, votes) })
+  const own = evaluate(store, work, {
+    version,
+    clusterVersion: context.clusterVersion,
+    decides: true,
+    room: roomFor(context, votes),
+  })
   if (own.verdict === 'wait') return { status: 'locked' }
   if (own.verdict === 'refused') {
     const { reason, operation, detail } = own

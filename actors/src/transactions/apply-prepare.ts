@@ -34,7 +34,8 @@ export function applyPrepare(store: Store, command: PrepareShare, context: Apply
   const work = workOf(command.operations)
   if (isLocked(store, work)) return { vote: 'locked' }
   const room = roomFor(context)
-  const evaluation = evaluate(store, work, { version: context.index, decides: false, room })
+  const { index: version, clusterVersion } = context
+  const evaluation = evaluate(store, work, { version, clusterVersion, decides: false, room })
   if (evaluation.verdict === 'wait') return { vote: 'locked' }
   if (evaluation.verdict === 'refused') {
     const { reason, operation, detail } = evaluation

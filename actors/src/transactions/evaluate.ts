@@ -2,16 +2,18 @@
  * Finds out what a group's share of a transaction would do now: its results, or the reason for a refusal. Operations on
  * the same key see each other in order. Changes nothing.
  */
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, type Outbox, sameJson } from '@synod/runtime/protocol'
 import { judge, nothingPending, type Reservation, unbounded } from '../concurrency/escrow.ts'
 import { itemOf } from '../concurrency/lock-modes.ts'
 import { mayChange, type RangeRead, scopeOf } from '../concurrency/ranges.ts'
+import { clusterVersionOf } from '../replicated/machine-host.ts'
 import type { ReadonlyStore, ReadonlyTable } from '../replicated/state-machine.ts'
+import { oldRules } from '../upgrade/old-rules.ts'
 import { isTrackedSince } from '../upgrade/tracked-predicates.ts'
 import type { NumberedResult, RefusedOperation } from './commands.ts'
-import { failedCondition } from './conditions.ts'
+import { failedCondition, sameRow } from './conditions.ts'
 import { type Guard, guardsIn, missingConstraint } from './constraints.ts'
-import { rangeConflict } from './label-window.ts'
+import { indexedKeyspace, rangeConflict } from './label-window.ts'
 import { limits, resultsTooLarge, sizeOf } from './limits.ts'
 import type { Operation, OperationResult } from './operations.ts'
 import { type Stored, table } from './rows.ts'
@@ -33,10 +35,16 @@ export type Evaluation =
 
 export interface Circumstances {
   readonly version: number
+  readonly clusterVersion: number
   /** Whether this group alone decides, and decides now. Otherwise the new values of adds are not known yet. */
   readonly decides: boolean
   /** [TX25] The number of bytes that may be read. */
   readonly room: number
+}
+
+/** For a leader that evaluates outside the log, by the rules of the batch that it would propose. */
+export function outsideLog(out: Pick<Outbox, 'clusterVersion'>): Circumstances {
+  return { version: 0, clusterVersion: clusterVersionOf(out), decides: false, room: limits.resultBytes }
 }
 
 type Refusing = Omit<RefusedOperation, 'operation'>
@@ -45,6 +53,7 @@ interface View {
   readonly values: ReadonlyTable<Stored>
   readonly guards: readonly Guard[]
   readonly version: number
+  readonly clusterVersion: number
   /** The values after the previous operations (undefined: deleted). Kept only if others may see them. */
   readonly written: Map<string, Stored | undefined> | undefined
   /** The number of bytes that may still be read. */
@@ -60,13 +69,14 @@ export function evaluate(
   work: TransactionPlan,
   circumstances: Circumstances,
 ): Evaluation {
-  const { version, decides, room } = circumstances
+  const { version, clusterVersion, decides, room } = circumstances
   const many = work.steps.length > work.locks.length
   const view: View = {
     store,
     values: table.values(store),
     guards: guardsIn(store),
     version,
+    clusterVersion,
     written: many ? new Map() : undefined,
     room,
     grown: many ? new Map() : undefined,
@@ -145,7 +155,9 @@ function failedCheck(
   lock: ItemLock,
 ): string | undefined {
   const { keyspace, predicate, version = 0 } = check
-  if (predicate === undefined) return failedCondition(check, valueNow(view, lock))
+  const ignoresForm = keyspace === indexedKeyspace && !oldRules(view.clusterVersion).comparesStoredForms
+  if (predicate === undefined)
+    return failedCondition(check, valueNow(view, lock), ignoresForm ? sameRow : sameJson)
   return isTrackedSince(view.store, keyspace, predicate, version) ? undefined : 'may have a new match'
 }
 

@@ -1,5 +1,5 @@
 /** Replicas compare digests, so each difference of `apply` must end at exactly the cluster version at which it was released. */
-import { newestClusterVersion } from '@synod/runtime/protocol'
+import { newestClusterVersion, toText } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { clusterVersionOf } from '../replicated/machine-host.ts'
 import type { Execute } from '../transactions/commands.ts'
@@ -25,6 +25,16 @@ function recordAfter(
   const shard = oneShard({}, [[rowKey.answers, usedBytes]])
   shard.apply(command, version)
   return shard.store.get('r/s:1') as RecordRow | undefined
+}
+
+/** Whether a check of the tree holds for a text row. A raw write can store one at any cluster version. */
+function equalsTree(keyspace: string, version: number): boolean {
+  const value = { $text: toText({ by: 'ann', at: new Date(0) }) }
+  const state = { at: { $date: '1970-01-01T00:00:00.000Z' }, by: 'ann' }
+  const equals = { state, form: Number.MAX_SAFE_INTEGER, taggedForm: 1 }
+  const shard = oneShard({}, [[`v/${keyspace}/a`, { value, version: 1 }]])
+  shard.apply(execute({ op: 'check', keyspace, key: 'a', equals }), version)
+  return (shard.store.get('r/s:1') as RecordRow).outcome?.status === 'committed'
 }
 
 const refused = { reason: 'invalid', operation: 0, detail: '' } as const
@@ -87,9 +97,14 @@ test.each<[behaviour: string, firstVersion: number, holds: (version: number) => 
       return shard.store.has(rowKey.erasures)
     },
   ],
+  ['a text row equals its tree', 9, version => equalsTree('app', version)],
 ])('[RM10] %s from cluster version %i on', (_, firstVersion, holds) => {
   const all = Array.from({ length: newestClusterVersion + 1 }, (_, version) => version)
   expect(all.filter(holds)).toEqual(all.slice(firstVersion))
+})
+
+test('[TX84] only the keyspace of an application has text rows', () => {
+  expect(['app', 'kv'].map(keyspace => equalsTree(keyspace, newestClusterVersion))).toEqual([true, false])
 })
 
 test('[RM10] new batches name the cluster version, but never one below the oldest', () => {

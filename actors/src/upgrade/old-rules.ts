@@ -6,7 +6,7 @@
 export type OldRules = ReturnType<typeof flagsOf>
 
 /** All flags are false from this cluster version on. */
-const firstCurrentVersion = 8
+const firstCurrentVersion = 9
 
 function flagsOf(version: number) {
   return {
@@ -32,6 +32,8 @@ function flagsOf(version: number) {
     trustsPlaceholderLabels: version < 7,
     /** [EO6] The capacity for records is 20 GiB, because keys were kept for a day. */
     hasCapacityForADay: version < 8,
+    /** [TX84] A row whose state is a text does not equal its tree. */
+    comparesStoredForms: version < 9,
   } as const
 }
 

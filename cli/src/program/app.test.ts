@@ -2,12 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@synod/cluster/client'
 import { Note, Wallet } from '@synod/library/data/inspection/wallets.fixture.ts'
-import { actor } from '@synod/library/data/model/actors/definition.ts'
 import { startOrders } from '@synod/library/hosts/join/admin.fixture.ts'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { cluster, fakeNode } from './program.fixture.ts'
-
-const Stamp = actor({ type: 'stamps', state: () => ({ at: new Date(0) }) })
 
 let site: Awaited<ReturnType<typeof startOrders>>
 const runAs = (token: string, ...args: string[]) => cluster(...args, '--url', site.url, '--token', token)
@@ -27,7 +24,7 @@ async function http(method: string, path: string, body?: unknown, headers = {}) 
 }
 
 beforeAll(async () => {
-  site = await startOrders(1, { actors: [Wallet, Note, Stamp] })
+  site = await startOrders(1, { actors: [Wallet, Note] })
   await Promise.all(Array.from({ length: 300 }, (_, at) => wallet(`w${at}`).deposit({ amount: 1 })))
 })
 afterAll(() => site.stop())
@@ -175,19 +172,6 @@ test('synod/client reads the row of an actor, but does not replace it', async ()
   expect(await db.get('app', 'w6/wallets')).toEqual(before)
   await db.put('app', 'setting', 1)
   await db.delete('app', 'setting')
-})
-
-test('[VL11] synod/client compares the row of an actor as it has read it', async () => {
-  const db = connect([site.url], { token: site.token })
-  onTestFinished(() => db.close())
-  const [stamp, place] = [site.app.get(Stamp, 'a'), { keyspace: 'app', key: 'a/stamps' }]
-  await stamp.create({ at: new Date(1) })
-  const equals = (await db.get(place.keyspace, place.key))?.value ?? null
-  const check = () => db.run([{ op: 'check', ...place, equals }])
-  expect(await check()).toHaveLength(1)
-  await stamp.update({ at: new Date(2) })
-  await expect(check()).rejects.toMatchObject({ reason: 'checkFailed' })
-  await stamp.delete()
 })
 
 test('a loss that is allowed causes a warning, from which it can be undone', async () => {

@@ -3,13 +3,12 @@
  * coordinating leader first turns the bounds of each add into bounds of the sum. The sum then fits exactly if the adds
  * fit one after the other (CC5). Members of every release judge the same commands alike.
  */
-import { getOrCreate } from '@synod/runtime/protocol'
+import { getOrCreate, type Outbox } from '@synod/runtime/protocol'
 import { unbounded } from '../../concurrency/escrow.ts'
 import { itemOf } from '../../concurrency/lock-modes.ts'
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
 import type { RefusedOperation } from '../commands.ts'
-import { evaluate } from '../evaluate.ts'
-import { limits } from '../limits.ts'
+import { evaluate, outsideLog } from '../evaluate.ts'
 import type { Numbered, Share, Submit } from '../messages.ts'
 import type { Operation } from '../operations.ts'
 import { isLocked } from '../prepared-locks.ts'
@@ -91,6 +90,7 @@ function shifted(bound: number, by: bigint): number {
  */
 export function refusalInOrder(
   store: ReadonlyStore,
+  out: Pick<Outbox, 'clusterVersion'>,
   operations: readonly Numbered[],
 ): RefusedOperation | undefined {
   if (!operations.some(isChained)) return undefined
@@ -102,7 +102,7 @@ export function refusalInOrder(
   const work = workOf([...sent, ...reads])
   if (isLocked(store, work)) return undefined
   const version = Number.MAX_SAFE_INTEGER
-  const evaluation = evaluate(store, work, { version, decides: false, room: limits.resultBytes })
+  const evaluation = evaluate(store, work, { ...outsideLog(out), version })
   if (evaluation.verdict !== 'refused') return undefined
   const { reason, operation, detail } = evaluation
   return { reason, operation, detail }

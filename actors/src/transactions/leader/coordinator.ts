@@ -10,8 +10,8 @@ import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } 
 import { capacityMessage } from '../dedup/capacity.ts'
 import { retained } from '../dedup/exactly-once.ts'
 import { readSources, refusalSources } from '../dedup/redaction.ts'
-import { evaluate } from '../evaluate.ts'
-import { limits, resultsTooLarge, roomFor } from '../limits.ts'
+import { evaluate, outsideLog } from '../evaluate.ts'
+import { resultsTooLarge, roomFor } from '../limits.ts'
 import type { Attempt, Numbered, Prepare, Share, Submit, TxKey, Vote } from '../messages.ts'
 import { assignmentOf, ownText, type RecordRow, table } from '../rows.ts'
 import { placeOf } from '../shares.ts'
@@ -63,7 +63,7 @@ export function tryToGo(turn: Turn, running: Running): void {
 /** The locks of the own share are free. If other groups take part, they are held in memory. */
 export function onLocksGranted(turn: Turn, running: Running): void {
   const operations = ownOperations(running)
-  const refused = refusalInOrder(turn.seat.store, operations) ?? conflictWithClaim(turn, operations)
+  const refused = refusalInOrder(turn.seat.store, turn.out, operations) ?? conflictWithClaim(turn, operations)
   if (refused !== undefined) {
     refuse(turn, running, refused)
     return
@@ -73,11 +73,7 @@ export function onLocksGranted(turn: Turn, running: Running): void {
     turn.out.propose(executeOf(running))
     return
   }
-  const own = evaluate(turn.seat.store, workOf(operations), {
-    version: 0,
-    decides: false,
-    room: limits.resultBytes,
-  })
+  const own = evaluate(turn.seat.store, workOf(operations), outsideLog(turn.out))
   if (own.verdict === 'refused') propose(turn, running, 'probe')
   else prepareAll(turn, running)
 }

@@ -141,7 +141,8 @@ export function onPrepared(turn: Turn, command: PrepareShare, result: PrepareRes
     waitAgain(turn, shareEntrant(share))
     return
   }
-  const refused = result.vote === 'no' ? refusalInOrder(turn.seat.store, command.operations) : undefined
+  const refused =
+    result.vote === 'no' ? refusalInOrder(turn.seat.store, turn.out, command.operations) : undefined
   vote(turn, share.asker, command, refused === undefined ? result : { vote: 'no', ...refused })
   dropShare(turn, command.tx)
 }

@@ -61,7 +61,7 @@ export interface RawWriteGuard {
   readonly keyspace: string
   /** Whether a write to this key can cause a loss. */
   covers(key: string): boolean
-  /** [VL11] A stored value as an operator reads and compares it. */
+  /** [VL11] A stored value as an operator reads it. */
   shown(value: Json): Json
   /** `written` is undefined for a deletion. */
   lossOf(key: string, stored: Json, written: Json | undefined): Loss | undefined

@@ -7,11 +7,16 @@ import type { Operation } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { principalIn, requestOf } from '../gateway/http-request.ts'
-import type { Loss, RawWriteGuard, ServiceReply, TransactingNode } from '../gateway/node.ts'
+import {
+  askSession,
+  type Loss,
+  type RawWriteGuard,
+  type ServiceReply,
+  type TransactingNode,
+} from '../gateway/node.ts'
 import { hasPermission } from '../gateway/permissions.ts'
 import { scopeOf } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
-import { mapRows, withStoredValues } from '../gateway/stored-rows.ts'
 import { type LossWarning, onLossHeader } from './actor-messages.ts'
 import { idempotencyKey, isRetry } from './idempotency.ts'
 import { type Transacted, transact } from './transact.ts'
@@ -46,15 +51,11 @@ export async function guardedTransact(
   c: Context,
   node: TransactingNode,
   deadlineMs: number,
-  given: readonly Operation[],
+  operations: readonly Operation[],
 ): Promise<ServiceReply<Guarded>> {
   const guard = node.rawWriteGuard?.()
-  if (guard === undefined) return transact(c, node, deadlineMs, given)
+  if (guard === undefined) return transact(c, node, deadlineMs, operations)
   const startedMs = performance.now()
-  const source = { node, guard, open: requestOf(c), timeoutMs: () => deadlineMs }
-  const compared = await withStoredValues(source, given)
-  if (compared.status !== 'answered') return compared
-  const operations = compared.result
   const writes = guardedWrites(c, guard, operations)
   if (writes.length === 0) return transact(c, node, deadlineMs, operations)
   const rejects = rejectsLoss(c)
@@ -62,15 +63,7 @@ export async function guardedTransact(
   const elapsedMs = (): number => Math.floor(performance.now() - startedMs)
   const timeoutMs = (): number => (rejects ? Math.max(1, deadlineMs - elapsedMs()) : deadlineMs)
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
-    const inspected = await mapRows(
-      { ...source, timeoutMs },
-      writes,
-      (write, value, version): Inspected => ({
-        ...write,
-        version,
-        loss: guard.lossOf(write.key, value, write.value),
-      }),
-    )
+    const inspected = await inspect(c, node, timeoutMs, guard, writes)
     if (inspected.status !== 'answered') return inspected
     const rows = inspected.result
     if (rejects && rows.some(({ loss }) => loss !== undefined)) {
@@ -135,6 +128,38 @@ function rejectsLoss(c: Context): boolean {
   const mode = c.req.header(onLossHeader) ?? 'reject'
   if (mode !== 'reject' && mode !== 'warn') throw new HttpProblem(`${onLossHeader} must be reject or warn`)
   return mode === 'reject'
+}
+
+/** Holds the values of only one read at a time. */
+async function inspect(
+  c: Context,
+  node: TransactingNode,
+  timeoutMs: () => number,
+  guard: RawWriteGuard,
+  writes: readonly Write[],
+): Promise<ServiceReply<readonly Inspected[]>> {
+  const rows: Inspected[] = []
+  let batchSize = writes.length
+  while (rows.length < writes.length) {
+    const batch = writes.slice(rows.length, rows.length + batchSize)
+    const keys = batch.map(({ key }) => ({ keyspace: guard.keyspace, key }))
+    const reply = await askSession(node, { type: 'read', keys, deadlineMs: timeoutMs() }, requestOf(c))
+    if (reply.status !== 'answered')
+      return reply.status === 'unknown' ? { ...reply, status: 'unavailable' } : reply
+    const { result } = reply
+    if (result.type !== 'read') throw new Error(`the session responded to a read with ${result.type}`)
+    if (result.status === 'ok') {
+      for (const [at, { value, version }] of result.values.entries()) {
+        const write = batch[at] as Write
+        rows.push({ ...write, version, loss: guard.lossOf(write.key, value, write.value) })
+      }
+    } else if (result.status === 'refused' && batchSize > 1) {
+      // A read of valid keys is rejected only for its size.
+      batchSize = Math.ceil(batchSize / 4)
+    } else
+      return { status: result.status === 'refused' ? 'unavailable' : result.status, detail: result.detail }
+  }
+  return { status: 'answered', result: rows }
 }
 
 function withVersions(operations: readonly Operation[], rows: readonly Inspected[]): readonly Operation[] {

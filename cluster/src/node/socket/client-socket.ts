@@ -26,7 +26,6 @@ import { parse } from '../gateway/parse.ts'
 import { isReadOnly, type Principal, principalOf, scopeOf } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 import { clientOf, type OpenRequest } from '../gateway/request-recorder.ts'
-import { comparesActor, withStoredValues } from '../gateway/stored-rows.ts'
 import { AnswerFrames } from './answer-frames.ts'
 import type { LeaderReport, LocalLeaders } from './leaders.ts'
 import { isPlainTransact } from './plain-request.ts'
@@ -234,31 +233,8 @@ export class ClientSocket {
           return
         }
       }
-      const guard = this.#showingGuard()
-      if (guard && request.type === 'transact' && request.operations.some(one => comparesActor(guard, one)))
-        void this.#submitComparison(number, request, open, guard)
-      else this.#submit(number, request, open)
-    } catch (error) {
-      this.#answer(number, this.#failure(error), open)
-    }
-  }
-
-  #submit(number: number, request: SessionRequest, open: OpenRequest): void {
-    if (readsValues(request)) this.#reads.add(number, request, open)
-    else this.#ask(number, request, open)
-  }
-
-  async #submitComparison(
-    number: number,
-    request: Extract<SessionRequest, { type: 'transact' }>,
-    open: OpenRequest,
-    guard: RawWriteGuard,
-  ): Promise<void> {
-    try {
-      const source = { node: this.#door.node, guard, open, timeoutMs: () => request.deadlineMs }
-      const reply = await withStoredValues(source, request.operations)
-      if (reply.status === 'answered') this.#submit(number, { ...request, operations: reply.result }, open)
-      else this.#answer(number, { type: 'failed', ...reply }, open)
+      if (readsValues(request)) this.#reads.add(number, request, open)
+      else this.#ask(number, request, open)
     } catch (error) {
       this.#answer(number, this.#failure(error), open)
     }
@@ -307,8 +283,7 @@ export class ClientSocket {
 
   #ask(number: number, request: SessionRequest, open: OpenRequest): void {
     requestOfSession(this.#door.node, request, open, reply => {
-      if (reply.status === 'answered')
-        this.#onAnswer(number, withShownValues(this.#showingGuard(), reply.result), open)
+      if (reply.status === 'answered') this.#onAnswer(number, this.#shown(reply.result), open)
       else this.#answer(number, { type: 'failed', ...unrecordIfOverloaded(open, reply) }, open)
     })
   }
@@ -321,8 +296,7 @@ export class ClientSocket {
     }
     try {
       requestOfSession(this.#door.node, request, read.open, reply => {
-        if (reply.status === 'answered')
-          return this.#onRead(read, withShownValues(this.#showingGuard(), reply.result))
+        if (reply.status === 'answered') return this.#onRead(read, this.#shown(reply.result))
         if (reply.status === 'overloaded') {
           if (this.#reads.postpone(read)) return
           read.open.isRecorded = read.hasWaited
@@ -334,9 +308,9 @@ export class ClientSocket {
     }
   }
 
-  /** [VL11] Undefined for a client that has sent a handshake, because it decodes rows itself. */
-  #showingGuard(): RawWriteGuard | undefined {
-    return Number.isFinite(this.#knows) ? undefined : this.#door.node.rawWriteGuard?.()
+  /** [VL11] Only a `connect` client, which has sent a handshake, decodes rows itself. */
+  #shown(answer: SessionAnswer): SessionAnswer {
+    return Number.isFinite(this.#knows) ? answer : withShownValues(this.#door.node.rawWriteGuard?.(), answer)
   }
 
   #onRead(read: Read, answer: SessionAnswer): void {

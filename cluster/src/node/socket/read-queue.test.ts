@@ -40,11 +40,3 @@ test.for([
   vi.runAllTimers()
   expect(started).toHaveLength(5)
 })
-
-test('a read that is added after the client has gone is not started, because nothing would release its room', () => {
-  const [ask, overdue] = [vi.fn(), vi.fn()]
-  const queue = new ReadQueue({ room: new ByteBudget(16 << 20), ask, overdue, buffered: () => 0 })
-  queue.stop()
-  queue.add(0, { type: 'read', keys: [], deadlineMs: 60_000 }, {} as OpenRequest)
-  expect([ask.mock.calls.length, overdue.mock.calls.length]).toEqual([0, 1])
-})

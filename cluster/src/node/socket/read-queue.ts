@@ -59,8 +59,7 @@ export class ReadQueue {
   add(number: number, request: SessionRequest, open: OpenRequest): void {
     const due = performance.now() + request.deadlineMs
     const read: Read = { number, request, open, due, wasAnswered: false, hasWaited: false, reservedBytes: 0 }
-    if (this.#stopped) this.#ports.overdue(read)
-    else if (this.#later.size === 0 && this.#keepRoom(read)) this.#ports.ask(read, request.deadlineMs)
+    if (this.#later.size === 0 && this.#keepRoom(read)) this.#ports.ask(read, request.deadlineMs)
     else this.#wait(read)
   }
 

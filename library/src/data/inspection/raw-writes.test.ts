@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { SessionRequest } from '@synod/actors'
 import { gateway, type Reply } from '@synod/cluster/node/gateway.fixture.ts'
 import { type Json, toText } from '@synod/runtime/protocol'
@@ -91,43 +90,53 @@ test('with reject, no write is sent after the deadline', async () => {
   expect(result).toMatchObject({ status: 503, isWritten: false })
 })
 
-test('[VL11] reads show a text as its tree, and a comparison accepts that tree', async () => {
-  const row = { value: { $text: toText({ at: new Date(0) }) as string }, version: 1 }
-  const tree = encodeRow({ state: { at: new Date(0) } as never })
-  const entries = [{ key: 'ann/wallets', ...row }]
+const textRow = { $text: toText({ at: new Date(0) }) as string }
+const tree = encodeRow({ state: { at: new Date(0) } as never })
+const [path, place] = ['/kv/app/ann%2Fwallets', { keyspace: 'app', key: 'ann/wallets' }]
+
+/** A gateway whose session finds this row, and commits every transaction. */
+function gatewayOf(row: { value: unknown; version: number }) {
+  const found = row as { value: Json; version: number }
+  const requests: SessionRequest[] = []
   const { app, node } = gateway((request: SessionRequest): Reply => {
-    if (request.type === 'scan') return { type: 'scanned', status: 'ok', entries, more: false }
-    if (request.type !== 'transact') return { type: 'read', status: 'ok', values: [row] }
-    const { operations } = request
-    const operation = operations.findIndex(
-      one => 'equals' in one && !isDeepStrictEqual(one.equals, row.value),
-    )
+    requests.push(request)
+    if (request.type === 'scan')
+      return { type: 'scanned', status: 'ok', entries: [{ key: place.key, ...found }], more: false }
+    if (request.type !== 'transact') return { type: 'read', status: 'ok', values: [found] }
+    const results = request.operations.map(({ op }) => (op === 'get' ? found : { version: 2 }))
     return {
       type: 'transacted',
       id: { session: 's', sequence: 1 },
-      outcome:
-        operation < 0
-          ? {
-              status: 'committed',
-              results: operations.map(({ op }) => (op === 'get' ? row : { version: 2 })),
-            }
-          : { status: 'refused', reason: 'checkFailed', operation, detail: 'another value' },
+      outcome: { status: 'committed', results },
     }
   })
   Object.assign(node, { rawWriteGuard: () => rawWriteGuard })
-  const ask = async (path: string, body?: object): Promise<unknown> =>
-    (await app.request(path, body && { method: 'POST', body: JSON.stringify(body) })).json()
-  const [path, place] = ['/kv/app/ann%2Fwallets', { keyspace: 'app', key: 'ann/wallets' }]
+  const ask = async (url: string, body?: object, headers = {}): Promise<unknown> =>
+    (await app.request(url, body && { method: 'POST', headers, body: JSON.stringify(body) })).json()
+  return { ask, requests }
+}
+
+test('[VL11] reads and the check for data loss see a text as its tree', async () => {
+  const { ask } = gatewayOf({ value: textRow, version: 1 })
   expect(await ask(path)).toEqual({ value: tree, version: 1 })
   expect(await ask('/kv/app')).toMatchObject({ entries: [{ value: tree }] })
-  const operations = [
-    { op: 'get', ...place },
-    { op: 'check', ...place, equals: tree },
-  ]
-  expect(await ask('/tx', { operations })).toMatchObject({ results: [{ value: tree }, {}] })
+  expect(await ask('/tx', { operations: [{ op: 'get', ...place }] })).toMatchObject({
+    results: [{ value: tree }],
+  })
   expect(await ask(`${path}/cas`, { expect: tree, value: tree })).toEqual({ swapped: true })
-  expect(await ask(`${path}/cas`, { expect: { state: {} }, value: tree })).toEqual({ swapped: false })
   expect(await ask(`${path}/cas`, { expect: tree, value: { state: {} } })).toMatchObject({
     detail: expect.stringContaining('the types of its dates'),
   })
+})
+
+test('[VL11] a check needs no read, so its retry has the same operations after the row has changed its form', async () => {
+  const row = { value: textRow as unknown, version: 1 }
+  const { ask, requests } = gatewayOf(row)
+  const check = { op: 'check', ...place, equals: tree }
+  await ask('/tx', { operations: [check] }, keyed)
+  row.value = tree
+  await ask('/tx', { operations: [check] }, keyed)
+  const { id } = requests[0] as { id?: object }
+  const sent = { type: 'transact', id, operations: [{ op: 'check', exists: false }, check] }
+  expect(requests).toMatchObject([sent, sent])
 })

@@ -5,8 +5,7 @@
 import { type LockRequest, locksOf } from '../../../concurrency/lock-modes.ts'
 import { acquire, conflicting, release } from '../../../concurrency/lock-table.ts'
 import { type Age, candidates, dequeue, enqueue, mayGo, type Waiter } from '../../../concurrency/waiting.ts'
-import { evaluate } from '../../evaluate.ts'
-import { limits } from '../../limits.ts'
+import { evaluate, outsideLog } from '../../evaluate.ts'
 import type { Numbered, TxKey } from '../../messages.ts'
 import { table } from '../../rows.ts'
 import { workOf } from '../../work.ts'
@@ -66,16 +65,16 @@ export function retryPuzzled({ state }: Turn): void {
 }
 
 /** The items whose pending adds leave open whether these operations are possible. */
-function openAdds({ seat }: Turn, operations: readonly Numbered[], request: LockRequest): readonly string[] {
+function openAdds(
+  { seat, out }: Turn,
+  operations: readonly Numbered[],
+  request: LockRequest,
+): readonly string[] {
   const pending = [...request.items].some(
     ([item, mode]) => mode === 'add' && table.escrow(seat.store).get(item),
   )
   if (!pending) return []
-  const evaluation = evaluate(seat.store, workOf(operations), {
-    version: 0,
-    decides: false,
-    room: limits.resultBytes,
-  })
+  const evaluation = evaluate(seat.store, workOf(operations), outsideLog(out))
   return evaluation.verdict === 'wait' ? evaluation.items : []
 }
 

@@ -7,7 +7,7 @@ import { locksOf } from '../../../concurrency/lock-modes.ts'
 import { conflicting } from '../../../concurrency/lock-table.ts'
 import type { Endorsement } from '../../../replicated/endorsement.ts'
 import type { Command } from '../../commands.ts'
-import { evaluate } from '../../evaluate.ts'
+import { evaluate, outsideLog } from '../../evaluate.ts'
 import { hasWindow } from '../../label-window.ts'
 import { limits } from '../../limits.ts'
 import type { Numbered, ReadAttempt, ReadShare, ReleaseShare, ShareRead } from '../../messages.ts'
@@ -91,11 +91,7 @@ function evaluateShare(turn: Turn, reader: Reader): void {
   if (request.operations.some(({ operation }) => 'ranges' in operation) && !hasWindow(seat.store))
     turn.out.propose({ type: 'forget', finished: [], records: [], tombstones: [], sessions: [] })
   const isHold = holdMs(request.operations) > 0
-  const found = evaluate(seat.store, isHold ? noWork : work, {
-    version: 0,
-    decides: false,
-    room: limits.resultBytes,
-  })
+  const found = evaluate(seat.store, isHold ? noWork : work, outsideLog(turn.out))
   releaseHold(turn, request.operations)
   reader.evaluation = {
     status: 'evaluated',
