@@ -49,10 +49,9 @@ export class CommitBatcher {
 
   /** As if the operations had a transaction of their own. */
   readonly commit: Commit = (operations, caller) =>
-    new Promise((resolve, reject) => this.add({ operations, caller, resolve, reject }))
+    new Promise((resolve, reject) => this.#add({ operations, caller, resolve, reject }))
 
-  /** The same without a promise. */
-  add(part: Part): void {
+  #add(part: Part): void {
     if (exceedsEncodedSize(batchLimits.length, part.operations)) void this.#send([part])
     else if (this.#parts.push(part) === 1) this.#defer(this.#flush)
   }

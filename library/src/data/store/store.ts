@@ -64,7 +64,7 @@ export class Store {
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #claimSession: Session
   readonly #capacityError: CapacityCheck
-  readonly commitBatcher: CommitBatcher
+  readonly #commitBatcher: CommitBatcher
   /** A batched, linearizable read of one actor's rows. */
   readonly readRows: Read
   /** The same from the leader, without a quorum round. The rows may be stale, so a commit must validate them. */
@@ -88,7 +88,7 @@ export class Store {
     this.hasOneGroup = groupOf === undefined
     this.defer = environment.defer ?? process.nextTick
     this.#groupOf = groupOf ?? (() => undefined)
-    this.commitBatcher = new CommitBatcher(
+    this.#commitBatcher = new CommitBatcher(
       (operations, caller, isShared) =>
         isShared && !this.hasOneGroup
           ? this.#untilStalled(caller, stallsAt => this.commitAlone(operations, caller, false, stallsAt))
@@ -262,7 +262,7 @@ export class Store {
 
   /** Throws `Refused`, `Unavailable`, `IndefiniteError`. It may share a transaction with others. */
   commit(operations: readonly Operation[], caller: Caller): Promise<readonly OperationResult[]> {
-    return this.commitBatcher.commit(operations, caller)
+    return this.#commitBatcher.commit(operations, caller)
   }
 
   /** Like `commit`, but the rows may lie in several groups. [TB21] It then shares a transaction only if it has queries. */
