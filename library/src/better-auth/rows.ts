@@ -1,8 +1,10 @@
 /** The actors that store one row of a Better Auth model, record its deletion, and issue serial IDs. */
+
 import { isDate, isTagKey } from '@synod/runtime/protocol'
 import { type Actor, actor, type Context, type IndexElement } from '../data/model/actors/definition.ts'
 import type { Schema } from '../data/model/actors/schema.ts'
-import { hashIfLong, hashSuffix } from '../data/model/indexes/field-values.ts'
+import { hashSuffix } from '../data/model/indexes/encoding.ts'
+import { hashIfLong } from '../data/model/indexes/field-values.ts'
 import { unique } from '../data/model/indexes/markers.ts'
 import { adapterIndexId } from '../upgrade/adapter-indexes.ts'
 

@@ -1,6 +1,8 @@
 /** The Better Auth adapter of 0.6.0 has index functions where later ones have lists of hashed fields. Both store these IDs. */
+
 import { createHash } from 'node:crypto'
-import { type FieldPath, hashSuffix } from '../data/model/indexes/field-values.ts'
+import { hashSuffix } from '../data/model/indexes/encoding.ts'
+import type { FieldPath } from '../data/model/indexes/field-values.ts'
 
 /**
  * The `indexIds` entry of the function that has the same entries as this list, if there is one. It omits only the values with a

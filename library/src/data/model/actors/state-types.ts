@@ -3,9 +3,10 @@
  * `schema.state` declares it. Every read and every write compares a state with these types, so no order of releases can make
  * a method compute with a value of another type.
  */
+
 import { isDate, placeAt } from '@synod/runtime/protocol'
 import { Collection } from '../../collections/model/collection.ts'
-import { hashSuffix } from '../indexes/field-values.ts'
+import { hashSuffix } from '../indexes/encoding.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import {

@@ -6,6 +6,7 @@ import { headIn } from '../../collections/model/format.ts'
 import type { Row } from '../actors/row.ts'
 import { isTaggedRow, storedFields } from '../actors/row-encoding.ts'
 import { untag } from '../values/tags.ts'
+import { hashSuffix } from './encoding.ts'
 
 /** The names that lead to a field, such as `['address', 'city']`. */
 export type FieldPath = readonly [string, ...string[]]
@@ -13,8 +14,6 @@ export type FieldPath = readonly [string, ...string[]]
 /** Stands for a default that differs between evaluations of the initial state, such as `new Date()`. */
 export const varyingDefault: unique symbol = Symbol('varying default')
 
-/** As the last name of a path, it replaces a long string with its hash, so that a field of any length can be indexed. */
-export const hashSuffix = '$hash'
 /** The length of a SHA-256 hash in hex. Shorter strings are indexed as they are, so they cannot equal a hash. */
 const hashLength = 64
 
