@@ -6,7 +6,7 @@
 import { partitionPoint } from '@synod/runtime/protocol'
 import type { RowCache } from './cache.ts'
 import { positionIn } from './sorted-keys.ts'
-import { detachedName } from './stored-value.ts'
+import { flatString } from './stored-value.ts'
 
 /** The entries from one name of the local table up to `from` of the next segment. */
 export interface Segment {
@@ -58,7 +58,7 @@ export function dropSegments(cache: RowCache, id: number): void {
 }
 
 export function newSegment(from: string, count: number | undefined): Segment {
-  return { from: detachedName(from), count, names: undefined, isUsed: false }
+  return { from: flatString(from), count, names: undefined, isUsed: false }
 }
 
 /** The position of the last segment that starts at or below `name`. With `isBelow`, it must start below it. */

@@ -78,9 +78,9 @@ function objectBytes(fields: number): number {
   return 48 + fields * (fields > maxFastFields ? 72 : 16)
 }
 
-/** A flat string, which V8 compares and reads faster than a slice. */
-export function detachedName(name: string): string {
-  return name.length < minSliceLength ? name : [name.slice(0, 1), name.slice(1)].join('')
+/** V8 compares and reads a flat string faster than a slice. */
+export function flatString(text: string): string {
+  return text.length < minSliceLength ? text : [text.slice(0, 1), text.slice(1)].join('')
 }
 
 function copyOf(value: unknown, size: Detached, depth: number): unknown {
@@ -107,7 +107,7 @@ function copyOf(value: unknown, size: Detached, depth: number): unknown {
 function copyOfString(text: string, size: Detached): string | typeof notPlain {
   if (!text.isWellFormed()) return notPlain
   size.bytes += stringBytes(text)
-  return text.length > maxSliceLength ? text : detachedName(text)
+  return text.length > maxSliceLength ? text : flatString(text)
 }
 
 function copyOfArray(items: unknown[], size: Detached, depth: number): unknown {
