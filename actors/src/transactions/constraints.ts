@@ -30,7 +30,7 @@ export interface ConstraintWatch {
   readonly acknowledgement?: number | undefined
 }
 
-/** An element of the row `constraints`, which is derived from the record. */
+/** An element of the row `constraints`, which is derived from the record. Only 0.8.0 reads `scope`, after a rollback. */
 export type Guard = readonly [scope: string, id: number, type: string, index: string, watch?: ConstraintWatch]
 
 const keySuffix = '0000000~constraints/#constraints'
