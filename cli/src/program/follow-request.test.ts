@@ -1,4 +1,5 @@
 import { putsInOneSlot } from '@synod/cluster/recording/recording.fixture.ts'
+import { toText } from '@synod/runtime/protocol'
 import type { Requested } from '@synod/runtime/recording'
 import { expect, test } from 'vitest'
 import type { Recorded } from '../admin-client/recorded.ts'
@@ -25,6 +26,34 @@ test('a request that has no answer yet is found by its transaction', async () =>
   expect(request).toMatchObject({ node: 'n1', outcome: 'running', transaction: 'n1.s:2', atMs: 1_000.01 })
   expect(trace.phases.every(({ transaction }) => transaction === 'n1.s:2')).toBe(true)
   expect(missing).toEqual(['n3'])
+})
+
+/** The note with which a replica records that the first put has changed the date of a text row. */
+const changedText = {
+  kind: 'note',
+  node: 'n1',
+  process: 'a',
+  event: 0,
+  atMs: 1_008,
+  actor: 'n1/learner/kv.0',
+  name: 'changed',
+  attributes: {
+    transaction: 'n1.s:1',
+    key: 'app/a/stamps',
+    before: { $text: toText({ by: 'ann', at: new Date(0) }) as string },
+    after: { $text: toText({ by: 'ann', at: new Date(1) }) as string },
+  },
+} as const
+const changedDate = {
+  field: 'state.at.$date',
+  before: '1970-01-01T00:00:00.000Z',
+  after: '1970-01-01T00:00:00.001Z',
+}
+
+test('[VL11] a trace shows the fields that have changed in a text row', async () => {
+  const blocks = [{ ...block, entries: () => [...entries, changedText] }]
+  const { trace } = await follow({ ...recorded, blocks: async () => ({ blocks, missing: [] }) }, 'n1.s:1')
+  expect(trace.changes).toMatchObject([changedDate])
 })
 
 test('a name that no request has gets an explanation', async () => {
@@ -54,7 +83,7 @@ test('a request that failed is found by its transaction, too', async () => {
     sampled: false,
     kept: true,
   }
-  const all = [{ ...begin, cause: 99 }, ...rest, request]
+  const all = [{ ...begin, cause: 99 }, ...rest, changedText, request]
   const { trace, request: found } = await follow(
     {
       ...recorded,
@@ -65,4 +94,5 @@ test('a request that failed is found by its transaction, too', async () => {
   )
   expect(found.outcome).toBe('unavailable')
   expect(trace.traceId).toBe('t')
+  expect(trace.changes).toMatchObject([changedDate])
 })
