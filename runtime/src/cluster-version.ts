@@ -30,6 +30,8 @@ export const featureVersions = {
   batchShapes: 9,
   /** A small state is stored as a text (VL9). */
   textStates: 9,
+  /** The journal of a job starts in its short form (JB80). */
+  shortJournals: 9,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

@@ -11,6 +11,7 @@ import { isErasureKey } from '../data/erasure/model/marker-format.ts'
 import { ErasureResumer } from '../data/erasure/resumption.ts'
 import { FeedDispatcher } from '../data/feeds/dispatcher.ts'
 import { type Group, nowhereIn } from '../data/groups/groups.ts'
+import type { WorkItem } from '../data/groups/remote/client-protocol.ts'
 import { onceType } from '../data/idempotency/model/once.ts'
 import type { TimerFailure } from '../data/model/actors/draft-timers.ts'
 import { actorIn, keyspace } from '../data/model/actors/keys.ts'
@@ -46,7 +47,7 @@ import type { Runs } from './wire-runs.ts'
 export interface BackgroundPorts
   extends Pick<DataAccess, 'store' | 'groups' | 'remote' | 'registry' | 'actorCalls' | 'retention' | 'once'>,
     Pick<DataAccess, 'calls' | 'begin' | 'fence' | 'budget' | 'stats' | 'log'>,
-    Pick<Runs, 'engine' | 'journals' | 'queues' | 'grants' | 'runPause' | 'transact'> {
+    Pick<Runs, 'engine' | 'journals' | 'queues' | 'grants' | 'runPause' | 'shortWrites' | 'transact'> {
   readonly node: SessionNode
   /** Absent in a simulation, which reports no missing workers. */
   readonly workers: WorkerDirectory | undefined
@@ -277,9 +278,9 @@ export class BackgroundWork {
         if (!this.#hasStarted) budget.storage.isReportedFull = isFull
       },
       activeRuns: () => engine.activeCount,
-      fire: async ({ row, kept }) => {
-        await group.timeFor(kept, { dueAt: await begin() })
-        return this.#fire(row, kept)
+      fire: async item => {
+        await group.timeFor(item.kept, { dueAt: await begin() })
+        return this.#fire(item.row, item)
       },
     }
     const poll = async (): Promise<void> => {
@@ -331,6 +332,8 @@ export class BackgroundWork {
       dueTimers(stored, group.now).every(name => name === timerNames.wake)
     const { storage } = this.#ports.budget
     if (storage.isFull && isRunDue() && storage.pauses('sagas')) return undefined
+    const woken = this.#ports.shortWrites.fire(row)
+    if (woken !== undefined) return (await woken) ? undefined : await this.#fire(row)
     if (
       !unattended &&
       isRunDue() &&
@@ -345,7 +348,7 @@ export class BackgroundWork {
       !group.journals.isJournal(row, stored) || dueTimers(stored, group.now).includes(timerNames.wake)
     if (!runsHere && group.replica.leads && needsCode()) this.#memberWorkers.invite(group, type)
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
-    if (runsHere || !hasClient) return await this.#fire(row, unattended)
+    if (runsHere || !hasClient) return await this.#fire(row, unattended && { row, kept: unattended })
     // The other timers of a run need no application code. Its wake timer would park it while the clients are busy.
     const needsNoCode =
       group.journals.isJournal(row, stored) &&
@@ -374,7 +377,7 @@ export class BackgroundWork {
   }
 
   /** `offered`: the row, in a client. */
-  async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
+  async #fire(row: string, offered?: WorkItem): Promise<TimerFailure | undefined> {
     const { groups, registry, engine, calls, actorCalls, once, onTimerError } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
@@ -388,7 +391,7 @@ export class BackgroundWork {
     // These run no application code, and need no span.
     if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
     const { changeStream, now } = groups.of(row)
-    const stored = offered ?? changeStream.stored(row)?.row
+    const stored = offered?.kept ?? changeStream.stored(row)?.row
     const fireTimers = async (): Promise<TimerFailure | undefined> => {
       if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return undefined
       const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {

@@ -94,6 +94,10 @@ export class Group {
 
   readonly allowsText = (): boolean => supports(this.#ports.clusterVersion(), 'textStates')
 
+  get allowsShortJournals(): boolean {
+    return supports(this.#ports.clusterVersion(), 'shortJournals')
+  }
+
   /** By the clock of this group. */
   readonly now = (): ClusterTime => this.clock.now()
 

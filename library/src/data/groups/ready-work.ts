@@ -1,7 +1,9 @@
 /** [SG41, SG42] The ready sagas of a group, as its leader hands them to workers. */
 import { heapSizeOf } from '@synod/actors'
 import { ChurnMap } from '@synod/runtime/protocol'
-import { currentJournalIn, readinessOf, withWakeTimer } from '../../runs/journal/lanes.ts'
+import { currentJournalIn, withWakeTimer } from '../../runs/journal/journal-format.ts'
+import { readinessOf } from '../../runs/journal/lanes.ts'
+import { laneOfJob, shortJournalIn, stageIn, stages } from '../../runs/journal/short-journal.ts'
 import {
   afterTurn,
   type Contender,
@@ -10,11 +12,11 @@ import {
   type Turns,
 } from '../../runs/queues/model/turns.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import type { Change, Row } from '../model/actors/row.ts'
+import { type Row, treeIn } from '../model/actors/row.ts'
 import type { ClusterTime, Environment } from '../model/environment.ts'
 import type { ChangeStream } from '../replica/change-stream.ts'
 import type { ReadyLane, RunIndex } from '../replica/run-index.ts'
-import type { LaneCapacity, WorkResponse } from './remote/client-protocol.ts'
+import type { LaneCapacity, WorkItem, WorkResponse } from './remote/client-protocol.ts'
 
 /** A lane or a type has a worker for this long after its latest poll. */
 export const presenceMs = 10_000
@@ -74,10 +76,14 @@ export class ReadyWork {
 
   #onChange(row: string, stored: Row | undefined): void {
     if (this.#lent.size > 0) this.#lent.delete(row)
-    const journal = currentJournalIn(stored, head => head.ready)
-    if (journal?.isDue !== true) return
+    const stage = stageIn(treeIn(stored))
+    if (stage !== undefined && stage !== stages.waiting) return
+    const short = shortJournalIn(treeIn(stored))
+    const journal = short ? undefined : currentJournalIn(stored, head => head.ready)
+    if (short === undefined && journal === undefined) return
     const type = actorIn(row)?.type ?? ''
-    const ready = readinessOf(type, journal)
+    const ready =
+      short?.queue === '' ? { lane: laneOfJob(type), version: 0 } : journal && readinessOf(type, journal)
     if (ready !== undefined) this.onReady?.(type, row, this.#isAttended(ready.lane, ready.version))
   }
 
@@ -99,7 +105,7 @@ export class ReadyWork {
     for (const { name, version } of capacities)
       if (!this.#isAttended(name, version + 1)) this.#polled.set(name, { version, atMs: nowMs })
     const index = this.#changeStream.runs
-    const items: Change[] = []
+    const items: WorkItem[] = []
     const backlog: string[] = []
     const wanted = new Map(capacities.map(one => [one.name, { ...one }]))
     const lanes =
@@ -114,9 +120,10 @@ export class ReadyWork {
           backlog.push(lane.name)
           break
         }
-        const stored = this.#changeStream.read(row).kept as Row
+        const { value, version } = this.#changeStream.found(row)
+        const stored = value as unknown as Row
         this.#lent.set(row, nextLoan(this.#lent.get(row), nowMs))
-        items.push({ row, kept: stored })
+        items.push({ row, kept: stored, version })
         capacity.free -= 1
         rows += 1
         bytes += heapSizeOf(stored)

@@ -3,6 +3,7 @@
 import type { ActorName, ActorSummary, TimerSummary } from '@synod/cluster/node/routes/actor-messages.ts'
 import { type Json, shownValue } from '@synod/runtime/protocol'
 import { isEncodedJournal, journalIn } from '../../runs/journal/journal-format.ts'
+import { stageIn } from '../../runs/journal/short-journal.ts'
 import type { Head } from '../collections/model/format.ts'
 import { typeForm } from '../model/actors/definition.ts'
 import { isFields, isRow, type Row, type TreeRow } from '../model/actors/row.ts'
@@ -55,12 +56,12 @@ export function summarize(
   }
 }
 
-/** A journal looks the same in both of its stored forms (SG61). */
+/** A journal looks the same in all of its stored forms. */
 function withJournalAsTree(row: TreeRow): TreeRow {
   const state = row.state as object
-  const $saga = isEncodedJournal(state) ? journalIn(state) : undefined
+  const $saga = isEncodedJournal(state) || stageIn(state) ? journalIn(state) : undefined
   if ($saga === undefined) return row
-  const { $sagaHead: _, $sagaText: __, ...others } = state as Record<string, unknown>
+  const { $sagaHead: _, $sagaText: __, $sagaJob: ___, ...others } = state as Record<string, unknown>
   return encodeRow({ state: { $saga, ...others } as never })
 }
 

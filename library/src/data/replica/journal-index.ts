@@ -33,7 +33,7 @@ export interface OpenRun {
 /** Undefined: the replica has no journal with this key. */
 export type JournalListener = (journal: StoredJournal | undefined) => void
 
-type ChunkListener = (head: Row | undefined) => void
+type RowListener = (stored: Row | undefined) => void
 
 const stuckAfterMs = 60_000
 
@@ -41,8 +41,7 @@ export class JournalIndex {
   readonly #changeStream: ChangeStream
   readonly #isActorType: (type: string) => boolean
   readonly #listeners = new Map<string, Set<JournalListener>>()
-  /** By the row of a head. */
-  readonly #chunkListeners = new Map<string, Set<ChunkListener>>()
+  readonly #rowListeners = new Map<string, Set<RowListener>>()
 
   constructor(changeStream: ChangeStream, isActorType: (type: string) => boolean) {
     this.#changeStream = changeStream
@@ -50,13 +49,13 @@ export class JournalIndex {
     changeStream.follow({
       changed: ({ changes }) => {
         for (const { row, kept } of changes) {
-          if (this.#listeners.has(row)) this.publish(row, this.decode(row, kept))
-          for (const listener of this.#chunkListeners.get(row) ?? []) listener(kept)
+          this.publishRow(row, kept)
+          for (const listener of this.#rowListeners.get(row) ?? []) listener(kept)
         }
       },
       skipped: () => {
         for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
-        for (const [row, listeners] of this.#chunkListeners)
+        for (const [row, listeners] of this.#rowListeners)
           for (const listener of listeners) listener(changeStream.stored(row)?.row)
       },
     })
@@ -98,9 +97,13 @@ export class JournalIndex {
     return addListener(this.#listeners, row, listener)
   }
 
-  /** The same for the head of a chunk. */
-  subscribeToChunk(chunkKey: string, listener: ChunkListener): () => void {
-    return addListener(this.#chunkListeners, chunkRow(chunkKey), listener)
+  /** The same without decoding the row. It reports only the changes of this replica. */
+  subscribeToRow(row: string, listener: RowListener): () => void {
+    return addListener(this.#rowListeners, row, listener)
+  }
+
+  publishRow(row: string, stored: Row | undefined): void {
+    if (this.#listeners.has(row)) this.publish(row, this.decode(row, stored))
   }
 
   /** Also for copies from other replicas, and from the commits of this process. */

@@ -42,6 +42,7 @@ import {
 } from '../../runs/journal/journal-format.ts'
 import { headOf, type JournalHead } from '../../runs/journal/journal-head.ts'
 import { laneName } from '../../runs/journal/lanes.ts'
+import { shortHeadOf, shortJournalIn } from '../../runs/journal/short-journal.ts'
 import { maxPriority } from '../../runs/queues/model/definition.ts'
 import { grantLimits } from '../../runs/queues/model/grants.ts'
 import { decodeOnce, onceType } from '../idempotency/model/once.ts'
@@ -101,6 +102,8 @@ export function entriesOf(row: string, stored: Row | undefined): Entries | undef
 
 function headIn(type: string, state: object): JournalHead | undefined {
   if (isEncodedJournal(state)) return state.$sagaHead
+  const short = shortJournalIn(state)
+  if (short !== undefined) return shortHeadOf(type, short)
   const journal = decodeJournal(state)
   return journal && headOf(type, journal)
 }

@@ -2,11 +2,10 @@ import type { Log } from '@synod/cluster/node/logging/log.ts'
 import { messageOf } from '../../runs/journal/errors.ts'
 import type { Group } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
-import type { LaneCapacity, WorkQuery, WorkResponse } from '../groups/remote/client-protocol.ts'
+import type { LaneCapacity, WorkItem, WorkQuery, WorkResponse } from '../groups/remote/client-protocol.ts'
 import { workLimits } from '../groups/work-offers.ts'
 import { subjectOf, type TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 
 const announceMs = 3_000
@@ -31,7 +30,7 @@ export interface WorkPollPorts {
   onBacklog(lanes: readonly string[]): void
   /** Called before the work of each response starts. */
   onStorage(isFull: boolean): void
-  fire(change: Change): Promise<TimerFailure | undefined>
+  fire(item: WorkItem): Promise<TimerFailure | undefined>
 }
 
 /** Runs until the application ends or has no types, and never rejects. */
@@ -42,7 +41,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
     hasEnded = true
   }
   const unfollow = group.changeStream.follow({ ended })
-  const fire = async (change: Change): Promise<void> => {
+  const fire = async (change: WorkItem): Promise<void> => {
     const failure = await ports.fire(change).catch((error: unknown) => ({ error }))
     if (failure === undefined || 'isExpected' in failure || hasEnded) return
     const { type, key } = actorIn(change.row) ?? {}

@@ -11,7 +11,7 @@ import {
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
 import * as is from '@synod/cluster/config/option-rules.ts'
 import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
-import { usageError } from '@synod/runtime/protocol'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import type { StartInput, StartOptions } from '../../runs/jobs/model/definition.ts'
 import type {
   RescheduleOptions,
@@ -67,12 +67,17 @@ interface WriteBuffer {
   flush(): Promise<unknown>
 }
 
+/** `stored` returns a row as the commit has written it. */
+export type AfterCommit = (stored: (row: string) => StoredActor | undefined) => void
+
 export interface RunTarget {
   readonly tx: Transaction
   readonly runType: Saga
   readonly key: string
   /** Registers work that starts if `tx` commits. */
-  afterCommit(work: () => void): void
+  afterCommit(work: AfterCommit): void
+  /** Registers work that starts when this attempt of `tx` has ended in any way. Throws if its body has returned. */
+  afterAttempt(work: () => void): void
   /** Registers writes that are buffered until the body has returned. Throws if it has. */
   beforeEnd(buffer: WriteBuffer): void
 }
@@ -118,7 +123,10 @@ export class Drafts implements Transaction {
   readonly #taken = new Set<string>()
   readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
   readonly #withCounters: Draft[] = []
-  readonly afterCommit: (() => void)[] = []
+  readonly afterCommit: AfterCommit[] = []
+  readonly afterAttempt: (() => void)[] = []
+  /** The operations of `rewrite`. */
+  readonly rewrites: Operation[] = []
   /** The drafts that are open, which `#queries` needs when it is created. */
   readonly #opened: Draft[] = []
   #queries: TransactionQueries | undefined
@@ -364,7 +372,31 @@ export class Drafts implements Transaction {
       this.#requireOpen()
       this.#buffer = buffer
     }
-    return { tx: this, runType, key, beforeEnd, afterCommit: work => void this.afterCommit.push(work) }
+    const afterCommit = (work: AfterCommit): void => void this.afterCommit.push(work)
+    const afterAttempt = (work: () => void): void => {
+      this.#requireOpen()
+      this.afterAttempt.push(work)
+    }
+    return { tx: this, runType, key, beforeEnd, afterCommit, afterAttempt }
+  }
+
+  /**
+   * [JB83] Replaces a record of the library without a draft, if `change` returns a row. Resolves to whether it has. The transaction
+   * must also change an actor, and must not use this record afterwards.
+   */
+  async rewrite(row: string, change: (stored: Row | undefined) => Row | undefined): Promise<boolean> {
+    const { guess, ahead, read, timeFor, groups } = this.#ports
+    if (this.#drafts.has(row)) return false
+    const rows = [{ keyspace, key: row }]
+    const found = guess?.(row, true) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
+    const stored = (found.value ?? undefined) as Row | undefined
+    const clock = timeFor(groups.of(row), stored)
+    if (clock !== undefined) await clock
+    this.#requireOpen()
+    const value = change(stored) as Json | undefined
+    if (value !== undefined)
+      this.rewrites.push({ op: 'put', keyspace, key: row, value, version: found.version })
+    return value !== undefined
   }
 
   /** [TB4] Counters and the search of `take` do not reflect the uncommitted writes of a batch. */

@@ -23,11 +23,12 @@ import type { Group, Points } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
+import type { StoredActor } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
 import type { ConstraintRecord } from './constraint-record.ts'
 import { type BatchMember, maxBodyWaitMs, type Outcome } from './contended-batch.ts'
-import { type DraftPorts, Drafts } from './drafts.ts'
+import { type AfterCommit, type DraftPorts, Drafts } from './drafts.ts'
 import { HeldRows } from './held-rows.ts'
 import { ConstraintsChanged } from './known-constraints.ts'
 import type { Sequencer } from './sequencer.ts'
@@ -53,7 +54,7 @@ type Body<Result> = (tx: Drafts) => Promise<Result>
 
 interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly changed: readonly Draft[]
-  readonly afterCommit: readonly (() => void)[]
+  readonly afterCommit: readonly AfterCommit[]
   /** The operations, if they can be part of a batch. */
   readonly shareable: readonly RowOperation[] | undefined
   /** The time for which the body waited for anything but its reads. */
@@ -101,6 +102,9 @@ class Execution<Result> {
   /** The rows that were claimed for the next attempt. */
   #claimed: ReadonlySet<string> | undefined
   #last: Run<Result> | undefined
+  #afterAttempt: readonly (() => void)[] = []
+  /** The drafts of the last attempt whose rows the commit has stored. */
+  #stored: readonly Draft[] = []
   #held = new HeldRows()
   /** Whether the last attempt has read a row that may be stale or uncommitted. */
   #hasGuessed = false
@@ -136,12 +140,23 @@ class Execution<Result> {
       } else await this.#commitAlone([], first)
       const { result, afterCommit } = this.#last as Run<Result>
       const value = resultOf(result)
-      for (const work of afterCommit) work()
+      for (const work of afterCommit) work(this.#storedRow)
       return value
     } finally {
+      this.#endAttempt([])
       this.#reservation.release()
       this.#taking.end(this.#points)
     }
+  }
+
+  readonly #storedRow = (row: string): StoredActor | undefined =>
+    this.#stored
+      .find(({ rowKey }) => rowKey === row)
+      ?.storedAs(this.#points.get(this.#parts.groups.of(row)) ?? 0)
+
+  #endAttempt(next: readonly (() => void)[]): void {
+    for (const work of this.#afterAttempt) work()
+    this.#afterAttempt = next
   }
 
   async #commitShared(operations: readonly RowOperation[]): Promise<void> {
@@ -318,6 +333,7 @@ class Execution<Result> {
       registry,
       caller,
     })
+    this.#endAttempt(drafts.afterAttempt)
     let used: readonly Draft[] = []
     const run = async (): Promise<Result> => {
       const value = await this.#body(drafts)
@@ -337,7 +353,9 @@ class Execution<Result> {
     const operationsOf = (draft: Draft): readonly Operation[] =>
       commitOperations(draft, claimed?.has(draft.rowKey) === true)
     const operations = drafts.withQueryChecks(
-      changed.length > 0 ? foldTombstoneChecks(used.flatMap(operationsOf)) : drafts.checks(used.length),
+      changed.length > 0
+        ? foldTombstoneChecks(used.flatMap(operationsOf).concat(drafts.rewrites))
+        : drafts.checks(used.length),
     )
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)
@@ -373,11 +391,10 @@ class Execution<Result> {
         points.set(group, Math.max(points.get(group) ?? 0, result.version))
       }
     }
-    for (const draft of changed) {
-      this.#parts.drops?.record(draft)
-      if (!replaced.has(draft.rowKey))
-        actorCalls.cache.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
-    }
+    for (const draft of changed) this.#parts.drops?.record(draft)
+    this.#stored = replaced.size === 0 ? changed : changed.filter(({ rowKey }) => !replaced.has(rowKey))
+    for (const draft of this.#stored)
+      actorCalls.cache.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
   }
 }
 

@@ -5,7 +5,7 @@ import type { Replica } from '../../data/replica/replicas.ts'
 import { priorityLength, type RunIndex } from '../../data/replica/run-index.ts'
 import { chunkedJournal, rowsOfRun } from '../../runs/jobs/model/chunks.ts'
 import { hasOutcome } from '../../runs/journal/journal.ts'
-import { currentJournalIn } from '../../runs/journal/lanes.ts'
+import { currentJournalIn } from '../../runs/journal/journal-format.ts'
 import { sum } from '../../runs/queues/admission.ts'
 import { limitsOf, queueRow, slotsRow, stateIn } from '../../runs/queues/model/queue-actor.ts'
 

@@ -4,7 +4,6 @@ import { markOf, retain } from '../../data/idempotency/model/periods.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../../data/idempotency/model/records.ts'
 import { type Actor, actor, type Context } from '../../data/model/actors/definition.ts'
 import { storedSizeOf } from '../../data/model/values/tags.ts'
-import { userDelay } from '../../data/timers/model/agenda.ts'
 import { extendRetention } from '../../upgrade/retention.ts'
 import { type ChunkedJob, journalOf } from '../jobs/model/chunks.ts'
 import { awaitsGrant } from '../queues/model/grants.ts'
@@ -13,6 +12,7 @@ import { moveArgs, restoreArgs, setArgs } from '../workflows/model/moved-args.ts
 import { type ChildEnded, workflowLimits } from '../workflows/model/state.ts'
 import { awaitedChild, isWorkflow } from '../workflows/model/transitions.ts'
 import { digestOf } from './digest.ts'
+import { effectsOn } from './effects.ts'
 import type { Abort, Claim, RunEffects, RunEvent, RunTimer, Start } from './events.ts'
 import {
   allSteps,
@@ -42,6 +42,7 @@ import { readinessOf } from './lanes.ts'
 import { keepPlaceIfOverdue, limitWait } from './max-wait.ts'
 import { requireSignalSpace } from './results.ts'
 import { expiresWhole, periodOfKey, periodOfRun } from './retention.ts'
+import { encodeShortJournal, expand, onStart, type ShortEffects, type ShortJournal } from './short-journal.ts'
 import { dropRecordsIfCompleted, type RecordedTransaction } from './step-transactions.ts'
 import { endAttempt } from './step-transitions.ts'
 import { startRun, transition } from './transitions.ts'
@@ -52,6 +53,8 @@ export interface StartRequest extends Start {
   /** Saves the first step a commit. */
   readonly claim: Claim | undefined
   readonly trace?: StoredTrace | undefined
+  /** [JB80] Set if the run can start in the short form. */
+  readonly short?: ShortJournal | undefined
 }
 
 export interface EventBatch {
@@ -134,24 +137,12 @@ export function journalActor(
     if (journal.workflow?.movedArgs === undefined) (state as Collections).input?.clear()
     store(state, { ...encodeJournal(journal, headOf(type, journal)), ...markOf(state) })
   }
-  const effectsOn = (
-    state: object,
-    { key, timer, cancelTimer }: Context,
-    journal?: StoredJournal,
-  ): RunEffects => {
+  const effectsFor = (state: object, context: Context, journal?: StoredJournal): ShortEffects => {
+    const now = settings.now(type, context.key)
+    const out = effectsOn(state, context, now, settings)
     const { history, stream } = state as Collections
-    const wallMs = settings.wallMs(type, key)
-    return {
-      setTimer: (name, due, isLease) =>
-        timer(timerNames[name], typeof due === 'number' && !isLease ? userDelay(due) : due),
-      cancelTimer: name => cancelTimer(timerNames[name]),
-      retain: period => retain(state, { timer }, period, settings),
-      wallMs,
-      now: hasHistory ? settings.now(type, key) : undefined,
-      order: () => settings.order(wallMs ?? 0),
-      history: history && journal && bufferedHistory(journal, history),
-      stream,
-    }
+    if (!hasHistory) return out
+    return { ...out, now, history: history && journal && bufferedHistory(journal, history), stream }
   }
   const applyBatch = (
     journal: Journal,
@@ -172,7 +163,7 @@ export function journalActor(
     context: Context,
     { deferred = [], args }: Pick<EventBatch, 'deferred' | 'args'> = {},
   ): boolean => {
-    const out = effectsOn(state, context, journal)
+    const out = effectsFor(state, context, journal)
     const before = progressOf(journal)
     const isChanged = applyBatch(journal, deferred, out)
     const isAccepted = applyBatch(journal, events, out)
@@ -198,7 +189,7 @@ export function journalActor(
     const wallMs = settings.wallMs(type, context.key)
     const timed = limitWait(request, replaced, wallMs)
     const order = (): number => request.place?.(wallMs ?? 0) ?? settings.order(wallMs ?? 0)
-    const journal = newJournal(timed, { ...effectsOn(state, context), order }, signals)
+    const journal = newJournal(timed, { ...effectsFor(state, context), order }, signals)
     if (timed.dueByMs !== undefined) journal.dueByMs = timed.dueByMs
     journal.progressMs = settings.nowMs(type, context.key) + (timed.delayMs ?? 0)
     journal.startedAtMs = wallMs
@@ -233,8 +224,14 @@ export function journalActor(
           const message = `${type} ${context.key} was already started with other arguments: use another key`
           throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
         }
+        if (request.short !== undefined && bufferedSignals(state) === undefined) {
+          if (!request.hasGeneratedKey) settings.requireCapacity(type, context.key)
+          const job = onStart(request.short, request, effectsFor(state, context))
+          store(state, encodeShortJournal(job))
+          return expand(job)
+        }
         const journal = create(state, request, context)
-        save(state, journal, effectsOn(state, context))
+        save(state, journal, effectsFor(state, context))
         return journal
       },
       replace(state, request: StartRequest, context: Context): StoredJournal {
@@ -247,7 +244,7 @@ export function journalActor(
           context,
           earlier,
         )
-        const out = effectsOn(state, context)
+        const out = effectsFor(state, context)
         journal.revision = earlier.revision
         keepPlaceIfOverdue(journal, earlier, out)
         save(state, journal, out)
@@ -284,7 +281,7 @@ export function journalActor(
         return { journal, outcome }
       },
       adopt(state, { job, encodedArgs }: Promotion, context: Context): void {
-        const out = effectsOn(state, context)
+        const out = effectsFor(state, context)
         const journal = journalOf(job, encodedArgs, out)
         journal.progressMs = settings.nowMs(type, context.key)
         save(state, journal, out)
@@ -305,7 +302,7 @@ export function journalActor(
         const journal = copyIn(state)
         assert(journal !== undefined, 'only a run that exists records a transaction')
         journal.transactions = [...(journal.transactions ?? []), record]
-        save(state, journal, effectsOn(state, context))
+        save(state, journal, effectsFor(state, context))
         return journal
       },
       read: (state): StoredJournal | undefined => decodeJournal(state),
@@ -313,7 +310,7 @@ export function journalActor(
         const journal = copyIn(state)
         if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
         if (expiresWhole(journal)) return void context.deleteActor()
-        const out = effectsOn(state, context, journal)
+        const out = effectsFor(state, context, journal)
         if (journal.failure !== null) {
           if (periodOfRun(journal) !== 'failedRun') return
           if (periodOfKey(journal) === 'generatedKey') return void context.deleteActor()

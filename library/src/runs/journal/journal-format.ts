@@ -1,6 +1,6 @@
-/** [SG61] A journal is stored as a head and a text, or else as the tree `{ $saga: journal }`. */
+/** A journal is stored in its short form (JB80), as a head and a text (SG61), or else as the tree `{ $saga: journal }`. */
 
-import { isFields } from '../../data/model/actors/row.ts'
+import { isFields, type Row, treeIn } from '../../data/model/actors/row.ts'
 import { decodeRecord, encodeRecord } from '../../data/model/values/tags.ts'
 import { maxDepth, tryCapture, Unstorable } from '../../data/model/values/value.ts'
 import { decodeFlatJournal, isFlatJournal } from '../../upgrade/flat-journal.ts'
@@ -9,6 +9,7 @@ import { upgradeWorkflow } from '../../upgrade/workflow-state.ts'
 import type { HistoryEntry } from '../workflows/model/state.ts'
 import type { Journal, Signal } from './journal.ts'
 import type { JournalHead } from './journal-head.ts'
+import { expand, shortHeadOf, shortJournalIn, stageIn } from './short-journal.ts'
 
 export interface StoredJournal extends Journal {
   /** Distinguishes runs that use the same key after its retention. Empty if the journal was stored without one (SG17). */
@@ -67,9 +68,10 @@ export function isEncodedJournal(state: object): state is EncodedJournal {
 
 /** Without an upgrade, so undefined for a flat journal (SG17). */
 export function journalIn(state: object): StoredJournal | undefined {
-  if (!isEncodedJournal(state)) return (state as { $saga?: StoredJournal }).$saga
   try {
-    return decodeRecord(JSON.parse(state.$sagaText))
+    if (isEncodedJournal(state)) return decodeRecord(JSON.parse(state.$sagaText))
+    const short = shortJournalIn(state)
+    return short === undefined ? (state as { $saga?: StoredJournal }).$saga : expand(short)
   } catch {
     // Only a raw write can store a malformed text (AP37), and a replica must be able to read any row.
     return undefined
@@ -77,6 +79,7 @@ export function journalIn(state: object): StoredJournal | undefined {
 }
 
 export function isJournalState(state: object): boolean {
+  if (stageIn(state) !== undefined) return true
   return isEncodedJournal(state) || '$saga' in state || '$signals' in state || isFlatJournal(state)
 }
 
@@ -89,4 +92,39 @@ export function bufferedSignals(state: object): readonly Signal[] | undefined {
 export function decodeJournal(state: object): StoredJournal | undefined {
   const journal = isFlatJournal(state) ? decodeFlatJournal(state) : journalIn(state)
   return journal && upgradeWorkflow(upgradeJournal(journal))
+}
+
+/**
+ * Without an upgrade, so undefined for a flat journal (SG17). The row may hold any JSON value (AP37). A text is parsed only if
+ * `isWanted` accepts its head.
+ */
+export function currentJournalIn(
+  row: Row | undefined,
+  isWanted?: (head: JournalHead) => unknown,
+): StoredJournal | undefined {
+  const state = treeIn(row)
+  if (!isFields(state) || state.isAsked !== undefined) return undefined
+  const short = isWanted && shortJournalIn(state)
+  const head = short ? shortHeadOf('', short) : isEncodedJournal(state) ? state.$sagaHead : undefined
+  if (head !== undefined && isWanted !== undefined && !isWanted(head)) return undefined
+  const journal = journalIn(state)
+  if (!isFields(journal) || !areSteps(journal.steps) || journal.steps.length === 0 || journal.parent === null)
+    return undefined
+  return journal.workflow === undefined || areSteps(journal.workflow?.open) ? journal : undefined
+}
+
+/** The callers of `currentJournalIn` run within a turn of the replica, which an exception would restart. */
+function areSteps(steps: unknown): boolean {
+  return (
+    Array.isArray(steps) &&
+    steps.every(
+      step =>
+        typeof step?.name === 'string' && (step.queue === undefined || typeof step.queue?.name === 'string'),
+    )
+  )
+}
+
+/** [SG42] A ready row as it would be with a timer. */
+export function withWakeTimer(row: Row, dueMs: number): Row {
+  return { ...row, timers: { [timerNames.wake]: dueMs, ...row.timers } }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { currentJournalIn } from './lanes.ts'
+import { currentJournalIn } from './journal-format.ts'
 
 const steps = [{ name: 'a' }]
 

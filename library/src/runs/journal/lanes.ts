@@ -1,5 +1,4 @@
 /** What a journal waits for: a worker in a lane (SG41), or a slot in a queue. Pure. */
-import { isFields, type Row, treeIn } from '../../data/model/actors/row.ts'
 import {
   actionFor,
   allSteps,
@@ -17,8 +16,6 @@ import {
   type Ticket,
   usesQueue,
 } from './journal.ts'
-import { isEncodedJournal, journalIn, type StoredJournal, timerNames } from './journal-format.ts'
-import type { JournalHead } from './journal-head.ts'
 
 /** Starts with the run type and a space. Undefined if the task needs the code of several steps, or of none. */
 export function laneName(
@@ -75,39 +72,6 @@ export function isReadyForRetry(journal: Journal): boolean {
   return [stepNamed(journal, nextTask(journal)?.steps[0]), ...calls].some(
     step => isRunnable(step) && lastAttemptEndMs(journal, step) !== undefined,
   )
-}
-
-/**
- * Without an upgrade, so undefined for a flat journal (SG17). The row may hold any JSON value (AP37). A text is parsed only if
- * `isWanted` accepts its head.
- */
-export function currentJournalIn(
-  row: Row | undefined,
-  isWanted?: (head: JournalHead) => unknown,
-): StoredJournal | undefined {
-  const state = treeIn(row)
-  if (!isFields(state) || state.isAsked !== undefined) return undefined
-  if (isWanted !== undefined && isEncodedJournal(state) && !isWanted(state.$sagaHead)) return undefined
-  const journal = journalIn(state)
-  if (!isFields(journal) || !areSteps(journal.steps) || journal.steps.length === 0 || journal.parent === null)
-    return undefined
-  return journal.workflow === undefined || areSteps(journal.workflow?.open) ? journal : undefined
-}
-
-/** The callers of `currentJournalIn` run within a turn of the replica, which an exception would restart. */
-function areSteps(steps: unknown): boolean {
-  return (
-    Array.isArray(steps) &&
-    steps.every(
-      step =>
-        typeof step?.name === 'string' && (step.queue === undefined || typeof step.queue?.name === 'string'),
-    )
-  )
-}
-
-/** [SG42] A ready row as it would be with a timer. */
-export function withWakeTimer(row: Row, dueMs: number): Row {
-  return { ...row, timers: { [timerNames.wake]: dueMs, ...row.timers } }
 }
 
 export interface QueuedStep {

@@ -5,12 +5,15 @@
 import type { Log } from '@synod/cluster/node/logging/log.ts'
 import type { Group, Groups } from '../../data/groups/groups.ts'
 import type { WorkItem, WorkQuery, WorkResponse } from '../../data/groups/remote/client-protocol.ts'
+import { treeIn } from '../../data/model/actors/row.ts'
 import type { Caller, Environment } from '../../data/model/environment.ts'
 import { tryRead } from '../../data/replica/try-read.ts'
 import { argsIn, chunkArgsRow, chunkIn, chunkKeyIn } from '../jobs/model/chunks.ts'
 import { messageOf } from '../journal/errors.ts'
 import { allSteps, runLimits } from '../journal/journal.ts'
-import { codeOf, codeText, currentJournalIn } from '../journal/lanes.ts'
+import { currentJournalIn } from '../journal/journal-format.ts'
+import { codeOf, codeText } from '../journal/lanes.ts'
+import { shortJournalIn } from '../journal/short-journal.ts'
 import { isCompensationLane } from './abandoned-compensations.ts'
 import { idleMs } from './idle-slots.ts'
 import { withinBytes } from './model/bounded-list.ts'
@@ -80,7 +83,10 @@ export class QueueExchange {
         for (const { row, kept } of changes) {
           const name = row.startsWith(queueType) ? queueIn(row) : chunkIn(kept)?.start.step.queue.name
           if (name !== undefined) this.request(name)
-          const journal = leads ? currentJournalIn(kept, head => head.mayUseQueue) : undefined
+          if (!leads) continue
+          const short = shortJournalIn(treeIn(kept))
+          if (short?.queue) this.request(short.queue)
+          const journal = short ? undefined : currentJournalIn(kept, head => head.mayUseQueue)
           if (journal === undefined) continue
           for (const { queue, queuedAt } of allSteps(journal))
             if (queue !== undefined && queuedAt !== undefined) this.request(queue.name)

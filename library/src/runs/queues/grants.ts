@@ -1,13 +1,18 @@
 /** Writes a planned admission. It claims the jobs that a worker can take, and gives slots to all other steps (QU15). */
 
+import type { RecordSettings } from '../../data/idempotency/model/records.ts'
 import { rowKey } from '../../data/model/actors/keys.ts'
+import { type Row, treeIn } from '../../data/model/actors/row.ts'
+import type { ClusterTime } from '../../data/model/environment.ts'
 import { storedSizeOf } from '../../data/model/values/tags.ts'
 import type { WaitingStep } from '../../data/replica/run-index.ts'
 import type { ChunkChange } from '../jobs/model/chunk-actor.ts'
 import type { ChunkOutcome } from '../jobs/model/chunk-transitions.ts'
 import { type ChunkLease, chunkKeyIn, jobKey } from '../jobs/model/chunks.ts'
+import { hasDueTimer, shortRowAfter } from '../journal/effects.ts'
 import type { StepAdmission } from '../journal/journal-actor.ts'
 import { codeOf } from '../journal/lanes.ts'
+import { onClaim, shortJournalIn, stages } from '../journal/short-journal.ts'
 import type { Admission } from './admission.ts'
 import { fenceOf, type Grant, type GrantedRow, grantLimits } from './model/grants.ts'
 import type { QueueUpdate } from './model/queue-actor.ts'
@@ -116,4 +121,17 @@ function divide(
     bytes += position === undefined ? row.length : storedSizeOf(position)
     return grantees[at]
   })
+}
+
+/** [JB83] The row after the admission has claimed its job. Undefined unless its short journal waits for that. */
+export function admitShort(
+  stored: Row | undefined,
+  { queuedAt, claim }: StepAdmission,
+  now: ClusterTime,
+  settings: RecordSettings,
+): Row | undefined {
+  const job = claim && shortJournalIn(treeIn(stored))
+  if (!claim || job?.stage !== stages.waiting || job.order !== queuedAt || hasDueTimer(stored, now))
+    return undefined
+  return shortRowAfter(stored, now, settings, out => onClaim(job, claim, out))
 }

@@ -3,8 +3,8 @@ import type { Group } from '../../data/groups/groups.ts'
 import { actorIn } from '../../data/model/actors/keys.ts'
 import type { Row } from '../../data/model/actors/row.ts'
 import { overdueMs } from '../../data/timers/model/timers.ts'
-import { timerNames } from '../journal/journal-format.ts'
-import { currentJournalIn, laneAfterAdmission, ticketsOf } from '../journal/lanes.ts'
+import { currentJournalIn, timerNames } from '../journal/journal-format.ts'
+import { laneAfterAdmission, ticketsOf } from '../journal/lanes.ts'
 
 /** Members need a few seconds to respond to an invitation, and clients to find a new leader. */
 export const idleMs = 5_000

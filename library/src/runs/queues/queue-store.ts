@@ -11,6 +11,7 @@ import type { Caller } from '../../data/model/environment.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { valuesEqual } from '../../data/model/values/value.ts'
 import type { QueueCounts } from '../../data/replica/run-index.ts'
+import type { Drafts } from '../../data/transactions/drafts.ts'
 import { leasedClaim } from '../../upgrade/queue-leases.ts'
 import { type ChunkActors, changeChunk } from '../jobs/model/chunk-actor.ts'
 import type { ChunkOutcome } from '../jobs/model/chunk-transitions.ts'
@@ -19,7 +20,7 @@ import { Fenced } from '../journal/errors.ts'
 import type { JournalActor } from '../journal/journal-actor.ts'
 import { parkingEvents, stepsIn } from './abandoned-compensations.ts'
 import { type AdmissionPorts, planAdmission, sum } from './admission.ts'
-import { type Exchanged, grant } from './grants.ts'
+import { admitShort, type Exchanged, grant } from './grants.ts'
 import { MissingWorkers } from './missing-workers.ts'
 import type { Queue, QueueLimits } from './model/definition.ts'
 import type { Grant } from './model/grants.ts'
@@ -250,14 +251,17 @@ export class QueueStore {
   }
 
   async #grant(tx: Transaction, key: string, exchanged: Exchanged): Promise<Grant[]> {
-    const { groups, journals } = this.#ports
+    const { groups, journals, settings } = this.#ports
     const queue = tx.get(queueActor, key)
     // The group of the first row coordinates the commit, so the failure of another group cannot leave this row locked.
     const isCurrent = (await queue.sequence()) === exchanged.update.sequence
     const grants =
       isCurrent &&
       (await grant(exchanged, {
-        admit: (row, admission) => this.#journal(tx, row).admit(admission),
+        admit: async (row, admission) =>
+          (await (tx as Drafts).rewrite(row, stored =>
+            admitShort(stored, admission, groups.of(row).now(), settings),
+          )) || this.#journal(tx, row).admit(admission),
         changeChunk: async (chunkKey, change) =>
           (await changeChunk(tx, journals, chunkKey, change)) !== undefined,
         update: update => queue.update(update),

@@ -11,13 +11,14 @@ import { inCallOrder } from './start-order.ts'
 
 export interface ChunkStartPorts extends ChunkWriterPorts {
   readonly defer: Defer
+  /** Gives the jobs journals, and resolves to their keys. */
+  startAlone(jobs: readonly NewJob[], caller: Caller): Promise<string[]>
   /** Resolves once the queue of a job has its limits, and the clock of its group is known. */
   prepare(runType: Saga): Promise<void>
   transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
 }
 
-/** A transaction of the library awaits all of its calls, and needs no `beforeEnd`. */
-export type StartTarget = Pick<RunTarget, 'tx'> & Partial<Pick<RunTarget, 'beforeEnd'>>
+type StartTarget = Pick<RunTarget, 'tx' | 'beforeEnd'>
 
 interface SingleStart extends PromiseWithResolvers<string[]> {
   readonly job: NewJob
@@ -34,7 +35,7 @@ export class ChunkStarts {
   }
 
   /** Resolves to the key of the job. */
-  startIn(target: Pick<RunTarget, 'tx' | 'beforeEnd'>, job: NewJob): Promise<string> {
+  startIn(target: StartTarget, job: NewJob): Promise<string> {
     return inCallOrder(target.tx, {
       name: '',
       prepared: this.#ports.prepare(job.runType),
@@ -47,7 +48,7 @@ export class ChunkStarts {
   #writerOf({ tx, beforeEnd }: StartTarget): ChunkWriter {
     const writer = this.#writers.get(tx) ?? new ChunkWriter(tx, this.#ports)
     this.#writers.set(tx, writer)
-    beforeEnd?.(writer)
+    beforeEnd(writer)
     return writer
   }
 
@@ -84,11 +85,12 @@ export class ChunkStarts {
   }
 
   async #commit(runType: Saga, jobs: readonly NewJob[], caller: Caller): Promise<string[]> {
+    if (jobs.length === 1) return this.#ports.startAlone(jobs, caller)
     await this.#ports.prepare(runType)
     return this.#ports.transact(async tx => {
       const writer = new ChunkWriter(tx, this.#ports)
       const keys = writer.add(jobs)
-      await writer.flush(jobs.length > chunkLimits.jobs)
+      await writer.flush()
       return keys
     }, caller)
   }

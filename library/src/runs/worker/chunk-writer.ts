@@ -8,29 +8,37 @@ import type { Transaction } from '../../data/model/transaction.ts'
 import { type ChunkActors, changeChunk, createChunk } from '../jobs/model/chunk-actor.ts'
 import {
   type Chunk,
-  type ChunkedJob,
   type ChunkPlace,
   type ChunkStart,
   chunkKeyFor,
   chunkLimits,
   chunkType,
-  encodePayload,
-  jobIn,
   jobKey,
 } from '../jobs/model/chunks.ts'
 import type { StartOptions } from '../jobs/model/definition.ts'
 import type { Saga, Step } from '../journal/definition.ts'
 import type { Start } from '../journal/events.ts'
+import { encodePayload } from '../journal/payload.ts'
 import { storedTraceOf } from '../journal/step-spans.ts'
 import { grantLimits, isGrantable } from '../queues/model/grants.ts'
 
-type PlacedStart = Start & { readonly place: NonNullable<Start['place']> }
-
-/** A start that was validated, and fits into a chunk. */
-export interface NewJob {
+/** A start that was validated, and has its place in its queue. */
+export interface NewRun {
   readonly runType: Saga
-  readonly start: PlacedStart
-  readonly encodedArgs: string
+  /** A job that joins a chunk gets another one. */
+  readonly key: string
+  readonly start: Start & { readonly place: NonNullable<Start['place']> }
+  readonly options: StartOptions
+  readonly span: CallSpan | undefined
+  readonly orderedKey: string | undefined
+  /** Set if it can start in a chunk. */
+  readonly encodedArgs: string | undefined
+}
+
+export type NewJob = NewRun & { readonly encodedArgs: string }
+
+export function fitsChunk(run: NewRun): run is NewJob {
+  return run.encodedArgs !== undefined
 }
 
 /** Whether the definition and the options permit a chunk. A rate limit needs the claim of each worker (QU3). */
@@ -40,16 +48,18 @@ export function mayShareChunk({ specs: [step], steps }: Saga, options: StartOpti
   return true
 }
 
-/** Undefined if the arguments are too large. */
-export function newJob(runType: Saga, start: PlacedStart, span: CallSpan | undefined): NewJob | undefined {
-  const encodedArgs = encodePayload({ value: start.args, trace: span && storedTraceOf(span) })
-  return encodedArgs.length <= grantLimits.jobBytes ? { runType, start, encodedArgs } : undefined
+/** Undefined if they are too large. */
+export function chunkArgsOf({ args }: Start, span: CallSpan | undefined): string | undefined {
+  const encodedArgs = encodePayload({ value: args, trace: span && storedTraceOf(span) })
+  return encodedArgs.length <= grantLimits.jobBytes ? encodedArgs : undefined
 }
 
 export interface ChunkWriterPorts {
   readonly store: ChunkActors
   readonly settings: RecordSettings
   readonly environment: Pick<Environment, 'unique'>
+  /** Gives the job a journal under this key. It calls `tx` before it awaits anything. */
+  startAloneIn(tx: Transaction, job: NewJob, key: string): Promise<unknown>
 }
 
 interface OpenChunk {
@@ -117,20 +127,21 @@ export class ChunkWriter {
   }
 
   /** [JB75] It rejects if a promotion stops halfway, because a commit would then lose that job. */
-  flush(mayBeFull = true): Promise<unknown> {
-    return Promise.all([this.#create(mayBeFull), ...this.#promotions.values()])
+  flush(): Promise<unknown> {
+    return Promise.all([this.#create(), ...this.#promotions.values()])
   }
 
-  /** Later jobs go into further chunks. [JB70] A chunk takes two operations, which a full transaction lacks for a single job. */
-  #create(mayBeFull = true): Promise<unknown> {
-    const [tx, { store }] = [this.#tx, this.#ports]
+  /** Later jobs go into further chunks. [JB70] A chunk takes two operations, which would be too many for a single job. */
+  #create(): Promise<unknown> {
+    const [tx, { store, startAloneIn }] = [this.#tx, this.#ports]
     return Promise.all(
-      this.#chunks.splice(0).map(open => {
-        const { key: chunkKey, first, args } = open
-        if (args.length > 1 || !mayBeFull) return createChunk(tx, store, chunkKey, headOf(open), args)
-        const job = jobIn(headOf(open), { chunkKey, position: 0 }) as ChunkedJob
-        return tx.get(store.actor(first.runType.type), job.key).adopt({ job, encodedArgs: first.encodedArgs })
-      }),
+      this.#chunks
+        .splice(0)
+        .map(open =>
+          open.args.length > 1
+            ? createChunk(tx, store, open.key, headOf(open), open.args)
+            : startAloneIn(tx, open.first, jobKey(open.key, 0)),
+        ),
     )
   }
 }

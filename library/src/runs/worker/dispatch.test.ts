@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { ReadyWork } from '../../data/groups/ready-work.ts'
 import { type Saga, type StepContext, saga } from '../journal/definition.ts'
 import { RetryAfter, Undone } from '../journal/errors.ts'
-import { currentJournalIn } from '../journal/lanes.ts'
+import { currentJournalIn } from '../journal/journal-format.ts'
 import { aborted, decline, flow, flows, range, withCluster } from '../workflows/workflows.fixture.ts'
 import { hang } from './sagas.fixture.ts'
 

@@ -7,7 +7,7 @@ import { originAttributes } from '@synod/cluster/recording/origin.ts'
 import type { ApplicationBudget } from '../../data/budget/application-budget.ts'
 import type { CallPacer } from '../../data/calls/call-pacer.ts'
 import type { FunctionStats } from '../../data/calls/function-stats.ts'
-import type { LaneCapacity } from '../../data/groups/remote/client-protocol.ts'
+import type { LaneCapacity, WorkItem } from '../../data/groups/remote/client-protocol.ts'
 import { rowKey } from '../../data/model/actors/keys.ts'
 import type { Registry } from '../../data/model/actors/registry.ts'
 import { type Row, treeIn } from '../../data/model/actors/row.ts'
@@ -22,6 +22,7 @@ import type { Claim } from '../journal/events.ts'
 import { awaitsReporter, hasIncident, nounOf, runLimits, type Task } from '../journal/journal.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from '../journal/journal-format.ts'
 import { readinessOf } from '../journal/lanes.ts'
+import { jobTask } from '../journal/short-journal.ts'
 import { statusOf } from '../journal/status.ts'
 import { type StepOrigin, startStepSpan } from '../journal/step-spans.ts'
 import { preview } from '../journal/transitions.ts'
@@ -42,6 +43,8 @@ import type { RunPause } from './run-pause.ts'
 import { RunShutdown } from './run-shutdown.ts'
 import { RunStats } from './run-stats.ts'
 import type { CallPorts } from './running-call.ts'
+import { ShortRuns } from './short-runs.ts'
+import type { ShortWrites } from './short-writes.ts'
 import { firstTask, queuesOf } from './start-request.ts'
 import type { StepTransactions } from './step-transactions.ts'
 import { type AdoptedCall, Worker } from './worker.ts'
@@ -49,6 +52,7 @@ import { type WorkerOptions, workerSettings } from './worker-options.ts'
 
 export interface RunEnginePorts extends WorkerOptions {
   readonly store: JournalStore
+  readonly shortWrites: ShortWrites
   readonly transactions: StepTransactions
   readonly stats?: FunctionStats | undefined
   readonly pacer: Pick<CallPacer, 'pause'>
@@ -96,7 +100,7 @@ export interface Assignment extends StepOrigin {
   readonly deferred?: DeferredStart
   /** [JB75] Whether the job may have no journal yet. */
   readonly isInChunk?: boolean
-  readonly adopted?: AdoptedCall
+  readonly adopted?: AdoptedCall | undefined
   /** [SG41] The leader has sent it. */
   readonly isPulled?: boolean
 }
@@ -126,6 +130,7 @@ export class RunEngine {
   readonly limiter: ConcurrencyLimiter
   readonly #quarantine: Quarantine
   readonly overdueLeases: OverdueLeases
+  readonly shortRuns: ShortRuns
   readonly #settings: Record<keyof WorkerOptions, number>
   /** By row. One worker per run, so that a process never takes over its own running call. */
   readonly #workers = new Map<string, WorkerEntry>()
@@ -146,6 +151,23 @@ export class RunEngine {
       workers: () => this.#allWorkers().map(({ name, worker }) => ({ name, client: worker.client })),
       sender: ports.renewalSender,
     })
+    this.shortRuns = new ShortRuns({
+      engine: this,
+      store: ports.store,
+      writes: ports.shortWrites,
+      environment: ports.environment,
+      leaseMs: this.#settings.leaseMs,
+      isOpen: () => !this.#isNodeFenced && !this.shutdown.hasDeadline && !ports.budget.storage.rejectsNewData,
+      portsOf: runType => ({
+        ...this.#callPorts(runType),
+        startSpan: (journal, origin) => this.#startSpan(runType, journal, jobTask, origin),
+        handOver: ({ key, row, group, job: { owner }, stored, ...origin }, adopted) => {
+          const journal = group.journals.decode(row, stored.row) as StoredJournal
+          return this.#startWorker({ ...origin, runType, key, journal, owner, adopted })
+        },
+        onCompleted: () => void this.#countersOf(runType.type).completed++,
+      }),
+    })
     this.outcomes = new Outcomes(ports.store, ports.environment)
     this.shutdown = new RunShutdown({
       environment: ports.environment,
@@ -158,7 +180,7 @@ export class RunEngine {
 
   /** The runs that have a worker in this process. */
   get activeCount(): number {
-    return this.#workers.size
+    return this.#workers.size + this.shortRuns.active.size
   }
 
   get #isNodeFenced(): boolean {
@@ -175,11 +197,11 @@ export class RunEngine {
   }
 
   hasWorker(row: string): boolean {
-    return this.#workers.has(row)
+    return this.#workers.has(row) || this.shortRuns.active.has(row)
   }
 
   workerEnded(row: string): Promise<void> | undefined {
-    return this.#workers.get(row)?.ended
+    return (this.#workers.get(row) ?? this.shortRuns.active.get(row))?.ended
   }
 
   /** [QU6] For a worker that polls, so that a deployment changes the limits of a backlog. */
@@ -233,18 +255,26 @@ export class RunEngine {
   }
 
   canRun(runType: Saga, task: Task): boolean {
-    return (
-      this.#ports.isWorker !== false &&
-      !this.#ports.runPause.isActive &&
-      !this.shutdown.hasDeadline &&
-      this.limiter.hasFreeSlot(poolOf(runType, task))
-    )
+    return this.#mayClaim && this.limiter.hasFreeSlot(poolOf(runType, task))
+  }
+
+  get #mayClaim(): boolean {
+    return this.#ports.isWorker !== false && !this.#ports.runPause.isActive && !this.shutdown.hasDeadline
   }
 
   /** Handles the due timers of a row. Returns false if it is not a journal. */
-  async onTimer(name: RunName, offered?: Row): Promise<boolean> {
+  async onTimer(name: RunName, item?: WorkItem): Promise<boolean> {
     const { store, environment } = this.#ports
     const { row, group } = store.locate(name)
+    const { kept: offered, version } = item ?? {}
+    const known = this.#registry.runTypes.get(name.type)
+    if (
+      known &&
+      version &&
+      this.#mayClaim &&
+      this.shortRuns.pull(known, name.key, row, { row: offered, version })
+    )
+      return true
     const kept = offered ?? group.changeStream.stored(row)?.row
     if (!group.journals.isJournal(row, kept)) return false
     const overdueMs = (timer: keyof typeof timerNames): number =>
@@ -254,7 +284,7 @@ export class RunEngine {
     const stored = group.journals.decode(row, kept)
     const isPulled =
       offered !== undefined && stored !== undefined && readinessOf(name.type, stored) !== undefined
-    if (!needsCommit && !isPulled && (this.#workers.has(row) || overdueMs('wake') < 0)) return true
+    if (!needsCommit && !isPulled && (this.hasWorker(row) || overdueMs('wake') < 0)) return true
     const journal = stored && preview(stored, { type: 'wake' })
     if (needsCommit || journal === undefined || (!isPulled && this.wakesWithoutWorker(name.type, stored))) {
       await store.apply(name, { id: '', events: [] })
@@ -263,7 +293,7 @@ export class RunEngine {
     }
     const isLastResort = overdueMs('wake') > runLimits.definitionWaitMs
     const runType =
-      this.#registry.runTypes.get(name.type) ??
+      known ??
       (isLastResort && !awaitsReporter(journal) ? { type: name.type, steps: {}, specs: [] } : undefined)
     if (runType !== undefined) {
       this.assign(
@@ -356,7 +386,9 @@ export class RunEngine {
       this.shutdown.track(this.#decline(assignment))
       return
     }
-    const current = this.#workers.get(rowKey(runType.type, key))
+    const row = rowKey(runType.type, key)
+    if (journal.isDue) this.shortRuns.active.get(row)?.handOver()
+    const current = this.#workers.get(row)
     if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
       if (current === undefined || !isPulled || current.worker.client.isAheadOf(journal)) return
       // The hint must not be lost, because the leader would wait before it sends the row again.
@@ -452,9 +484,10 @@ export class RunEngine {
     return client
   }
 
-  /** It first gives a worker to each job of a chunk, because only a worker can renew a lease or abort a call. */
+  /** It first gives a worker to each job that runs without one, because only a worker can renew a lease or abort a call. */
   #allWorkers(): WorkerEntry[] {
     for (const leased of this.#chunks) leased.handOverAll()
+    for (const run of this.shortRuns.active.values()) run.handOver()
     return [...this.#workers.values()]
   }
 

@@ -4,6 +4,7 @@ import { Refused } from '@synod/cluster/client/errors.ts'
 import { smallRowBytes } from '../../data/budget/heap-allowance.ts'
 import type { Group } from '../../data/groups/groups.ts'
 import type { PeriodSettings } from '../../data/idempotency/model/periods.ts'
+import type { Period } from '../../data/idempotency/model/records.ts'
 import { keyspace } from '../../data/model/actors/keys.ts'
 import { type Row, treeIn } from '../../data/model/actors/row.ts'
 import type { Caller } from '../../data/model/environment.ts'
@@ -13,9 +14,9 @@ import { missingRetentionMs } from '../../upgrade/retention.ts'
 import { isSettled } from '../jobs/model/chunk-transitions.ts'
 import { chunkArgsRow, chunkIn, chunkKeyIn } from '../jobs/model/chunks.ts'
 import { isDeletable } from '../journal/journal.ts'
-import { timerNames } from '../journal/journal-format.ts'
-import { currentJournalIn } from '../journal/lanes.ts'
+import { currentJournalIn, timerNames } from '../journal/journal-format.ts'
 import { periodOfRun } from '../journal/retention.ts'
+import { periodOf, shortJournalIn, stages } from '../journal/short-journal.ts'
 
 /** The rows of a batch count as firing timers, so it must leave room for others (WT10). */
 const batchLimits = { rows: 64, delayMs: 50 } as const
@@ -59,11 +60,9 @@ export class RunExpiry {
   }
 
   #isDeletable(key: string, row: Row): boolean {
-    const journal = currentJournalIn(row)
-    if (journal === undefined || !this.#group.journals.isJournal(key, row) || row.collections !== undefined)
-      return false
-    if (!isDeletable(journal) || missingRetentionMs(treeIn(row), periodOfRun(journal), this.#settings) > 0)
-      return false
+    if (!this.#group.journals.isJournal(key, row) || row.collections !== undefined) return false
+    const period = periodIfDeletable(row)
+    if (period === undefined || missingRetentionMs(treeIn(row), period, this.#settings) > 0) return false
     // Large rows fire a few at a time, so each would wait for the whole delay.
     return heapSizeOf(row) <= smallRowBytes
   }
@@ -90,4 +89,11 @@ export class RunExpiry {
       throw error
     }
   }
+}
+
+function periodIfDeletable(row: Row): Period | undefined {
+  const short = shortJournalIn(treeIn(row))
+  if (short?.stage === stages.completed) return periodOf(short)
+  const journal = currentJournalIn(row)
+  return journal && isDeletable(journal) ? periodOfRun(journal) : undefined
 }

@@ -18,7 +18,7 @@ import type { OutcomeSender } from './outcome-sender.ts'
 import { queuesOf } from './start-request.ts'
 
 export interface GrantedJobPorts {
-  readonly engine: Pick<RunEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs' | 'shutdown'>
+  readonly engine: Pick<RunEngine, 'assign' | 'canRun' | 'leaseChunk' | 'leaseMs' | 'shortRuns' | 'shutdown'>
   readonly registry: Registry
   readonly journals: JournalStore
   readonly queues: Pick<QueueStore, 'depart'>
@@ -92,6 +92,7 @@ export class GrantedJobs {
       const item = items.get(granted[0])
       if (granted[2] !== undefined) return this.#startChunk(queue, grant, granted, item)
       const name = actorIn(granted[0]) as RunName
+      if (item !== undefined && this.#startShort(grant, name, item)) return []
       const journal = this.#ports.journals.locate(name).group.journals.decode(granted[0], item?.kept)
       return journal !== undefined && this.#start(grant, name, journal, item) ? [] : name
     })
@@ -128,6 +129,18 @@ export class GrantedJobs {
     const step = runType?.specs[0]
     if (runType === undefined || step === undefined || !isGrantable(step) || this.#hasLeft) return undefined
     return engine.canRun(runType, { type: 'execute', steps: [step.name] }) ? runType : undefined
+  }
+
+  #startShort(
+    grant: Grant,
+    { type, key }: RunName,
+    { kept: row, grantedVersion: version = 0 }: WorkItem,
+  ): boolean {
+    const { shortRuns } = this.#ports.engine
+    const runType = this.#runnable(type)
+    const run = runType && shortRuns.reserve(runType)
+    const claim = { key, stored: { row, version }, owner: fenceOf(grant).owner, sinceMs: grant.sinceMs }
+    return run !== undefined && shortRuns.tryStart(run, claim)
   }
 
   #start(grant: Grant, { type, key }: RunName, journal: StoredJournal, item?: WorkItem): boolean {

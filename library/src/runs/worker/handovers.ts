@@ -4,7 +4,7 @@ import { actorIn, rowKey } from '../../data/model/actors/keys.ts'
 import { type Change, treeIn } from '../../data/model/actors/row.ts'
 import { failingStepOf } from '../jobs/model/handover.ts'
 import { type DedupeState, dedupeType } from '../jobs/model/rows.ts'
-import { currentJournalIn } from '../journal/lanes.ts'
+import { currentJournalIn } from '../journal/journal-format.ts'
 import { hasEnded } from '../journal/succession.ts'
 import { dedupeKeyOfRun } from './dedupe.ts'
 

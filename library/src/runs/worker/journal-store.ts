@@ -20,7 +20,7 @@ import {
   changeChunk,
   chunkActor,
 } from '../jobs/model/chunk-actor.ts'
-import { chunkedJournal, chunkIn, isOpenIn, placeOf, rowsOfRun } from '../jobs/model/chunks.ts'
+import { chunkedJournal, chunkIn, chunkRow, isOpenIn, placeOf, rowsOfRun } from '../jobs/model/chunks.ts'
 import { isFinished, type StepSpec } from '../journal/journal.ts'
 import { type Applied, type EventBatch, type JournalActor, journalActor } from '../journal/journal-actor.ts'
 import { decodeJournal, type StoredJournal } from '../journal/journal-format.ts'
@@ -201,7 +201,7 @@ export class JournalStore {
     const place = placeOf(name.key)
     if (place === undefined) return unsubscribe
     // In a chunk, only the end of a job matters to a listener. After a promotion, its own row reports the changes.
-    const unsubscribeFromChunk = group.journals.subscribeToChunk(place.chunkKey, head => {
+    const unsubscribeFromChunk = group.journals.subscribeToRow(chunkRow(place.chunkKey), head => {
       if (isOpenIn(chunkIn(head), place.position)) return
       const completed = chunkedJournal(name.type, name.key, head)
       if (completed !== undefined) listener(completed)

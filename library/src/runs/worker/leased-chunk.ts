@@ -12,8 +12,7 @@ import {
   type ChunkedJob,
   chunkIn,
   chunkLimits,
-  decodePayload,
-  encodePayload,
+  chunkRow,
   jobIn,
   jobKey,
   journalOf,
@@ -22,6 +21,7 @@ import { defaultTimeout, type Saga, type Work, workOf } from '../journal/definit
 import type { Fence } from '../journal/events.ts'
 import type { Task } from '../journal/journal.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
+import { decodePayload, encodePayload } from '../journal/payload.ts'
 import { maxValueDepth } from '../journal/results.ts'
 import { type ConcurrencyLimiter, type Pool, poolOf, type SlotHolder } from './concurrency.ts'
 import type { JournalClient } from './journal-client.ts'
@@ -32,7 +32,7 @@ import type { AdoptedCall } from './worker.ts'
 
 export interface LeasedChunkPorts extends CallPorts {
   readonly limiter: ConcurrencyLimiter
-  readonly replica: Pick<JournalIndex, 'subscribeToChunk'>
+  readonly replica: Pick<JournalIndex, 'subscribeToRow'>
   startSpan(journal: StoredJournal, task: Task): CallSpan | undefined
   /** Starts an ordinary worker. */
   handOver(journal: StoredJournal, adopted: AdoptedCall): JournalClient
@@ -125,7 +125,7 @@ export class LeasedChunk {
     const stops = [
       after(leftMs, () => true),
       timeoutMs < leftMs ? after(timeoutMs, isRunning) : undefined,
-      replica.subscribeToChunk(chunkKey, head => {
+      replica.subscribeToRow(chunkRow(chunkKey), head => {
         const present = positionsIn(chunkIn(head))
         const isGone = (job: Job): boolean => isRunning(job) && !present.has(job.position)
         if ([...this.#jobs.values()].some(isGone)) queueMicrotask(() => this.handOverAll(isGone))

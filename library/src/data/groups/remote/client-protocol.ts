@@ -149,6 +149,8 @@ export interface LaneCapacity {
 }
 
 export interface WorkItem extends Change {
+  /** The version of the row, if its run is ready (SG41). */
+  readonly version?: number
   /** The version of the row, if it belongs to one of the `grants`. */
   readonly grantedVersion?: number
   /** Of a chunk: the encoded arguments of the granted positions. */

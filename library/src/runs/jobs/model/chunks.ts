@@ -3,13 +3,12 @@
  * of a chunk has the state of its jobs, and a second row has their arguments. Pure.
  */
 import { placement } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../../../data/model/actors/keys.ts'
 import { isFields, type Row, treeIn } from '../../../data/model/actors/row.ts'
-import { decodeRecord, encodeRecord } from '../../../data/model/values/tags.ts'
 import type { RunEffects, Start } from '../../journal/events.ts'
 import type { RunRetention, StepSpec, Ticket } from '../../journal/journal.ts'
-import type { StoredJournal, StoredTrace } from '../../journal/journal-format.ts'
+import type { StoredJournal } from '../../journal/journal-format.ts'
+import { decodePayload } from '../../journal/payload.ts'
 import { noEffects, startRun, transition } from '../../journal/transitions.ts'
 import { slotsRow } from '../../queues/model/queue-actor.ts'
 
@@ -87,21 +86,6 @@ export interface ChunkedJob extends Pick<Chunk, 'start' | 'startedAtMs' | 'queue
   readonly lease?: Omit<ChunkLease, 'positions'> | undefined
   readonly completion?: Omit<Completion, 'positions'> | undefined
   readonly result?: string | undefined
-}
-
-/** The arguments of a job with the span that has started it, or its result. */
-export interface Payload {
-  readonly value?: Json | undefined
-  readonly trace?: StoredTrace | undefined
-}
-
-/** A replica copies, measures and compares a string much faster than a tree. */
-export function encodePayload(payload: Payload): string {
-  return JSON.stringify(encodeRecord(payload))
-}
-
-export function decodePayload(encoded: string | undefined): Payload {
-  return encoded ? decodeRecord(JSON.parse(encoded)) : {}
 }
 
 /** [JB71] The prefix places the chunk, and the journals of its jobs, in the group of the queue's state. */
