@@ -31,6 +31,12 @@ test.each<[string, keyof typeof storageGrowth | undefined, Operation[]]>([
   ['a step that deletes an actor', 'nothing', [deletion, append('a/#garbage/g'), outcome]],
   ['a step that enlarges an actor', 'rows', [put('a/files', { text: 'abcd' }), outcome]],
   ['a new run', 'rows', [put('b/jobs', { $saga: {} }, 0)]],
+  ['a job that starts alone under the key of a chunk', 'rows', [put('0000000a~c.00/jobs', { $saga: {} }, 0)]],
+  [
+    'a job that leaves its chunk',
+    'backlog',
+    [put('0000000a~c/synod.chunk', {}), put('0000000a~c.00/jobs', { $saga: {} }, 0)],
+  ],
   ['an actor without a local replica', 'rows', [put('b/files', {})]],
   ['a smaller actor', 'nothing', [put('a/files', { text: '' })]],
   ['a stored counter', 'change', [add('a/files#views')]],

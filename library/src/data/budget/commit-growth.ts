@@ -3,7 +3,7 @@
 import type { Operation } from '@synod/actors'
 import { storageGrowth } from '@synod/cluster/node/capacity/growth.ts'
 import { shownValue } from '@synod/runtime/protocol'
-import { placeOf } from '../../runs/jobs/model/chunks.ts'
+import { chunkRow, placeOf } from '../../runs/jobs/model/chunks.ts'
 import { isJournalState } from '../../runs/journal/journal-format.ts'
 import { queueIn, slotsRow } from '../../runs/queues/model/queue-actor.ts'
 import { isMarkerKey, parseEntryKey } from '../collections/model/format.ts'
@@ -34,15 +34,19 @@ export function growthOfChanges(changes: readonly RowChange[]): number {
   // Each queue has one row for its slots, whose size is limited, so an operator can always control it.
   const others = changes.filter(({ rowKey: row }) => row !== slotsRow(queueIn(row) ?? ''))
   const larger = others.filter(({ isLarger }) => isLarger)
-  if (larger.length > 0) return larger.every(continuesWork) ? storageGrowth.backlog : storageGrowth.rows
+  if (larger.length > 0)
+    return larger.every(one => continuesWork(one, changes)) ? storageGrowth.backlog : storageGrowth.rows
   if (others.length === 0 || others.some(({ isSmaller }) => isSmaller)) return storageGrowth.nothing
   return others.some(({ actor }) => actor.isInternal) ? storageGrowth.backlog : storageGrowth.change
 }
 
 /** [SG18, CF12] A job that leaves its chunk has started already, and that of a feed deletes marks. */
-function continuesWork({ rowKey: row, actor }: RowChange): boolean {
+function continuesWork({ rowKey: row, actor }: RowChange, changes: readonly RowChange[]): boolean {
   const { type = '', key = '' } = actorIn(row) ?? {}
-  return actor.isInternal === true && (placeOf(key) !== undefined || type.startsWith(feedJobPrefix))
+  const place = placeOf(key)
+  const head = place && chunkRow(place.chunkKey)
+  const leavesChunk = head !== undefined && changes.some(one => one.rowKey === head)
+  return actor.isInternal === true && (leavesChunk || type.startsWith(feedJobPrefix))
 }
 
 function isMutationRecord(row: string): boolean {
