@@ -383,7 +383,7 @@ export class RunEngine {
     if (this.#ports.isWorker === false && this.#registry.runTypes.has(runType.type)) return
     if (this.#ports.runPause.isActive && journal.lease?.owner !== owner) return
     if (this.shutdown.hasDeadline && journal.id === owner && journal.lease?.task.type === 'execute') {
-      this.shutdown.track(this.#decline(assignment))
+      this.shutdown.track(this.decline(assignment))
       return
     }
     const row = rowKey(runType.type, key)
@@ -398,8 +398,8 @@ export class RunEngine {
     this.#startWorker(assignment, isLastResort)
   }
 
-  /** [SG71] Returns the claim that this process has made in the start of a run. */
-  async #decline({ runType: { type }, key, journal, owner }: Assignment): Promise<void> {
+  /** [SG71] Returns a first claim that no worker of this process will use. Never rejects. */
+  async decline({ runType: { type }, key, journal, owner }: Assignment): Promise<void> {
     const events = [{ type: 'decline', owner, attempt: journal.attempt }] as const
     try {
       await this.#ports.store.command({ type, key }, journal, { events })

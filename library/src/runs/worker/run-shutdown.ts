@@ -81,7 +81,7 @@ export class RunShutdown {
     this.#wakeWorkers()
   }
 
-  /** [SG71] `decline` must not reject. */
+  /** [SG71] For a decline, or a claim that may need one. It must not reject. */
   track(decline: Promise<void>): void {
     this.#declines.add(decline)
     void decline.then(() => this.#declines.delete(decline))

@@ -14,7 +14,10 @@ import { ShortRun, type ShortRunPorts } from './short-run.ts'
 import type { ShortWrites } from './short-writes.ts'
 
 export interface ShortRunsPorts {
-  readonly engine: Pick<RunEngine, 'assign' | 'callers' | 'canRun' | 'claimFor' | 'hasWorker' | 'limiter'>
+  readonly engine: Pick<
+    RunEngine,
+    'assign' | 'callers' | 'canRun' | 'claimFor' | 'decline' | 'hasWorker' | 'limiter' | 'shutdown'
+  >
   readonly store: JournalStore
   readonly writes: ShortWrites
   readonly environment: Environment
@@ -79,13 +82,12 @@ export class ShortRuns {
 
   /** Like `tryStart`, but it starts the ordinary worker too. */
   start(run: ShortRun, claim: StoredClaim): void {
-    if (!this.tryStart(run, claim)) this.#assign(run.runType, claim)
+    if (!this.tryStart(run, claim)) this.#ports.engine.assign(this.#assignmentOf(run.runType, claim))
   }
 
-  #assign(runType: Saga, { stored, ...claim }: StoredClaim, isPulled = false): void {
+  #assignmentOf(runType: Saga, { stored, ...claim }: StoredClaim): Assignment {
     const { row, group } = this.#ports.store.locate({ type: runType.type, key: claim.key })
-    const journal = group.journals.decode(row, stored.row) as StoredJournal
-    this.#ports.engine.assign({ ...claim, runType, journal, isPulled })
+    return { ...claim, runType, journal: group.journals.decode(row, stored.row) as StoredJournal }
   }
 
   /** [SG41] Claims and starts a job that the leader has sent. Returns false if that needs an ordinary worker. */
@@ -101,14 +103,17 @@ export class ShortRuns {
     // The worker has the same owner, so it continues a claim whose outcome is unknown.
     const retry = (): void => {
       run.release()
-      this.#assign(runType, { ...claim, stored }, true)
+      engine.assign({ ...this.#assignmentOf(runType, { ...claim, stored }), isPulled: true })
     }
-    writes
-      .update(row, stored, out => onClaim(job, event, out))
-      .then(
-        claimed => (claimed === undefined ? retry() : this.start(run, { ...claim, stored: claimed })),
-        retry,
-      )
+    const onClaimed = async (claimed: StoredActor | undefined): Promise<void> => {
+      if (claimed === undefined) retry()
+      else if (!engine.shutdown.hasDeadline) this.start(run, { ...claim, stored: claimed })
+      else {
+        run.release()
+        await engine.decline(this.#assignmentOf(runType, { ...claim, stored: claimed }))
+      }
+    }
+    engine.shutdown.track(writes.update(row, stored, out => onClaim(job, event, out)).then(onClaimed, retry))
     return true
   }
 }
