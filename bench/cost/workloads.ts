@@ -24,6 +24,19 @@ export const costWorkloads = {
   increments: { title: 'increment, 64 callers', operations: 6_400, callers: 64, durationUs: 100 },
   transfer: { title: 'transfer, 16 callers', operations: 2_048, callers: 16, durationUs: 300 },
   job: { title: 'queued job, 64 callers', operations: 3_200, callers: 64, durationUs: 200 },
+  keyed: {
+    title: 'queued job with its own key, 64 callers',
+    operations: 3_200,
+    callers: 64,
+    durationUs: 200,
+  },
+  unqueued: { title: 'job without a queue, 64 callers', operations: 3_200, callers: 64, durationUs: 200 },
+  transactional: {
+    title: 'job in a transaction, 64 callers',
+    operations: 3_200,
+    callers: 64,
+    durationUs: 200,
+  },
   idle: { title: 'idle second', operations: 60, callers: 1, durationUs: 1e6 },
   get: { title: 'get of any row', operations: 8_000, callers: 16, durationUs: 100 },
   hot: { title: 'get among 1,000 rows', operations: 8_000, callers: 16, durationUs: 20 },
@@ -85,18 +98,17 @@ export function programOf({ actor, job, queue, range, unique }: typeof Synod): P
     },
   })
   let onJob: () => void
-  const Job = job({
-    type: 'jobs',
-    queue: queue({ name: 'jobs', concurrency: 200 }),
-    retention: { completedMs: 1_000 },
-    run: () => onJob(),
-  })
+  const brief = { retention: { completedMs: 1_000 }, run: (): void => onJob() }
+  const Job = job({ ...brief, type: 'jobs', queue: queue({ name: 'jobs', concurrency: 200 }) })
+  const Unqueued = job({ ...brief, type: 'unqueued', concurrency: 200 })
 
   function callsOf(app: Synod.Joined, storedRows: number): Record<WorkloadName, () => unknown> {
-    let [nextCounter, nextId, listed] = [0, storedRows, 0]
+    let [nextCounter, nextJob, nextId, listed] = [0, 0, storedRows, 0]
     let after: string | undefined
     const waitingJobs: (() => void)[] = []
     onJob = () => waitingJobs.shift()?.()
+    const untilHandled = (start: () => Promise<unknown>): Promise<unknown> =>
+      Promise.all([new Promise<void>(resolve => waitingJobs.push(resolve)), start()])
     const counter = (): string => `c${nextCounter++ % counters}`
     const increment = () => app.get(Counter, counter()).add({ amount: 1 })
     return {
@@ -109,7 +121,18 @@ export function programOf({ actor, job, queue, range, unique }: typeof Synod): P
           await tx.get(Counter, to).add({ amount: 1 })
         })
       },
-      job: () => Promise.all([new Promise<void>(resolve => waitingJobs.push(resolve)), app.start(Job)]),
+      job: () => untilHandled(() => app.start(Job)),
+      keyed: () => untilHandled(() => app.start(Job, undefined, { key: keyOf(nextJob++) })),
+      unqueued: () => untilHandled(() => app.start(Unqueued)),
+      transactional() {
+        const key = counter()
+        return untilHandled(() =>
+          app.transaction(async tx => {
+            await tx.get(Counter, key).add({ amount: 1 })
+            await tx.start(Job)
+          }),
+        )
+      },
       idle: () => undefined,
       get: () => app.get(Issues, keyOf(below(tableRows))).get(),
       hot: () => app.get(Issues, keyOf(below(hotRows))).get(),
@@ -138,5 +161,5 @@ export function programOf({ actor, job, queue, range, unique }: typeof Synod): P
       },
     }
   }
-  return { definitions: { actors: [Counter, Issues], runs: [Job] }, callsOf }
+  return { definitions: { actors: [Counter, Issues], runs: [Job, Unqueued] }, callsOf }
 }
