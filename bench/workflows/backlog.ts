@@ -1,13 +1,12 @@
-/** The start delay of a job while many wait in another queue. */
+/** The start latency of a job while many wait in another queue. */
 import { count } from '../figures/figure.ts'
 import { latencyRatio, percentile, type Value } from '../figures/value.ts'
 import type { BenchOptions } from '../harness/options.ts'
-import { type Processes, processCount } from '../harness/processes.ts'
-import type { Member } from './member.ts'
+import { processCount } from '../harness/processes.ts'
+import { sampleLatenciesMs, warmUpSeconds } from './latency.ts'
 import { withMembers } from './systems.ts'
 
 const heapMb = 256
-const warmUpSeconds = 8
 
 /** The baseline runs first, so that background work for the backlog cannot slow it too. */
 export function benchBacklog({
@@ -16,16 +15,20 @@ export function benchBacklog({
   warmUp = warmUpSeconds,
 }: BenchOptions & { readonly waiting: number }): Promise<{ values: Value[] }> {
   return withMembers({ heapMb }, async members => {
-    const measure = (): Promise<number[]> => probe(members, warmUp).then(() => probe(members, seconds))
+    const system = { name: 'Synod', processes: members, pids: members.pids }
+    const measure = async (): Promise<number[]> => {
+      await sampleLatenciesMs(system, 'job', warmUp)
+      return sampleLatenciesMs(system, 'job', seconds)
+    }
     const baseline = await measure()
     const startMs = performance.now()
     await members.callAll('fillBacklog', waiting / processCount)
     const loadSeconds = (performance.now() - startMs) / 1_000
-    const delays = await measure()
+    const latencies = await measure()
     const compare = (share: number, maxRatio?: number): Value =>
       latencyRatio(
         `start behind ${count(waiting)} jobs, p${100 * share}`,
-        percentile(delays, share),
+        percentile(latencies, share),
         { name: 'no waiting jobs', ms: percentile(baseline, share) },
         maxRatio,
       )
@@ -38,12 +41,4 @@ export function benchBacklog({
     ]
     return { values }
   })
-}
-
-/** One job at a time, from each member in turn. */
-async function probe(members: Processes<Member>, seconds: number): Promise<number[]> {
-  const delays: number[] = []
-  const untilMs = performance.now() + seconds * 1_000
-  while (performance.now() < untilMs) delays.push(await members.call(delays.length, 'startDelayMs'))
-  return delays
 }

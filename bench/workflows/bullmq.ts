@@ -1,9 +1,11 @@
 /** A BullMQ process. It deletes a job with its completion, so it never waits for a retention period. */
+import { randomUUID } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { serve } from '../harness/processes.ts'
 import { loadPackage } from '../peers/packages.ts'
 import {
   concurrency,
+  delayMs,
   handle,
   handled,
   type JobProcess,
@@ -11,6 +13,7 @@ import {
   type Payload,
   type PeerSettings,
   producerOf,
+  takeLatenciesMs,
 } from './job-load.ts'
 
 interface BullQueue {
@@ -44,13 +47,16 @@ serve<PeerSettings, JobProcess>(async ({ url: path, count }) => {
     }))
   const durable = (added: Promise<unknown>): Promise<unknown> => (count === 1 ? added : added.then(replicate))
   const opts = { removeOnComplete: true }
-  const operations = jobOperations(
-    data => durable(queue.add('send', data, opts)),
-    list => durable(queue.addBulk(list.map(data => ({ name: 'send', data, opts })))),
-  )
+  const add = (data: Payload, jobOptions: object = opts): Promise<unknown> =>
+    durable(queue.add('send', data, jobOptions))
   return {
-    produce: producerOf(count, operations),
+    produce: producerOf(count, {
+      ...jobOperations(add, list => durable(queue.addBulk(list.map(data => ({ name: 'send', data, opts }))))),
+      key: data => add(data, { ...opts, jobId: randomUUID() }),
+      delay: data => add(data, { ...opts, delay: delayMs }),
+    }),
     handled,
+    takeLatenciesMs,
     isDrained: async () => Object.values(await queue.getJobCounts()).every(jobs => jobs === 0),
   }
 })

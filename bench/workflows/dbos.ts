@@ -2,7 +2,7 @@
 import pg from 'pg'
 import { serve } from '../harness/processes.ts'
 import { DBOS, launchDbos } from '../peers/dbos.ts'
-import { call, handled, type JobProcess, type PeerSettings, producerOf } from './job-load.ts'
+import { call, handled, type JobProcess, type PeerSettings, producerOf, takeLatenciesMs } from './job-load.ts'
 
 serve<PeerSettings, JobProcess>(async ({ url, count }) => {
   const step = DBOS.registerStep(call, { name: 'call' })
@@ -13,5 +13,10 @@ serve<PeerSettings, JobProcess>(async ({ url, count }) => {
     { name: 'calls' },
   )
   await launchDbos(url, new pg.Pool({ connectionString: url, idleTimeoutMillis: 0 }))
-  return { produce: producerOf(count, { workflow }), handled, isDrained: async () => true }
+  return {
+    produce: producerOf(count, { workflow: () => workflow() }),
+    handled,
+    takeLatenciesMs,
+    isDrained: async () => true,
+  }
 })

@@ -11,6 +11,7 @@ import {
   type PeerSettings,
   poolSize,
   producerOf,
+  takeLatenciesMs,
 } from './job-load.ts'
 
 interface Runner {
@@ -57,6 +58,7 @@ serve<PeerSettings, JobProcess>(async ({ url, count }) => {
       return producerOf(count, operations)(load)
     },
     handled,
+    takeLatenciesMs,
     isDrained: async () =>
       (await pgPool.query('SELECT 1 FROM graphile_worker._private_jobs LIMIT 1')).rowCount === 0,
   }

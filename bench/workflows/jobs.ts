@@ -1,37 +1,13 @@
 /** The throughput of jobs, sagas and workflows, compared with the baselines in interleaved rounds. */
-
-import { mkdirSync } from 'node:fs'
-import { resolve } from 'node:path'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import type { BenchReport, Figure, Measured } from '../figures/figure.ts'
 import { interleaveRounds } from '../harness/interleave.ts'
 import type { BenchOptions } from '../harness/options.ts'
-import { programsOf } from '../harness/programs.ts'
-import { waitFor } from '../harness/wait.ts'
 import { warmUp } from '../harness/warm-up.ts'
-import { sharedWorkloads, variants, type Workload } from './job-load.ts'
+import { type ComparisonOptions, namesOf, profile, withComparison } from './comparison.ts'
+import { sharedWorkloads, type Workload } from './job-load.ts'
 import { soak } from './soak.ts'
-import {
-  type BaselineName,
-  baselines,
-  type Defer,
-  handledBy,
-  type Layout,
-  missingBaseline,
-  type SynodSystem,
-  type System,
-  startBaseline,
-  startSynod,
-  sum,
-  timeoutMs,
-  waitForHandlers,
-} from './systems.ts'
-
-export const layouts = {
-  single: { title: 'one process', count: 1 },
-  replicated: { title: 'three members', count: 3 },
-  connect: { title: 'three clients', count: 3, hasClients: true },
-} as const satisfies Record<string, Layout>
+import { handledBy, layouts, type System, sum, waitForDeletion, waitForHandlers } from './systems.ts'
 
 /** The minimum ratios, by layout, workload and baseline. */
 const floors: Readonly<Record<string, number>> = {
@@ -41,24 +17,18 @@ const floors: Readonly<Record<string, number>> = {
   'replicated job pg-boss': 3,
   'replicated workflow dbos': 2.5,
   'replicated saga b9e0fc3f': 1.25,
+  'replicated job b4058cae': 1,
+  'replicated key b4058cae': 2.5,
+  'replicated delay b4058cae': 2.5,
+  'replicated no-queue b4058cae': 3.5,
+  'replicated no-options b4058cae': 1.7,
+  'replicated transaction b4058cae': 1.8,
 }
-
-/** `checkout`: the sources of `against`. */
-type Options = BenchOptions & { readonly checkout: string | undefined }
 
 interface Side {
   readonly system: System
   readonly workload: Workload
 }
-
-interface Peer {
-  readonly id: string
-  readonly system: System
-  readonly workloads: readonly string[]
-}
-
-const titles = { ...sharedWorkloads, ...variants }
-const namesOf = <Name extends string>(table: Record<Name, unknown>): Name[] => Object.keys(table) as Name[]
 
 /** The rate counts until the last handler has returned. The CPU time also includes the deletion of the jobs. */
 async function round({ system, workload }: Side, produceSeconds: number): Promise<Totals> {
@@ -67,9 +37,7 @@ async function round({ system, workload }: Side, produceSeconds: number): Promis
   const runs = sum(await system.processes.callAll('produce', { workload, seconds: produceSeconds }))
   if (workload !== 'workflow' && workload !== 'saga') await waitForHandlers(system, before + runs)
   const seconds = (performance.now() - startMs) / 1_000
-  const isDrained = async (): Promise<true | undefined> =>
-    (await system.processes.call(0, 'isDrained')) || undefined
-  await waitFor(`the deletion of the jobs of ${system.name}`, timeoutMs, isDrained, 200)
+  await waitForDeletion(system)
   return { runs, seconds, cpuSeconds: treeCpuSeconds(system.pids) - cpuBefore }
 }
 
@@ -101,76 +69,32 @@ async function measure(sides: readonly Side[], options: BenchOptions): Promise<M
   })
 }
 
-async function profile(
-  system: SynodSystem,
-  workload: Workload,
-  prefix: string,
-  seconds: number,
-): Promise<void> {
-  for (const group of system.groups) await group.callAll('startProfile')
-  await round({ system, workload }, seconds)
-  for (const group of system.groups) await group.callAll('saveProfile', prefix)
-}
-
-export async function benchJobs(part: keyof typeof layouts, options: Options): Promise<Partial<BenchReport>> {
-  const stops: (() => unknown)[] = []
-  try {
-    return await compare(part, options, stop => void stops.unshift(stop))
-  } finally {
-    for (const stop of stops) await stop()
-  }
-}
-
-async function compare(
-  part: keyof typeof layouts,
-  options: Options,
-  defer: Defer,
-): Promise<Partial<BenchReport>> {
-  const { workloads = namesOf(titles), systems = namesOf(baselines), against, checkout, progress } = options
-  const layout: Layout = layouts[part]
-  const isSelected = (workload: string): boolean => workloads.includes(workload)
-  const [figures, notes, peers]: [Figure[], string[], Peer[]] = [[], [], []]
-  const synod = await startSynod(layout, defer)
-  for (const id of systems as readonly BaselineName[]) {
-    if (!baselines[id].workloads.some(isSelected)) continue
-    const missing = missingBaseline(id, layout)
-    if (missing !== undefined) notes.push(missing)
-    else
-      peers.push({ id, system: await startBaseline(id, layout, defer), workloads: baselines[id].workloads })
-  }
-  if (against !== undefined && checkout !== undefined) {
-    const { library } = programsOf(checkout)
-    const system = { ...(await startSynod(layout, defer, library)), name: `Synod ${against}` }
-    peers.push({ id: against, system, workloads: namesOf(sharedWorkloads) })
-  }
-  for (const workload of namesOf(sharedWorkloads).filter(isSelected)) {
-    const what = `${titles[workload]}, ${layout.title}`
-    progress(what)
-    const others = peers.filter(peer => peer.workloads.includes(workload))
-    const sides = [synod, ...others.map(peer => peer.system)].map(system => ({ system, workload }))
-    const [ours, ...theirs] = (await measure(sides, options)) as [Measured, ...Measured[]]
-    if (others.length === 0) figures.push({ what, ours })
-    for (const [at, { id, system }] of others.entries()) {
-      const ratio = floors[`${part} ${workload} ${id}`]
-      const peer = { name: system.name, ...(theirs[at] as Measured) }
-      figures.push({ what, ours, peer, ...(ratio !== undefined && { floor: { ratio } }) })
+export function benchJobs(options: ComparisonOptions): Promise<Partial<BenchReport>> {
+  const { layout, workloads, seconds, progress } = options
+  return withComparison(options, 'throughput', async ({ synod, peers }) => {
+    const figures: Figure[] = []
+    const selected = namesOf(sharedWorkloads).filter(workload => workloads.includes(workload))
+    for (const workload of selected) {
+      const what = `${sharedWorkloads[workload]}, ${layouts[layout].title}`
+      progress(what)
+      const others = peers.filter(peer => peer.workloads.includes(workload))
+      const sides = [synod, ...others.map(peer => peer.system)].map(system => ({ system, workload }))
+      const [ours, ...theirs] = (await measure(sides, options)) as [Measured, ...Measured[]]
+      if (others.length === 0) figures.push({ what, ours })
+      for (const [at, { id, system }] of others.entries()) {
+        const ratio = floors[`${layout} ${workload} ${id}`]
+        const peer = { name: system.name, ...(theirs[at] as Measured) }
+        figures.push({ what, ours, peer, ...(ratio !== undefined && { floor: { ratio } }) })
+      }
     }
-  }
-  const selected = namesOf(variants).filter(isSelected)
-  if (selected.length > 0) {
-    progress(`variants of a job, ${layout.title}`)
-    const sides = (['job', ...selected] as const).map(workload => ({ system: synod, workload }))
-    const [plain, ...measured] = (await measure(sides, options)) as [Measured, ...Measured[]]
-    const peer = { name: `Synod, ${titles.job}`, ...plain }
-    for (const [at, workload] of selected.entries())
-      figures.push({ what: `${titles[workload]}, ${layout.title}`, ours: measured[at] as Measured, peer })
-  }
-  if (options.profile !== undefined) {
-    mkdirSync(options.profile, { recursive: true })
-    for (const workload of namesOf(titles).filter(isSelected))
-      await profile(synod, workload, resolve(options.profile, `${part}-${workload}`), options.seconds)
-  }
-  if (!isSelected('soak')) return { figures, notes }
-  const soaked = await soak(synod, layout, options)
-  return { ...soaked, figures: [...figures, ...soaked.figures], notes: [...notes, ...soaked.notes] }
+    if (options.profile !== undefined) {
+      for (const workload of selected) {
+        const run = (): Promise<Totals> => round({ system: synod, workload }, seconds)
+        await profile(synod, options.profile, `${layout}-${workload}`, run)
+      }
+    }
+    if (!workloads.includes('soak')) return { figures }
+    const soaked = await soak(synod, layouts[layout], options)
+    return { ...soaked, figures: [...figures, ...soaked.figures] }
+  })
 }

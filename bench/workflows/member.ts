@@ -8,20 +8,24 @@ import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import type { MemberSettings } from '../harness/members.ts'
 import { processCount, serve } from '../harness/processes.ts'
 import {
+  accounts,
   bulkSize,
   call,
   concurrency,
+  delayMs,
   handle,
   handled,
   type JobProcess,
   jobOperations,
+  nowMs,
   payload,
   producerOf,
+  queueKeys,
+  randomKey,
+  takeLatenciesMs,
 } from './job-load.ts'
 
 export interface Member extends JobProcess {
-  /** From enqueueing a job to the call of its handler, on any process. */
-  startDelayMs(): Promise<number>
   /** Enqueues at least so many jobs in a queue that runs one per second. */
   fillBacklog(jobs: number): Promise<void>
   /** Runs a workflow, and resolves to the durations of its `last` steps. */
@@ -51,10 +55,6 @@ export type Settings = (MemberSettings | (Connection & { readonly name: string }
   readonly count?: number
 }
 
-/** Monotonic, and the same in all processes of a machine. */
-const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
-const randomKey = (keys: number): string => String(Math.floor(Math.random() * keys))
-
 serve<Settings, Member>(async ({ library, count = processCount, ...settings }) => {
   const synod = (await import(library ?? '../../library/src/index.ts')) as typeof Synod
   const { actor, job, queue, saga, workflow } = synod
@@ -63,17 +63,18 @@ serve<Settings, Member>(async ({ library, count = processCount, ...settings }) =
   const Jobs = queue({ name: 'jobs', concurrency })
   const worker = { concurrency: concurrency / count, run: handle }
   // The shortest retention that Synod accepts.
-  const brief = { ...worker, retention: { completedMs: 1_000 } }
+  const retention = { completedMs: 1_000 }
+  const brief = { ...worker, retention }
   const Job = job({ ...brief, type: 'jobs', queue: Jobs })
   const Keyed = job({ ...brief, type: 'keyed', queue: Jobs, queueKey: ({ to }) => to })
   const Unqueued = job({ ...brief, type: 'unqueued' })
+  const Plain = job({ type: 'plain', retention, run: handle })
   const Kept = job({ ...worker, type: 'kept', queue: Jobs })
   const Slow = job({
     type: 'slow',
     queue: queue({ name: 'slow', concurrency: 1 }),
     run: (_: object) => sleep(1_000),
   })
-  const Probe = job({ type: 'probes', queue: Jobs, run: nowMs })
   const debit = (tx: Synod.Transaction, { from }: Record<'from' | 'to', string>): Promise<number> =>
     add(tx, from)
   const Pay = saga({
@@ -102,7 +103,7 @@ serve<Settings, Member>(async ({ library, count = processCount, ...settings }) =
   const options = {
     deadlineMs: 60_000,
     actors: [Account],
-    runs: [Job, Keyed, Unqueued, Kept, Slow, Probe, Pay, Calls, Loop],
+    runs: [Job, Keyed, Unqueued, Plain, Kept, Slow, Pay, Calls, Loop],
   }
   const app = await open(synod, settings, options)
   const operations = jobOperations(
@@ -117,29 +118,26 @@ serve<Settings, Member>(async ({ library, count = processCount, ...settings }) =
     produce: producerOf(count, {
       ...operations,
       workflow: () => app.run(Calls, randomUUID(), { steps: 3 }),
-      saga: () => app.run(Pay, randomUUID(), { from: randomKey(10_000), to: randomKey(10_000) }),
-      key: () => app.start(Job, payload, { key: randomUUID() }),
-      delay: () => app.start(Job, payload, { delayMs: 50 }),
-      'queue-key': () => app.start(Keyed, { ...payload, to: randomKey(100) }),
-      'no-queue': () => app.start(Unqueued, payload),
-      transaction: () =>
+      saga: () => app.run(Pay, randomUUID(), { from: randomKey(accounts), to: randomKey(accounts) }),
+      key: args => app.start(Job, args, { key: randomUUID() }),
+      delay: args => app.start(Job, args, { delayMs }),
+      'queue-key': args => app.start(Keyed, { ...args, to: randomKey(queueKeys) }),
+      'no-queue': args => app.start(Unqueued, args),
+      'no-options': args => app.start(Plain, args),
+      transaction: args =>
         app.transaction(async tx => {
-          await add(tx, randomKey(10_000))
-          await tx.start(Job, payload)
+          await add(tx, randomKey(accounts))
+          await tx.start(Job, args)
         }),
-      soak: () => app.start(Kept, payload),
+      soak: args => app.start(Kept, args),
     }),
     handled,
+    takeLatenciesMs,
     async isDrained() {
       const lists = await Promise.all(
-        [Job, Keyed, Unqueued].map(({ type }) => app.sagas.list({ type, limit: 1 })),
+        [Job, Keyed, Unqueued, Plain].map(({ type }) => app.sagas.list({ type, limit: 1 })),
       )
       return lists.every(({ runs }) => runs.length === 0)
-    },
-    async startDelayMs() {
-      const enqueuedMs = nowMs()
-      const probe = await app.start(Probe)
-      return (await probe.result()) - enqueuedMs
     },
     async fillBacklog(jobs) {
       const list = Array.from({ length: bulkSize }, () => ({ args: payload }))

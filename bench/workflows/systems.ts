@@ -5,7 +5,7 @@ import { waitFor } from '../harness/wait.ts'
 import { missingPackages, packageVersion } from '../peers/packages.ts'
 import { findPostgres, missingPostgres, startPostgres } from '../peers/postgres.ts'
 import { missingRedis, startRedis } from '../peers/redis.ts'
-import { type JobProcess, type PeerSettings, poolSize, type Workload } from './job-load.ts'
+import { accounts, type JobProcess, type PeerSettings, poolSize, type Workload } from './job-load.ts'
 import type { Member, Settings } from './member.ts'
 
 export interface Layout {
@@ -15,6 +15,14 @@ export interface Layout {
   /** Whether Synod's load runs in clients instead of the members. */
   readonly hasClients?: true
 }
+
+export const layouts = {
+  single: { title: 'one process', count: 1 },
+  replicated: { title: 'three members', count: 3 },
+  connect: { title: 'three clients', count: 3, hasClients: true },
+} as const satisfies Record<string, Layout>
+
+export type LayoutName = keyof typeof layouts
 
 export interface System {
   readonly name: string
@@ -37,11 +45,12 @@ interface Baseline {
 }
 
 const jobWorkloads: readonly Workload[] = ['job', 'bulk', 'wait', 'large']
+const kindsOfJobs: readonly Workload[] = [...jobWorkloads, 'key', 'delay', 'no-queue', 'no-options']
 
 /** By the name of the script. */
 export const baselines = {
-  bullmq: { packages: ['bullmq', 'ioredis'], workloads: jobWorkloads },
-  'pg-boss': { packages: ['pg-boss'], workloads: jobWorkloads },
+  bullmq: { packages: ['bullmq', 'ioredis'], workloads: kindsOfJobs },
+  'pg-boss': { packages: ['pg-boss'], workloads: [...kindsOfJobs, 'queue-key', 'transaction'] },
   'graphile-worker': { packages: ['graphile-worker'], workloads: jobWorkloads },
   dbos: { packages: ['@dbos-inc/dbos-sdk'], workloads: ['workflow'] },
 } as const satisfies Record<string, Baseline>
@@ -50,6 +59,9 @@ export type BaselineName = keyof typeof baselines
 
 const script = './workflows/member.ts'
 const heapMb = 1_024
+/** The rows that the workload `transaction` updates. */
+const schema = `CREATE TABLE accounts (id text PRIMARY KEY, n integer NOT NULL);
+  INSERT INTO accounts SELECT id, 0 FROM generate_series(0, ${accounts - 1}) AS id`
 
 /** Explains what to install, if anything is missing. */
 export function missingBaseline(name: BaselineName, { count }: Layout): string | undefined {
@@ -58,14 +70,19 @@ export function missingBaseline(name: BaselineName, { count }: Layout): string |
   return packages ?? (findPostgres() ? undefined : missingPostgres)
 }
 
-export async function startBaseline(name: BaselineName, { count }: Layout, defer: Defer): Promise<System> {
+export async function startBaseline(
+  name: BaselineName,
+  { count }: Layout,
+  tuning: PeerSettings['tuning'],
+  defer: Defer,
+): Promise<System> {
   const database = await (name === 'bullmq'
     ? startRedis(count)
-    : startPostgres({ schema: '', users: count * (poolSize + 3), isAlone: count === 1 }))
+    : startPostgres({ schema, users: count * (poolSize + 3), isAlone: count === 1 }))
   defer(database.stop)
   const processes = new Processes<JobProcess>(`./workflows/${name}.ts`, [], count)
   defer(() => processes.stop())
-  await processes.start<PeerSettings>(() => ({ url: database.url, count }))
+  await processes.start<PeerSettings>(() => ({ url: database.url, count, tuning }))
   const version = packageVersion(baselines[name].packages[0])
   return {
     name: `${name} ${version}, ${database.name}`,
@@ -106,7 +123,7 @@ export function withMembers<Result>(
   return withMembersOf(script, options, use)
 }
 
-export const timeoutMs = 120_000
+const timeoutMs = 120_000
 export const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
 export const handledBy = async ({ processes }: System): Promise<number> =>
   sum(await processes.callAll('handled'))
@@ -115,4 +132,9 @@ export const handledBy = async ({ processes }: System): Promise<number> =>
 export async function waitForHandlers(system: System, total: number): Promise<void> {
   const isDone = async (): Promise<true | undefined> => (await handledBy(system)) >= total || undefined
   await waitFor(`the handlers of ${system.name}`, timeoutMs, isDone, 10)
+}
+
+export async function waitForDeletion({ name, processes }: System): Promise<void> {
+  const isDrained = async (): Promise<true | undefined> => (await processes.call(0, 'isDrained')) || undefined
+  await waitFor(`the deletion of the jobs of ${name}`, timeoutMs, isDrained, 200)
 }
