@@ -1,6 +1,6 @@
 /**
- * A finite model of one queue over two groups. It runs the real `planAdmission`, `grant`, `changeChunk`, queue actor, index and
- * journals.
+ * A finite model of one queue over two groups. It runs the real `planAdmission`, `grant`, `changeChunk`, queue actor, index, and
+ * full and short journals.
  */
 
 import type { IndexReader } from '@synod/actors'
@@ -23,9 +23,11 @@ import { recordableParts } from './outcome-reports.ts'
 import {
   chunkKey,
   correctRows,
+  type Form,
   finished,
   inChunk,
   JobRows,
+  type ModelJournal,
   type RowCode,
   type Rows,
   rowOf,
@@ -41,8 +43,8 @@ interface Job {
   readonly priority?: number
   /** No worker has its code. */
   readonly isOrphan?: boolean
-  /** Such jobs share one chunk in group 0, and arrive together with those between them. */
-  readonly isChunked?: boolean
+  /** Default: `full`. There is one chunk, in group 0. Its jobs arrive together with those between them. */
+  readonly form?: Form
 }
 
 export interface Scenario {
@@ -81,6 +83,10 @@ type Goal =
   | 'an admission promotes a job'
   | 'a chunk has two leases'
   | 'an outcome arrives after a promotion'
+  | 'a short journal runs'
+  | 'a short journal is expanded while it runs'
+  | 'a short journal is expanded by its admission'
+  | 'the last job begins'
 
 export interface Implementation extends RowCode {
   readonly plan: typeof planAdmission
@@ -180,7 +186,7 @@ const replaceWorker = (world: World): World =>
   Object.assign(world, { worker: newWorker(`${world.worker.id}+`) })
 const pollOf = ({ id, received }: Worker, free = 0): Poll => ({
   worker: id,
-  lanes: [{ name: 'jobs execute call send', version: 0, free }],
+  lanes: [{ name: 'jobs execute call run', version: 0, free }],
   grantee: { nowMs: 0, durationMs: 1, received: [[queue, received]] },
 })
 const fault = (name: string, apply: (world: World) => unknown): Move<World> => ({
@@ -191,7 +197,7 @@ const fault = (name: string, apply: (world: World) => unknown): Move<World> => (
     return apply(world)
   },
 })
-const failure: TaskOutcome = { type: 'failed', steps: ['send'], kind: 'error', message: '', backoffMs: 1 }
+const failure: TaskOutcome = { type: 'failed', steps: ['run'], kind: 'error', message: '', backoffMs: 1 }
 
 /**
  * Anything can happen between two reads of the slow dispatcher, and before its commit. The fast one plans and commits in
@@ -219,7 +225,7 @@ export class QueueModel implements Model<World> {
     this.#scenario = scenario
     this.#code = { ...correct, ...bug }
     this.#rows = new JobRows(this.#code)
-    this.#allJobs = scenario.jobs.map(job => ({ priority: 0, isOrphan: false, isChunked: false, ...job }))
+    this.#allJobs = scenario.jobs.map(job => ({ priority: 0, isOrphan: false, form: 'full', ...job }))
     const row = {
       limits,
       sequence: 0,
@@ -248,7 +254,7 @@ export class QueueModel implements Model<World> {
     const has = (world: World, status: QueuedStep['status']): boolean => this.#jobs(world, status).length > 0
     const planned = ({ slow }: World): readonly number[] =>
       (slow && this.#dispatches.get(slow.dispatch).admission?.steps.map(jobOf)) ?? []
-    const leased = (world: World): Journal[] =>
+    const leased = (world: World): ModelJournal[] =>
       Object.keys(world.worker.held).map(job => this.#rows.journal(world, Number(job)))
     const headOf = (world: World): Chunk | undefined => this.#rows.chunk(world).head
     const goals: Record<Goal, (world: World) => boolean> = {
@@ -270,10 +276,23 @@ export class QueueModel implements Model<World> {
         this.#dispatches.get(slow.dispatch).completed.length > 0 &&
         this.#dispatches.get(slow.dispatch).admission?.steps[0]?.position !== undefined,
       'an admission promotes a job': world =>
-        this.#jobs(world, 'admitted').some(job => this.#job(job).isChunked),
+        this.#jobs(world, 'admitted').some(job => this.#job(job).form === 'chunk'),
       'a chunk has two leases': world => headOf(world)?.leases.length === 2,
       'an outcome arrives after a promotion': world =>
         Object.keys(world.reports).some(job => world.journals[Number(job)] !== inChunk),
+      'a short journal runs': world => leased(world).some(({ shortRow }) => shortRow),
+      'a short journal is expanded while it runs': world =>
+        this.#jobs(world, 'running').some(
+          job =>
+            job in world.worker.held &&
+            this.#job(job).form === 'short' &&
+            !this.#rows.journal(world, job).shortRow,
+        ),
+      'a short journal is expanded by its admission': world =>
+        this.#jobs(world, 'admitted').some(
+          job => this.#job(job).form === 'short' && this.#rows.journal(world, job).attempt === 0,
+        ),
+      'the last job begins': world => this.#jobs(world, 'running').includes(scenario.jobs.length - 1),
       'two dispatchers compete': world => planned(world).length > 0,
       'a plan is stale': world => planned(world).some(job => !this.#jobs(world, 'waiting').includes(job)),
     }
@@ -438,6 +457,7 @@ export class QueueModel implements Model<World> {
       for (const fence of fences) yield move('fails', true, { ...failure, ...fence })
     if (this.#scenario.hasOnlyFailures) return
     if (journal.lease?.owner !== 'worker') yield move('is cancelled', true, { type: 'cancel', message: '' })
+    if (isAlive && journal.shortRow) yield move('outlasts its lease', true, { type: 'wake' })
     if (isAlive) yield takeover
     else if (journal.isDue) yield move('loses its slot', true, { type: 'release' })
   }
@@ -447,7 +467,8 @@ export class QueueModel implements Model<World> {
     const before = world.journals[job]
     // Only the order of the failures matters, so the wall clock advances with each fault.
     const wallMs = this.#scenario.faults - world.faults
-    const next = this.#rows.apply(world, job, events, wallMs)
+    const isShortWrite = events[0]?.type === 'succeeded' && this.#rows.completeShort(world, job, events[0])
+    const next = isShortWrite ? this.#rows.journal(world, job) : this.#rows.apply(world, job, events, wallMs)
     if (attempt !== undefined) {
       rule(
         'JB74 an outcome counts only from the holder of the lease',
@@ -477,6 +498,21 @@ export class QueueModel implements Model<World> {
       'QU5 the steps of a key are limited',
       keys.every(key => keys.filter(one => one === key).length <= perKey.concurrency),
     )
+    if (perKey.concurrency === 1)
+      for (const job of this.#jobs(world, 'running')) this.#checkEarlierStarts(world, job)
+  }
+
+  /** It uses only the order of the starts, and no ticket. */
+  #checkEarlierStarts(world: World, job: number): void {
+    const { key, priority } = this.#job(job)
+    for (const [earlier, other] of this.#allJobs.slice(0, job).entries()) {
+      if (other.key !== key || other.priority !== priority || other.isOrphan) continue
+      const journal = this.#rows.journal(world, earlier)
+      rule(
+        'QU26 the jobs of a key begin in the order of their starts',
+        isTerminal(journal) || journal.failure !== null,
+      )
+    }
   }
 
   /** Between admissions, only the ages of the log entries matter, and only the grants that can still be received. */
@@ -511,17 +547,18 @@ export class QueueModel implements Model<World> {
   }
 
   #definitionOf(job: number): StepSpec[] {
-    const { key, priority } = this.#job(job)
-    const isJob = this.#scenario.grantSize !== undefined || this.#job(job).isChunked
-    return [{ name: 'send', kind: 'call', queue: { name: queue, key, priority }, ...(isJob && { isJob }) }]
+    const { key, priority, form } = this.#job(job)
+    const isJob = this.#scenario.grantSize !== undefined || form !== 'full'
+    return [{ name: 'run', kind: 'call', queue: { name: queue, key, priority }, ...(isJob && { isJob }) }]
   }
 
   #arrive(world: World): void {
     const { jobs } = this.#scenario
-    const last = jobs[world.journals.length]?.isChunked ? jobs.findLastIndex(one => one.isChunked) : 0
+    const last =
+      jobs[world.journals.length]?.form === 'chunk' ? jobs.findLastIndex(one => one.form === 'chunk') : 0
     do {
       const job = world.journals.length
-      this.#rows.add(world, this.#definitionOf(job), this.#job(job).isChunked)
+      this.#rows.add(world, this.#definitionOf(job), this.#job(job).form)
     } while (world.journals.length <= last)
   }
 
@@ -750,8 +787,13 @@ function responseTo(read: Read, index: RunIndex): unknown {
   return flows.map(flow => index.head(queue, flow, depth, perKey, filter))
 }
 
-export function indexOver(journals: readonly (readonly [string, Journal])[], $chunk?: Chunk): RunIndex {
-  const rows = new Map<string, object>(journals.map(([row, $saga]) => [row, { state: { $saga } }]))
+export function indexOver(
+  journals: readonly (readonly [string, Journal & Pick<ModelJournal, 'shortRow'>])[],
+  $chunk?: Chunk,
+): RunIndex {
+  const rows = new Map<string, object>(
+    journals.map(([row, $saga]) => [row, $saga.shortRow ?? { state: { $saga } }]),
+  )
   if ($chunk !== undefined) rows.set(chunkRow(chunkKey), { state: { $chunk } })
   const entries = [...rows].flatMap(([row, value]) => runIndex.entries?.(namePrefix + row, { value }) ?? [])
   const positions = entries.flatMap(entry => entry.positions).sort()

@@ -1,6 +1,7 @@
 /** The scenarios of the queue model, and planted bugs that wrap the code that it checks. */
 import { planAdmission } from './admission.ts'
 import { correct, type Implementation, type Scenario } from './model-search.fixture.ts'
+import type { Form } from './rows-search.fixture.ts'
 import type { TicketSource } from './selection.ts'
 
 const [a0, a1, b1] = [
@@ -8,7 +9,11 @@ const [a0, a1, b1] = [
   { group: 1, key: 'a' },
   { group: 1, key: 'b' },
 ] as const
-const c0 = { ...a0, isChunked: true } as const
+const c0 = { ...a0, form: 'chunk' } as const
+const [s0, s1] = [
+  { ...a0, form: 'short' },
+  { ...a1, form: 'short' },
+] as const
 const perKey = { concurrency: 1 }
 
 export const smallScenarios = {
@@ -116,6 +121,30 @@ export const smallScenarios = {
     hasOnlyCrashes: true,
     goals: ['a chunk has two leases', 'an admission promotes a job'],
   },
+  short: {
+    limits: { concurrency: 1 },
+    jobs: [s0],
+    arrived: 1,
+    faults: 1,
+    grantSize: 2,
+    isAtomic: true,
+    goals: [
+      'a short journal runs',
+      'a short journal is expanded while it runs',
+      'a lease has expired',
+      'a leased job is cancelled',
+      'a job is declined',
+    ],
+  },
+  threeForms: {
+    limits: { perKey },
+    jobs: [a0, s1, c0],
+    arrived: 3,
+    faults: 0,
+    grantSize: 2,
+    isAtomic: true,
+    goals: ['a short journal runs', 'the last job begins'],
+  },
   orphan: {
     limits: { concurrency: 1 },
     jobs: [{ ...a0, isOrphan: true }, a0],
@@ -191,6 +220,21 @@ export const largeScenarios = {
     faults: 1,
     goals: ['the rate limit is reached', 'an admission promotes a job'],
   },
+  shortKey: {
+    limits: { perKey },
+    jobs: [s0, s1],
+    arrived: 2,
+    faults: 1,
+    grantSize: 2,
+    goals: ['a retry blocks its key', 'a plan is stale', 'a short journal is expanded while it runs'],
+  },
+  shortRate: {
+    limits: { rate: { count: 1, perMs: 1 } },
+    jobs: [s0, s1],
+    arrived: 2,
+    faults: 1,
+    goals: ['the rate limit is reached', 'a short journal is expanded by its admission'],
+  },
   expiredTwice: {
     limits: { concurrency: 1 },
     jobs: [c0],
@@ -228,6 +272,26 @@ export const largeScenarios = {
     goals: ['the concurrency limit is reached', 'the rate limit is reached', 'a retry blocks its key'],
   },
 } as const satisfies Record<string, Scenario>
+
+const forms: readonly Form[] = ['full', 'short', 'chunk']
+
+/** Three jobs of one key arrive in each of the 27 sequences of forms. The second one is in group 1, unless it is in the chunk. */
+export function mixScenarios(options: Pick<Scenario, 'faults' | 'isAtomic'>): [name: string, Scenario][] {
+  const mixes = forms.flatMap(first => forms.flatMap(second => forms.map(third => [first, second, third])))
+  return mixes.map(mix => [
+    mix.join(', '),
+    {
+      limits: { perKey },
+      jobs: mix.map((form, at) => ({ ...(at === 1 && form !== 'chunk' ? a1 : a0), form })),
+      arrived: 0,
+      grantSize: 2,
+      goals: mix.includes('short')
+        ? ['the last job begins', 'a short journal runs']
+        : ['the last job begins'],
+      ...options,
+    },
+  ])
+}
 
 function reading(change: (source: TicketSource) => Partial<TicketSource>): Partial<Implementation> {
   return {
@@ -305,7 +369,7 @@ export const queueBugs: Readonly<
   ],
   chunkHasOneTicket: [
     'interleaved',
-    'QU4 a key',
+    'QU26',
     reading(({ heads }) => ({
       heads: async (...args) =>
         (await heads(...args)).map(head => ({
@@ -320,6 +384,21 @@ export const queueBugs: Readonly<
     reading(({ heads }) => ({
       heads: async (...args) => (await heads(...args)).map(head => ({ ...head, held: 0 })),
     })),
+  ],
+  completionWithoutVersion: ['short', 'JB81', { hasVersion: () => true }],
+  completionKeepsSlot: ['short', 'JB81', { onCompleted: job => job }],
+  shortClaimHasOtherOwner: [
+    'short',
+    'JB81',
+    {
+      admitShort: (stored, { queuedAt, claim }, ...rest) =>
+        correct.admitShort(stored, { queuedAt, claim: claim && { ...claim, owner: 'other' } }, ...rest),
+    },
+  ],
+  shortTicketIsLate: [
+    'threeForms',
+    'QU26',
+    { onStart: (job, start, out) => correct.onStart(job, { ...start, place: () => 9 }, out) },
   ],
   workersIgnored: [
     'orphan',

@@ -1,6 +1,7 @@
 /** Starts jobs of all kinds without waiting for each other. The model is the list of the calls. */
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
+import type { Transaction } from '../../data/model/transaction.ts'
 import { job } from '../jobs/model/definition.ts'
 import { range, withCluster } from '../workflows/workflows.fixture.ts'
 import { queue } from './model/definition.ts'
@@ -11,6 +12,7 @@ interface Args {
   readonly text: string
 }
 
+/** A `generated` key leads to a chunk, or to a short journal if the job is alone. A `large` job has a full journal. */
 const kinds = ['generated', 'generated', 'generated', 'own', 'large', 'dedupe'] as const
 
 /** With `perKey`, the queue is open. The other one is paused, because it admits a job as soon as that is durable. */
@@ -40,7 +42,14 @@ test.each(range(12))('[QU4, QU26] the jobs of a key run in the order of their st
       const { args, ...options } = draw()
       return app.start(type, args, options)
     }
-    for (const _ of range(4)) {
+    // QU26 orders the starts within a transaction, but not with those that overlap it.
+    const startInTransaction = async (): Promise<void> => {
+      const calls = range(random.integer(1, 4)).map(() => ({ type: random.pick(types), ...draw() }))
+      const body = (tx: Transaction) =>
+        Promise.all(calls.map(({ type, args, ...options }) => tx.start(type, args, options)))
+      await app.transaction(body)
+    }
+    for (const _ of range(3)) {
       if (!isPerKey) await cluster.app.queues.pause(Sync)
       const starts: Promise<unknown>[] = []
       for (const _ of range(8)) {
@@ -48,6 +57,8 @@ test.each(range(12))('[QU4, QU26] the jobs of a key run in the order of their st
         if (random.chance(0.3)) await cluster.sleep(random.integer(0, 2))
       }
       await Promise.all(starts)
+      // Each of these is alone in its turn, and arrives while earlier jobs may still wait.
+      for (const _ of range(3)) await (random.chance(0.5) ? startInTransaction() : start())
       if (!isPerKey) await cluster.app.queues.resume(Sync)
       await cluster.until(() => ran.length === started.length)
       expect(idsOf(ran)).toEqual(idsOf(started))
