@@ -58,10 +58,25 @@ import { sortable } from '../../library/src/data/replica/timer-index.ts'
 import { clockJumpKeys } from '../../library/src/data/timers/model/clock-jumps.ts'
 import { path as libraryPath } from '../../library/src/hosts/join/join-options.ts'
 import { chunkKeyFor, jobKey, rowsOfRun } from '../../library/src/runs/jobs/model/chunks.ts'
+import { job } from '../../library/src/runs/jobs/model/definition.ts'
+import type { RunOptions, Saga } from '../../library/src/runs/journal/definition.ts'
 import { digestOf as sagaDigest } from '../../library/src/runs/journal/digest.ts'
 import { isJournalState, timerNames } from '../../library/src/runs/journal/journal-format.ts'
-import { ticketFor } from '../../library/src/runs/queues/model/definition.ts'
+import {
+  encodeShortJournal,
+  newShortJournal,
+  onClaim,
+  onCompleted,
+  onDue,
+  onStart,
+  type ShortEffects,
+  type ShortJournal,
+  withResult,
+} from '../../library/src/runs/journal/short-journal.ts'
+import { noEffects } from '../../library/src/runs/journal/transitions.ts'
+import { queue, ticketFor } from '../../library/src/runs/queues/model/definition.ts'
 import { queueRow, slotsRow } from '../../library/src/runs/queues/model/queue-actor.ts'
+import { checkedStart } from '../../library/src/runs/worker/start-request.ts'
 import { actorId, address, nodeId } from '../../runtime/src/address.ts'
 import { clusterVersions } from '../../runtime/src/cluster-version.ts'
 import { batchShapes, replaced, shapes } from '../../runtime/src/codec-shapes.ts'
@@ -89,6 +104,7 @@ export function addSamples(inventory: Inventory): void {
     ...digests(),
     ...encodings(),
     ...handshake(),
+    ...shortJournals(),
   }))
     inventory.add(subject, ...itemsOf(value))
   for (const [table, all] of Object.entries({ 'codec shape': shapes, 'codec shape of a batch': batchShapes }))
@@ -139,8 +155,8 @@ function constants(): Record<string, unknown> {
     'sample queue state row': slotsRow('mail'),
     'sample rows of a chunked job': rowsOfRun('mails', jobKey(chunkKeyFor('mail', 'id'), 7)),
     'sample queue key': ticketFor('', { name: 'mail', limits: {} }, 'acme').key,
-    'library saga state fields': ['$saga', '$sagaText', '$signals'].filter(field =>
-      isJournalState({ $sagaHead: {}, [field]: {} }),
+    'library saga state fields': ['$saga', '$sagaJob', '$sagaText', '$signals'].filter(field =>
+      isJournalState({ $sagaHead: {}, [field]: field === '$sagaJob' ? 'w' : {} }),
     ),
     'library saga timers': { wake, deadline, expire, wait },
     'machine shard tables': tables,
@@ -252,6 +268,32 @@ function encodings(): Record<string, Uint8Array> {
     }),
     'sample state file header': encodeHeader({ counts: new Map([['v/', 1]]), meta: 2 }),
   }
+}
+
+/** The fields of the text are positional. Any two of them differ in some sample, so that a swap changes it. */
+function shortJournals(): Record<string, unknown> {
+  const Mail = job({
+    type: 'mails',
+    queue: queue({ name: 'mail', concurrency: 1 }),
+    queueKey: () => 'acme',
+    retention: { completedMs: 60_000 },
+    onFailure() {},
+    run() {},
+  }) as unknown as Saga
+  const at = (ms: number): ShortEffects => ({ ...noEffects, wallMs: ms, nowMs: ms + 1, order: () => ms + 2 })
+  const started = (options: RunOptions): ShortJournal => {
+    const start = checkedStart(Mail, 'key', { to: 'ann' }, options, -7)
+    return onStart(newShortJournal(Mail, start) as ShortJournal, { ...start, id: 'id' }, at(1_000))
+  }
+  const delayed = started({ delayMs: 500, withinMs: 9_000 })
+  const waiting = onDue(delayed, at(2_000))
+  const running = onClaim(waiting, { owner: 'owner', leaseMs: 300 }, at(3_000))
+  const completed = onCompleted(withResult(running, 'sent') as ShortJournal, at(4_000))
+  return Object.fromEntries(
+    Object.entries({ delayed, dated: started({ at: 5_000 }), waiting, running, completed }).map(
+      ([stage, one]) => [`sample short journal of a ${stage} job`, encodeShortJournal(one)],
+    ),
+  )
 }
 
 /** Runs both ends of a handshake in memory, with all optional fields. */
