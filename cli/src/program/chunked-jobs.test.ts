@@ -32,18 +32,22 @@ beforeAll(async () => {
   member = await startOrders(1, { runs: [Mail, Text] })
   const { app } = member
   const args = { at: new Date(5) }
-  const first = await app.start(Mail, args)
-  await first.result()
+  // A job that starts alone has no chunk (JB70).
+  const startPair = () => app.startMany(Mail, [{ args }, { args }])
+  const [first, deleted] = await startPair()
+  await Promise.all([first?.result(), deleted?.result()])
+  await app.sagas.delete(Mail, deleted?.key ?? '')
   await app.queues.pause(Outgoing)
   const runs = await app.startMany(
     Mail,
-    [...Array(12).keys()].map(() => ({ args })),
+    [...Array(10).keys()].map(() => ({ args })),
   )
+  runs.push(...(await startPair()))
   for (const key of ['0', undefined, undefined, 'z']) runs.push(await app.start(Mail, args, { key }))
-  for (let count = 0; count < 20; count++) await app.start(Text, {})
+  for (let count = 0; count < 10; count++) await app.startMany(Text, [{}, {}])
   await runs[3]?.cancel()
   ;[completed = '', queued = '', cancelled = ''] = [first, runs[1], runs[3]].map(one => one?.key)
-  mails = [first, ...runs].map(({ key }) => key).sort()
+  mails = [completed, ...runs.map(({ key }) => key)].sort()
 })
 afterAll(() => member.stop())
 

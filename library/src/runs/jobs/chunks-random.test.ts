@@ -1,6 +1,7 @@
 /**
- * Runs one random workload twice: with generated keys, which use chunks, and with chosen keys, which have journals. Users must
- * observe the same. Odd seeds run one job at a time, and also compare the order and the attempts. Even seeds crash their workers.
+ * Runs one random workload three times: with generated keys, which use chunks, with chosen keys, which have short journals, and
+ * with chosen keys at cluster version 8, which has only full journals. Users must observe the same.
+ * Odd seeds run one job at a time, and also compare the order and the attempts. Even seeds crash their workers.
  */
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
@@ -10,6 +11,7 @@ import { queue } from '../queues/model/definition.ts'
 import type { FallibleWorker } from '../worker/fallible-worker.fixture.ts'
 import { hang, Ledger } from '../worker/sagas.fixture.ts'
 import { aborted, range, withCluster } from '../workflows/workflows.fixture.ts'
+import { beforeShortJournals, type Form, followForms } from './forms.fixture.ts'
 import type { RunHandle } from './handle.ts'
 import { placeOf } from './model/chunks.ts'
 import { type JobContext, job } from './model/definition.ts'
@@ -40,11 +42,16 @@ interface Args {
 const values = [null, 'é😀', new Date(5), 7n, { $date: 'no date' }, [{ at: new Date(9), big: -(2n ** 70n) }]]
 const timeFields = ['startedAt', 'endedAt', 'since', 'oldestAgeMs']
 
-async function play(seed: number, usesChunks: boolean): Promise<unknown[]> {
+/** A job that starts alone has no chunk, and an unusual one ends with a full journal. */
+const writtenForms = { chunk: ['chunk', 'full', 'short'], short: ['full', 'short'], full: ['full'] }
+
+async function play(seed: number, form: Form): Promise<unknown[]> {
+  const usesChunks = form === 'chunk'
+  const written = new Set<Form>()
   const random = new Simulation({ seed, nodes: ['n1'] }).random.fork('workload')
   const isOrdered = seed % 2 === 1
   const observed: unknown[] = []
-  const options = { replicas: seed % 4 === 0 ? 3 : undefined }
+  const options = { replicas: seed % 4 === 0 ? 3 : undefined, ...(form === 'full' && beforeShortJournals) }
   const program: Parameters<typeof withCluster>[0] = async cluster => {
     const keys = new Map<string, string>()
     const calls: string[] = []
@@ -91,6 +98,7 @@ async function play(seed: number, usesChunks: boolean): Promise<unknown[]> {
     }
     cluster.deploy(Job)
     cluster.restart({ worker: false })
+    for (const member of cluster.members) followForms(member, one => written.add(one))
     range(2).forEach(startWorker)
     const app: Application = seed % 3 === 0 ? cluster.connect({ worker: false }) : cluster.follower
 
@@ -147,7 +155,8 @@ async function play(seed: number, usesChunks: boolean): Promise<unknown[]> {
         if (way === 'rollback') return expect(transaction).rejects.toThrow('rolled back')
         started = await transaction
       }
-      expect(started.every(key => (placeOf(key) !== undefined) === usesChunks)).toBe(true)
+      if (way === 'bulk' && runs.length > 1)
+        expect(started.map(key => placeOf(key) !== undefined)).toEqual(runs.map(() => usesChunks))
       for (const [at, key] of started.entries()) keys.set(runs[at]?.args.id as string, key)
     }
 
@@ -191,7 +200,8 @@ async function play(seed: number, usesChunks: boolean): Promise<unknown[]> {
         const { runs } = await app.sagas.list({ limit: 1_000 })
         const isSettled = ({ phase, waitingFor }: (typeof runs)[number]): boolean =>
           waitingFor === undefined || (phase === 'retrying' && waitingFor.includes('no connection'))
-        return runs.every(isSettled)
+        // A cancelled job holds its slot until its worker has aborted it.
+        return runs.every(isSettled) && (await app.sagas.queues()).every(({ running }) => running === 0)
       })
 
     for (const round of range(rounds)) {
@@ -222,13 +232,15 @@ async function play(seed: number, usesChunks: boolean): Promise<unknown[]> {
     await observe('ledgers', Promise.all([...keys.keys()].map(id => app.get(Ledger, id).read())))
   }
   await withCluster(program, options, seed)
+  expect([...written].sort()).toEqual(writtenForms[form])
   return observed
 }
 
 test.each([1, 2, 3, 4])(
-  '[JB72, JB75, JB77] users observe the same with chunks as with journals (seed %i)',
+  '[JB72, JB75, JB77, JB81, JB82] users observe the same with chunks, short journals and full journals (seed %i)',
   async seed => {
-    const [withChunks, withJournals] = [await play(seed, true), await play(seed, false)]
-    expect(withChunks).toEqual(withJournals)
+    const expected = await play(seed, 'full')
+    expect(await play(seed, 'short')).toEqual(expected)
+    expect(await play(seed, 'chunk')).toEqual(expected)
   },
 )

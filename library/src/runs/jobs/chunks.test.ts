@@ -11,6 +11,7 @@ import { slotsRow } from '../queues/model/queue-actor.ts'
 import { OutcomeReports } from '../queues/outcome-reports.ts'
 import { Ledger } from '../worker/sagas.fixture.ts'
 import { aborted, type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
+import { followForms, startInChunk } from './forms.fixture.ts'
 import type { RunHandle } from './handle.ts'
 import { chunkArgsType, chunkType, placeOf } from './model/chunks.ts'
 import { type JobContext, job } from './model/definition.ts'
@@ -58,6 +59,26 @@ test('[JB70] the starts of a bulk, of a transaction and of one turn share chunks
     expect([rowsOf(cluster, chunkType).length, journalsOf(cluster)]).toEqual([5, [keys[1]]])
   }))
 
+test('[JB70] a job that would be alone in its chunk gets a short journal in the group of its queue', () =>
+  withCluster(
+    async cluster => {
+      const app = await paused(cluster, Echo)
+      const written: string[] = []
+      for (const member of cluster.members) followForms(member, form => written.push(form))
+      const keys = [
+        (await app.start(Echo, { n: 0 })).key,
+        ...(await app.startMany(Echo, numbered(1))).map(({ key }) => key),
+        await app.transaction(tx => tx.start(Echo, { n: 0 })),
+      ]
+      const groupOf = (row: string): string => app.wiring.groups.of(row).name
+      expect(keys.map(key => groupOf(`${key}/echoes`))).toEqual(keys.map(() => groupOf(slotsRow('mail'))))
+      await app.queues.resume(Mail)
+      expect(await resultsOf(keys.map(key => app.handle(Echo, key)))).toEqual([0, 0, 0])
+      expect(new Set(written)).toEqual(new Set(['short']))
+    },
+    { replicas: 3 },
+  ))
+
 test('[JB70] no job takes more than one operation of its transaction', () =>
   withCluster(async cluster => {
     const app = await paused(cluster, Echo)
@@ -79,11 +100,13 @@ test('[JB70] an option, large arguments or a definition that cannot be granted n
     ]
     const app = await paused(cluster, Echo, ...others)
     const options = [{ key: 'a' }, { delayMs: 1 }, { withinMs: 60_000 }, { dedupe: 'b' }, { debounce: 'c' }]
-    const runs = await Promise.all([
+    const startEach = () => [
       ...options.map(one => app.start(Echo, { n: 0 }, one)),
       app.start(Echo, { n: 0, text: 'x'.repeat(100_000) }),
       ...others.map(other => app.start(other, {})),
-    ])
+    ]
+    // A single job would get a journal anyway.
+    const runs = await Promise.all([...startEach(), ...startEach()])
     expect([chunksOf(runs), rowsOf(cluster, chunkType)]).toEqual([new Set([undefined]), []])
   }))
 
@@ -99,6 +122,7 @@ test('[JB70] an invalid start fails alone, and a rolled-back start stores nothin
     expect(starts.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected', 'fulfilled'])
     const rolledBack = app.transaction(async tx => {
       await tx.start(Echo, { n: 4 })
+      await tx.start(Echo, { n: 5 })
       throw new Error('declined')
     })
     await expect(rolledBack).rejects.toThrow('declined')
@@ -366,7 +390,7 @@ test.each(['throws', 'times out'])('[JB76] a job that %s is retried with the sam
         },
       })
       cluster.deploy(Job)
-      const run = await cluster.app.start(Job, {})
+      const run = await startInChunk(cluster.app, Job, Mail)
       expect([await run.result(), new Set(keys).size]).toEqual([2, 1])
       const [step] = (await run.status())?.steps ?? []
       const [{ startedAt = 0, endedAt = 0 } = {}] = step?.attempts ?? []
@@ -547,14 +571,15 @@ test('[IK8] generated keys do not count towards maxKeys, and the oldest complete
       const { app } = cluster
       const runs: RunHandle<number>[] = []
       for (const start of [
-        () => app.start(Kept, {}),
-        () => app.start(Echo, { n: 0 }, { key: 'chosen' }),
-        () => app.start(Plain, {}),
-        () => app.start(Echo, { n: 1, text: 'x'.repeat(3_000) }),
-        () => app.start(Echo, { n: 2 }),
+        () => app.startMany(Kept, [{}, {}]),
+        () => app.startMany(Echo, [{ args: { n: 0 }, key: 'chosen' }]),
+        () => app.startMany(Plain, [{}]),
+        () => app.startMany(Echo, [{ args: { n: 1, text: 'x'.repeat(3_000) } }, { args: { n: 1 } }]),
+        () => app.startMany(Echo, numbered(2)),
       ]) {
-        runs.push(await start())
-        await runs.at(-1)?.result()
+        const started = await start()
+        await resultsOf(started)
+        runs.push(started[0] as RunHandle<number>)
       }
       const exist = () => Promise.all(runs.map(async run => (await run.status()) !== undefined))
       await cluster.sleep(55_000)

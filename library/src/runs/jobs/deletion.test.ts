@@ -15,6 +15,7 @@ import {
   range,
   withCluster,
 } from '../workflows/workflows.fixture.ts'
+import { startInChunk } from './forms.fixture.ts'
 import { job } from './model/definition.ts'
 
 const Mail = queue({ name: 'mail', concurrency: 2 })
@@ -109,7 +110,7 @@ test('[JB31] a job is not deleted while it runs, in its chunk or with a journal'
     })
     cluster.deploy(Job)
     const { app } = cluster
-    const run = await app.start(Job, {})
+    const run = await startInChunk(app, Job, Mail)
     await started.promise
     expect(await app.queues.purge(Mail)).toEqual({ deleted: 0, skipped: 0 })
     await expect(app.sagas.delete(Job, run.key)).rejects.toThrow('an attempt may be running')

@@ -27,8 +27,8 @@ test('[JB72] a client gets the result of a job whose chunk is missing from the f
         }
         yield* watch(...input)
       } as never)
-      const handle = await client.start(Mails, {})
-      expect(await Promise.race([handle.result(), cluster.sleep(30_000)])).toBe('sent')
+      const [handle] = await client.startMany(Mails, [{}, {}])
+      expect(await Promise.race([handle?.result(), cluster.sleep(30_000)])).toBe('sent')
       expect(staleSnapshots).toBe(1)
     },
     { leaseMs: 10_000 },

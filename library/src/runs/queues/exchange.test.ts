@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { job, queue, saga, workflow } from '../../index.ts'
+import { beforeShortJournals, startInChunk } from '../jobs/forms.fixture.ts'
 import type { ChunkOutcome } from '../jobs/model/chunk-transitions.ts'
 import { chunkIn, chunkRow, placeOf } from '../jobs/model/chunks.ts'
 import { GrantedJobs } from '../worker/granted-jobs.ts'
@@ -16,11 +17,13 @@ const digests = (run: Run) => job({ type: 'digests', queue: Mail, run })
 const stored = ({ app }: Cluster, row: string) => app.wiring.groups.of(row).changeStream.stored(row)?.row
 const headOf = (cluster: Cluster, key: string) =>
   chunkIn(stored(cluster, chunkRow(placeOf(key)?.chunkKey ?? '')))
-/** A job with its own key has a journal from its start. */
-const forms = [
-  ['a journal', { key: 'a' }],
-  ['a chunk', {}],
-] as const
+type Start = (cluster: Cluster, Job: ReturnType<typeof mails>) => ReturnType<typeof startInChunk>
+const startWithKey: Start = ({ app }, Job) => app.start(Job, {}, { key: 'a' })
+const forms: [form: string, start: Start, options: object][] = [
+  ['a short journal', startWithKey, {}],
+  ['a full journal', startWithKey, beforeShortJournals],
+  ['a chunk', ({ app }, Job) => startInChunk(app, Job, Mail), {}],
+]
 const statusOf = async ({ app }: Cluster) => (await app.queues.list())[0]
 
 afterEach(() => void vi.restoreAllMocks())
@@ -137,30 +140,32 @@ test.each(['job', 'workflow'])('[QU14] a rollback frees the slots of a %s whose 
   }),
 )
 
-test.each(forms)('[QU16] a job in %s runs once although responses are lost and repeated', (_, options) =>
-  withCluster(async cluster => {
-    const { receive } = GrantedJobs.prototype
-    let count = 0
-    vi.spyOn(GrantedJobs.prototype, 'receive').mockImplementation(async function (
-      this: GrantedJobs,
-      response,
-    ) {
-      if (!response.grants?.length || count++ === 0) return
-      await receive.call(this, response)
-      void cluster.sleep(200).then(() => receive.call(this, response))
-    })
-    const run = vi.fn<Run>((_, { attempt }) => attempt)
-    const Job = mails(run)
-    cluster.deploy(Job)
-    expect(await (await cluster.app.start(Job, {}, options)).result()).toBe(1)
-    await cluster.sleep(500)
-    expect([count, run.mock.calls.length]).toEqual([2, 1])
-  }),
+test.each(forms)(
+  '[QU16] a job in %s runs once although responses are lost and repeated',
+  (_, start, options) =>
+    withCluster(async cluster => {
+      const { receive } = GrantedJobs.prototype
+      let count = 0
+      vi.spyOn(GrantedJobs.prototype, 'receive').mockImplementation(async function (
+        this: GrantedJobs,
+        response,
+      ) {
+        if (!response.grants?.length || count++ === 0) return
+        await receive.call(this, response)
+        void cluster.sleep(200).then(() => receive.call(this, response))
+      })
+      const run = vi.fn<Run>((_, { attempt }) => attempt)
+      const Job = mails(run)
+      cluster.deploy(Job)
+      expect(await (await start(cluster, Job)).result()).toBe(1)
+      await cluster.sleep(500)
+      expect([count, run.mock.calls.length]).toEqual([2, 1])
+    }, options),
 )
 
 test.each(forms)(
   '[QU16] a worker that leaves declines its grant of a job in %s, even if that is slow',
-  (_, options) =>
+  (_, start, options) =>
     withCluster(
       async cluster => {
         const Job = mails((_, { attempt }) => attempt)
@@ -168,7 +173,7 @@ test.each(forms)(
         const client = cluster.connect({ worker: true })
         await cluster.run('warm-up')
         const receive = vi.spyOn(GrantedJobs.prototype, 'receive').mockImplementation(() => cluster.sleep(50))
-        const handle = await cluster.app.start(Job, {}, options)
+        const handle = await start(cluster, Job)
         await cluster.until(async () => (await statusOf(cluster))?.running === 1)
         const { journals } = client.wiring
         const command = journals.command.bind(journals)
@@ -181,7 +186,7 @@ test.each(forms)(
         cluster.connect({ worker: true })
         expect(await handle.result()).toBe(1)
       },
-      { worker: false, leaseMs: 10_000 },
+      { worker: false, leaseMs: 10_000, ...options },
     ),
 )
 
@@ -201,7 +206,7 @@ test('[QU16] a worker that leaves with an open poll costs no job an attempt', ()
 
 test.each(forms)(
   '[QU15, JB73] the crash of a granted job in %s is recorded, and uses no attempt',
-  (_, options) =>
+  (_, start, options) =>
     withCluster(async cluster => {
       const run = vi
         .fn<Run>((_, { attempt }) => attempt)
@@ -212,32 +217,34 @@ test.each(forms)(
         })
       const Job = mails(run)
       cluster.deploy(Job)
-      const { key } = await cluster.app.start(Job, {}, options)
+      const { key } = await start(cluster, Job)
       const { steps } = await cluster.settles('completed', key)
       expect(run.mock.calls.map(([, { attempt }]) => attempt)).toEqual([1, 2])
       expect(steps[0]?.failedAttempts).toBe(0)
-    }),
+    }, options),
 )
 
-test.each(forms)('[QU15] status, drain and cancel treat a granted job in %s as running', (form, options) =>
-  withCluster(
-    async cluster => {
-      const run = vi.fn<Run>((_, context) => aborted(context))
-      const Job = mails(run)
-      cluster.deploy(Job)
-      const { key } = await cluster.app.start(Job, {}, options)
-      await cluster.until(() => run.mock.calls.length > 0)
-      expect(await cluster.status(key)).toMatchObject({ state: 'running' })
-      expect(await statusOf(cluster)).toMatchObject({ depth: 0, running: 1, oldestAgeMs: 0 })
-      expect(await cluster.app.queues.drain(Mail)).toEqual({ cancelled: 0 })
-      expect(headOf(cluster, key)?.leases.length).toBe(form === 'a chunk' ? 1 : undefined)
-      expect(await cluster.app.sagas.cancel(Job, key)).toMatchObject({ steps: [{ state: 'inDoubt' }] })
-      await cluster.settles('compensated', key)
-      expect(run.mock.calls[0]?.[1].signal.reason.message).toContain('cancelled')
-      expect(await statusOf(cluster)).toMatchObject({ running: 0 })
-    },
-    { leaseMs: 10_000 },
-  ),
+test.each(forms)(
+  '[QU15] status, drain and cancel treat a granted job in %s as running',
+  (form, start, options) =>
+    withCluster(
+      async cluster => {
+        const run = vi.fn<Run>((_, context) => aborted(context))
+        const Job = mails(run)
+        cluster.deploy(Job)
+        const { key } = await start(cluster, Job)
+        await cluster.until(() => run.mock.calls.length > 0)
+        expect(await cluster.status(key)).toMatchObject({ state: 'running' })
+        expect(await statusOf(cluster)).toMatchObject({ depth: 0, running: 1, oldestAgeMs: 0 })
+        expect(await cluster.app.queues.drain(Mail)).toEqual({ cancelled: 0 })
+        expect(headOf(cluster, key)?.leases.length).toBe(form === 'a chunk' ? 1 : undefined)
+        expect(await cluster.app.sagas.cancel(Job, key)).toMatchObject({ steps: [{ state: 'inDoubt' }] })
+        await cluster.settles('compensated', key)
+        expect(run.mock.calls[0]?.[1].signal.reason.message).toContain('cancelled')
+        expect(await statusOf(cluster)).toMatchObject({ running: 0 })
+      },
+      { leaseMs: 10_000, ...options },
+    ),
 )
 
 test('[QU1, JB74] the admission that completes jobs gives their slots to the next ones', () =>
@@ -261,7 +268,7 @@ test('[JB74] the leader records an outcome once, and only from the holder of the
     async cluster => {
       const Job = mails(hang)
       cluster.deploy(Job)
-      const { key } = await cluster.app.start(Job, {})
+      const { key } = await startInChunk(cluster.app, Job, Mail)
       await cluster.until(() => headOf(cluster, key)?.leases.length)
       const [chunkKey, owner] = [placeOf(key)?.chunkKey ?? '', headOf(cluster, key)?.leases[0]?.owner ?? '']
       const own: ChunkOutcome = { chunkKey, owner, positions: [0], results: {} }
@@ -292,9 +299,10 @@ test('[QU7] the arguments of chunks count towards the size of an admission', () 
       const run = vi.fn()
       const Job = mails(run, { queue: queue({ name: 'mail', concurrency: 10 }), concurrency: 10 })
       cluster.deploy(Job)
-      for (const _ of range(4)) await cluster.app.start(Job, { text: 'x'.repeat(6_000) })
+      const args = { text: 'x'.repeat(3_000) }
+      for (const _ of range(4)) await cluster.app.startMany(Job, [{ args }, { args }])
       cluster.connect({ worker: true })
-      await cluster.until(() => run.mock.calls.length === 4)
+      await cluster.until(() => run.mock.calls.length === 8)
       const grants = receive.mock.calls.flatMap(([response]) => response.grants ?? [])
       expect(grants[0]?.grant.rows).toHaveLength(2)
     },
