@@ -1,11 +1,12 @@
 /** A rolling deployment from the previous release with full queues. The worker `w1` is upgraded last. */
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { expect } from 'vitest'
 import { asOwner } from '../as-owner.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
 import type { Topology } from '../processes/hosts.fixture.ts'
-import { connectCaller, startHost, startJobCluster } from '../processes/jobs/cluster.fixture.ts'
+import { startHost, startJobCluster } from '../processes/jobs/cluster.fixture.ts'
 import { interrupt } from '../processes/jobs/faults.fixture.ts'
 import { JobLoad } from '../processes/jobs/load.fixture.ts'
 import { type JobType, jobTypes, kinds, sagaTypes } from '../processes/jobs/model.fixture.ts'
@@ -23,8 +24,12 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
         .poll(async () => (await asOwner(`${url}/admin/level`)).json())
         .toMatchObject({ level: clusterVersion })
   }
-  const load = new JobLoad(await connectCaller(cluster))
-  // No client of the current code runs before the first deployment.
+  const hasShortJournal = (): boolean =>
+    globSync(join(cluster.folder, '**/{node.db*,state/*.db*}')).some(file =>
+      readFileSync(file).includes('$sagaJob'),
+    )
+  const load = await JobLoad.connect(cluster)
+  // No worker for the other types runs before the first deployment.
   const isEarly = (type: JobType): boolean => kinds[type].runsOn !== 'client'
   load.add([...sagaTypes, ...jobTypes.filter(isEarly)])
   await load.progress(`on ${version}`)
@@ -41,6 +46,8 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
     }
   }
   await deploy([], ['n1', 'w2', ...cluster.members.slice(1)])
+  await load.coverStartKinds('before the finalization')
+  expect(hasShortJournal(), 'a rollback finds no short journal').toBe(false)
   // Releases can index waiting steps differently, so each must rebuild the index of the other.
   if (topology.replicas === undefined) for (const args of [released, []]) await deploy(args, cluster.members)
   await cluster.startWorker('w3')
@@ -53,6 +60,7 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
   // These calls occupy slots from before the finalization, so new jobs must not get those slots.
   const first = await cluster.service.hold('faxes', ({ tenant }) => tenant === 'large')
   const second = await cluster.service.hold('cheques', ({ tenant }) => tenant === 'small')
+  expect(hasShortJournal(), 'a short journal precedes the finalization').toBe(false)
   await expect
     .poll(() => cli('upgrade', '--confirm', '--url', cluster.urls[0] as string))
     .toMatchObject({ code: 0 })
@@ -62,6 +70,13 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
   first.release()
   second.release()
 
-  await interrupt(cluster, load, ['kill', 'charges', 'chosen'], await cluster.leader())
+  await interrupt(cluster, load, ['kill', 'charges', 'own key'], await cluster.leader())
+  await load.coverStartKinds('after the finalization')
+  await expect.poll(hasShortJournal).toBe(true)
+
+  // [LV19] A released client cannot read a short journal.
+  cluster.args = released
+  await expect(cluster.startWorker('w4')).rejects.toThrow('upgrade its synod package')
+  await cluster.kill('w4')
   await load.stopAndCheck(cluster)
 }

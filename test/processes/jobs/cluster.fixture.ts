@@ -39,14 +39,27 @@ export function startHost(cluster: JobCluster, name: string): Promise<void> {
   return cluster.members.includes(name) ? cluster.startMember(name) : cluster.startWorker(name)
 }
 
-export async function connectCaller({ urls, token }: JobCluster): Promise<library.Connected> {
-  const sagas = Object.values(definitions)
+export function connectCaller(cluster: JobCluster): Promise<library.Connected> {
+  return connect(cluster, Object.values(definitions), false)
+}
+
+/** A client that also runs these jobs, so that their starts can claim them (JB84). */
+export function connectWorkingCaller(cluster: JobCluster, runs: Definition[]): Promise<library.Connected> {
+  return connect(cluster, runs, true)
+}
+
+async function connect(
+  { urls, token }: JobCluster,
+  runs: Definition[],
+  worker: boolean,
+): Promise<library.Connected> {
   const app = await library.connect({
     urls,
     token,
     actors: [Starts],
-    runs: sagas,
-    worker: false,
+    runs,
+    worker,
+    shared: false,
     deadlineMs: pollTimeoutMs,
   })
   onTestFinished(() => app.close())

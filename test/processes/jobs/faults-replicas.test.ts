@@ -3,9 +3,9 @@ import { expectJobsSurviveFaults } from './faults.fixture.ts'
 
 test('[JB2, JB73, QU1, QU3, QU5] jobs in several groups end within their limits and attempts, under kills, pauses and partitions', () =>
   expectJobsSurviveFaults({ members: 5, replicas: 3 }, [
-    ['partition', 'mails', 'generated'],
-    ['pause', 'payouts', 'chosen'],
-    ['pause', 'reports', 'chosen'],
-    ['kill', 'charges', 'chosen'],
-    ['kill', 'reports', 'generated'],
+    ['partition', 'mails', 'crowd in transaction'],
+    ['pause', 'payouts', 'own key'],
+    ['pause', 'reports', 'lone in transaction'],
+    ['kill', 'charges', 'own key'],
+    ['kill', 'reports', 'crowd in transaction'],
   ]))

@@ -1,9 +1,9 @@
 /** Kills, pauses and partitions of processes that are in the middle of a job. */
 import { expect } from 'vitest'
 import type { Topology } from '../hosts.fixture.ts'
-import { connectCaller, type JobCluster, startHost, startJobCluster } from './cluster.fixture.ts'
-import { JobLoad, type KeyKind } from './load.fixture.ts'
-import { type JobType, jobTypes, kinds } from './model.fixture.ts'
+import { type JobCluster, startHost, startJobCluster } from './cluster.fixture.ts'
+import { callerHost, JobLoad } from './load.fixture.ts'
+import { type JobType, jobTypes, kinds, type StartKind } from './model.fixture.ts'
 
 type Action = (cluster: JobCluster, name: string) => unknown
 
@@ -19,18 +19,23 @@ const faults: Readonly<Record<'kill' | 'pause' | 'partition', { inject: Action; 
   },
 }
 
-type Step = readonly [fault: keyof typeof faults, type: JobType, keyKind: KeyKind]
+/** Only a start that can be retried is certain to be acknowledged. */
+type Step = readonly [
+  fault: keyof typeof faults,
+  type: JobType,
+  startKind: Exclude<StartKind, 'lone' | 'crowd'>,
+]
 
 /** Applies a fault to the next process that runs such a job, and to `others`, until that job has ended. */
 export async function interrupt(
   cluster: JobCluster,
   load: JobLoad,
-  [fault, type, keyKind]: Step,
+  [fault, type, startKind]: Step,
   ...others: readonly string[]
 ): Promise<void> {
   const { id, host, release } = await cluster.service.hold(
     type,
-    ({ execution }) => (execution === undefined) === (keyKind === 'chosen'),
+    call => call.startKind === startKind && call.host !== callerHost,
   )
   const victims = [host, ...others]
   await Promise.all(victims.map(name => faults[fault].inject(cluster, name)))
@@ -47,13 +52,13 @@ export async function interrupt(
 /** A fault of a client also hits a leader. */
 export async function expectJobsSurviveFaults(topology: Topology, steps: readonly Step[]): Promise<void> {
   const cluster = await startJobCluster(topology)
-  const load = new JobLoad(await connectCaller(cluster))
+  const load = await JobLoad.connect(cluster)
   load.add(jobTypes)
   await load.progress('without faults')
   for (const step of steps) {
     const others = kinds[step[1]].runsOn === 'client' ? [await cluster.leader()] : []
     await interrupt(cluster, load, step, ...others)
   }
-  await load.progress('after the faults')
+  await Promise.all([load.progress('after the faults'), load.coverStartKinds('after the faults')])
   await load.stopAndCheck(cluster)
 }

@@ -10,7 +10,9 @@ export const limits = {
 export type Role = 'member' | 'client' | 'released client'
 
 interface Kind {
-  readonly queue: keyof typeof limits
+  readonly queue?: keyof typeof limits
+  /** Per process. */
+  readonly concurrency?: number
   readonly maxAttempts?: number
   /** Only these processes define it, so that each role is certain to get work. */
   readonly runsOn?: Role
@@ -23,6 +25,7 @@ const table = {
   reports: { queue: 'outgoing', runsOn: 'member' },
   payouts: { queue: 'outgoing', runsOn: 'member', maxAttempts: 1 },
   pings: { queue: 'metered' },
+  digests: { concurrency: 1 },
   letters: { queue: 'outgoing', isSaga: true },
   cheques: { queue: 'outgoing', isSaga: true, maxAttempts: 1 },
   faxes: { queue: 'outgoing', isSaga: true, runsOn: 'released client' },
@@ -38,11 +41,21 @@ export const sagaTypes: readonly JobType[] = (Object.keys(kinds) as JobType[]).f
   type => kinds[type].isSaga,
 )
 
+/** In a queue, a `crowd` of jobs with generated keys shares a chunk, and a `lone` job has a journal (JB70). */
+export type StartKind =
+  | 'own key'
+  | 'delay'
+  | 'lone'
+  | 'crowd'
+  | 'lone in transaction'
+  | 'crowd in transaction'
+
 export interface JobArgs {
   readonly id: string
   readonly tenant: string
   readonly failsOnce?: boolean
-  /** Of a job with a generated key: the execution of the transaction body that has started it. */
+  readonly startKind?: StartKind
+  /** The execution of the transaction body that has started it. */
   readonly execution?: number
 }
 
@@ -50,10 +63,13 @@ export interface JobArgs {
 export type Definition = Synod.Job<JobArgs, number | { readonly send: number }>
 
 export function define({ job, queue, saga }: typeof Synod, type: JobType, service: Request): Definition {
-  const { queue: name, maxAttempts, isSaga } = kinds[type]
+  const { queue: name, concurrency, maxAttempts, isSaga } = kinds[type]
   const options = {
-    queue: queue({ name, ...limits[name] }),
-    queueKey: ({ tenant }: JobArgs): string => tenant,
+    ...(name && {
+      queue: queue({ name, ...limits[name] }),
+      queueKey: ({ tenant }: JobArgs): string => tenant,
+    }),
+    ...(concurrency && { concurrency }),
     // A call that the test holds must not time out.
     timeoutMs: 600_000,
     ...(maxAttempts && { maxAttempts }),

@@ -5,12 +5,13 @@ import { actor, type JoinOptions, job, join, queue } from '@synod/library'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const leaseMs = 1_000
+const isChunked = process.argv[2] === 'a chunk'
 const started = Promise.withResolvers<(value: number) => void>()
 const released = Promise.withResolvers<void>()
 const Count = actor({ type: 'counts', state: () => ({ n: 0 }), on: { add: count => ++count.n } })
 const Wait = job({
   type: 'waits',
-  ...(process.argv[2] === 'a chunk' && { queue: queue({ name: 'waits', concurrency: 1 }) }),
+  ...(isChunked && { queue: queue({ name: 'waits', concurrency: 1 }) }),
   timeoutMs: 600_000,
   run(_args, { progress }) {
     started.resolve(progress)
@@ -52,7 +53,8 @@ const handlers: Handlers = {
     })
     server.listen(port, '127.0.0.1')
     handlers.pause = async (times: number) => {
-      const run = await app.start(Wait)
+      // [JB70] A chunk needs two jobs.
+      const runs = await Promise.all(Array.from({ length: isChunked ? 2 : 1 }, () => app.start(Wait)))
       const progress = await started.promise
       let pauses = 0
       for (let call = 0; call < times; call++) {
@@ -64,7 +66,7 @@ const handlers: Handlers = {
         await app.get(Count, 'a').add()
       }
       released.resolve()
-      await run.result()
+      await Promise.all(runs.map(run => run.result()))
       return { pauses, hooks }
     }
     await app.ready

@@ -14,19 +14,24 @@ test.each([{ members: 3 }, { members: 3, replicas: 3 }])(
     let app = await connectCaller(cluster)
     const start = (type: JobType, id: string, options: object = { key: id }) =>
       app.start(definitions[type], { id, tenant: id }, options)
+    // [JB70] A chunk needs two jobs. The second one has the same queue key, so it begins later.
+    const startChunk = (id: string) =>
+      app.startMany(
+        mails,
+        [id, `after-${id}`].map(one => ({ args: { id: one, tenant: id } })),
+      )
+    const resultsOf = (runs: readonly { readonly key: string }[]) =>
+      Promise.all(runs.map(({ key }) => app.handle(mails, key).result()))
     const receipt = await (await start('mails', 'completed')).result()
-    const chunkedCompleted = await start('mails', 'chunked-completed', {})
-    const chunkedReceipt = await chunkedCompleted.result()
+    const chunkedCompleted = await startChunk('chunked-completed')
+    const chunkedReceipts = await resultsOf(chunkedCompleted)
     await Promise.all([service.hold('mails'), start('mails', 'running')])
     await Promise.all([service.hold('charges'), start('charges', 'in-doubt')])
-    const [, chunkedRunning] = await Promise.all([
-      service.hold('mails'),
-      start('mails', 'chunked-running', {}),
-    ])
+    const [, chunkedRunning] = await Promise.all([service.hold('mails'), startChunk('chunked-running')])
     await app.queues.pause('outgoing')
     await app.queues.setLimits('outgoing', { concurrency: 1 })
     await start('charges', 'waiting')
-    const chunkedWaiting = await start('mails', 'chunked-waiting', {})
+    const chunkedWaiting = await startChunk('chunked-waiting')
     const delayed = await start('mails', 'delayed', { debounce: 'digest', delayMs: 86_400_000 })
     const args = { id: 'scheduled', tenant: 'acme' }
     await app.schedules.set(pings, { name: 'acme/ping', cron: '* * * * * *', overlap: 'wait', args })
@@ -55,8 +60,8 @@ test.each([{ members: 3 }, { members: 3, replicas: 3 }])(
       [debounced, app.handle(mails, 'running'), app.handle(charges, 'waiting')].map(run => run.result()),
     )
     expect(await (await start('mails', 'completed')).result()).toBe(receipt)
-    await Promise.all([chunkedRunning, chunkedWaiting].map(({ key }) => app.handle(mails, key).result()))
-    expect(await app.handle(mails, chunkedCompleted.key).result()).toBe(chunkedReceipt)
+    await resultsOf([...chunkedRunning, ...chunkedWaiting])
+    expect(await resultsOf(chunkedCompleted)).toEqual(chunkedReceipts)
     expect(['completed', 'running', 'waiting'].map(id => service.attemptsOf(`chunked-${id}`))).toEqual([
       1, 2, 1,
     ])
