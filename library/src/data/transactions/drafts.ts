@@ -76,7 +76,7 @@ export interface RunTarget {
   readonly key: string
   /** Registers work that starts if `tx` commits. */
   afterCommit(work: AfterCommit): void
-  /** Registers work that starts when this attempt of `tx` has ended in any way. Throws if its body has returned. */
+  /** Registers work that starts when this attempt of `tx` has ended in any way. */
   afterAttempt(work: () => void): void
   /** Registers writes that are buffered until the body has returned. Throws if it has. */
   beforeEnd(buffer: WriteBuffer): void
@@ -130,7 +130,7 @@ export class Drafts implements Transaction {
   /** The drafts that are open, which `#queries` needs when it is created. */
   readonly #opened: Draft[] = []
   #queries: TransactionQueries | undefined
-  #buffer: WriteBuffer | undefined
+  #buffers: Set<WriteBuffer> | undefined
   #hasEnded = false
   #usesTake = false
   /** [VD5] Whether the commit checks a `take` only because the transaction writes. `end` sets it. */
@@ -370,13 +370,10 @@ export class Drafts implements Transaction {
   target(runType: Saga, key: string): RunTarget {
     const beforeEnd = (buffer: WriteBuffer): void => {
       this.#requireOpen()
-      this.#buffer = buffer
+      this.#buffers = (this.#buffers ?? new Set()).add(buffer)
     }
     const afterCommit = (work: AfterCommit): void => void this.afterCommit.push(work)
-    const afterAttempt = (work: () => void): void => {
-      this.#requireOpen()
-      this.afterAttempt.push(work)
-    }
+    const afterAttempt = (work: () => void): void => void this.afterAttempt.push(work)
     return { tx: this, runType, key, beforeEnd, afterCommit, afterAttempt }
   }
 
@@ -427,7 +424,9 @@ export class Drafts implements Transaction {
 
   /** [UQ1] Unique indexes are checked only now, so that two actors can swap their values. */
   async end(): Promise<readonly Draft[]> {
-    const flushed = this.#buffer?.flush()
+    // A body can return after its deadline, when nothing would undo what a buffer reserves.
+    this.#requireOpen()
+    const flushed = this.#buffers && Promise.all(Array.from(this.#buffers, buffer => buffer.flush()))
     this.close()
     if (flushed !== undefined) await flushed
     const drafts = await Promise.all(this.#drafts.values())

@@ -332,7 +332,7 @@ describe.each(['member', 'client'])('on a %s', host => {
   test.each([
     ['throws', () => Promise.reject(new Impossible('declined'))],
     ['times out', hang],
-  ])('[JB84] a transaction that %s returns its slot, and its job never runs', (_, end) =>
+  ])('[JB84] a transaction that %s holds no slot, and its job never runs', (_, end) =>
     withJobs(
       async cluster => {
         const run = vi.fn(echo)
@@ -344,7 +344,7 @@ describe.each(['member', 'client'])('on a %s', host => {
           await end()
         })
         await expect(transaction).rejects.toThrow()
-        expect([freeMeanwhile, freeSlots()]).toEqual([0, 1])
+        expect([freeMeanwhile, freeSlots()]).toEqual([1, 1])
         expect([await app.run(Job, 'b', { n: 2 }), run.mock.calls.length, await writesOf('a')]).toEqual([
           2,
           1,
@@ -390,6 +390,13 @@ describe.each(['member', 'client'])('on a %s', host => {
       })
       expect(await app.handle(Job, key).result()).toBe(2)
       expect([run.mock.calls.length, freeSlots(), await writesOf(key)]).toEqual([1, 1, ['short', 'short']])
+    }))
+
+  test('[JB84] a job with one attempt is not claimed by its start, whose outcome may be unknown', () =>
+    withJobs(async cluster => {
+      const { app, Job, writesOf } = deploy(cluster, echo, { maxAttempts: 1 })
+      const { key, result } = await app.start(Job, { n: 1 })
+      expect([await result(), await writesOf(key)]).toEqual([1, ['short', 'short', 'short']])
     }))
 
   test('[JB80] a job with large arguments starts with a full journal, also among short ones', () =>

@@ -42,7 +42,16 @@ import { readinessOf } from './lanes.ts'
 import { keepPlaceIfOverdue, limitWait } from './max-wait.ts'
 import { requireSignalSpace } from './results.ts'
 import { expiresWhole, periodOfKey, periodOfRun } from './retention.ts'
-import { encodeShortJournal, expand, onStart, type ShortEffects, type ShortJournal } from './short-journal.ts'
+import {
+  encodeShortJournal,
+  expand,
+  onClaim,
+  onStart,
+  type ShortEffects,
+  type ShortJournal,
+  shortJournalIn,
+  stages,
+} from './short-journal.ts'
 import { dropRecordsIfCompleted, type RecordedTransaction } from './step-transactions.ts'
 import { endAttempt } from './step-transitions.ts'
 import { startRun, transition } from './transitions.ts'
@@ -97,6 +106,8 @@ export type JournalActor = Actor<{
   /** Starts a run that no worker has claimed again, with the same ID (JB6). */
   replace(state: object, request: StartRequest): StoredJournal
   apply(state: object, batch: EventBatch): Applied
+  /** [JB84] Returns false, and changes nothing, unless the journal is short and waits. */
+  claimShort(state: object, claim: Claim): boolean
   signal(state: object, signal: Signal): Signalled
   /** [JB75] Stores the journal of a job that leaves its chunk. */
   adopt(state: object, promotion: Promotion): void
@@ -255,6 +266,12 @@ export function journalActor(
         const journal = copyIn(state) ?? (start && create(state, start, context))
         if (journal?.id !== id) return { journal: undefined, isAccepted: false }
         return { journal, isAccepted: update(state, journal, events, context, batch) }
+      },
+      claimShort(state, claim: Claim, context: Context): boolean {
+        const job = shortJournalIn(state)
+        if (job?.stage !== stages.waiting) return false
+        store(state, encodeShortJournal(onClaim(job, claim, effectsFor(state, context))))
+        return true
       },
       signal(state, signal: Signal, context: Context): Signalled {
         const journal = copyIn(state)

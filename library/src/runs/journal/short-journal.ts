@@ -272,14 +272,14 @@ export function shortJournalIn(state: object): ShortJournal | undefined {
   let at = 0
   const text = (): string => {
     const start = at
-    at = stored.indexOf('\n', start) + 1 || Number.NaN
+    at = stored.indexOf('\n', start) + 1 || stored.length + 1
     return stored.slice(start, at - 1)
   }
   const natural = (): number => {
     let number = 0
     for (let unit = stored.charCodeAt(at++); unit >= 48; unit = stored.charCodeAt(at++))
       number = 10 * number + (unit - 48)
-    return number
+    return Math.min(number, Number.MAX_SAFE_INTEGER)
   }
   const job = {
     stage: text() as Stage,

@@ -9,11 +9,13 @@ import { placeOf } from '../jobs/model/chunks.ts'
 import { dedupeActor } from '../jobs/model/rows.ts'
 import { type Saga, workOf } from '../journal/definition.ts'
 import type { Start } from '../journal/events.ts'
+import { isSafeToRepeat, type Task } from '../journal/journal.ts'
 import type { StartRequest } from '../journal/journal-actor.ts'
 import type { StoredJournal } from '../journal/journal-format.ts'
 import { readinessOf } from '../journal/lanes.ts'
 import { newShortJournal } from '../journal/short-journal.ts'
 import { spanContextOf, storedTraceOf } from '../journal/step-spans.ts'
+import { preview } from '../journal/transitions.ts'
 import { slotsRow } from '../queues/model/queue-actor.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { type ChunkStartPorts, ChunkStarts } from './chunk-starts.ts'
@@ -21,7 +23,6 @@ import { fitsChunk, type NewRun } from './chunk-writer.ts'
 import { dedupeKey, follow, latestRunOf } from './dedupe.ts'
 import type { StartPorts } from './deferred-start.ts'
 import type { Assignment, RunEngine } from './engine.ts'
-import type { RunName } from './journal-store.ts'
 import type { ShortRun } from './short-run.ts'
 import type { ShortStart, ShortWrites } from './short-writes.ts'
 import { inCallOrder } from './start-order.ts'
@@ -36,12 +37,6 @@ export interface StartWriterPorts extends StartPorts, Pick<ChunkStartPorts, 'set
 
 /** Whether a start may claim its first step, does so for a caller that waits, must leave it waiting, or replaces a waiting run. */
 type StartMode = 'claim' | 'await' | 'wait' | 'replace'
-
-interface Requested extends RunName {
-  readonly request: StartRequest
-  /** Set if the request claims a job. The caller must start or release it. */
-  readonly slot: ShortRun | undefined
-}
 
 export class StartWriter {
   readonly chunks: ChunkStarts
@@ -60,9 +55,7 @@ export class StartWriter {
       prepare,
       startAlone: (jobs, caller) => this.#commitJournals(jobs, caller),
       startAloneIn: (tx, { runType, start, span }, key) =>
-        tx
-          .get(ports.store.actor(runType.type), key)
-          .start(this.#requestFor(runType, key, start, span, false).request),
+        tx.get(ports.store.actor(runType.type), key).start(this.#requestFor(runType, key, start, span)),
     })
   }
 
@@ -90,16 +83,20 @@ export class StartWriter {
     if (!first?.runType.specs[0]?.isJob || !runs.every(isPlain)) return false
     await this.publishQueues(first.runType)
     const sinceMs = environment.nowMs()
-    const starts = runs.map(({ runType, key, start, span }) =>
-      this.#requestFor(runType, key, start, span, true),
-    )
+    const starts: (ShortStart & { readonly slot: ShortRun | undefined })[] = []
     try {
-      if (starts.some(({ request }) => request.short === undefined)) return false
-      const rows = await shortWrites.insert(starts as ShortStart[], caller)
-      for (const [at, stored] of rows?.entries() ?? []) {
-        const { key, request, slot } = starts[at] as Requested
-        const context = runs[at]?.span?.context
-        if (slot) this.#engine.shortRuns.start(slot, { key, stored, owner: request.id, sinceMs, context })
+      for (const { runType, key, start, span } of runs) {
+        const { short, ...request } = this.#requestFor(runType, key, start, span)
+        if (short === undefined) return false
+        const slot = mayClaimShort(start) ? this.#engine.shortRuns.reserve(runType) : undefined
+        const claim = slot && this.#engine.claimFor(runType, request.id)
+        starts.push({ type: runType.type, key, slot, request: { ...request, short, claim } })
+      }
+      const rows = await shortWrites.insert(starts, caller)
+      for (const [at, { key, request, slot }] of starts.entries()) {
+        const [stored, context] = [rows?.[at], runs[at]?.span?.context]
+        if (slot && stored)
+          this.#engine.shortRuns.start(slot, { key, stored, owner: request.id, sinceMs, context })
       }
       return rows !== undefined
     } finally {
@@ -107,28 +104,12 @@ export class StartWriter {
     }
   }
 
-  /** [SG9] The start of a job claims it only with a reserved slot. Other runs have none, so a step with a limit claims later. */
-  #requestFor(
-    runType: Saga,
-    key: string,
-    start: Start,
-    span: CallSpan | undefined,
-    mayClaim: boolean,
-  ): Requested {
+  #requestFor(runType: Saga, key: string, start: Start, span: CallSpan | undefined): StartRequest {
     const { environment, store } = this.#ports
-    const { type } = runType
-    const [id, trace, task] = [environment.unique(), span && storedTraceOf(span), firstTask(runType)]
-    const short = store.locate({ type, key }).group.allowsShortJournals
-      ? newShortJournal(runType, start, trace)
-      : undefined
-    const isDue =
-      mayClaim && task !== undefined && (start.parent ?? start.delayMs ?? start.atMs) === undefined
-    const slot = isDue && short ? this.#engine.shortRuns.reserve(runType) : undefined
-    const claims =
-      isDue &&
-      (short ? slot : workOf(runType, task).concurrency === undefined && this.#engine.canRun(runType, task))
-    const claim = claims ? this.#engine.claimFor(runType, id) : undefined
-    return { type, key, request: { ...start, id, claim, trace, short }, slot }
+    const trace = span && storedTraceOf(span)
+    const { allowsShortJournals } = store.locate({ type: runType.type, key }).group
+    const short = allowsShortJournals ? newShortJournal(runType, start, trace) : undefined
+    return { ...start, id: environment.unique(), claim: undefined, trace, short }
   }
 
   /** Adds a start to the transaction of the application, and resolves to the key of the run. */
@@ -196,31 +177,56 @@ export class StartWriter {
   ): Promise<Assignment> {
     const [{ environment, store }, { tx, runType, key }] = [this.#ports, target]
     const [actor, sinceMs] = [store.actor(runType.type), environment.nowMs()]
-    let reserved: ShortRun | undefined
-    target.afterAttempt(() => reserved?.release())
-    const { request, slot } = this.#requestFor(
-      runType,
-      key,
-      start,
-      span,
-      mode === 'claim' || mode === 'await',
-    )
-    reserved = slot
+    const isAwaited = mode === 'await'
+    const request = this.#requestFor(runType, key, start, span)
+    const { id: owner, short } = request
+    const mayClaim = (mode === 'claim' || isAwaited) && start.parent === undefined
+    const claim =
+      mayClaim && !short && this.#canStartAtOnce(runType) ? this.#engine.claimFor(runType, owner) : undefined
     if (placeOf(key) !== undefined) await this.chunks.promoteIn(target, key)
     await requireRunNotErased(tx, actor, key)
-    const journal = linked(span, await tx.get(actor, key)[mode === 'replace' ? 'replace' : 'start'](request))
-    const [owner, isAwaited] = [request.id, mode === 'await']
+    const method = mode === 'replace' ? 'replace' : 'start'
+    const journal = linked(span, await tx.get(actor, key)[method]({ ...request, claim }))
     const context = journal.id === owner ? span?.context : undefined
     const started = { runType, key, owner, sinceMs, journal, context, isAwaited }
     // [SG41] Children go through their lane, so that a fan-out uses all workers. So does a job that has found no slot.
-    const usesLane = start.parent !== undefined || (request.short !== undefined && !isAwaited)
-    target.afterCommit(storedAs => {
-      const stored = slot && storedAs(store.locate({ type: runType.type, key }).row)
-      if (slot && stored && this.#engine.shortRuns.tryStart(slot, { ...started, stored })) return
-      slot?.release()
+    const usesLane = start.parent !== undefined || (short !== undefined && !isAwaited)
+    const assign = (): void => {
       if (!usesLane || readinessOf(runType.type, journal) === undefined) this.#engine.assign(started)
-    })
+    }
+    if (mayClaim && short && journal.id === owner && mayClaimShort(start))
+      this.#claimAtEnd(target, started, assign)
+    else target.afterCommit(assign)
     return started
+  }
+
+  /** [JB84] A slot that was reserved while the body runs would keep other jobs waiting for a slow one. */
+  #claimAtEnd(target: RunTarget, started: Assignment, onUnclaimed: () => void): void {
+    const [{ environment, store }, engine] = [this.#ports, this.#engine]
+    const { runType, key, owner, journal } = started
+    const flush = async (): Promise<void> => {
+      const slot = engine.shortRuns.reserve(runType)
+      if (slot === undefined) return target.afterCommit(onUnclaimed)
+      target.afterAttempt(() => slot.release())
+      const [claim, sinceMs] = [engine.claimFor(runType, owner), environment.nowMs()]
+      const isClaimed = await target.tx.get(store.actor(runType.type), key).claimShort(claim)
+      target.afterCommit(storedAs => {
+        const stored = storedAs(store.locate({ type: runType.type, key }).row)
+        if (stored && engine.shortRuns.tryStart(slot, { ...started, sinceMs, stored })) return
+        slot.release()
+        if (isClaimed) engine.assign({ ...started, sinceMs, journal: preview(journal, claim) ?? journal })
+        else onUnclaimed()
+      })
+    }
+    target.beforeEnd({ flush })
+  }
+
+  /** [SG9] A full journal reserves no slot for its start, so a step with a limit claims later. */
+  #canStartAtOnce(runType: Saga): boolean {
+    return (
+      this.#engine.canRunFirstStep(runType) &&
+      workOf(runType, firstTask(runType) as Task).concurrency === undefined
+    )
   }
 
   /** [QU6] The limits are stored before the run starts, because no worker may have published them yet. */
@@ -234,6 +240,12 @@ export class StartWriter {
       )
     }
   }
+}
+
+/** [JB84] If the outcome of a start is unknown, its claim may be lost before the job has run. That must not use its only attempt. */
+function mayClaimShort({ definition: [step], delayMs, atMs }: Start): boolean {
+  if (step === undefined || step.queue !== undefined || (delayMs ?? atMs) !== undefined) return false
+  return isSafeToRepeat({ ...step, state: 'pending' })
 }
 
 /** [OT5] Links the span of a call to the one that started the run. */
