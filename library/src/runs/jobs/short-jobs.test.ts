@@ -170,6 +170,26 @@ describe.each(['member', 'client'])('on a %s', host => {
         { leaseMs: 30_000 },
       ))
 
+    test('[JB85] the deadline of an awaited job aborts it before the renewal of its lease', () =>
+      withJobs(async cluster => {
+        const run = vi.fn<Run>((_args, context) => aborted(context))
+        const { app, Job } = deploy(cluster, run, options)
+        await expect(app.run(Job, 'a', {}, { withinMs: 2_000 })).rejects.toThrow()
+        await cluster.sleep(500)
+        expect(run.mock.calls.map(([, { signal }]) => signal.aborted)).toEqual([true])
+      }))
+
+    test('[JB80] a job can be retained for the largest number of milliseconds', () =>
+      withJobs(async cluster => {
+        const { app, Job } = deploy(cluster, echo, {
+          ...options,
+          retention: { completedMs: Number.MAX_VALUE },
+        })
+        const handle = await app.start(Job, { n: 1 }, { key: 'a' })
+        const { key } = await app.start(Job, { n: 2 }, { delayMs: 1e21 })
+        expect([await handle.result(), (await app.sagas.status(Job, key))?.key]).toEqual([1, key])
+      }))
+
     test('[JB83] a job that is cancelled, or passes its deadline, during its delay never runs', () =>
       withJobs(async cluster => {
         const run = vi.fn(echo)

@@ -254,7 +254,8 @@ export function encodeShortJournal(job: ShortJournal): { readonly $sagaJob: stri
     job.startedAtMs,
     job.claimedAtMs,
     job.endedAtMs,
-  ].map(number => Math.max(0, Math.ceil(number)))
+    // From 1e21 on, a number would be written with an exponent.
+  ].map(number => Math.min(Math.max(0, Math.ceil(number)), Number.MAX_SAFE_INTEGER))
   const texts = [id, queue, queueKey, owner, definition, options, args, result]
   return { $sagaJob: [stage, flags, ...numbers, ...texts, ''].join('\n') }
 }

@@ -97,7 +97,7 @@ export class ShortRun implements SlotHolder {
     assert(this.#phase.name === 'reserved', 'a job starts once, with its slot')
     const ports = this.#ports
     const { runType, work, environment } = ports
-    const { key, row, group, job } = claim
+    const { key, row, job } = claim
     const [run, step] = [{ type: runType.type, key }, runType.specs[0] as StepSpec]
     const fence = { owner: job.owner, attempt: 1 }
     const attempt = new RunningAttempt(
@@ -115,9 +115,7 @@ export class ShortRun implements SlotHolder {
       Math.min(renewalInMs, work.timeoutMs ?? defaultTimeout.ms),
       this.handOver,
     )
-    const unsubscribe = group.journals.subscribeToRow(row, stored => {
-      if (stageIn(treeIn(stored)) === undefined) queueMicrotask(this.handOver)
-    })
+    const unsubscribe = this.#watch(claim)
     const stopWatching = (): void => {
       cancel()
       unsubscribe()
@@ -129,6 +127,21 @@ export class ShortRun implements SlotHolder {
     call.start(this, `${run.type}.${step.name}`, context =>
       work.call?.(decodePayload(job.args).value as never, attempt.key, context),
     )
+  }
+
+  #watch({ group: { isHere, journals }, row }: ShortClaim): () => void {
+    if (isHere)
+      return journals.subscribeToRow(row, stored => {
+        if (stageIn(treeIn(stored)) === undefined) queueMicrotask(this.handOver)
+      })
+    // Without a replica, only a caller that awaits the job reports a change. The new worker has missed that report.
+    return journals.subscribe(row, journal => {
+      if (!journal?.failure) return
+      queueMicrotask(() => {
+        this.handOver()
+        journals.publish(row, journal)
+      })
+    })
   }
 
   /** The function has returned. */
@@ -149,8 +162,8 @@ export class ShortRun implements SlotHolder {
       if (stored === undefined || this.#phase !== phase) return void this.handOver()
       this.#phase = { name: 'completed', claim: { ...claim, stored } }
       this.#ports.onCompleted()
-      claim.group.journals.publishRow(claim.row, stored.row)
       stopWatching()
+      claim.group.journals.publishRow(claim.row, stored.row)
     }
     // After an error, the worker finds out whether the commit has taken effect, and reports an error that persists.
     writes.update(claim.row, claim.stored, out => onCompleted(job, out)).then(onStored, this.handOver)
