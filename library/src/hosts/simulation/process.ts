@@ -205,8 +205,13 @@ export class Process {
         schedule: (ms, run) => {
           const timeout = { atMs: sim.now + ms, durationMs: ms }
           this.#timeouts.add(timeout)
-          void sleep(ms).then(() => this.#timeouts.delete(timeout) && run())
-          return () => void this.#timeouts.delete(timeout)
+          // As on a real host, a cancelled timeout does not retain its function.
+          let pending: typeof run | undefined = run
+          void sleep(ms).then(() => this.#timeouts.delete(timeout) && pending?.())
+          return () => {
+            pending = undefined
+            this.#timeouts.delete(timeout)
+          }
         },
       },
       sessionNodes: sessionNodes.map(door => {
