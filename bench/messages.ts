@@ -1,13 +1,15 @@
 /** Messages between actors, compared with an outbox table in PostgreSQL, and the cost of following a workflow's output. */
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
+import { adminToken } from '../cluster/src/node/http/auth/access.ts'
 import type { Application as WiredApplication } from '../library/src/application/application.ts'
 import { createClient } from '../library/src/browser/index.ts'
-import { type Application, actor, join, query, serve, workflow } from '../library/src/index.ts'
+import { type Application, actor, connect, join, query, serve, workflow } from '../library/src/index.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import { scratchFolder } from './harness/cleanup.ts'
 import { interleaveRounds } from './harness/interleave.ts'
@@ -18,7 +20,11 @@ const callers = 16
 const rows = 10_000
 const warmUpSeconds = 4
 const tokens = 1_000
-const workloads = { 'any receiver': rows, 'one receiver': 1 } as const
+const workloads = [
+  { what: 'any receiver', receivers: rows, isClient: false },
+  { what: 'one receiver', receivers: 1, isClient: false },
+  { what: 'any receiver, through connect', receivers: rows, isClient: true },
+] as const
 
 const Agent = actor({
   type: 'agents',
@@ -64,13 +70,17 @@ interface Side {
 export async function benchMessages({ seconds, progress }: BenchOptions): Promise<BenchReport> {
   const data = scratchFolder('messages')
   const app = await join({ actors: [Agent, Ticket], runs: [Answer], data })
+  const remote = await startClient()
   const peer = findPostgres() && (await startPostgres({ schema, users: callers + 1, isAlone: true }))
   const pool = peer && new pg.Pool({ connectionString: peer.url, max: callers + 1 })
   try {
     const figures: Figure[] = []
-    for (const [what, receivers] of Object.entries(workloads)) {
+    for (const { what, receivers, isClient } of workloads) {
       progress(`messages: ${what}`)
-      const sides = (): Side[] => [synodSide(app), ...(peer && pool ? [postgresSide(peer.name, pool)] : [])]
+      const sides = (): Side[] => [
+        isClient ? synodSide(remote.client, remote.member) : synodSide(app, app),
+        ...(peer && pool ? [postgresSide(peer.name, pool)] : []),
+      ]
       const run = (side: Side, roundSeconds: number): Promise<void> => load(side, receivers, roundSeconds)
       await interleaveRounds(sides(), warmUpSeconds, run)
       const [ours, theirs] = (await interleaveRounds(sides(), seconds, run)).map(({ name, sent, ms }) => ({
@@ -81,7 +91,7 @@ export async function benchMessages({ seconds, progress }: BenchOptions): Promis
         what,
         ours: { rate: ours?.rate ?? 0 },
         ...(theirs && { peer: theirs }),
-        floor: { ratio: 0.8 },
+        floor: { ratio: 1 },
       })
     }
     progress('messages: emitted values')
@@ -95,11 +105,12 @@ export async function benchMessages({ seconds, progress }: BenchOptions): Promis
         peer
           ? 'the relay of the outbox table applies up to 100 messages in one transaction'
           : missingPostgres,
+        'through connect, the client sends and delivers; its member has no code, and shares its thread',
         'an update includes the client, which runs in the same process, but not the commit of the value',
       ],
     }
   } finally {
-    await Promise.all([pool?.end(), app.leave()])
+    await Promise.all([pool?.end(), app.leave(), remote.stop()])
     peer?.stop()
     removeFolder(data)
   }
@@ -117,8 +128,28 @@ async function load(side: Side, receivers: number, seconds: number): Promise<voi
   side.ms += performance.now() - startMs
 }
 
-function synodSide(app: Application): Side {
-  const { groups } = (app as unknown as WiredApplication).wiring
+async function startClient(): Promise<{ client: Application; member: Application; stop(): Promise<void> }> {
+  const [data, secret, server] = [scratchFolder('messages'), randomUUID(), createServer()]
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const member = await join({ name: 'a', members: { a: address }, secret, server, data, actors: [] })
+  await member.ready
+  const client = await connect({
+    urls: [`http://${address}`],
+    token: adminToken(secret),
+    actors: [Agent, Ticket],
+  })
+  const stop = async (): Promise<void> => {
+    await client.close()
+    await member.leave()
+    server.close()
+    removeFolder(data)
+  }
+  return { client, member, stop }
+}
+
+function synodSide(app: Application, member: Application): Side {
+  const { groups } = (member as unknown as WiredApplication).wiring
   return {
     name: 'Synod',
     sent: 0,

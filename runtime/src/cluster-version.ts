@@ -32,6 +32,8 @@ export const featureVersions = {
   textStates: 9,
   /** The journal of a job starts in its short form (JB80). */
   shortJournals: 9,
+  /** A message is a row of its own (OB12). */
+  messageRows: 9,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

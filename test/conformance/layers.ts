@@ -66,7 +66,7 @@ const library: Readonly<Record<string, string>> = {
   'data/search': 'the search indexes in the memory of a process',
   'data/transactions': 'transactions over actors',
   'data/idempotency': 'retention of idempotency keys and results',
-  'data/timers': 'the timer scheduler and the outbox',
+  'data/timers': 'the timer scheduler and messages',
   'data/collections': 'garbage collection of entries',
   'runs/queues': 'admission of queued steps',
   'runs/worker': 'the engine of all runs, and its workers',

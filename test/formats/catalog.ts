@@ -75,6 +75,7 @@ import type { messageIndex } from '../../library/src/data/replica/message-index.
 import type { runIndex } from '../../library/src/data/replica/run-entries.ts'
 import type { scheduleIndex } from '../../library/src/data/replica/schedule-index.ts'
 import type { timerIndexes } from '../../library/src/data/replica/timer-index.ts'
+import type { Mark, RequestRow } from '../../library/src/data/timers/model/message-rows.ts'
 import type { connect } from '../../library/src/hosts/connect/connect.ts'
 import type { join } from '../../library/src/hosts/join/join.ts'
 import type { Chunk } from '../../library/src/runs/jobs/model/chunks.ts'
@@ -144,6 +145,8 @@ export interface DeclaredTypes {
   'library collection entry': EntryRow
   'library collection marker': Marker
   'library erasure marker': ErasureRow
+  'library mark of a pair': Mark
+  'library request': RequestRow
   'library feed': FeedRecord
   'library feed job': FeedPass
   'library row with pages': StoredCursors

@@ -56,6 +56,7 @@ import { cursorOf } from '../../library/src/data/replica/cursor.ts'
 import { storedName } from '../../library/src/data/replica/index-definitions.ts'
 import { sortable } from '../../library/src/data/replica/timer-index.ts'
 import { clockJumpKeys } from '../../library/src/data/timers/model/clock-jumps.ts'
+import { moveOutbox } from '../../library/src/data/timers/model/message-rows.ts'
 import { path as libraryPath } from '../../library/src/hosts/join/join-options.ts'
 import { chunkKeyFor, jobKey, rowsOfRun } from '../../library/src/runs/jobs/model/chunks.ts'
 import { job } from '../../library/src/runs/jobs/model/definition.ts'
@@ -206,6 +207,13 @@ function keys(): Record<string, unknown> {
     ],
     'sample label of a constraint': constraintId('users', 'email'),
     'sample key of the clock jumps': clockJumpKeys[1],
+    'sample rows of a message': moveOutbox(
+      'acme/tickets/acme/7',
+      { state: {}, sent: 40, outbox: [{ id: 'm', type: 'agents', key: 'ann', method: 'release', atMs: 5 }] },
+      1,
+      'unique',
+      0,
+    ).puts.map(put => JSON.stringify(put)),
     'sample key of an erasure marker': erasureKey('acme/'),
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
     'sample key of a collection marker': markerKey('acme/7', head),

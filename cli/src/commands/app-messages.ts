@@ -2,6 +2,8 @@
 
 import { Failure } from '@synod/cluster/process/failure.ts'
 import { checkKey } from '@synod/library/data/model/actors/keys.ts'
+import type { Caller } from '@synod/library/data/model/environment.ts'
+import type { Message } from '@synod/library/data/timers/model/timers.ts'
 import { dropMessage } from '@synod/library/data/timers/outbox.ts'
 import { findCluster, type WhereOptions } from '../admin-client/find-cluster.ts'
 import { print, printable, printJson, shellWord } from '../program/output.ts'
@@ -23,7 +25,9 @@ export async function dropMessageCommand(
     checkKey(type, key)
     const app = await connectCommand(found, { actors: [actor] })
     const sender = { actor: app.wiring.registry.require(actor), key }
-    const drop = app.wiring.transact(tx => dropMessage(tx, sender, id))
+    const { store, transact } = app.wiring
+    const drop = (caller: Caller): Promise<Message | undefined> =>
+      transact(tx => dropMessage(tx, sender, id, store, caller))(caller)
     const dropped = await app.wiring.calls.run(`${type} drop-message`, key, drop).finally(app.close)
     if (dropped === undefined)
       throw new Failure(

@@ -11,15 +11,17 @@ import { isErasureKey } from '@synod/library/data/erasure/model/marker-format.ts
 import { carried } from '@synod/library/data/groups/layout.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
 import { isRow, treeIn } from '@synod/library/data/model/actors/row.ts'
+import { decodeRow, encodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
 import { internalTypes } from '@synod/library/data/model/internal-types.ts'
 import { tag } from '@synod/library/data/model/values/tags.ts'
 import { clockJumpKeys } from '@synod/library/data/timers/model/clock-jumps.ts'
+import { isMessageKey, requestsAmong, senderPrefix } from '@synod/library/data/timers/model/message-rows.ts'
 import { isJournalState } from '@synod/library/runs/journal/journal-format.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { isCheckpointKey } from '../import/checkpoint.ts'
 import { recordedDefaults } from './defaults.ts'
 import { findOmissions, type Omitted } from './omissions.ts'
-import { type Row, rowsIn, valueIn } from './rows.ts'
+import { type Row, rowsIn, rowsUnder, valueIn } from './rows.ts'
 
 export interface Header {
   readonly type: 'header'
@@ -83,6 +85,7 @@ export async function* exportLines(
     if (
       actor !== undefined &&
       (isMarkerKey(key) ||
+        isMessageKey(key) ||
         isConstraintKey(key) ||
         isFeedKey(key) ||
         clockJumpKeys.includes(key) ||
@@ -91,13 +94,28 @@ export async function* exportLines(
         isWorkflowEntry(actor))
     )
       continue
+    const own = actor === undefined ? value : withRequests(copies, key, value)
+    if (own === undefined) continue
     rows++
     const hasDelays = actor !== undefined && isRow(value) && value.timers !== undefined
     // [WT29] The steady clock of another cluster may differ, so the export has dates.
-    const dated = hasDelays ? carried(value, 0, jumpsMs) : value
+    const dated = hasDelays ? carried(own, 0, jumpsMs) : own
     yield { type: 'row', keyspace, key, actor, value: dated, version, ...(hasDelays && { clockMs }) }
   }
   yield { type: 'end', rows }
+}
+
+/** [OB8] A sender is exported with its pending requests in its outbox. Undefined for a placeholder without any. */
+function withRequests(copies: GroupStates, key: string, value: Json): Json | undefined {
+  if (!isRow(value) || value.sent === undefined) return value
+  const { sent: _, outbox: staged = [], ...row } = decodeRow(value)
+  const rows = Array.from(
+    rowsUnder(copies, actorKeyspace, senderPrefix(key)),
+    ([suffix, one]) => [`/${suffix}`, one] as const,
+  )
+  const outbox = [...requestsAmong(rows), ...staged]
+  if (outbox.length === 0 && row.isPlaceholder) return undefined
+  return encodeRow({ ...row, ...(outbox.length > 0 && { outbox }) }) as unknown as Json
 }
 
 /** Lines are written in chunks of about this many characters. */

@@ -217,14 +217,17 @@ function replacement(
     const collections = { ...Object.fromEntries(retained), ...row.collections }
     return { ...row, ...scheduledIn(stored), ...(retained.length > 0 && { collections }) }
   }
-  const { outbox, state, form = 1 } = stored
-  if (outbox === undefined) return row
-  if (row === undefined) return { state, form, outbox, isPlaceholder: true }
+  const { outbox = [], sent = 0, state, form = 1 } = stored
+  if (row === undefined)
+    return outbox.length + sent === 0
+      ? undefined
+      : { state, form, ...scheduledIn({ outbox, sent }), isPlaceholder: true }
   const { imported = [], runs = [] } = Object.groupBy(row.outbox ?? [], one =>
     isMessage(one) ? 'imported' : 'runs',
   )
   const added = runs.filter(({ type, key }) => !outbox.some(one => one.type === type && one.key === key))
   // The messages of the input are older, and must wait for the import.
   const retained = outbox.filter(({ id }) => !imported.some(one => one.id === id))
-  return { ...row, outbox: [...imported, ...retained, ...added] }
+  // A lower count would put new requests before the pending ones.
+  return { ...row, ...scheduledIn({ outbox: [...imported, ...retained, ...added], sent }) }
 }

@@ -57,9 +57,10 @@ test.each<[ConflictPolicy, object[], string[]]>([
   ['fail', [sender], ['#t']],
   ['replace', [sender], ['#t']],
 ])('[OB11] an import rejects a message that its receiver may have: %s', async (policy, rows, tickets) => {
-  const { open, write, delivered } = await start()
+  const { open, write, delivered, read } = await start()
   await (await write(rows, policy)).deleteCheckpoints()
   await delivered(tickets)
+  await expect.poll(async () => (await read(sender.key))?.version, { timeout: 60_000 }).toBe(0)
   const { loader, messages } = await open(rows, policy)
   await expect(loader.check()).rejects.toThrow('conflicts')
   expect(messages.at(-1)).toContain('message m1 (release to agents ann) could be delivered twice')

@@ -1,5 +1,6 @@
 /** [OB11] Finds the pending messages that an import could deliver a second time. */
 import { keyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
+import { pairKey, senderPrefix } from '@synod/library/data/timers/model/message-rows.ts'
 import { describeRequest, isMessage } from '@synod/library/data/timers/model/timers.ts'
 import { compare, type ExistingRows, readExisting, relevantKeys, storedRowOf } from './existing.ts'
 import { actorRowOf, type ImportRecord } from './record.ts'
@@ -24,13 +25,14 @@ export async function repeatedMessages(
         line: sender.line,
         message,
         stored,
+        pair: pairKey(senderPrefix(sender.key), message),
         notOverwritten: given && !maySkip(given) ? [] : [given ?? absent],
       }
     }),
   )
   if (messages.length === 0) return []
-  const keys = messages.flatMap(({ notOverwritten, stored }) =>
-    relevantKeys(notOverwritten, staging, undefined).concat(stored?.importRow ?? []),
+  const keys = messages.flatMap(({ notOverwritten, stored, pair }) =>
+    relevantKeys(notOverwritten, staging, undefined).concat(stored?.importRow ?? [], pair),
   )
   const found = await readExisting(target, keyspace, [...new Set(keys)])
   const problems = []
@@ -38,13 +40,14 @@ export async function repeatedMessages(
     line,
     message,
     stored,
+    pair,
     notOverwritten: [receiver],
   } of messages) {
     const twice = `${describeRequest(message)} could be delivered twice`
-    if (stored !== undefined && !found.has(stored.importRow ?? ''))
+    if (found.has(pair) || (stored !== undefined && !found.has(stored.importRow ?? '')))
       problems.push({
         line,
-        problem: `${twice}, because it is pending in the cluster too: wait for it, or use synod app drop-message`,
+        problem: `${twice}, because its sender has a pending message to that receiver in the cluster too: wait for it, or use synod app drop-message`,
       })
     else if (receiver !== undefined && (await compare(receiver, found, staging, target)) === 'different')
       problems.push({

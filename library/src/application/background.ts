@@ -14,16 +14,19 @@ import { type Group, nowhereIn } from '../data/groups/groups.ts'
 import type { WorkItem } from '../data/groups/remote/client-protocol.ts'
 import { onceType } from '../data/idempotency/model/once.ts'
 import type { TimerFailure } from '../data/model/actors/draft-timers.ts'
-import { actorIn, keyspace } from '../data/model/actors/keys.ts'
+import { actorIn } from '../data/model/actors/keys.ts'
 import { firstDue, type Row } from '../data/model/actors/row.ts'
 import type { Caller, SessionNode } from '../data/model/environment.ts'
 import { internalTypes, purposeOf } from '../data/model/internal-types.ts'
 import { clockJumpWrites } from '../data/timers/clock-jumps.ts'
 import { isCodeError, isRequestError } from '../data/timers/code-errors.ts'
+import type { DeliveryPorts } from '../data/timers/delivery.ts'
 import { MemberWorkers } from '../data/timers/member-workers.ts'
-import { OutboxFull } from '../data/timers/model/agenda.ts'
+import { isMessageKey, type Mark } from '../data/timers/model/message-rows.ts'
 import { dueTimers } from '../data/timers/model/timers.ts'
-import { drainOutbox, type OutboxPorts } from '../data/timers/outbox.ts'
+import { moveStoredOutbox } from '../data/timers/outbox.ts'
+import { drainOutbox } from '../data/timers/outbox-drain.ts'
+import { fireMark } from '../data/timers/pairs.ts'
 import { TimerScheduler } from '../data/timers/timer-scheduler.ts'
 import { pollForWork, type WorkPollPorts } from '../data/timers/work-poller.ts'
 import { changeChunk } from '../runs/jobs/model/chunk-actor.ts'
@@ -68,7 +71,7 @@ const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
 export class BackgroundWork {
   readonly unserved: UnservedWork | undefined
   readonly #ports: BackgroundPorts
-  readonly #outboxes: OutboxPorts
+  readonly #delivery: DeliveryPorts
   readonly #memberWorkers: MemberWorkers
   /** A turn of the node can start a poll. In `simulate`, a turn lacks the virtual clock that steps need. */
   readonly #context = detached(currentContext)
@@ -79,7 +82,7 @@ export class BackgroundWork {
   constructor(ports: BackgroundPorts) {
     const { node, groups, store, workers: directory } = ports
     this.#ports = ports
-    this.#outboxes = this.#outboxPorts()
+    this.#delivery = this.#deliveryPorts()
     this.#memberWorkers = new MemberWorkers({
       node,
       groups,
@@ -321,8 +324,15 @@ export class BackgroundWork {
 
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
   async #fireOrOffer(group: Group, row: string, unattended?: Row): Promise<TimerFailure | undefined> {
-    const type = codeTypeOf(row)
     const stored = unattended ?? group.changeStream.stored(row)?.row
+    if (isMessageKey(row)) {
+      const type = String((stored as Mark | undefined)?.state?.type)
+      const offer = (): boolean => group.offers.offer(type, row)
+      if (this.#runs(type)) return this.#fireMark(row, offer)
+      if (group.replica.leads) this.#memberWorkers.invite(group, type)
+      return offer() ? undefined : this.#fireMark(row)
+    }
+    const type = codeTypeOf(row)
     // [HD32] The row stays due, and no worker receives it.
     const belongsToRun = (): boolean =>
       [scheduleType, chunkType].includes(actorIn(row)?.type ?? '') || group.journals.isJournal(row, stored)
@@ -376,10 +386,18 @@ export class BackgroundWork {
     if (typeof warning === 'string') log('warn', warning)
   }
 
+  async #fireMark(row: string, offer?: () => boolean): Promise<TimerFailure | undefined> {
+    const failure = await fireMark(this.#delivery, row, offer)
+    if (failure?.sender && isRequestError(failure.error))
+      this.#ports.onTimerError?.(failure.sender.type, failure.sender.key, failure)
+    return failure
+  }
+
   /** `offered`: the row, in a client. */
   async #fire(row: string, offered?: WorkItem): Promise<TimerFailure | undefined> {
     const { groups, registry, engine, calls, actorCalls, once, onTimerError } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
+    if (isMessageKey(row)) return this.#fireMark(row)
     if (await engine.onTimer({ type, key }, offered)) return undefined
     if (type === scheduleType || type === dedupeType || type === chunkType)
       return this.#fireWithJournal(type, key)
@@ -390,7 +408,7 @@ export class BackgroundWork {
       actorCalls.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
     // These run no application code, and need no span.
     if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
-    const { changeStream, now } = groups.of(row)
+    const { changeStream, now, allowsMessageRows } = groups.of(row)
     const stored = offered?.kept ?? changeStream.stored(row)?.row
     const fireTimers = async (): Promise<TimerFailure | undefined> => {
       if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return undefined
@@ -398,42 +416,38 @@ export class BackgroundWork {
         if (isCodeError(error)) onTimerError?.(type, key, { timer: dueTimers(stored, now).join(', '), error })
         throw error
       })
-      // [WT25] A timer that waits for the outbox stays due, and needs no backoff.
-      if (thrown === undefined || thrown.error instanceof OutboxFull) return undefined
-      onTimerError?.(type, key, thrown)
+      if (thrown !== undefined) onTimerError?.(type, key, thrown)
       return thrown
     }
     if (stored?.outbox === undefined) return await fireTimers()
-    const failure = await drainOutbox(this.#outboxes, { actor, key }, stored.outbox).catch(
-      async (outage: unknown) => {
-        // [WT9] An unavailable receiver must not stop the timers of its sender.
+    const empty = allowsMessageRows() ? moveStoredOutbox : drainOutbox
+    const failure = await empty(this.#delivery, { actor, key }, stored.outbox).catch(
+      async (error: unknown) => {
+        // [WT9] The requests of an actor must not stop its timers.
         await fireTimers()
-        throw outage
+        throw error
       },
     )
     if (failure !== undefined && isRequestError(failure.error)) onTimerError?.(type, key, failure)
     return (await fireTimers()) ?? failure
   }
 
-  #outboxPorts(): OutboxPorts {
-    const { registry, stats, store, groups, calls, transact, begin } = this.#ports
+  #deliveryPorts(): DeliveryPorts {
+    const { registry, stats, store, groups, log, calls, transact, begin } = this.#ports
     return {
       registry,
       stats,
-      receiverDrains: new Map(),
-      wallMs: () => groups.all[0].now().wallMs,
-      nowMs: () => store.environment.nowMs(),
-      read: async key =>
-        (await store.readRows([{ keyspace, key }], { dueAt: await begin() }))[0]?.value ?? undefined,
-      transaction(body, { trace, label, delivery }, { actor, key }) {
+      store,
+      groups,
+      log,
+      caller: async () => ({ dueAt: await begin() }),
+      transaction(body, { type, key }, { trace, label } = { trace: undefined, label: undefined }) {
         const parent = trace && restoredSpan(trace)
-        const run = transact(body, { delivery })
+        const run = transact(body)
         // A process without an SDK has no span of its own, and passes the trace on.
-        const traced = (caller: Caller): Promise<void> =>
+        const traced = (caller: Caller): ReturnType<typeof run> =>
           run({ ...caller, spans: caller.spans ?? (parent && [parent]) })
-        return inSpan(parent, () =>
-          calls.run(`${actor.type} outbox`, key, traced, { ...inBackground, label }),
-        )
+        return inSpan(parent, () => calls.run(`${type} outbox`, key, traced, { ...inBackground, label }))
       },
     }
   }

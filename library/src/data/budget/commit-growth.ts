@@ -13,6 +13,7 @@ import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import { isRow, type Row, treeIn } from '../model/actors/row.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { storedSizeOf } from '../model/values/tags.ts'
+import { isMessageKey, requestRowIn } from '../timers/model/message-rows.ts'
 
 /** The change of one row, with the entries of its collections. A `Draft` is one. */
 export interface RowChange {
@@ -61,12 +62,15 @@ type StoredRow = (row: string) => Row | undefined
 export function growthOfOperations(operations: readonly Operation[], stored: StoredRow): number | undefined {
   const changes = new Map<string, RowChange>()
   const auxiliary: string[] = []
+  let addsRequest = false
   for (const operation of operations) {
     const { key } = operation
     if (operation.keyspace !== keyspace) return undefined
     if (operation.op === 'check') continue
-    if (operation.op === 'put' && operation.version === undefined) auxiliary.push(key)
-    else {
+    if (operation.op === 'put' && operation.version === undefined) {
+      auxiliary.push(key)
+      addsRequest ||= requestRowIn(operation.value) !== undefined
+    } else {
       const change = changeOf(operation, stored)
       if (change === undefined || changes.has(key)) return undefined
       changes.set(key, change)
@@ -74,10 +78,11 @@ export function growthOfOperations(operations: readonly Operation[], stored: Sto
   }
   const belongsToChange = (row: string): boolean => {
     const entry = parseEntryKey(row)
-    if (entry === undefined) return isMarkerKey(row) && changes.size > 0
+    if (entry === undefined) return (isMarkerKey(row) || isMessageKey(row)) && changes.size > 0
     return changes.get(rowKey(entry.type, entry.key))?.actor.isInternal === true
   }
-  return auxiliary.every(belongsToChange) ? growthOfChanges([...changes.values()]) : undefined
+  if (!auxiliary.every(belongsToChange)) return undefined
+  return addsRequest ? storageGrowth.rows : growthOfChanges([...changes.values()])
 }
 
 function changeOf(operation: Operation, stored: StoredRow): RowChange | undefined {

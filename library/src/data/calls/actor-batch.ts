@@ -13,18 +13,15 @@ import { countersOf } from '../model/actors/stored-actor.ts'
 import { type Caller, dueSecond, shareTransactionId } from '../model/environment.ts'
 import type { Obligations } from '../model/indexes/entry-changes.ts'
 import { type TimerUniqueness, type UniqueEntry, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
-import type { Store } from '../store/store.ts'
-import { OutboxFull } from '../timers/model/agenda.ts'
+import { isOutboxBusy } from '../timers/model/agenda.ts'
 import type { DropRecorder } from './dropped-runs.ts'
 import type { StateReservation } from './large-states.ts'
-import { OutboxWait } from './outbox-wait.ts'
 import { type CacheEntry, forgetIfRemote, type RowCache } from './row-cache.ts'
-import type { BacklogGate } from './timer-backlog.ts'
+import { backlogError } from './timer-backlog.ts'
 
 export interface Call {
   readonly method: Method | undefined
   readonly caller: Caller
-  readonly startMs: number
   /** [CX1] The method runs in this context. What the calls of a batch share runs in none. */
   readonly context: AsyncContext
   readonly resolve: (value: unknown) => void
@@ -36,8 +33,10 @@ export interface ActorQueue {
   readonly entry: CacheEntry
   readonly key: string
   readonly waiting: Call[]
-  /** [WT25] A call that waits for the outbox, and the later calls of its batch. */
+  /** [WT18] The calls that wait for missed timer runs, or for the next commit. They precede `waiting`. */
   readonly deferred: Call[]
+  /** A commit of the missed runs was rejected, so the methods no longer wait for them. */
+  skipsBacklog: boolean
   /** A rejected batch runs again in parts, and a waiting call must not overtake any of them. */
   isSplitting: boolean
 }
@@ -50,8 +49,7 @@ export interface Batch {
   readonly key: string
   /** Later calls join while the batch waits for a claim (AP119). */
   readonly calls: Call[]
-  /** Only an actor with timers can have a backlog, and only a large state needs a reservation. */
-  readonly gate: BacklogGate | undefined
+  /** Only a large state needs one. */
   reservation: StateReservation | undefined
   /** Whether an attempt has looked up unique values. A retry then needs a read point. */
   hasLookedUp: boolean
@@ -86,13 +84,11 @@ export interface UniquePorts {
 export const maxBatchCalls = 100
 
 export class BatchExecutor {
-  readonly #store: Store
   readonly #cache: RowCache
   readonly #registry: Registry
   readonly #drops: DropRecorder
 
-  constructor(store: Store, cache: RowCache, registry: Registry, drops: DropRecorder) {
-    this.#store = store
+  constructor(cache: RowCache, registry: Registry, drops: DropRecorder) {
     this.#cache = cache
     this.#registry = registry
     this.#drops = drops
@@ -105,59 +101,42 @@ export class BatchExecutor {
     timers: TimerUniqueness | undefined,
     obligations: Obligations | undefined,
   ): Execution {
-    const added: UniqueEntry[] = []
-    const {
-      entry: { group, row },
-      actor,
-      key,
-      calls,
-      gate,
-    } = batch
-    if (gate === undefined) {
-      const draft = new Draft(actor, key, stored, group, this.#registry, obligations).fireTimers()
-      return { draft, settlers: this.#runMethods(batch, draft, added), added }
-    }
-    const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
-    const { draft, results } = gate.attempt(
-      row,
-      stored.row,
-      shared =>
-        new Draft(actor, key, stored, group, this.#registry, obligations).fireTimers(
-          shared,
-          timers,
-          timerSpan,
-        ),
-      draft => this.#runMethods(batch, draft, added),
+    const { entry, actor, key, calls, queue } = batch
+    const timerSpan =
+      actor.definition.timers && calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
+    const draft = new Draft(actor, key, stored, entry.group, this.#registry, obligations).fireTimers(
+      timers,
+      timerSpan,
     )
-    // The timers commit even if a backlog holds the methods.
-    return { draft, settlers: results, added: results.length > 0 ? added : uniqueEntriesAddedBy(draft) }
+    const isBehind = draft.timers.isBehind && !queue.skipsBacklog
+    if (!isBehind) return this.#runMethods(batch, draft, queue.deferred.length > 0)
+    const cancelled = draft.timers.runIfCancelling(() => this.#runMethods(batch, draft, false))
+    // The timers commit even if the backlog holds the methods.
+    if (cancelled === undefined) return this.#runMethods(batch, draft, true)
+    // [WT23] The calls that wait are earlier, so they must not run after this batch.
+    const earlier = queue.deferred.length
+    const rejectEarlier = (): void => {
+      for (const call of queue.deferred.splice(0, earlier)) call.reject(backlogError(actor))
+    }
+    return { ...cancelled, settlers: [rejectEarlier, ...cancelled.settlers] }
   }
 
-  /**
-   * Returns the functions that settle or defer the calls after the commit. `added` receives the unique values after each
-   * call, because a call must fail even if a later one removes its duplicate.
-   */
-  #runMethods(
-    { queue: { deferred }, entry, calls }: Batch,
-    draft: Draft,
-    added: UniqueEntry[],
-  ): (() => void)[] {
-    let isBlocked = deferred.length > 0
-    return calls.map(call => {
-      if (isBlocked && call.method !== undefined) return () => deferred.push(call)
+  /** The unique values are collected after each call, because a call must fail even if a later one removes its duplicate. */
+  #runMethods({ queue: { deferred }, calls }: Batch, draft: Draft, mustWait: boolean): Execution {
+    const added: UniqueEntry[] = []
+    const settlers = calls.map((call, at) => {
       try {
+        mustWait ||= at > 0 && isOutboxBusy(draft.row)
+        if (mustWait && call.method !== undefined) return () => deferred.push(call)
         const result = runMethod(draft, call)
         return () => call.resolve(result)
       } catch (error) {
-        if (error instanceof OutboxFull) {
-          entry.outboxWait ??= new OutboxWait(this.#store.environment)
-          isBlocked = entry.outboxWait.shouldWait(draft.row?.outbox ?? [], call.startMs, call.caller.dueAt)
-        }
-        return isBlocked ? () => deferred.push(call) : () => call.reject(error)
+        return () => call.reject(error)
       } finally {
         added.push(...uniqueEntriesAddedBy(draft))
       }
     })
+    return { draft, settlers, added }
   }
 
   onCommitted(
@@ -169,7 +148,7 @@ export class BatchExecutor {
     this.#cache.store(entry, draft, version)
     // A caller may make its next call before the batch has ended.
     if (entry.waiting?.length === 0) forgetIfRemote(entry)
-    entry.hasMissedRuns = draft.timers.hasMissedRuns
+    entry.hasMissedRuns = draft.timers.isBehind
     this.#drops.record(draft)
     shareTransactionId(calls, caller)
     for (const settle of settlers) settle()
@@ -201,15 +180,6 @@ export function takeCalls(waiting: Call[], caller: Caller, limit: number, takesT
     count += 1
   }
   return waiting.splice(0, count)
-}
-
-/** [WT18] Resolves the calls with this method, in a batch that a backlog holds and in the queue behind it. */
-export function release(method: Method | undefined, calls: readonly Call[], waiting: Call[]): void {
-  for (const call of calls) if (call.method === method) call.resolve(undefined)
-  for (const call of waiting.splice(0)) {
-    if (call.method === method) call.resolve(undefined)
-    else waiting.push(call)
-  }
 }
 
 function runMethod(draft: Draft, { method, caller, context }: Call): unknown {

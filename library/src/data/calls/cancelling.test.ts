@@ -1,4 +1,4 @@
-/** Cancels a backlog that contains an overdue date, which other calls cannot overtake. */
+/** Cancels a backlog that contains an overdue date. */
 import { expect, test } from 'vitest'
 import { actor } from '../model/actors/definition.ts'
 import { play } from '../timers/cluster.fixture.ts'

@@ -33,16 +33,13 @@ import {
   type Call,
   type Execution,
   maxBatchCalls,
-  release,
   takeCalls,
   type UniquePorts,
   versionIn,
 } from './actor-batch.ts'
-import { KnownBacklogs } from './backlog-wait.ts'
 import { commitOperations, counterClaims } from './commit-operations.ts'
 import { LargeStateQueues, StateReservation } from './large-states.ts'
 import type { RowCache } from './row-cache.ts'
-import { BacklogGate } from './timer-backlog.ts'
 
 /** The row on which an attempt runs. */
 interface Snapshot {
@@ -59,7 +56,6 @@ interface Executed extends Omit<Execution, 'added'> {
 const noRows: PrefetchedRows = new Map()
 
 export class RetryLoop {
-  readonly backlogs = new KnownBacklogs()
   readonly #store: Store
   readonly #cache: RowCache
   readonly #executor: BatchExecutor
@@ -78,24 +74,16 @@ export class RetryLoop {
 
   serve(queue: ActorQueue, actor: Actor, calls: Call[], caller: Caller): Promise<void> {
     const { entry, key } = queue
-    const gate =
-      actor.definition.timers && new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
-    const batch = {
+    return this.#commit({
       queue,
       entry,
       actor,
       key,
       calls,
-      gate,
       caller,
       reservation: undefined,
       hasLookedUp: false,
-    }
-    if (gate === undefined) return this.#commit(batch)
-    return gate.run(
-      () => this.#commit(batch),
-      method => release(method, calls, queue.waiting),
-    )
+    })
   }
 
   /** [AP19, CQ5] A batch that waits for its place or for memory holds no state, and none of its methods has run. */

@@ -4,7 +4,7 @@ import { mark, registerSdk, request } from '@synod/cluster/client/tracing.fixtur
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Application } from '../../application/application.ts'
 import { applicationMetrics } from '../../hosts/join/metrics.ts'
-import { immortal, type Process } from '../../hosts/simulation/process.ts'
+import type { Process } from '../../hosts/simulation/process.ts'
 import { saga } from '../../runs/journal/definition.ts'
 import { collection } from '../collections/model/collection.ts'
 import { actor } from '../model/actors/definition.ts'
@@ -39,6 +39,7 @@ const Rental = actor({
     },
     mail: (_rental, to: string, { run }) => run(Mail, to, { to }),
     text: ({ text }) => text,
+    runs: ({ runs }) => runs,
   },
 })
 
@@ -55,6 +56,17 @@ const stops = {
     ),
 }
 
+const counts = {
+  call: (app: Application) => app.get(Rental, 'a').runs(),
+  transaction: (app: Application) =>
+    app.transaction(tx =>
+      tx
+        .get(Rental, 'a')
+        .runs()
+        .catch(() => -1),
+    ),
+}
+
 function droppedIn(processes: readonly Process[]) {
   return processes
     .flatMap(({ application }) => applicationMetrics(application.wiring))
@@ -65,12 +77,12 @@ test.each([
   ['call', 'count', 600],
   ['transaction', 'count', 600],
   ['transaction', 'append', 300],
-  ['call', 'mail', 110],
+  ['call', 'mail', 700],
 ] as const)('[WT18] a %s waits for a backlog of runs that %s', (how, kind, days) =>
   play(async ({ app, jump, log }) => {
     await app.get(Rental, 'a').start({ kind })
     await jump(days * day, 0)
-    expect([await stops[how](app), log]).toEqual([days, []])
+    expect([await counts[how](app), log]).toEqual([days, []])
   }, code),
 )
 
@@ -81,10 +93,10 @@ test('[WT8, WT18] with several groups, a backlog starts every saga although the 
       const groupOf = ({ application }: Process) => application.wiring.groups.of(rowKey('rentals', 'a'))
       const remote = (processes.find(one => !groupOf(one).isHere) as Process).application
       await jump(60 * day, 0)
-      const stopped = stops.transaction(remote)
+      const counted = counts.transaction(remote)
       await jump(0, 20)
       sim.crash(processes.find(one => groupOf(one).replica.leads)?.node as string)
-      expect(await stopped).toBe(60)
+      expect(await counted).toBe(60)
       await jump(0, 5_000)
       for (let run = 1; run <= 60; run++)
         await expect(remote.run(Mail, `${run}`, { to: 'other' })).rejects.toThrow('other arguments')
@@ -99,44 +111,40 @@ test('[WT18] calls keep their order, and a short deadline loses no run, through 
     ) as [Application, Application]
     await client.get(Rental, 'a').start({})
     await jump(3_000 * day)
-    expect(await hasty.get(Rental, 'a').text()).toBe('')
+    await expect(hasty.get(Rental, 'a').text()).rejects.toThrow('still firing')
     expect((await client.read(Rental, 'a')).state.runs).toBeLessThan(3_000)
-    expect(await Promise.all([stops.call(client), stops.call(client)])).toEqual([3_000, 0])
+    expect(await Promise.all([counts.call(client), counts.call(client)])).toEqual([3_000, 3_000])
+    await jump(3_000 * day)
+    expect(
+      await Promise.allSettled([counts.call(client), stops.call(client), counts.call(client)]),
+    ).toMatchObject([{ reason: { name: 'Unavailable' } }, { status: 'fulfilled' }, { value: 0 }])
   }, onClients))
 
-test.each([
-  ['call', 'grow'],
-  ['transaction', 'mail'],
-] as const)('[WT18, WT19] a %s can end a stalled backlog of runs that %s', (how, kind) =>
+test.each(['call', 'transaction'] as const)('[WT18, WT19] a %s can end a backlog that cannot commit', how =>
   play(
     async ({ app, processes, jump }) => {
-      await app.get(Rental, 'a').start({ kind })
+      await app.get(Rental, 'a').start({ kind: 'grow' })
       await jump(300 * day)
       const runs = await stops[how](app)
       expect(droppedIn(processes)).toEqual([
         { labels: { type: 'rentals', reason: 'cancelled' }, value: 300 - runs },
       ])
     },
-    { ...code, runs: [], deadlineMs: 2_000 },
+    { ...code, deadlineMs: 2_000 },
   ),
 )
 
 test.each(['mail', 'append'] as const)(
-  '[WT21] calls run between missed runs that %s, and only the first one waits',
+  '[WT18, WT23] only a cancellation precedes missed runs that %s',
   kind =>
-    play(async ({ connect, jump, wallMs }) => {
-      const app = connect({ ...code, worker: false, deadlineMs: kind === 'mail' ? 400 : 40 })
+    play(async ({ connect, jump }) => {
+      const app = connect({ ...code, worker: false, deadlineMs: 60 })
       // The first election takes longer than that deadline.
       await jump(0)
       await app.get(Rental, 'a').start({ kind })
-      await jump(30_000 * day, 0)
-      await app.get(Rental, 'a').text()
-      const sinceMs = wallMs()
-      // Each call would add a request to the outbox if it fired a run.
-      const calls = kind === 'mail' ? 60 : 3
-      for (let call = 0; call < calls; call++) await app.get(Rental, 'a').text()
-      expect((wallMs() - sinceMs) / calls).toBeLessThan(50)
-      await app.transaction(tx => tx.get(Rental, 'a').mail('owner'))
+      await jump(30_000 * day)
+      await expect(app.get(Rental, 'a').text()).rejects.toThrow('still firing missed timer runs')
+      await expect(app.transaction(tx => tx.get(Rental, 'a').mail('owner'))).rejects.toThrow('still firing')
       expect(await stops.transaction(app)).toSatisfy((runs: number) => runs > 0 && runs < 30_000)
     }, onClients),
 )
@@ -153,19 +161,19 @@ test('[WT24] the scheduler claims an actor for each further commit of its backlo
     await app.get(Rental, 'a').start({})
     // These runs take three commits.
     await jump(600 * day)
-    expect(await stops.call(app)).toBe(600)
+    expect(await counts.call(app)).toBe(600)
     expect(claims).toHaveBeenCalledTimes(2)
   }, code)
 })
 
-test('[WT21] a call waits again for the next backlog of its actor', () =>
+test('[WT18] a call waits again for the next backlog of its actor', () =>
   play(async ({ app, jump }) => {
     await app.get(Rental, 'a').start({})
     await jump(600 * day, 0)
     await app.get(Rental, 'a').text()
     await jump(0, 10_000)
     await jump(600 * day, 0)
-    expect(await stops.call(app)).toBe(1_200)
+    expect(await counts.call(app)).toBe(1_200)
   }, code))
 
 test.each(['members', 'clients'])('[WT19] dropped runs count once, with racing calls on %s', where =>
@@ -186,27 +194,22 @@ test.each(['members', 'clients'])('[WT19] dropped runs count once, with racing c
   ),
 )
 
-test.each([{}, undefined])(
-  '[WT20] a saga stays in the trace of its request (spans of the outbox: %o)',
-  async spanAttributes => {
-    const sdk = registerSdk()
-    await play(async ({ processes, connect, jump }) => {
-      const client = connect({ ...code, worker: false, spanAttributes: {} })
-      await Promise.all(
-        ['a', 'b', 'c'].map(to => request(`POST ${to}`, () => client.get(Rental, 'a').mail(to))),
-      )
-      await request('POST d', () => client.transaction(tx => tx.get(Rental, 'a').mail('d')))
-      for (const one of processes) one.startApplication(immortal, { ...code, worker: false, spanAttributes })
-      connect({ runs: [Mail], spanAttributes: {} })
-      await jump(0, 3_000)
-    }, onClients)
-    const outbox = spanAttributes === undefined ? '' : ' > rentals outbox'
-    for (const to of 'abcd')
-      expect(sdk.paths()).toContain(
-        `POST ${to} > ${to === 'd' ? 'transaction' : 'rentals.mail'}${outbox} > mails.send > ${to}`,
-      )
-  },
-)
+test('[WT20] a saga stays in the trace of its request', async () => {
+  const sdk = registerSdk()
+  await play(async ({ connect, jump }) => {
+    const client = connect({ ...code, worker: false, spanAttributes: {} })
+    await Promise.all(
+      ['a', 'b', 'c'].map(to => request(`POST ${to}`, () => client.get(Rental, 'a').mail(to))),
+    )
+    await request('POST d', () => client.transaction(tx => tx.get(Rental, 'a').mail('d')))
+    connect({ runs: [Mail], spanAttributes: {} })
+    await jump(0, 3_000)
+  }, onClients)
+  for (const to of 'abcd')
+    expect(sdk.paths()).toContain(
+      `POST ${to} > ${to === 'd' ? 'transaction' : 'rentals.mail'} > rentals outbox > mails.send > ${to}`,
+    )
+})
 
 test('[WT20, AP102] a saga of a timer is in the trace of that timer, never in that of a passing call', async () => {
   const sdk = registerSdk()

@@ -177,7 +177,8 @@ test('[ER3] a requested saga on an earlier page is cancelled before any actor is
     const erased = app.erase('acme/', { cancelSagas: true })
     await environment.sleep(300)
     for (const one of apps) one.wiring.define([], [Order])
-    expect(await erased).toEqual({ rows: 521 })
+    // The placeholder of the last user, and the mark that would remove it, count too.
+    expect(await erased).toEqual({ rows: 523 })
     expect(seen.at(-1)).toEqual(['x'])
   })
 })

@@ -326,15 +326,14 @@ export class Erasure {
         row.journal ? [row] : row.requested.filter(one => !isMessage(one)),
       )
       .map(({ type, key }) => ({ type, key }))
-    const [sender] = open
-    const message = sender?.requested[0]
+    const { sender, requested: [message] = [] } = open.find(({ requested }) => requested.length > 0) ?? {}
     if (sagas.length === 0 && message !== undefined)
       return new ErasureBlocked(
         `${this.#prefix} was not erased, because ${describeRequest(message)} of ${sender?.type} ${sender?.key} has not been delivered: ` +
           'fix the error in the log, or discard it with synod app drop-message, and erase again',
         sagas,
       )
-    const action = adviceFor(open[0]?.journal)
+    const action = adviceFor(open.find(({ journal }) => journal)?.journal)
     const remedy = this.#cancelsRuns
       ? 'Cancellations stay in effect'
       : 'To cancel unfinished runs, set cancelSagas: true'

@@ -13,6 +13,7 @@ import { actorIn, keyspace } from '../model/actors/keys.ts'
 import { isRow, treeIn } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
+import { isMessageKey, requestOf, requestRowIn } from '../timers/model/message-rows.ts'
 import type { OutboxRequest } from '../timers/model/timers.ts'
 import { erasureKey } from './model/marker-format.ts'
 import { tombstoneWrites } from './model/tombstones.ts'
@@ -24,8 +25,9 @@ export interface TenantRow extends RunName, RetentionMark {
   readonly row: string
   readonly version: number
   readonly journal: StoredJournal | undefined
-  /** The outbox of an actor. */
+  /** The outbox of an actor, or the request in this row. */
   readonly requested: readonly OutboxRequest[]
+  readonly sender: RunName
   readonly expiresAtMs: number | undefined
   /** Undefined if the row is not a record. */
   readonly period: Period | undefined
@@ -57,6 +59,7 @@ export async function scanTenant(
     const stored = !isAuxiliary(name) && isRow(value) ? value : undefined
     const journal = journals.decode(row, stored)
     const state = treeIn(stored)
+    const request = isMessageKey(row) ? requestRowIn(value) : undefined
     return {
       ...name,
       ...markOf(state),
@@ -64,7 +67,8 @@ export async function scanTenant(
       version,
       journal,
       period: name.type === onceType ? periodOfOnce(name.key, state) : journal && periodOfRun(journal),
-      requested: stored?.outbox ?? [],
+      requested: request ? [requestOf(request)] : (stored?.outbox ?? []),
+      sender: (request && actorIn(request.sender)) ?? name,
       expiresAtMs: stored?.timers?.[timerNames.expire],
     }
   })
@@ -87,6 +91,8 @@ export function isAuxiliary({ type }: RunName): boolean {
   return type.includes('#')
 }
 
-export function hasOpenRun({ journal, requested }: TenantRow): boolean {
+export function hasOpenRun({ row, journal, requested }: TenantRow): boolean {
+  // The mark of a pair counts too, because its requests may be on the next page.
+  if (isMessageKey(row)) return !row.endsWith('/')
   return journal === undefined ? requested.length > 0 : !isDeletable(journal)
 }

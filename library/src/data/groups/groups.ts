@@ -94,6 +94,8 @@ export class Group {
 
   readonly allowsText = (): boolean => supports(this.#ports.clusterVersion(), 'textStates')
 
+  readonly allowsMessageRows = (): boolean => supports(this.#ports.clusterVersion(), 'messageRows')
+
   get allowsShortJournals(): boolean {
     return supports(this.#ports.clusterVersion(), 'shortJournals')
   }

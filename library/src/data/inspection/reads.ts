@@ -17,6 +17,7 @@ import { encodeRow } from '../model/actors/row-encoding.ts'
 import type { Caller } from '../model/environment.ts'
 import type { TargetPorts } from '../queries/stored-rows.ts'
 import type { TypeCount } from '../replica/indexes.ts'
+import { requestsAmong, senderPrefix } from '../timers/model/message-rows.ts'
 import { seekRuns } from './run-search.ts'
 import { isApplicationType, summarize } from './summary.ts'
 
@@ -77,6 +78,9 @@ export async function readActor(
   return { ...(await describe(ports, name, row, caller)), counters }
 }
 
+/** The pending requests that a summary lists, including their marks. */
+const maxRequestRows = 200
+
 /** [JB72] A job in a chunk appears as the row that it would have, with the version of the head. */
 async function readRows(
   { store }: TargetPorts,
@@ -106,14 +110,22 @@ async function readRows(
 }
 
 async function describe(
-  { groups }: TargetPorts,
+  { groups, store }: TargetPorts,
   name: ActorName,
   row: Found,
   caller: Caller,
 ): Promise<ActorSummary> {
-  const group = groups.of(rowKey(name.type, name.key))
+  const sender = rowKey(name.type, name.key)
+  const group = groups.of(sender)
   await group.timeFor(undefined, caller)
-  return summarize(name, row, group.now())
+  const hasSent = (row.value as Row | null)?.sent !== undefined
+  const page = hasSent ? await store.scan(senderPrefix(sender), undefined, caller, maxRequestRows) : undefined
+  return summarize(
+    name,
+    row,
+    group.now(),
+    requestsAmong(page?.entries.map(one => [one.key, one.value]) ?? []),
+  )
 }
 
 /** The counters that actors of this type have in the key's partition. A skip scan reads one or two rows per field. */

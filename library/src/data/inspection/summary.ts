@@ -11,7 +11,7 @@ import { encodeRow, isTaggedRow, stateVersionOf } from '../model/actors/row-enco
 import type { ClusterTime } from '../model/environment.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { hasTagKeys } from '../model/values/tags.ts'
-import { delaysIn, isMessage } from '../timers/model/timers.ts'
+import { delaysIn, isMessage, type OutboxRequest } from '../timers/model/timers.ts'
 
 /** Whether it can be the type of an actor or a saga, unlike those of the library's own rows. */
 export function isApplicationType(type: string): boolean {
@@ -24,17 +24,18 @@ export function storedHeads({ collections }: Row): readonly (readonly [field: st
   )
 }
 
-/** `now`: by the clock of the row's group. */
+/** `now`: by the clock of the row's group. `requests`: those that have left its outbox. */
 export function summarize(
   { type, key }: ActorName,
   { value, version }: { readonly value: unknown; readonly version: number },
   now: ClusterTime,
+  requests: readonly OutboxRequest[] = [],
 ): ActorSummary {
   const empty = { type, key, version, timers: [], collections: [], pendingSagas: [] }
   if (version === 0) return empty
   if (!isRow(value)) return { ...empty, state: value as Json, isInvalid: true }
   const shown = withJournalAsTree(shownValue(value) as TreeRow)
-  const { runs = [], messages } = Object.groupBy(value.outbox ?? [], one =>
+  const { runs = [], messages } = Object.groupBy([...requests, ...(value.outbox ?? [])], one =>
     isMessage(one) ? 'messages' : 'runs',
   )
   const nameOf = (one: ActorName): ActorName => ({ type: String(one.type), key: String(one.key) })

@@ -67,7 +67,7 @@ test.each([undefined, 3])('[MG6] [MG8] [MG11] a client rewrites and enforces, wi
   }),
 )
 
-test('[MG6] due timers, dates and the outbox stay, and so does a state that equals the initial one', () => {
+test('[MG6] due timers, dates and the count of requests stay, and so does a state that equals the initial one', () => {
   const ring = vi.fn()
   const Mail = saga({ type: 'mails', steps: { send: { call: () => 1 } } })
   const Bell = actor({
@@ -95,7 +95,7 @@ test('[MG6] due timers, dates and the outbox stay, and so does a state that equa
     await environment.sleep(100)
     const rows = () => Promise.all(['a', 'b', 'c'].map(key => storedRow(app, key, 'bells')))
     const before = await rows()
-    expect(before).toMatchObject([{ timers: {}, dates: {}, outbox: [{}] }, {}, { isPlaceholder: true }])
+    expect(before).toMatchObject([{ timers: {}, dates: {}, sent: 1 }, {}, { isPlaceholder: true }])
     expect((await app.migrate()).types).toMatchObject([{ rewritten: 3, oldestVersion: 2 }])
     const stored = { pitch: 5, at: { $date: expect.any(String) } }
     expect(await rows()).toEqual(before.map(row => ({ ...row, state: stored, taggedForm: 2 })))

@@ -61,8 +61,8 @@ test('[WT4, WT8] a failing handler backs off, starts nothing, and can be cancell
 test('[WT8, WT9] requests are bounded and survive deletion, and a reused key parks its run', () =>
   play(async ({ app, plan, ledger, jump, log }) => {
     await expect(plan.close(['x'.repeat(9_000)])).rejects.toThrow('exceed 8192 bytes')
-    await expect(plan.close(Array.from({ length: 101 }, (_, n) => `${n}`))).rejects.toThrow(
-      'at most 100 messages and runs',
+    await expect(plan.close(Array.from({ length: 401 }, (_, n) => `${n}`))).rejects.toThrow(
+      'at most 400 messages and runs',
     )
     await plan.close(['first', 'first', 'second'])
     await jump(0)

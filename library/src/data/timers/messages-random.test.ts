@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { actor, IndefiniteError, simulate, Unavailable } from '../../index.ts'
 import { play } from './cluster.fixture.ts'
-import { broken, differences, Peer } from './messages.fixture.ts'
+import { broken, differences, Gone, Peer } from './messages.fixture.ts'
 
 const seeds = Number(process.env.SEEDS ?? 6)
 const keys = ['a', 'b', 't/1', 't/2', 'é 🙂']
@@ -11,7 +11,8 @@ const keys = ['a', 'b', 't/1', 't/2', 'é 🙂']
 function randomStart(random: () => number) {
   const pick = () => keys[Math.floor(random() * keys.length)] as string
   const route = Array.from({ length: 1 + Math.floor(random() * 4) }, pick)
-  const count = random() < 0.2 ? Math.ceil(random() * 100) : 1
+  if (random() < 0.3) route.push(random() < 0.5 ? 'gone' : 'poison')
+  const count = random() < 0.2 ? Math.ceil(random() * 150) : 1
   return { key: pick(), args: { route, count, timerMs: random() < 0.3 ? random() * 500 : undefined } }
 }
 
@@ -20,12 +21,13 @@ function unlessUnavailable(error: unknown): void {
 }
 
 test.each([{}, { clients: 2 }, { replicas: 3 }])(
-  '[OB1, OB2, OB4] under faults, each message is applied once and in order: %o',
+  '[OB1, OB2, OB12] under faults, each message is applied once and in order, and only broken receivers wait: %o',
   { timeout: 600_000 },
   layout =>
     simulate(
-      { actors: [Peer], seeds, callers: 3, failOnBackgroundErrors: false, ...layout },
+      { actors: [Peer, Gone], seeds, callers: 3, failOnBackgroundErrors: false, ...layout },
       async app => {
+        broken.add('poison')
         for (let step = 0; step < 12; step++) {
           const { key, args } = randomStart(Math.random)
           if (Math.random() < 0.1) broken.add(key)
@@ -35,12 +37,19 @@ test.each([{}, { clients: 2 }, { replicas: 3 }])(
         }
       },
       async app => {
-        broken.clear()
-        // All callers may have crashed before their first call. If they have not, the outbox may still be full.
-        await app.get(Peer, 'a').start({ route: keys }).catch(unlessUnavailable)
+        const compare = async () => differences(await app.query(db => db.list(Peer, '')))
+        for (const key of keys) broken.delete(key)
+        broken.add('poison')
+        await app.get(Peer, 'a').start({ route: [...keys, 'poison'] })
         await sleep(150_000)
-        const peers = await app.query(db => db.list(Peer, ''))
-        expect([peers.length > 0, differences(peers)]).toEqual([true, []])
+        const pending = await compare()
+        expect([pending.length > 0, pending.filter(one => !/^sent .* poison \d+$/.test(one))]).toEqual([
+          true,
+          [],
+        ])
+        broken.clear()
+        await sleep(65_000)
+        expect(await compare()).toEqual([])
       },
     ),
 )
@@ -57,9 +66,9 @@ test.for(Array.from({ length: seeds }, (_, at) => at + 1))(
       async ({ connect, sim, jump }) => {
         broken.clear()
         const random = () => sim.random.next()
-        const web = connect({ actors: [Peer], worker: false })
+        const web = connect({ actors: [Peer, Gone], worker: false })
         for (let step = 0; step < 20; step++) {
-          if (step === 10) connect({ actors: [Peer] })
+          if (step === 10) connect({ actors: [Peer, Gone] })
           const { key, args } = randomStart(random)
           await web.get(Peer, key).start({ route: args.route }).catch(unlessUnavailable)
           await jump(0, random() * 1_000)
@@ -68,12 +77,12 @@ test.for(Array.from({ length: seeds }, (_, at) => at + 1))(
         const peers = await web.list(Peer, '')
         expect([peers.length > 0, differences(peers)]).toEqual([true, []])
       },
-      { actors: [OldPeer] },
+      { actors: [OldPeer, Gone] },
       seed,
     ),
 )
 
-test('[OB4] a receiver that replies to many senders is not starved by them', { timeout: 300_000 }, () => {
+test('[OB12] a receiver that replies to many senders is not starved by them', { timeout: 300_000 }, () => {
   const senders = 800
   const Hub = actor({
     type: 'hubs',
@@ -91,5 +100,23 @@ test('[OB4] a receiver that replies to many senders is not starved by them', { t
       await sleep(250)
     // In virtual time. Senders that only wait for their next turn take three times as long.
     expect(Date.now() - startMs).toBeLessThan(1_500)
+  })
+})
+
+test('[OB12] a tree of messages reaches all of its leaves', { timeout: 300_000 }, () => {
+  const Branch = actor({
+    type: 'branches',
+    state: () => ({ leaves: 0 }),
+    on: {
+      grow(branch, depth: number, { key, send }): void {
+        if (depth === 0) branch.leaves += 1
+        else for (let n = 0; n < 40; n++) send(Branch, key === 'a' ? 'b' : 'a').grow(depth - 1)
+      },
+    },
+  })
+  return simulate({ actors: [Branch], faults: false }, async app => {
+    await app.get(Branch, 'a').grow(2)
+    await sleep(5_000)
+    expect((await app.read(Branch, 'a')).state.leaves).toBe(1_600)
   })
 })

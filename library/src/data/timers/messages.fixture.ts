@@ -53,9 +53,15 @@ interface Hop {
 
 function forward(peer: PeerState, [to, ...route]: readonly string[], { key, send }: Context<'later'>): void {
   if (to === undefined) return
-  peer.sent[to] = (peer.sent[to] ?? 0) + 1
-  send(Peer, to).receive({ from: key, number: peer.sent[to], route })
+  if (to === 'gone') send(Gone, to).update({ from: key })
+  else {
+    peer.sent[to] = (peer.sent[to] ?? 0) + 1
+    send(Peer, to).receive({ from: key, number: peer.sent[to], route })
+  }
 }
+
+/** It is never created, so its messages are discarded. */
+export const Gone = actor({ type: 'gone', state: () => ({ from: '' }) })
 
 export const Peer = actor({
   type: 'peers',
@@ -132,7 +138,6 @@ export const Clock = actor({
     bid(clock) {
       if (clock.ticksAtEnd === 0) clock.receivedOpen += 1
     },
-    stop: (_, __: undefined, { cancelTimer }): void => cancelTimer('tick'),
   },
 })
 

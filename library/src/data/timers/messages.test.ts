@@ -4,7 +4,6 @@ import { beforeEach, expect, test } from 'vitest'
 import {
   type Application,
   actor,
-  type Context,
   ErasureBlocked,
   Invalid,
   PublicError,
@@ -98,16 +97,70 @@ const Gate = actor({
   },
 })
 
-test.each<[string, (context: Context<'expire'>) => void]>([
-  ['does not exist', ({ send }) => send(Note, 'n').update({ text: 'a' })],
-  ['it is closed', ({ send }) => send(Gate, 'g').refuse()],
-])("[OB2] a simulation fails if a receiver throws one of the library's errors: %s", (message, body) =>
+test("[OB2] a simulation fails if a receiver throws one of the library's errors", () =>
   expect(
-    simulate({ actors: [Ticket, Note, Gate], faults: false }, async app => {
-      await app.get(Ticket, 'a').run(body)
+    simulate({ actors: [Ticket, Gate], faults: false }, async app => {
+      await app.get(Ticket, 'a').run(({ send }) => send(Gate, 'g').refuse())
       await sleep(1_000)
     }),
-  ).rejects.toThrow(message),
+  ).rejects.toThrow('it is closed'))
+
+test('[OB2] a message to a record that does not exist is discarded, and the next one is delivered', () =>
+  play(
+    async ({ app, jump, log, processes }) => {
+      await app.get(Ticket, 'a').run(({ send }) => {
+        send(Note, 'n').update({ text: 'early' })
+        send(Note, 'n').create({ text: 'created' })
+      })
+      await jump(0, 100)
+      expect([(await app.read(Note, 'n')).state.text, ages(processes)]).toEqual(['created', []])
+      expect(log).toEqual([expect.stringMatching(/\(update to notes n\) of tickets a was discarded/)])
+    },
+    { actors: [Ticket, Note] },
+  ))
+
+test('[OB2] new messages neither reset the backoff of their pair nor stop their sender', () =>
+  simulate({ actors: [Ticket, Gate], faults: false }, async app => {
+    stalls = 0
+    for (let call = 0; call < 150; call++) {
+      await app.get(Ticket, 'a').run(({ send }) => send(Gate, 'g').stall())
+      await sleep(100)
+    }
+    expect(stalls).toSatisfy((count: number) => count >= 4 && count <= 12)
+  }))
+
+test('[OB13] a deleted sender keeps the order of its messages, and then leaves no row', () =>
+  play(
+    async ({ app, jump }) => {
+      const send = (ticket: string) =>
+        app.get(Ticket, 'acme/a').run(({ send, deleteActor }) => {
+          send(Agent, 'ann').release({ ticket })
+          deleteActor()
+        })
+      broken.add('ann')
+      for (const ticket of 'abc') {
+        await send(ticket)
+        await jump(0, 3_000)
+      }
+      broken.clear()
+      await jump(0, 130_000)
+      expect([await released(app, 'ann'), await app.erase('acme/')]).toEqual([
+        ['#a', '#b', '#c'],
+        { rows: 0 },
+      ])
+    },
+    { actors: [Agent, Ticket] },
+  ))
+
+test.each(layouts)('[OB12] the messages of one method may be larger than a row: %o', layout =>
+  simulate({ ...options, ...layout }, async app => {
+    const agents = Array.from({ length: 400 }, (_, at) => `agent ${at}`)
+    await app.get(Ticket, 'a').run(({ send }) => {
+      for (const agent of agents) send(Agent, agent).release({ ticket: 'x'.repeat(8_000) })
+    })
+    await sleep(5_000)
+    expect(await app.count(Agent)).toBe(400)
+  }),
 )
 
 test('[OB2, WT9] an unavailable receiver does not stop the timers of its sender', () =>
@@ -194,13 +247,13 @@ test('[OB3] an invalid message is rejected in its sender', () =>
     const large = { ticket: 'x'.repeat(9_000) }
     await expect(run(({ send }) => send(Agent, 'ann').release(large))).rejects.toThrow('exceed 8192 bytes')
     await expect(close([''])).rejects.toThrow(TypeError)
-    await expect(close(Array(101).fill('ann'))).rejects.toThrow('at most 100 messages')
+    await expect(close(Array(401).fill('ann'))).rejects.toThrow('at most 400 messages')
     await sleep(1_000)
     expect([await app.count(Ticket), await app.count(Agent)]).toEqual([0, 0])
   }))
 
 test.each(layouts)(
-  '[OB4] actors with full outboxes and due timers reply to each other, and to themselves: %o',
+  '[OB12] actors with many messages and due timers reply to each other, and to themselves: %o',
   layout =>
     simulate({ ...options, ...layout }, async app => {
       const routes = { a: ['b', 'a', 'b'], b: ['a', 'b', 'a'], c: ['c', 'c'] }
@@ -219,42 +272,13 @@ test.each(layouts)(
     }),
 )
 
-test('[OB4] a cycle of rows at their size limit is reported, and continues when one shrinks', () => {
-  const large = 'x'.repeat(8_000)
-  const Full = actor({
-    type: 'full',
-    state: () => ({ padding: '', replies: 0 }),
-    on: {
-      ask(full, to: string, { key, send }): void {
-        full.padding = 'x'.repeat(2 ** 20 - 12_000)
-        send(Full, to).reply([key, large])
-      },
-      reply: (_, [to, text]: [string, string], { send }): void => send(Full, to).count(text),
-      count: (full, _text: string) => void Object.assign(full, { replies: full.replies + 1 }),
-      shrink: full => void Object.assign(full, { padding: '' }),
-    },
-  })
-  return play(
-    async ({ app, jump, log }) => {
-      const replies = async () => (await app.list(Full, '')).map(({ state }) => state.replies)
-      await app.transaction(tx => Promise.all([tx.get(Full, 'a').ask('b'), tx.get(Full, 'b').ask('a')]))
-      await jump(0, 500)
-      expect([await replies(), log[0]]).toEqual([[0, 0], expect.stringMatching(/^message .* the limit is/)])
-      await app.get(Full, 'a').shrink()
-      await jump(0, 8_000)
-      expect(await replies()).toEqual([1, 1])
-    },
-    { actors: [Full] },
-  )
-})
-
 test.each<[Record<string, Ticking>, number]>([
   [{ a: { to: 'a', counts: [25] } }, 500],
   [{ a: { to: 'b', counts: [25] }, b: { to: 'a', counts: [25] } }, 500],
   [{ a: { to: 'b', counts: [45, 60] }, b: { to: 'a', counts: [45, 60] } }, 1_050],
   [{ a: { to: 'echo', counts: [25], replyTo: 'a' } }, 500],
 ])(
-  '[OB10] missed runs send in a cycle, and a late message follows the overdue date: %j',
+  '[WT18] missed runs send in a cycle, and a late message follows the overdue date: %j',
   (clocks, received) =>
     play(
       async ({ app, jump, processes }) => {
@@ -275,6 +299,19 @@ test.each<[Record<string, Ticking>, number]>([
       { actors: [Clock] },
     ),
 )
+
+test('[WT18] replies to missed runs wait behind a late message, and all arrive', () =>
+  play(
+    async ({ app, jump, processes }) => {
+      await app.get(Clock, 'a').start({ to: 'echo', counts: [25], replyTo: 'a' })
+      await jump(20 * 60_000, 0)
+      await app.get(Clock, 'echo').placeBids('a')
+      await jump(0, 3_000)
+      expect((await app.read(Clock, 'a')).state).toMatchObject({ ticks: 20, received: 500, receivedOpen: 0 })
+      expect(ages(processes)).toEqual([])
+    },
+    { actors: [Clock] },
+  ))
 
 test('[OB7] the ID of a message does not look like an option', () => {
   const now = () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 })

@@ -1,16 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import {
-  type Application,
-  actor,
-  job,
-  queue,
-  type Saga,
-  saga,
-  simulate,
-  Unavailable,
-  workflow,
-} from '../../index.ts'
+import { type Application, actor, job, queue, type Saga, saga, simulate, workflow } from '../../index.ts'
 import { play } from './cluster.fixture.ts'
 
 const sent = new Set<string>()
@@ -18,13 +8,11 @@ const Notice = saga({ type: 'notices', steps: { send: { call: (_args, key) => vo
 const Lot = actor({
   type: 'lots',
   state: () => ({ notices: 0 }),
-  timers: { close: (lot, { run }) => run(Notice, `${++lot.notices}`, {}) },
   on: {
     notify(lot, count: number, { run }) {
       for (let n = 0; n < count; n++) run(Notice, `${++lot.notices}`, {})
       return lot.notices
     },
-    close: (_lot, _args, { timer }) => timer('close', 0),
   },
 })
 const options = { actors: [Lot], runs: [Notice], faults: false, failOnBackgroundErrors: true }
@@ -38,66 +26,42 @@ function expectNotices(count: number, more: object, program: (app: Application) 
   })
 }
 
-test.each(deployments)('[WT25] calls wait for a full outbox, and keep their order: %o', more =>
-  expectNotices(112, more, async app => {
+test.each(deployments)('[OB12] calls with more requests than one commit holds keep their order: %o', more =>
+  expectNotices(812, more, async app => {
     const lot = app.get(Lot, 'a')
-    const totals = await Promise.all([90, 20, 0, 2].map(count => lot.notify(count)))
-    expect(totals).toEqual([90, 110, 110, 112])
+    const totals = await Promise.all([390, 20, 0, 2, 400].map(count => lot.notify(count)))
+    expect(totals).toEqual([390, 410, 410, 412, 812])
   }),
 )
 
-test.each(deployments)('[WT25] a transaction waits, even if its body catches the error: %o', more =>
-  expectNotices(120, more, app =>
-    Promise.all(
-      [60, 60].map(count =>
-        app.transaction(tx =>
-          tx
-            .get(Lot, 'a')
-            .notify(count)
-            .catch(() => 0),
-        ),
-      ),
-    ),
+test.each(deployments)('[OB12] a transaction can request more runs than it has operations: %o', more =>
+  expectNotices(1_200, more, app =>
+    app.transaction(tx => Promise.all([400, 400, 400].map(count => tx.get(Lot, 'a').notify(count)))),
   ),
 )
 
-test('[WT25] a timer waits without failing', () =>
-  expectNotices(201, {}, app => {
-    const lot = app.get(Lot, 'a')
-    return Promise.all([lot.notify(100), lot.close(), lot.notify(100)])
-  }))
+test('[OB3] a method with too many requests is rejected', () =>
+  expectNotices(0, {}, app => expect(app.get(Lot, 'a').notify(401)).rejects.toThrow('at most 400')))
 
-test('[WT25] requests that can never fit are rejected at once', () =>
-  expectNotices(0, {}, async app => {
-    await app.get(Lot, 'a').notify(0)
-    const startMs = Date.now()
-    await expect(app.get(Lot, 'a').notify(101)).rejects.toThrow(Unavailable)
-    await expect(
-      app.transaction(tx => Promise.all([60, 60].map(count => tx.get(Lot, 'a').notify(count)))),
-    ).rejects.toThrow(Unavailable)
-    expect(Date.now() - startMs).toBeLessThan(500)
-  }))
-
-test('[WT25] a stalled outbox delays calls only once', () =>
+test('[WT9] runs that cannot start delay no call', () =>
   play(
-    async ({ app, sim }) => {
+    async ({ app, sim, log, jump }) => {
       const lot = app.get(Lot, 'a')
       await lot.notify(100)
-      for (const seconds of [5, 0]) {
-        const startMs = sim.now
-        expect(await Promise.allSettled([lot.notify(1), lot.notify(0)])).toMatchObject([
-          { reason: { name: 'Unavailable', code: 'SYNOD_UNAVAILABLE' } },
-          { value: 100 },
-        ])
-        expect((sim.now - startMs) / 1_000).toBeCloseTo(seconds, 0)
-      }
-      await expect(app.transaction(tx => tx.get(Lot, 'a').notify(1))).rejects.toThrow('have not started')
+      const startMs = sim.now
+      for (let call = 0; call < 10; call++) await lot.notify(100)
+      expect(await app.transaction(tx => tx.get(Lot, 'a').notify(1))).toBe(1_101)
+      expect(sim.now - startMs).toBeLessThan(500)
+      await jump(0, 2_000)
+      expect(log[0]).toMatch(
+        /notices 1\) of lots a failed and will be retried: run type notices is not registered/,
+      )
     },
     { actors: [Lot], runs: [] },
   ))
 
 test.each([{ from: 1 }, { from: 3, clients: 2 }])(
-  '[WT8, WT25] under faults, each committed request starts its saga: %o',
+  '[WT8] under faults, each committed request starts its saga: %o',
   more =>
     simulate(
       { ...options, ...more, faults: true, seeds: 2, deadlineMs: 120_000 },

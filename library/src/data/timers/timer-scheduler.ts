@@ -259,7 +259,7 @@ export class TimerScheduler {
     const lines = minute === this.#logged.minute ? this.#logged.lines + 1 : 1
     this.#logged = { minute, lines }
     if (this.#isOver || lines > maxLogLinesPerMinute) return
-    const { type, key } = actorIn(row) ?? {}
+    const { type, key } = failure.sender ?? actorIn(row) ?? {}
     const fields = { actor: type, key, timer, stack: error instanceof Error ? error.stack : undefined }
     log(
       level,

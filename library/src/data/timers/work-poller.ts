@@ -44,7 +44,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
   const fire = async (change: WorkItem): Promise<void> => {
     const failure = await ports.fire(change).catch((error: unknown) => ({ error }))
     if (failure === undefined || 'isExpected' in failure || hasEnded) return
-    const { type, key } = actorIn(change.row) ?? {}
+    const { type, key } = ('sender' in failure && failure.sender) || actorIn(change.row) || {}
     log(
       'warn',
       `${'timer' in failure ? subjectOf(failure) : 'a timer'} of ${type} ${key} failed and will be retried: ${messageOf(failure.error)}`,

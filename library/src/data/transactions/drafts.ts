@@ -125,7 +125,7 @@ export class Drafts implements Transaction {
   readonly #withCounters: Draft[] = []
   readonly afterCommit: AfterCommit[] = []
   readonly afterAttempt: (() => void)[] = []
-  /** The operations of `rewrite`. */
+  /** The operations of `rewrite` and `remove`. */
   readonly rewrites: Operation[] = []
   /** The drafts that are open, which `#queries` needs when it is created. */
   readonly #opened: Draft[] = []
@@ -208,7 +208,7 @@ export class Drafts implements Transaction {
 
   /** Most transactions make no query, and do not pay for them. */
   #requireQueries(): TransactionQueries {
-    const { lists, caller, registry, pace, guess, ahead, read } = this.#ports
+    const { lists, caller, registry, pace, guess, ahead } = this.#ports
     this.#queries ??= new TransactionQueries(
       {
         lists,
@@ -217,10 +217,7 @@ export class Drafts implements Transaction {
         pace,
         mayBeStale: guess !== undefined,
         isHeld: isUnderHold(ahead),
-        read: async row => {
-          const rows = [{ keyspace, key: row }]
-          return guess?.(row, true) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
-        },
+        read: row => this.#find(row),
         requireOpen: () => this.#requireOpen(),
       },
       this.#opened,
@@ -379,21 +376,33 @@ export class Drafts implements Transaction {
 
   /**
    * [JB83] Replaces a record of the library without a draft, if `change` returns a row. Resolves to whether it has. The transaction
-   * must also change an actor, and must not use this record afterwards.
+   * must not use this record afterwards.
    */
   async rewrite(row: string, change: (stored: Row | undefined) => Row | undefined): Promise<boolean> {
-    const { guess, ahead, read, timeFor, groups } = this.#ports
     if (this.#drafts.has(row)) return false
-    const rows = [{ keyspace, key: row }]
-    const found = guess?.(row, true) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
+    const found = await this.#find(row)
     const stored = (found.value ?? undefined) as Row | undefined
-    const clock = timeFor(groups.of(row), stored)
+    const clock = this.#ports.timeFor(this.#ports.groups.of(row), stored)
     if (clock !== undefined) await clock
     this.#requireOpen()
     const value = change(stored) as Json | undefined
     if (value !== undefined)
       this.rewrites.push({ op: 'put', keyspace, key: row, value, version: found.version })
     return value !== undefined
+  }
+
+  /** The same for a deletion. Resolves to whether the record exists, which the commit validates. */
+  async remove(row: string): Promise<boolean> {
+    const { version } = await this.#find(row)
+    this.#requireOpen()
+    this.rewrites.push({ op: 'delete', keyspace, key: row, version })
+    return version !== 0
+  }
+
+  async #find(row: string): Promise<Found> {
+    const { guess, ahead, read } = this.#ports
+    const rows = [{ keyspace, key: row }]
+    return guess?.(row, true) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
   }
 
   /** [TB4] Counters and the search of `take` do not reflect the uncommitted writes of a batch. */
@@ -511,12 +520,8 @@ export class Drafts implements Transaction {
   ): Draft {
     const row = rowKey(actor.type, key)
     const { groups, registry, backlogs } = this.#ports
-    const capacity = backlogs.outboxCapacity(stored.row)
-    return backlogs.open(row, stored.row, shared =>
-      new Draft(actor, key, stored, groups.of(row), registry, obligations, capacity).fireTimers(
-        shared,
-        timers,
-      ),
+    return backlogs.open(
+      new Draft(actor, key, stored, groups.of(row), registry, obligations).fireTimers(timers),
     )
   }
 

@@ -1,5 +1,5 @@
 /** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
-import type { Operation, OperationResult } from '@synod/actors'
+import { defaultSessionLimits, type Operation, type OperationResult } from '@synod/actors'
 import { type Bodies, type CallResult, resultOf } from '@synod/cluster/client/bodies.ts'
 import { ConflictHistory } from '@synod/cluster/client/conflict-history.ts'
 import { DefiniteError, Refused } from '@synod/cluster/client/errors.ts'
@@ -16,7 +16,7 @@ import type { ActorCalls } from '../calls/actor-calls.ts'
 import { commitOperations, counterClaims } from '../calls/commit-operations.ts'
 import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
-import { type Delivery, TransactionBacklogs } from '../calls/timer-backlog.ts'
+import { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { loadNewerVersions } from '../calls/version-record.ts'
 import { foldTombstoneChecks } from '../erasure/model/tombstones.ts'
 import type { Group, Points } from '../groups/groups.ts'
@@ -36,7 +36,6 @@ import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
 export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'runs'> {
-  readonly delivery?: Delivery | undefined
   readonly store: Store
   readonly sequencer: Sequencer
   readonly constraints: ConstraintRecord
@@ -75,7 +74,7 @@ export async function transact<Result>(
   body: Body<Result>,
   caller: Caller,
 ): Promise<Result> {
-  const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller, parts.delivery)
+  const backlogs = new TransactionBacklogs(parts.actorCalls, caller)
   for (let earlier: number | undefined; ; ) {
     const execution = new Execution(parts, body, caller, backlogs)
     try {
@@ -344,7 +343,10 @@ class Execution<Result> {
     backlogs.endAttempt()
     if (drafts.failure !== undefined) throw drafts.failure
     const changed = used.filter(draft => draft.isChanged)
-    if (changed.length > 0) for (const draft of used) draft.checkCounterReads()
+    // A body that has thrown writes nothing.
+    const rewrites = 'value' in result ? drafts.rewrites : []
+    const writes = changed.length + rewrites.length > 0
+    if (writes) for (const draft of used) draft.checkCounterReads()
     store.requireCapacity(changed)
     for (const draft of changed) {
       const declared = this.#parts.constraints.beforeWrite(draft, caller)
@@ -352,11 +354,18 @@ class Execution<Result> {
     }
     const operationsOf = (draft: Draft): readonly Operation[] =>
       commitOperations(draft, claimed?.has(draft.rowKey) === true)
-    const operations = drafts.withQueryChecks(
-      changed.length > 0
-        ? foldTombstoneChecks(used.flatMap(operationsOf).concat(drafts.rewrites))
-        : drafts.checks(used.length),
-    )
+    const collect = (): readonly Operation[] =>
+      drafts.withQueryChecks(
+        writes
+          ? foldTombstoneChecks(used.flatMap(operationsOf).concat(rewrites))
+          : drafts.checks(used.length),
+      )
+    const all = collect()
+    // [OB12] The requests then stay in their outboxes, and the scheduler moves them.
+    const keepsOutboxes =
+      all.length > defaultSessionLimits.operations && changed.some(({ row }) => row?.outbox)
+    if (keepsOutboxes) for (const draft of changed) draft.keepsOutbox = true
+    const operations = keepsOutboxes ? collect() : all
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)
       caller.open.path = actorIn(used[0]?.rowKey ?? operations[0]?.key ?? '')?.key ?? ''

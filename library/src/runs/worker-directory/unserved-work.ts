@@ -9,6 +9,7 @@ import { internalTypes } from '../../data/model/internal-types.ts'
 import { sortable, sortableLength, timeOn, timerKinds } from '../../data/replica/timer-index.ts'
 import { tryRead } from '../../data/replica/try-read.ts'
 import type { Store } from '../../data/store/store.ts'
+import { isMessageKey } from '../../data/timers/model/message-rows.ts'
 import { dueTimers } from '../../data/timers/model/timers.ts'
 import { parseScheduleKey, scheduleType } from '../jobs/model/rows.ts'
 import { runState } from '../journal/journal.ts'
@@ -119,7 +120,7 @@ function* dueRows(group: Group, lacksWorker: (type: string) => boolean): Generat
   let reads: number = surveyLimits.rows
   for (const row of rows) {
     const { type, key = '' } = actorIn(row) ?? {}
-    if (type === undefined || isMarkerKey(row) || isErasureKey(row)) continue
+    if (type === undefined || isMarkerKey(row) || isMessageKey(row) || isErasureKey(row)) continue
     if (type === scheduleType) {
       const scheduled = parseScheduleKey(key).type
       if (lacksWorker(scheduled)) yield { type: scheduled, count: 1 }

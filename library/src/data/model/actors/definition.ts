@@ -208,7 +208,7 @@ export interface Actor<
   readonly isInternal?: true
   /** Its methods only replace the fields of the state, and neither they nor their callers change a value in place (SG60). @internal */
   readonly sharesValues?: true
-  /** It only takes requests from the outbox, and fires no timers (WT8). @internal */
+  /** It only changes the outbox, and fires no timers (WT8). @internal */
   readonly isOutbox?: true
   /**
    * An adapter has derived it from the schema of another library, and may do so again. The initial state has only the

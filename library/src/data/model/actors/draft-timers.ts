@@ -1,12 +1,12 @@
 /**
  * The due timers of a draft. They fire before its methods, so that no method sees a state that a timer should have changed.
  * A timer that throws stays due, and blocks all methods except those that remove it (AP21, AP83). One commit fires only a
- * part of a long backlog. The caller then either commits without methods (WT18), or postpones the other runs (WT22).
+ * part of a long backlog. The caller then commits without methods (WT18), unless they cancel the backlog (WT23).
  */
 import { type CallSpan, detached, inSpan } from '@synod/cluster/client/tracing.ts'
 import type { AppendTotals } from '../../collections/model/method-changes.ts'
 import type { ScheduleStep } from '../../timers/model/cron.ts'
-import { type DroppedRuns, type SharedPass, TimerPass } from '../../timers/model/timer-pass.ts'
+import { type DroppedRuns, TimerPass } from '../../timers/model/timer-pass.ts'
 import { dueTimers, type Scheduled, timerIn } from '../../timers/model/timers.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { Actor } from './definition.ts'
@@ -18,6 +18,8 @@ export interface TimerFailure {
   readonly error: unknown
   /** `timer` describes a request in the outbox instead. */
   readonly isRequest?: true
+  /** The sender of a request with a row of its own. */
+  readonly sender?: { readonly type: string; readonly key: string }
   /** The request only waits, so it is retried with backoff, but is not logged. */
   readonly isExpected?: true
 }
@@ -42,7 +44,6 @@ export class DraftTimers {
   failure: TimerFailure | undefined
   /** The runs that are lost if the draft commits (WT19). */
   dropped: readonly DroppedRuns[] = []
-  shared: SharedPass | undefined
   readonly #host: TimerHost
   /** Undefined if no timer was due. */
   #pass: TimerPass | undefined
@@ -55,11 +56,6 @@ export class DraftTimers {
   /** Whether more missed runs may follow, so that methods must wait. */
   get isBehind(): boolean {
     return this.#pass?.isBehind ?? false
-  }
-
-  /** Unlike `isBehind`, this includes the postponed runs. */
-  get hasMissedRuns(): boolean {
-    return this.isBehind || this.#postponed !== undefined
   }
 
   /** For the scheduler: a due timer that throws, or that this code does not define (AP84). */
@@ -80,13 +76,43 @@ export class DraftTimers {
     this.failure = this.#fireDue(false, span)[0]
   }
 
-  /** Reverts the changes that handlers have made to these postponed timers (WT23). */
-  restore(names: readonly string[], before: Scheduled | undefined): void {
+  /**
+   * [WT23] For a draft that is behind: runs methods, provided that they cancel its backlog. Otherwise it returns undefined, and
+   * changes nothing. `run` must not throw, and is called up to twice.
+   */
+  runIfCancelling<Result extends object>(run: () => Result): Result | undefined {
+    const host = this.#host
+    const [before, recurring] = [host.row, this.#pass?.recurring ?? []]
+    // A method that moves an overdue date, as a bid extends an auction, must not precede that date.
+    const isCancelled = (name: string): boolean => {
+      const [old, timer] = [timerIn(before, name), timerIn(host.row, name)]
+      return timer === undefined || (timer !== old && typeof old === 'object' && old.schedule !== undefined)
+    }
+    // This trial only finds the cancelled timers. Its result is discarded, because overdue timers have not fired.
+    const endTrial = host.checkpoint()
+    this.fireExcept(dueTimers(before, host.now))
+    run()
+    const cancelled = recurring.filter(isCancelled)
+    endTrial()
+    if (cancelled.length === 0) return undefined
+    const rollBack = host.checkpoint()
+    this.fireExcept(cancelled)
+    if (!this.isBehind) {
+      // The methods may decide differently now. A cancellation by a handler must not count as theirs.
+      this.#restore(cancelled, before)
+      const result = run()
+      if (cancelled.every(isCancelled)) return result
+    }
+    rollBack()
+    return undefined
+  }
+
+  #restore(names: readonly string[], before: Scheduled | undefined): void {
     if (names.every(name => timerIn(this.#host.row, name) === timerIn(before, name))) return
     this.#host.putTimers(names, before)
     this.dropped = this.dropped.filter(({ timer }) => !names.includes(timer))
     // The pass must know the runs, to count them when a method drops them.
-    this.fireExcept(this.#postponed ?? names)
+    this.fireExcept(names)
   }
 
   /** While a timer throws, the other due timers fire first, and the method counts only if it removes one that throws. */
@@ -126,7 +152,6 @@ export class DraftTimers {
       isInternal,
       now: host.now,
       row: () => host.row,
-      shared: this.shared,
       defines: timer => definesTimer(host.actor, timer) && !this.#postponed?.includes(timer),
       fire: (timer, step, appended) => {
         const fire = (): void => host.fire(timer, step, appended, span)

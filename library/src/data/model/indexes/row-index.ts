@@ -11,7 +11,7 @@ export interface RowIndex {
   readonly version: number | string
   /** A cheap test that an update leaves the results as they are. */
   isUnchanged?(before: Row, after: Row): boolean
-  /** Only rows with timers, saga requests, a journal or a chunk have results. */
+  /** Only rows with timers, requests, a journal or a chunk have results. */
   readonly isForBackgroundWork?: boolean
   position?(row: string, stored: Row): string | undefined
   tally?(row: string, stored: Row): Tally | undefined
@@ -57,5 +57,10 @@ export function coversType(type: string): (item: string) => boolean {
 function hasBackgroundWork({ value }: { readonly value: Row | null }): boolean {
   const state = treeIn(value)
   if (!isFields(state)) return false
-  return Boolean(value?.timers ?? value?.dates ?? value?.outbox) || isJournalState(state) || '$chunk' in state
+  return (
+    Boolean(value?.timers ?? value?.dates ?? value?.outbox) ||
+    isJournalState(state) ||
+    '$chunk' in state ||
+    '$request' in state
+  )
 }

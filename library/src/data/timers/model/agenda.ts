@@ -1,6 +1,5 @@
 /** A working copy of an actor's timers and outbox, for one method or timer handler. */
 
-import { Unavailable } from '@synod/cluster/client/errors.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
 import * as is from '@synod/cluster/config/option-rules.ts'
 import { checkValue, invalidOption, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
@@ -20,7 +19,6 @@ import { valuesEqual } from '../../model/values/value.ts'
 import { type CronSchedule, nextOccurrence, type ScheduleStep, scheduleOf } from './cron.ts'
 import {
   type DateTimer,
-  describeRequest,
   effectiveMs,
   type OutboxRequest,
   overdueMs,
@@ -48,46 +46,32 @@ export function userDelay(ms: number): TimerDue {
 }
 
 export const outboxLimits = {
-  requests: 100,
-  /** [OB4] While an actor receives messages from one with a longer outbox. */
-  reservedRequests: 1_000,
+  /** Of one method or timer. Each takes up to two of a commit's 1,000 operations. */
+  requests: 400,
   argsBytes: 8_192,
 } as const
 
-const ownLimit = `a method or timer can add at most ${outboxLimits.requests} messages and runs to its outbox`
+const ownLimit = `a method or timer can add at most ${outboxLimits.requests} messages and runs`
 
 /** [WT16] From this length on, a chain of timers that are due at once is treated as a loop. */
 export const maxChainLength = 32
 
-/** [WT18] A backlog pauses at half of the outbox, to leave capacity for the methods that wait for it. */
+/** Further calls and missed runs wait for the next commit, which can then move their requests too (OB12). */
 export function isOutboxBusy(row: Scheduled | undefined): boolean {
   return (row?.outbox?.length ?? 0) >= outboxLimits.requests / 2
 }
 
-/** [WT25] Earlier requests occupy the capacity that this code needs, so it can succeed once they have left the outbox. */
-export class OutboxFull extends Unavailable {}
-
 export class Agenda {
   readonly #now: () => ClusterTime
   readonly #isInternal: boolean
-  readonly #capacity: number
-  readonly #originMs: number | undefined
   #scheduled: Scheduled
   /** The run whose handler is running. */
   #firing: DateTimer | undefined
   #logicalMs: number | undefined
-  #ownRequests = 0
+  #added: OutboxRequest[] | undefined
 
   /** `isInternal`: the timers are the library's own, and never catch up. */
-  constructor(
-    row: Scheduled | undefined,
-    now: () => ClusterTime,
-    isInternal = false,
-    capacity: number = outboxLimits.requests,
-    originMs?: number,
-  ) {
-    this.#originMs = originMs
-    this.#capacity = capacity
+  constructor(row: Scheduled | undefined, now: () => ClusterTime, isInternal = false) {
     this.#isInternal = isInternal
     this.#now = now
     this.#scheduled = scheduledIn(row)
@@ -95,7 +79,8 @@ export class Agenda {
 
   /** The fields to store. */
   get scheduled(): Scheduled {
-    return this.#scheduled
+    const scheduled = this.#scheduled
+    return this.#added ? { ...scheduled, outbox: [...(scheduled.outbox ?? []), ...this.#added] } : scheduled
   }
 
   set(name: string, due: TimerDue): void {
@@ -170,11 +155,10 @@ export class Agenda {
       )
     }
     parseArgs(saga, args)
-    const { outbox = [] } = this.#scheduled
-    if (outbox.some(one => one.type === type && one.key === key && valuesEqual(one.args, args))) return
-    if (this.#ownRequests >= outboxLimits.requests)
-      throw new Unavailable(`${ownLimit}; no changes were applied. Use tx.run for more`)
-    this.#add({ type, key, args }, span)
+    const isSame = (one: OutboxRequest): boolean =>
+      one.type === type && one.key === key && valuesEqual(one.args, args)
+    if (this.#scheduled.outbox?.some(isSame) || this.#added?.some(isSame)) return
+    this.#add({ type, key, args }, span, 'use tx.run for more')
   }
 
   /** [OB1] The row stores the input of the receiver's schema, which the delivery parses again. */
@@ -186,29 +170,29 @@ export class Agenda {
       throw usageError(`${what} exceed ${outboxLimits.argsBytes} bytes: use a transaction of both actors`)
     const schema = definition.schema?.args?.[name]
     if (schema !== undefined) checkedArguments(schema, copyOf(args), what)
-    if (this.#ownRequests >= outboxLimits.requests)
-      throw usageError(`${ownLimit}: start a job that calls the receivers in batches`)
-    const originMs = this.#firing === undefined ? this.#originMs : this.#logicalNow()
-    this.#add(
-      { id, type, key, method: name, ...(args !== undefined && { args }), ...(originMs && { originMs }) },
-      span,
-    )
+    const message = { id, type, key, method: name, ...(args !== undefined && { args }) }
+    this.#add(message, span, 'start a job that calls the receivers in batches')
   }
 
-  #add(request: Omit<OutboxRequest, 'atMs'>, span: CallSpan | undefined): void {
-    const { outbox = [] } = this.#scheduled
-    if (outbox.length >= this.#capacity)
-      throw new OutboxFull(
-        `the outbox of this actor is full, with ${outbox.length} messages or runs that have not started; no changes were applied. ` +
-          `Retry later. If this persists, see the log for ${describeRequest(outbox[0] as OutboxRequest)}`,
-      )
+  #add(request: Omit<OutboxRequest, 'atMs'>, span: CallSpan | undefined, remedy: string): void {
+    this.#added ??= []
+    if (this.#added.length >= outboxLimits.requests) throw usageError(`${ownLimit}: ${remedy}`)
     const atMs = Math.floor(Math.max(0, this.#now().wallMs))
     const trace = span && storedTraceOf(span)
-    this.#scheduled = {
-      ...this.#scheduled,
-      outbox: [...outbox, { ...request, atMs, ...(trace && { trace }) }],
-    }
-    this.#ownRequests += 1
+    this.#added.push({ ...request, atMs, ...(trace && { trace }) })
+  }
+
+  /** [OB8] The messages of these imports no longer wait. */
+  release(importRows: ReadonlySet<string | undefined>): void {
+    const outbox = this.#scheduled.outbox?.map(({ importRow, ...request }) =>
+      importRow === undefined || importRows.has(importRow) ? request : { ...request, importRow },
+    )
+    this.#scheduled = scheduledIn({ ...this.#scheduled, ...(outbox && { outbox }) })
+  }
+
+  /** [OB13] For a sender without a pending request. */
+  resetCount(): void {
+    this.#scheduled = scheduledIn({ ...this.#scheduled, sent: 0 })
   }
 
   /** Removes the message with this ID, or else the oldest request for this saga and key, and returns it. */
@@ -258,11 +242,12 @@ export class Agenda {
   }
 }
 
-export function scheduledIn({ timers, steady, dates, outbox }: Scheduled = {}): Scheduled {
+export function scheduledIn({ timers, steady, dates, outbox, sent }: Scheduled = {}): Scheduled {
   return {
     ...(timers && Object.keys(timers).length > 0 && { timers }),
     ...(steady && Object.keys(steady).length > 0 && { steady }),
     ...(dates && Object.keys(dates).length > 0 && { dates }),
     ...(outbox && outbox.length > 0 && { outbox }),
+    ...(sent && { sent }),
   }
 }

@@ -1,14 +1,11 @@
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { KnownBacklogs } from '../../calls/backlog-wait.ts'
-import { BacklogGate } from '../../calls/timer-backlog.ts'
 import { actor, type Context, type TimerContext } from '../../model/actors/definition.ts'
 import { Draft } from '../../model/actors/draft.ts'
 import type { StoredActor } from '../../model/actors/row.ts'
 import { decodeRow } from '../../model/actors/row-encoding.ts'
 import { Renewal } from '../plans.fixture.ts'
 import type { TimerDue } from './agenda.ts'
-import type { SharedPass } from './timer-pass.ts'
 
 const startMs = Date.UTC(2020, 0)
 const at = (seconds: number) => ({ at: startMs + seconds * 1_000 })
@@ -34,14 +31,11 @@ function subject(timers: Record<string, TimerDue>, handlers: Record<string, Hand
   })
   let kept: StoredActor = { row: undefined, version: 0 }
   const dropped: string[] = []
-  const commit = (seconds: number, change?: (context: Context) => void, gate?: BacklogGate): Draft => {
+  const commit = (seconds: number, change?: (context: Context) => void): Draft => {
     const ms = seconds * 1_000
     const now = { earliestMs: ms, latestMs: ms, wallMs: startMs + ms }
-    const create = (shared?: SharedPass): Draft =>
-      new Draft(Subject, 'k', kept, { now: () => now }).fireTimers(shared)
-    const run = (opened: Draft): unknown[] => (change ? [opened.run({ name: 'apply', args: change })] : [])
-    const draft = gate?.attempt('k', kept.row, create, run).draft ?? create()
-    if (gate === undefined) run(draft)
+    const draft = new Draft(Subject, 'k', kept, { now: () => now }).fireTimers()
+    if (change) draft.run({ name: 'apply', args: change })
     kept = JSON.parse(JSON.stringify(draft.storedAs(kept.version + 1)))
     dropped.push(...draft.timers.dropped.map(({ timer, reason, count }) => `${timer} ${reason} ${count}`))
     return draft
@@ -162,63 +156,3 @@ test('[WT7] unknown options of a timer and of a saga request are rejected', () =
     subject({}).commit(0, ({ run }) => Reflect.apply(run, undefined, [Renewal, 'k', {}, { delayMs: 5 }])),
   ).toThrow('context.run takes no options')
 })
-
-/** Resolves when a method may run. The call begins at second 100. */
-function passGate(
-  { commit }: ReturnType<typeof subject>,
-  deadlineMs: number,
-  commitMs: number,
-  change?: (context: Context) => void,
-): Promise<void> {
-  let nowMs = 100_000
-  const sleep = async (ms: number): Promise<void> => {
-    nowMs += ms
-  }
-  const calls = [{ method: { name: 'apply', args: change } }]
-  const gate = new BacklogGate(
-    new KnownBacklogs(),
-    { nowMs: () => nowMs, sleep },
-    { dueAt: nowMs + deadlineMs },
-    calls,
-  )
-  const attempt = (): Promise<void> => {
-    commit(nowMs / 1_000, change, gate)
-    return sleep(commitMs)
-  }
-  return gate.run(attempt, () => undefined)
-}
-
-const fillOutbox: Handler = ({ run }, runs) => {
-  for (let n = 0; n < 60; n++) run(Renewal, `${runs}/${n}`, {} as never)
-}
-
-test('[WT18] runs that come due faster than they fire do not lock their actor', async () => {
-  const a: Handler = ({ timer, scheduledAtMs }) => timer('a', { at: scheduledAtMs + 1 })
-  await expect(passGate(subject({ a: at(99) }, { a }), 7_500, 1_000)).resolves.toBeUndefined()
-})
-
-test('[WT18] neither does a full outbox while another timer keeps firing', async () => {
-  const b: Handler = ({ timer }) => timer('b', 200)
-  const stalled = subject({ a: every(1, 'once'), b: 200 }, { a: fillOutbox, b })
-  stalled.commit(1)
-  await expect(passGate(stalled, 10_000, 100, ({ cancelTimer }) => cancelTimer('a'))).resolves.toBeUndefined()
-})
-
-test('[WT21, WT22] a call with little time left overtakes runs that wait for the outbox, but no date', async () => {
-  await passGate(subject({ a: every(1) }, { a: fillOutbox }), 650, 10)
-  await expect(passGate(subject({ a: every(1), b: at(50) }, { a: fillOutbox }), 650, 10)).rejects.toThrow(
-    'still firing',
-  )
-})
-
-test.each([at(50), 50_000])(
-  '[WT22] a timer at %o that ends a schedule does not fire ahead of its runs',
-  async due => {
-    const b: Handler = ({ cancelTimer }) => cancelTimer('a')
-    const stalled = subject({ a: every(1), b: due }, { a: fillOutbox, b })
-    await expect(passGate(stalled, 650, 10)).rejects.toThrow('still firing')
-    expect(stalled.dropped).toEqual([])
-    await passGate(stalled, 650, 10, ({ cancelTimer }) => cancelTimer('a'))
-    expect([stalled.settle(101), stalled.dropped]).toEqual(['a1 b50', ['a cancelled 99']])
-  },
-)

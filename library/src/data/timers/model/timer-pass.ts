@@ -1,10 +1,8 @@
 /** [WT15 to WT19] Decides which due timers of an actor fire in one commit, and in which order. */
-import { Unavailable } from '@synod/cluster/client/errors.ts'
 import type { AppendTotals } from '../../collections/model/method-changes.ts'
 import type { TimerFailure } from '../../model/actors/draft-timers.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { isOutboxBusy, maxChainLength } from './agenda.ts'
-import type { Backlog } from './backlog.ts'
 import { advance, countOccurrences, latestOccurrence, type ScheduleStep } from './cron.ts'
 import { type DateTimer, dueTimers, effectiveMs, overdueMs, type Scheduled, timerIn } from './timers.ts'
 
@@ -19,15 +17,7 @@ export interface DroppedRuns {
   readonly sinceMs: number | undefined
 }
 
-/** [WT21] The pass shares its commit with methods that overtake the backlog, so it must leave capacity for them. */
-export interface SharedPass {
-  readonly backlog: Backlog
-  /** Whether a recurring timer may fire more than once. Only the scheduler needs that. */
-  readonly repeats: boolean
-}
-
 export interface TimerPassPorts {
-  readonly shared: SharedPass | undefined
   /** The library's own timers fire at most once per commit. */
   readonly isInternal: boolean
   now(): ClusterTime
@@ -75,16 +65,21 @@ export class TimerPass {
     return this.#isBehind
   }
 
+  /** [WT23] The due timers that can have any number of missed runs, or that have failed. */
+  get recurring(): string[] {
+    const recurs = ({ name, timer }: Due): boolean =>
+      this.#fired.has(name) ||
+      this.failures.some(one => one.timer === name) ||
+      (typeof timer === 'object' && timer.schedule?.missed === 'all')
+    return this.#left.filter(recurs).map(({ name }) => name)
+  }
+
   /** `continues`: past a timer that throws. */
   run(continues: boolean): void {
     for (let repeats = 0; ; ) {
       this.#left = this.#due()
       const next = this.#left.find(({ name }) => this.#canFire(name))
       if (next === undefined || (this.failures.length > 0 && !continues)) return
-      if (this.#yieldsAt(next.name)) {
-        this.#isBehind = true
-        return
-      }
       if (this.#fired.has(next.name)) {
         const isFull = ++repeats > repeatLimits.runs || this.#isExhausted
         this.#isBehind =
@@ -103,13 +98,6 @@ export class TimerPass {
       if (timerIn(before, due.name) === due.timer && this.#isRemoved(due))
         this.#drop(due, 'cancelled', this.#start.wallMs)
     }
-  }
-
-  #yieldsAt(name: string): boolean {
-    const { shared, row } = this.#ports
-    if (!shared?.backlog.recurs(row(), name)) return false
-    if (isOutboxBusy(row()) || this.#appended.entries >= repeatLimits.sharedEntries) return true
-    return !shared.repeats && this.#fired.has(name)
   }
 
   get #isExhausted(): boolean {
@@ -156,7 +144,7 @@ export class TimerPass {
   /** A schedule considers its occurrences up to `untilMs`. `postponed`: the timers that wait for this run. */
   #fire(due: Due, untilMs: number, postponed: readonly string[] = []): void {
     const { name, timer, lateMs } = due
-    const { fire, checkpoint, row, isInternal } = this.#ports
+    const { fire, checkpoint, isInternal } = this.#ports
     const [rollBack, appended] = [checkpoint(), { ...this.#appended }]
     let step: ScheduleStep | undefined
     try {
@@ -166,9 +154,8 @@ export class TimerPass {
     } catch (error) {
       if (isInternal) throw error
       this.failures.push({ timer: name, error })
-      // Earlier runs may have used up the capacity of this commit, or of the outbox.
-      this.#isBehind =
-        this.#appended.entries > 0 || (error instanceof Unavailable && row()?.outbox !== undefined)
+      // Earlier runs may have used up the capacity of this commit.
+      this.#isBehind = this.#appended.entries > 0
       return
     }
     const overtaken = this.#left.filter(

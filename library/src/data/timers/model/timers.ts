@@ -33,7 +33,7 @@ export interface OutboxRequest {
   /** These two make it a message. */
   readonly id?: string
   readonly method?: string
-  /** [OB10] The origin time of a message, in Unix milliseconds. Default: `atMs`. */
+  /** 0.8.0 has stored it, and nothing reads it. */
   readonly originMs?: number
   /** [OB8] The message waits while this row, the checkpoint of an import, exists. */
   readonly importRow?: string
@@ -57,7 +57,10 @@ export interface Scheduled {
   /** [WT27] For those of `timers` that include downtime: when they are due by the steady clock. */
   readonly steady?: Readonly<Record<string, number>>
   readonly dates?: Readonly<Record<string, DateTimer>>
+  /** The requests that have no row of their own yet (OB12). */
   readonly outbox?: readonly OutboxRequest[]
+  /** How many requests have left the outbox for rows of their own. */
+  readonly sent?: number
 }
 
 export function timerIn(row: Scheduled | undefined, name: string): number | DateTimer | undefined {

@@ -91,61 +91,59 @@ const scenarios = fc.record({
 })
 
 test.each([
-  ['never closes', null, 'accepted'],
-  ['closes early in the backlog', 400, 'closed'],
-  ['closes late in the backlog', missedRuns - 2_000, 'Unavailable'],
-] as const)(
-  '[WT15, WT21, WT22, WT23] runs and calls keep their order in an auction that %s',
-  (_, closeAfter, outcome) =>
-    fc.assert(
-      fc.asyncProperty(scenarios, ({ hasAudit, bids, stop }) =>
-        play(
-          async ({ app, processes, jump, wallMs }) => {
-            const call = <Result>(
-              { member, isTransaction }: typeof stop,
-              use: (target: Pick<Application, 'get'>) => Promise<Result>,
-            ): Promise<Result> => {
-              const target = processes[member]?.application as Application
-              return isTransaction ? target.transaction(use) : use(target)
-            }
-            await jump(0, 2_000)
-            const startMs = Math.floor(wallMs() / minuteMs) * minuteMs
-            await app.get(Auction, 'a').open({
-              closeMs: closeAfter && startMs + closeAfter * minuteMs + 1,
-              auditMs: hasAudit ? startMs + 7 * minuteMs + 2 : null,
-            })
-            await jump(missedRuns * minuteMs, 0)
+  ['never closes', null],
+  ['closes early in the backlog', 400],
+  ['closes late in the backlog', missedRuns - 2_000],
+] as const)('[WT15, WT18, WT23] runs and calls keep their order in an auction that %s', (_, closeAfter) =>
+  fc.assert(
+    fc.asyncProperty(scenarios, ({ hasAudit, bids, stop }) =>
+      play(
+        async ({ app, processes, jump, wallMs }) => {
+          const call = <Result>(
+            { member, isTransaction }: typeof stop,
+            use: (target: Pick<Application, 'get'>) => Promise<Result>,
+          ): Promise<Result> => {
+            const target = processes[member]?.application as Application
+            return isTransaction ? target.transaction(use) : use(target)
+          }
+          await jump(0, 2_000)
+          const startMs = Math.floor(wallMs() / minuteMs) * minuteMs
+          await app.get(Auction, 'a').open({
+            closeMs: closeAfter && startMs + closeAfter * minuteMs + 1,
+            auditMs: hasAudit ? startMs + 7 * minuteMs + 2 : null,
+          })
+          await jump(missedRuns * minuteMs, 0)
 
-            const outcomes = bids.map(async ({ route, delayMs, reminder }, index) => {
-              await jump(0, delayMs)
-              const id = closeAfter === null ? index : -index
-              return call(route, target => target.get(Auction, 'a').bid({ id, reminder })).catch(
-                ({ name }: Error) => name,
-              )
-            })
-            expect(await Promise.all(outcomes)).toEqual(bids.map(() => outcome))
-            // Timers do not fire between the calls of one commit, so only a later call must follow the reminder.
-            await jump(0, 10)
-            const { state: before } = await app.read(Auction, 'a')
-            // No run was lost or repeated.
-            expect(before.ticks).toBe(Math.floor((before.latestMs - startMs) / minuteMs))
-            if (hasAudit)
-              expect(before.audits).toBe(Math.floor((before.latestMs - startMs - 2) / (7 * minuteMs)))
+          const outcomes = bids.map(async ({ route, delayMs, reminder }, index) => {
+            await jump(0, delayMs)
+            const id = closeAfter === null ? index : -index
+            return call(route, target => target.get(Auction, 'a').bid({ id, reminder })).catch(
+              ({ name }: Error) => name,
+            )
+          })
+          expect(await Promise.all(outcomes)).toEqual(bids.map(() => 'Unavailable'))
+          // Timers do not fire between the calls of one commit, so only a later call must follow the reminder.
+          await jump(0, 10)
+          const { state: before } = await app.read(Auction, 'a')
+          // No run was lost or repeated.
+          expect(before.ticks).toBe(Math.floor((before.latestMs - startMs) / minuteMs))
+          if (hasAudit)
+            expect(before.audits).toBe(Math.floor((before.latestMs - startMs - 2) / (7 * minuteMs)))
 
-            const stopped = await call(stop, target => target.get(Auction, 'a').stop())
-            expect(stopped.isReminderDue).toBe(false)
-            expect(stopped.ticks).toBeLessThan(missedRuns)
-            expect(stopped.closedAfter).toBe(closeAfter && Math.min(closeAfter, stopped.ticks))
-            expect(stopped.bids.toSorted()).toEqual(closeAfter === null ? [...bids.keys()] : [])
-            await jump(0)
-            expect((await app.read(Auction, 'a')).state).toMatchObject({
-              ticks: stopped.ticks,
-              isOrdered: true,
-            })
-          },
-          { actors: [Auction], runs: [], deadlineMs },
-        ),
+          const stopped = await call(stop, target => target.get(Auction, 'a').stop())
+          expect(stopped.isReminderDue).toBe(false)
+          expect(stopped.ticks).toBeLessThan(missedRuns)
+          expect(stopped.closedAfter).toBe(closeAfter && Math.min(closeAfter, stopped.ticks))
+          expect(stopped.bids.toSorted()).toEqual([])
+          await jump(0)
+          expect((await app.read(Auction, 'a')).state).toMatchObject({
+            ticks: stopped.ticks,
+            isOrdered: true,
+          })
+        },
+        { actors: [Auction], runs: [], deadlineMs },
       ),
-      { numRuns: 3, endOnFailure: true },
     ),
+    { numRuns: 3, endOnFailure: true },
+  ),
 )

@@ -1,0 +1,152 @@
+/** [OB2, OB12] Fires the mark of a pair: delivers a page of its requests, and then deletes or postpones the mark. */
+
+import type { Operation } from '@synod/actors'
+import { isConflict } from '@synod/cluster/client/optimistic-retry.ts'
+import type { Json } from '@synod/runtime/protocol'
+import type { TimerFailure } from '../model/actors/draft-timers.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
+import { type DeliveryPorts, deliver, type Pending, type SenderName } from './delivery.ts'
+import {
+  cleanupDelayMs,
+  type Mark,
+  markAt,
+  type RequestRow,
+  requestOf,
+  requestRowIn,
+} from './model/message-rows.ts'
+import { isMessage } from './model/timers.ts'
+import { removePlaceholder } from './outbox.ts'
+
+interface Entry {
+  readonly key: string
+  readonly value: Json
+  readonly version: number
+}
+
+interface Stored extends Pending, Entry {
+  readonly state: RequestRow['state']
+}
+
+/** A run takes up to three of a transaction's 1,000 operations. */
+const pageLimits = { rows: 250, length: 512 << 10 } as const
+const backoffMs = { first: cleanupDelayMs, max: 60_000 } as const
+
+function backoffAfter(failures: number): number {
+  return Math.min(backoffMs.first * 2 ** failures, backoffMs.max)
+}
+
+/** Resolves to the first failure. `offer` returns whether another process takes the mark instead. */
+export async function fireMark(
+  ports: DeliveryPorts,
+  key: string,
+  offer?: () => boolean,
+): Promise<TimerFailure | undefined> {
+  const { now } = ports.groups.of(key)
+  let page = await readPage(ports, key)
+  const [mark, ...others] = page.entries
+  if (mark?.key !== key) return undefined
+  const { state } = mark.value as unknown as Mark
+  const sender = actorIn(state.sender) as SenderName
+  const { actors, runTypes } = ports.registry
+  const isDefined = actors.has(state.type) || runTypes.has(state.type)
+  if (key.endsWith('/')) {
+    if (!isDefined) return { timer: 'deliver', error: undefined, isExpected: true }
+    const { checks = 0 } = state
+    const isDone = others.length === 0 && (await removePlaceholder(ports, sender))
+    await settle(
+      ports,
+      mark,
+      { ...state, checks: checks + 1 },
+      isDone ? undefined : now().wallMs + backoffAfter(checks),
+    )
+    return undefined
+  }
+  let failure: TimerFailure | undefined
+  let nextMs: number | undefined
+  const resumeBy = (atMs: number): void => {
+    nextMs = Math.min(nextMs ?? atMs, atMs)
+  }
+  for (;;) {
+    const all = page.entries.flatMap(storedIn)
+    const isOrdered = all.some(({ request }) => isMessage(request))
+    const waiting = all.filter(({ state: { retryAtMs = 0 } }) => retryAtMs > now().wallMs)
+    for (const one of waiting) resumeBy(one.state.retryAtMs as number)
+    const due = isOrdered && waiting.length > 0 ? [] : all.filter(one => !waiting.includes(one))
+    const earlierFailures = due[0]?.state.failures ?? 0
+    // [CN6] A client may have newer code, so it gets every second attempt.
+    if (earlierFailures % 2 === 1 && offer?.()) return undefined
+    const failed = await deliver(
+      ports,
+      sender,
+      isDefined ? due : due.slice(0, 1),
+      earlierFailures > 0 ? 1 : due.length,
+    )
+    failure ??= failed[0] && { ...failed[0], sender }
+    // The mark stays due, so that a process with the code can take it over (AP20).
+    if (!isDefined && due.length > 0) return failure
+    const retries = failed.map(({ item: { key, version, state } }) => {
+      const { failures = 0 } = state
+      const retryAtMs = Math.ceil(now().wallMs) + backoffAfter(failures)
+      resumeBy(retryAtMs)
+      const value = { state: { ...state, failures: failures + 1, retryAtMs } }
+      return commitUnlessChanged(ports, { op: 'put', keyspace, key, value, version })
+    })
+    await Promise.all(retries)
+    if (!page.more || (isOrdered && nextMs !== undefined)) break
+    if (due.length > 0) {
+      // The other pairs get their turns before the next page.
+      resumeBy(0)
+      break
+    }
+    page = await readPage(ports, key, page.entries.at(-1)?.key)
+  }
+  await settle(ports, mark, state, nextMs)
+  return failure
+}
+
+function storedIn(entry: Entry): Stored[] {
+  const state = requestRowIn(entry.value)
+  return state ? [{ ...entry, state, request: requestOf(state), take: tx => tx.remove(entry.key) }] : []
+}
+
+/** A replica may be behind. It then lacks only the latest requests, whose mark is newer too, and a delivery validates the others. */
+async function readPage(
+  { groups, store, caller }: DeliveryPorts,
+  prefix: string,
+  after?: string,
+): Promise<{ readonly entries: readonly Entry[]; readonly more: boolean }> {
+  const { isHere, changeStream } = groups.of(prefix)
+  if (!isHere) return store.scan(prefix, after, await caller(), pageLimits.rows)
+  const entries: Entry[] = []
+  let length = 0
+  for (const { row: key } of changeStream.rows(prefix, after)) {
+    if (entries.length >= pageLimits.rows || length >= pageLimits.length) return { entries, more: true }
+    const found = changeStream.found(key)
+    entries.push({ key, ...found })
+    length += requestRowIn(found.value)?.$request.length ?? 0
+  }
+  return { entries, more: false }
+}
+
+/** Without a time, it deletes the mark. Either way, a mark that a later request has written stays due. */
+function settle(
+  ports: DeliveryPorts,
+  { key, version }: Entry,
+  state: Mark['state'],
+  atMs: number | undefined,
+): Promise<void> {
+  return commitUnlessChanged(
+    ports,
+    atMs === undefined
+      ? { op: 'delete', keyspace, key, maxVersion: version }
+      : { op: 'put', keyspace, key, value: markAt(state, Math.ceil(atMs)), version },
+  )
+}
+
+async function commitUnlessChanged({ store, caller }: DeliveryPorts, operation: Operation): Promise<void> {
+  try {
+    await store.commit([operation], await caller())
+  } catch (error) {
+    if (!isConflict(error)) throw error
+  }
+}
