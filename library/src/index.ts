@@ -31,6 +31,7 @@ export {
   type FeedDefinition,
   feed,
 } from './data/feeds/model/definition.ts'
+export type { RejectedChange } from './data/feeds/model/format.ts'
 export type { RunSummary } from './data/groups/remote/run-queries.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './data/idempotency/model/records.ts'
 export type { DataCheck, DataCheckOptions } from './data/migration/check.ts'

@@ -26,6 +26,8 @@ export const newestClusterVersion: number = 9
 export const featureVersions = {
   /** Every worker observes the version in the record of a feed (CF17). */
   feedVersions: 9,
+  /** The job of a feed names rejected actors, and an erasure looks for them there (CF22). */
+  feedReports: 9,
   /** A batch of a log has its own table of shapes (RM10). */
   batchShapes: 9,
   /** A small state is stored as a text (VL9). */

@@ -35,6 +35,16 @@ export async function listFeeds(options: QueryCommandOptions): Promise<void> {
       { title: 'error', value: one => printable(one.error ?? '') },
     ]),
   )
+  const rejected = feeds.flatMap(({ name, rejected = [] }) => rejected.map(one => ({ name, ...one })))
+  if (rejected.length === 0) return
+  print('')
+  print(
+    table(rejected, [
+      { title: 'feed', value: one => printable(one.name) },
+      { title: 'rejected actor', value: one => printable(one.key) },
+      { title: 'error', value: one => printable(one.error) },
+    ]),
+  )
 }
 
 function stateOf({ type, error, isLoading, backlog }: FeedStatus): string {

@@ -2,7 +2,14 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, type JoinOptions } from '@synod/library'
-import { Destination, isCurrent, Ticket, writeTickets } from '@synod/library/data/feeds/tickets.fixture.ts'
+import {
+  Destination,
+  isCurrent,
+  poison,
+  rejectPoison,
+  Ticket,
+  writeTickets,
+} from '@synod/library/data/feeds/tickets.fixture.ts'
 import { startOrders } from '@synod/library/hosts/join/admin.fixture.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { cluster } from './program.fixture.ts'
@@ -60,6 +67,17 @@ test('[CF1, CF9, CF13] a client with a scoped token delivers an import, for memb
   })
   expect(await run('app', 'feed', 'drop', 'search')).toMatchObject({ code: 0, out: 'search: dropped\n' })
   expect(await app.feeds.list()).toEqual([])
+})
+
+test('[CF22] the command names the actors that the destination of a client rejects', async () => {
+  const destination = Object.assign(new Destination(), { intercept: rejectPoison })
+  const { url, token, run } = await start({ actors: [] })
+  const worker = await connect({ urls: [url], token, actors: [Ticket], runs: [destination.feed], logger })
+  onTestFinished(() => worker.close())
+  await writeTickets(worker, ['a', 'b'], poison)
+  const list = async () => (await run('app', 'feed', 'list')).out
+  await expect.poll(list, polling).toMatch(/failing.*rejected actor(.*search +[ab] +invalid subject){2}/s)
+  expect(await list()).not.toContain(poison)
 })
 
 test('[CF8, CF11, CF13] a restore into another layout keeps the backlog, a drill delivers nothing, and a reload repairs the destination', async () => {

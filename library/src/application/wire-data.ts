@@ -95,6 +95,7 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     registry,
     stats,
     isWorker: ports.worker ?? true,
+    log,
     warn,
     caller: async () => ({ dueAt: await upcalls.begin() }),
     isLeaving: hasEnded,

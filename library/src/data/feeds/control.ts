@@ -8,8 +8,9 @@ import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { maxFeedBatch } from '../replica/feed-marks.ts'
+import { failuresIn, maxNamedActors } from './failure-report.ts'
 import { checkFeedName } from './model/definition.ts'
-import { feedJobKey, feedJobType } from './model/format.ts'
+import { feedJobKey, feedJobType, type RejectedChange } from './model/format.ts'
 import { feedNames, loadingRecord, readFeed, updateRecords } from './records.ts'
 
 /** A feed that the cluster has recorded. */
@@ -22,8 +23,10 @@ export interface FeedStatus {
   readonly isLoading: boolean
   /** The number of actors whose latest change has not been delivered. */
   readonly backlog: number
-  /** Why the latest attempt failed. It names the actor, if `run` fails for that one alone. */
+  /** Why the delivery fails. It names the actor, if `run` fails for that one alone. */
   readonly error?: string
+  /** Up to 10 of the actors that have failed alone, and are retried while the others continue. Missing if none is known. */
+  readonly rejected?: readonly RejectedChange[]
 }
 
 /** The type of `app.feeds`. Later releases may add members, so do not implement it. */
@@ -109,14 +112,23 @@ async function statusOf(
   const groups = await Promise.all(lists.groups.all.map(group => readFeed(lists, group, range, caller)))
   const records = groups.flatMap(group => group.records.map(({ record }) => record))
   const journals = await Promise.all(jobsOf(name).map(job => runs.journals.read(job)))
-  const [error] = journals.flatMap(journal => (journal && latestError(journal)) ?? [])
   const type = records[0]?.type
+  const backlog = groups.reduce((sum, group) => sum + group.backlog, 0)
+  // A report is outdated until its job ends.
+  const reports = backlog === 0 ? [] : journals.map(failuresIn)
+  const rejected = reports.flatMap(report => report.rejected ?? []).slice(0, maxNamedActors)
+  const [error] = [
+    ...journals.flatMap(journal => (journal && latestError(journal)) ?? []),
+    ...reports.flatMap(report => report.error ?? []),
+    ...rejected.map(one => `cannot deliver ${type} ${JSON.stringify(one.key)}: ${one.error}`),
+  ]
   return {
     name,
     ...(type !== undefined && { type }),
     isLoading: records.some(({ loadFrom }) => loadFrom !== undefined),
-    backlog: groups.reduce((sum, { backlog }) => sum + backlog, 0),
+    backlog,
     ...(error !== undefined && { error }),
+    ...(rejected.length > 0 && { rejected }),
   }
 }
 

@@ -67,8 +67,8 @@ export class FeedDispatcher {
     const { store, journals, call, transact, log } = this.#ports
     const { replica, now } = this.#group
     const { shard, row, version, journal } = jobIn(replica, name)
-    const { sinceMs } = (journal?.steps[0]?.result ?? {}) as UnfinishedPass
-    const pass: FeedPass = { shard, sinceMs: sinceMs ?? Math.floor(now().wallMs) }
+    const { sinceMs, ...failures } = (journal?.steps[0]?.result ?? {}) as UnfinishedPass
+    const pass: FeedPass = { ...failures, shard, sinceMs: sinceMs ?? Math.floor(now().wallMs) }
     const [job, key] = [feedJob(name), feedJobKey(shard)]
     this.#starting.add(name)
     try {

@@ -109,7 +109,7 @@ test.each([
         cluster.deploy(destination.feed)
         await cluster.sleep(20_000)
         expect(await errorOf(cluster)).toContain(message)
-        expect(destination.calls.length).toBeLessThan(50)
+        expect(destination.calls.length).toBeLessThan(220)
         expect(metric(cluster, 'synod_app_feed_backlog')).toBe(100)
         expect(metric(cluster, 'synod_app_feed_lag_seconds')).toBeGreaterThan(15)
         destination.intercept = (): never => undefined as never
@@ -152,7 +152,7 @@ test.each([
   ['rejected', { state: { subject: 'poison' } }],
   ['unreadable', 'no actor'],
   ['of the wrong type', { state: { subject: 7 } }],
-])('[CF7, CF18] a state that is %s is named, and delays no other', (_, value) =>
+])('[CF7] a state that is %s is named, and delays no other', (_, value) =>
   withCluster(
     async cluster => {
       const destination = new Destination()
@@ -169,7 +169,7 @@ test.each([
       await write(value)
       cluster.deploy(destination.feed)
       await cluster.until(async () => (await errorOf(cluster))?.includes('cannot deliver tickets "t3/3"'))
-      expect(destination.rows.size).toBe(699)
+      await cluster.until(() => destination.rows.size === 699)
       await writeTickets(cluster.app, ['later'])
       await cluster.until(() => destination.rows.has('later'))
       await write({ state: { subject: 'repaired' } })

@@ -9,7 +9,7 @@ import { type FeedDefinition, feedJob } from './model/definition.ts'
 import { feedJobType } from './model/format.ts'
 import { type DeclaredFeed, declareFeed, recordedVersion, refreshFeed } from './records.ts'
 
-interface HostPorts extends Omit<DeliveryPorts, 'cursors' | 'lists' | 'onOtherVersion'> {
+interface HostPorts extends Omit<DeliveryPorts, 'memories' | 'lists' | 'onOtherVersion'> {
   /** Feeds are registered before these ports exist. */
   lists(): DeliveryPorts['lists']
   readonly isWorker: boolean
@@ -38,7 +38,7 @@ export class FeedHost {
   withDelivery(run: Saga): Saga {
     const { feed } = run
     if (feed === undefined) return run
-    const cursors: DeliveryPorts['cursors'] = new Map()
+    const memories: DeliveryPorts['memories'] = new Map()
     const onOtherVersion = (): void => {
       this.#ports.registry.suspend(run.type, true)
       this.#poll(feed.name)
@@ -46,7 +46,7 @@ export class FeedHost {
     const ports = (): DeliveryPorts => ({
       ...this.#ports,
       lists: this.#ports.lists(),
-      cursors,
+      memories,
       onOtherVersion,
     })
     return getOrCreate(this.#jobs, run, () => ({

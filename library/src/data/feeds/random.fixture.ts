@@ -9,7 +9,15 @@ import type { FallibleWorker } from '../../runs/worker/fallible-worker.fixture.t
 import { hang } from '../../runs/worker/sagas.fixture.ts'
 import { range, withCluster } from '../../runs/workflows/workflows.fixture.ts'
 import { codeOf, type OrderState, ordersOf, recordOf, setPrices, unitsOf } from './orders.fixture.ts'
-import { Destination, isCurrent, Ticket, type TicketState } from './tickets.fixture.ts'
+import {
+  Destination,
+  isCurrent,
+  poison,
+  rejectPoison,
+  Ticket,
+  type TicketState,
+  writeTickets,
+} from './tickets.fixture.ts'
 
 type Random = Simulation['random']
 type Model = Map<string, TicketState>
@@ -143,6 +151,64 @@ export function playReleases(seed: number, steps: number): Promise<void> {
     }
   }
   return withCluster(program, { actors: [ordersOf(1)], replicas: seed % 2 === 0 ? 3 : undefined }, seed)
+}
+
+/**
+ * Actors become poison and are corrected, while two writers never pause and workers are replaced. Whenever the destination has been
+ * reliable for a few seconds, it must have every healthy actor, and a recent state of the healthy writer.
+ */
+export function playPoison(seed: number, steps: number): Promise<void> {
+  const random = new Simulation({ seed, nodes: ['n1'] }).random.fork('workload')
+  const subjects = new Map<string, string>()
+  const settleMs = 12_000
+  let [hasFaults, isWriting] = [true, true]
+  const program: Parameters<typeof withCluster>[0] = async cluster => {
+    const destination = unreliable(random, cluster.sleep, () => hasFaults)
+    const { intercept } = destination
+    destination.intercept = async (changes, context) => {
+      rejectPoison(changes)
+      await intercept(changes, context)
+    }
+    cluster.deploy()
+    const writer = cluster.connect({ worker: false })
+    const workers = range(2).map(() => cluster.startWorker({ runs: [destination.feed] }))
+    const write = async (some: readonly string[], subject: string): Promise<void> => {
+      await writeTickets(writer, some, subject)
+      for (const key of some) subjects.set(key, subject)
+    }
+    const writers = ['', poison].map(async suffix => {
+      for (; isWriting; await cluster.sleep(100))
+        await writeTickets(writer, [suffix ? 'busy poison' : 'busy'], `${cluster.nowMs()}${suffix}`)
+    })
+    await write(
+      range(random.pick([3, 20, 40])).map(at => `bad${at}`),
+      poison,
+    )
+    for (const at of range(steps)) {
+      await write([random.pick([...keys, 'bad0', 'bad1'])], random.chance(0.3) ? `${at}${poison}` : `${at}`)
+      await cluster.sleep(random.pick([0, 20, 100, 600]))
+      if (random.chance(0.1)) {
+        workers.shift()?.kill()
+        workers.push(cluster.startWorker({ runs: [destination.feed] }))
+      }
+      if (at % 12 !== 11) continue
+      hasFaults = false
+      await cluster.sleep(settleMs)
+      const healthy = [...subjects].filter(([, subject]) => !subject.includes(poison))
+      const arrived = healthy.map(([key]) => [key, destination.states[key]?.subject])
+      expect(arrived, `seed ${seed}`).toEqual(healthy)
+      const ageMs = cluster.nowMs() - Number(destination.states.busy?.subject)
+      expect(ageMs, `seed ${seed}`).toBeLessThan(settleMs / 2)
+      hasFaults = true
+    }
+    hasFaults = isWriting = false
+    await Promise.all(writers)
+    await write([...subjects.keys(), 'busy', 'busy poison'], 'corrected')
+    await cluster.until(() => isCurrent(writer))
+    const expected = [...subjects].map(([key, subject]) => [key, { subject, votes: 0 }])
+    expect(destination.states, `seed ${seed}`).toEqual(Object.fromEntries(expected))
+  }
+  return withCluster(program, { actors: [Ticket], replicas: seed % 2 === 0 ? 3 : undefined }, seed)
 }
 
 /** The nodes crash, lose messages and lose their disks. */

@@ -4,6 +4,7 @@ import type { JournalStore } from '../../runs/worker/journal-store.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import type { ListPorts } from '../queries/sources.ts'
+import { mayQuote } from './failure-report.ts'
 import { feedJobKey, feedJobType } from './model/format.ts'
 import { feedNames } from './records.ts'
 
@@ -36,7 +37,7 @@ export class TenantFeeds {
     return undefined
   }
 
-  /** Deletes the jobs of the tenant's group that have an error, which can quote its data. The leader starts new ones. */
+  /** Deletes the jobs of the tenant's group whose errors can quote its data. The leader starts new ones. */
   async deleteFailedJobs(prefix: string, caller: Caller): Promise<void> {
     const { store, groups, journals } = this.#ports
     const keys = feedShards.map(feedJobKey).filter(key => groups.of(key) === groups.of(prefix))
@@ -44,7 +45,8 @@ export class TenantFeeds {
     const jobs = names.flatMap(name => keys.map(key => ({ type: feedJobType(name), key })))
     await Promise.all(
       jobs.map(async job => {
-        if ((await journals.read(job))?.steps[0]?.error === undefined) return
+        const journal = await journals.read(job)
+        if (journal === undefined || !mayQuote(journal, prefix)) return
         await store.commit([{ op: 'delete', keyspace, key: rowKey(job.type, job.key) }], caller)
       }),
     )

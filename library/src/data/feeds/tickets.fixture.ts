@@ -28,6 +28,14 @@ export interface TicketState {
   readonly votes: number
 }
 
+/** PostgreSQL rejects this character in `jsonb`. */
+export const poison = '\0'
+
+export function rejectPoison(changes: readonly FeedChange<TicketState>[]): void {
+  const subject = changes.find(({ state }) => state?.subject.includes(poison))?.state?.subject
+  if (subject !== undefined) throw new Error(`invalid subject ${subject}`)
+}
+
 export class Destination<State = TicketState> {
   readonly rows = new Map<string, FeedChange<State>>()
   /** The keys of each call. */

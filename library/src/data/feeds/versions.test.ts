@@ -234,7 +234,7 @@ test('[CF17] the end of the upgrade repeats the load of a new version, once', ()
   )
 })
 
-test('[CF18] after a rollback, any number of newer rows delays no other, and the error names one', () =>
+test('[CF7] after a rollback, any number of newer rows delays no other, and the error names one', () =>
   withShop(async ({ cluster, destination, startWorker, prices }) => {
     const next = await startWorker(2)
     await setPrices(next.app, pricesOf(1_200, 700, 'new'), 2)

@@ -13,16 +13,31 @@ export type FeedRecord = Pick<MarkedFeed, 'type'> & {
   readonly loadFrom?: string
 }
 
+/** An actor that a feed could not deliver alone. */
+export interface RejectedChange {
+  /** The key of the actor. */
+  readonly key: string
+  /** Why `run` failed for it, or why its state cannot be read. */
+  readonly error: string
+}
+
+/** [CF22] Each job passes it to the next. */
+export type FeedFailures = {
+  readonly rejected?: readonly Readonly<RejectedChange>[] | undefined
+  /** Of the latest call, if that had several actors. */
+  readonly error?: string | undefined
+}
+
 /** [CF5] The arguments of a delivery job: a pass over the marks of one group, in key order. */
-export type FeedPass = {
+export type FeedPass = FeedFailures & {
   /** A shard of the group. */
   readonly shard: number
-  /** When the pass began, in Unix milliseconds. */
+  /** When the pass began, or the first of the passes that have left actors set aside, in Unix milliseconds. */
   readonly sinceMs: number
 }
 
-/** The result of a delivery job that has ended within a pass. The next job continues it. */
-export type UnfinishedPass = { readonly sinceMs?: number | undefined }
+/** The result of a delivery job that has left work. The next job continues it. */
+export type UnfinishedPass = FeedFailures & { readonly sinceMs?: number | undefined }
 
 export const feedJobPrefix = 'feed.'
 
