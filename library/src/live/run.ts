@@ -130,7 +130,7 @@ export class Run {
     this.validatedAt = freshness.now()
     if (isValid) return publish(returned, startedAt)
     throw new Unavailable(
-      `it has read other changing rows in each of ${maxPasses} attempts: if a range depends on the time, use db.now. If the rows lie in several replication groups, give their keys one prefix. Give each count or aggregate of 1,000 or more entries a query of its own`,
+      `it has read other changing rows in each of ${maxPasses} attempts: if the rows lie in several replication groups, give their keys one prefix`,
     )
   }
 

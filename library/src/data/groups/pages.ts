@@ -46,6 +46,8 @@ export interface PointTarget {
   readonly point: number
   /** One that is known to have reached it. */
   readonly member?: NodeId | undefined
+  /** [SN9] The rows should be those of `point` itself. */
+  readonly isExact?: boolean
 }
 
 /** A group whose read point comes with the first response. */
@@ -63,6 +65,8 @@ export type ReadTarget = PointTarget | BarrierTarget
 export type ScanRequest = Omit<QueryOf<'page'>, 'type' | 'point'>
 
 export class GroupReader {
+  /** [SN9] The position of all responses so far. After the first one of the present, the changes bring the others up to date. */
+  asOf: number | undefined
   readonly #members: RemoteClient
   readonly #group: Group
   readonly #range: RangeName
@@ -79,6 +83,7 @@ export class GroupReader {
     this.#caller = caller
     if ('barrier' in target) this.#pending = target
     else [this.#point, this.#member] = [target.point, target.member]
+    if ('isExact' in target && target.isExact) this.asOf = target.point
   }
 
   seek(seek: NonNullable<QueryOf<'page'>['seek']>): Promise<Received<QueryOf<'page'>>> {
@@ -96,6 +101,7 @@ export class GroupReader {
 
   /** The changes up to the last batch or beyond. Undefined if they are lost, so that the read must start again. */
   async changes(): Promise<readonly Change[] | undefined> {
+    if (this.asOf !== undefined) return []
     const response = await changesSince(this.#members, this.#group, this.#range, this.#point, this.#member)
     if (response?.status === 'ok' && response.member === this.#member) {
       this.#point = Math.max(this.#point, response.place.point)
@@ -135,7 +141,12 @@ export class GroupReader {
   ): Promise<Received<Request>> {
     const options = { dueAt: this.#caller.dueAt, prefer: this.#member, isGood }
     const pending = this.#pending
-    const sent = pending === undefined ? request : { ...request, barrier: pending.barrier }
+    const { asOf } = this
+    const sent = {
+      ...request,
+      ...(pending && { barrier: pending.barrier }),
+      ...(asOf !== undefined && { asOf }),
+    }
     const round = (): Promise<Received<Request> | undefined> =>
       this.#members.round(this.#group, sent, options)
     const response = await this.#members.until(this.#group, this.#caller, round, pending?.barrier)
@@ -148,6 +159,7 @@ export class GroupReader {
       this.#pending = undefined
     }
     this.#member = response.member
+    if (!('asOf' in response && response.asOf === asOf)) this.asOf = undefined
     return response
   }
 }

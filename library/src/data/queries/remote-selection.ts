@@ -1,11 +1,12 @@
 /** Runs a query on the members of one group: with their index if they have the caller's, and otherwise as a scan. */
 
-import { GroupReader, type ReadTarget } from '../groups/pages.ts'
+import { GroupReader, type ReadTarget, type ScanRequest } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexId } from '../groups/remote/protocol.ts'
 import { type Change, holdsActor } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { type FoldSpec, foldInSteps, foldLimits } from '../model/indexes/fold.ts'
+import type { Indexes } from '../replica/indexes.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
 import { batchBytes, contains, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
 import { isMultiEntry, positionOf, positionsOf, type Query } from './query.ts'
@@ -29,18 +30,25 @@ export async function selectRemotely(
   target: ReadTarget,
   page: PageRequest,
 ): Promise<Selection> {
-  const { query, limit, skip, caller, onBatch } = page
-  const { actor, prefix, index } = query
-  const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, caller)
+  const { actor, prefix, index } = page.query
+  const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, page.caller)
   const outcome = await seekAll(reader, page, batchBytes)
-  if (outcome instanceof Selection) return outcome
-  const request = {
-    of: actor.type,
-    after: undefined,
-    limit: scanRows,
-    scan: members.scans.report(actor, index, outcome),
-  }
-  const { folds, pause } = target.group.indexes
+  const selection =
+    outcome instanceof Selection
+      ? outcome
+      : await scanAll(reader, page, members.scans.report(actor, index, outcome), target.group.indexes)
+  selection.asOf = reader.asOf
+  return selection
+}
+
+async function scanAll(
+  reader: GroupReader,
+  page: PageRequest,
+  scan: ScanRequest['scan'],
+  { folds, pause }: Indexes,
+): Promise<Selection> {
+  const { query, limit, skip, caller, onBatch } = page
+  const request = { of: query.actor.type, after: undefined, limit: scanRows, scan }
   const spec = skip?.fold
   if (spec !== undefined) return folds.run(caller, () => foldScan(reader.scan(request), page, spec, pause))
   let selection = new Selection(query, limit)

@@ -113,6 +113,8 @@ export class Selection {
   skipped: SkipResult | undefined
   /** Of the skipped entries, if `skip` has asked for it. */
   folded: PendingFold | undefined
+  /** [SN9] The position that it was read at, if the caller has requested one and the replica has served it. */
+  asOf: number | undefined
   /** [FI7] For a field index, the versions of all rows of the type, also of those outside the interval. */
   readonly versions = new Set<number>()
   /** [FI6] Whether entries of a field index, also outside the interval, come from defaults. */

@@ -8,6 +8,7 @@ import type { BarrierTarget, ReadTarget } from '../groups/pages.ts'
 import type { ReadPoints, Scope } from '../groups/read-points.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { rowKey } from '../model/actors/keys.ts'
+import { pagesOf } from '../replica/earlier-pages.ts'
 import { needsOfList } from '../replica/indexes.ts'
 import { isSkipPending } from '../replica/seek.ts'
 import type { Store } from '../store/store.ts'
@@ -93,23 +94,21 @@ export function scopeOf({ query, bound, isHeld }: Pick<Request, 'query'> & Parti
 }
 
 export function selectLocally(
-  { indexes }: Group,
+  group: Group,
   { query, limit, skip, caller, onBatch }: PageRequest,
   mayPause = true,
+  asOf?: number,
 ): Selection | Promise<Selection> {
   const { actor, index, interval } = query
-  return indexes.whenReady(
+  return group.indexes.whenReady(
     index === undefined ? needsOfList(interval) : { actor, index },
     caller.dueAt,
     () => {
       const selection = new Selection(query, limit, 0, skip)
+      const pages = pagesOf(group, index === undefined ? actor.type : { actor, index }, asOf, mayPause)
+      selection.asOf = pages.asOf
       do {
-        const seek = selection.nextSeek()
-        selection.addPage(
-          index === undefined
-            ? indexes.seekKeys(actor.type, seek)
-            : indexes.seek(actor, index, seek, mayPause),
-        )
+        selection.addPage(pages.read(selection.nextSeek()))
         onBatch?.(selection)
       } while (!selection.isSufficient)
       return selection

@@ -15,7 +15,7 @@ import {
 } from '@synod/actors'
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import { StorageError } from '@synod/runtime/protocol'
-import { keyspace } from '../model/actors/keys.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Change, Row, StoredActor } from '../model/actors/row.ts'
 import { clockJumpsIn } from '../timers/model/clock-jumps.ts'
 import type { LogPosition } from './cursor.ts'
@@ -49,7 +49,7 @@ export const maxRetained = { changes: 10_000, bytes: 32 << 20 } as const
 
 export class ChangeStream implements ChangeListener, ChangeHolder {
   readonly definitions = new IndexDefinitions()
-  /** [SN8] Set by the first follower that counts. Until then, no write pays for it. */
+  /** [SN8] Set by the first reader that needs them. Until then, no write pays for it. */
   keepsPreviousRows = false
   /** [UQ16] Receives each write while the replica applies it. */
   onWrite: ((write: ValueChange) => void) | undefined
@@ -99,6 +99,24 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
     if (rows === undefined) return commit
     const changes = commit.changes.map((change, at) => ({ ...change, previous: rows[at] ?? null }))
     return { ...commit, changes, size: commit.size + bytes }
+  }
+
+  /** [SN9] The rows of a type that have changed after a position, as they were at it. Undefined unless all of them are known. */
+  replacedSince(point: number | undefined, type: string): ReadonlyMap<string, Change> | undefined {
+    if (point === undefined) return undefined
+    this.keepsPreviousRows = true
+    this.notice()
+    const commits = this.after({ point, history: undefined })
+    const replaced = new Map<string, Change>()
+    for (const commit of commits ?? []) {
+      const previous = this.#history.previousRows.of(commit)?.rows
+      for (const [at, { row }] of commit.changes.entries()) {
+        if (replaced.has(row) || actorIn(row)?.type !== type) continue
+        if (previous === undefined) return undefined
+        replaced.set(row, { row, kept: previous[at] ?? undefined })
+      }
+    }
+    return commits && replaced
   }
 
   #add(commit: Commit): void {

@@ -1,6 +1,6 @@
 /**
- * [SN8] The rows that the latest commits have replaced, which show the index entries that a write has removed. They have their
- * own budget, so that they do not shorten the history from which a subscription can resume.
+ * [SN8] The rows that the latest commits have replaced, which show the index entries that a write has removed, and the state at an
+ * earlier position. They have their own budget, so that they do not shorten the history from which a subscription can resume.
  */
 import { heapSizeOf } from '@synod/actors'
 import { oldLimitBytes } from '@synod/cluster/node/capacity/heap-limit.ts'

@@ -1,6 +1,7 @@
 /**
- * The reads of one call of a query function (SPEC.md, SN1 to SN4). Replicas keep no old versions, so each read sees the rows of its
- * own moment. The pass records the changes since its start, which tell afterwards whether the reads form a snapshot.
+ * The reads of one call of a query function (SPEC.md, SN1 to SN4, and SN9). The pass records the changes since its start, which tell
+ * afterwards whether the reads form a snapshot. A first pass reads the present. A later one reads as of its start, as far as the
+ * replicas still have the rows that were replaced since.
  */
 
 import { AccessDenied, Unavailable } from '@synod/cluster/client/errors.ts'
@@ -9,7 +10,7 @@ import { getOrCreate, type Json, StorageError } from '@synod/runtime/protocol'
 import { loadNewerVersions } from '../calls/version-record.ts'
 import type { Group } from '../groups/groups.ts'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
-import type { Change } from '../model/actors/row.ts'
+import type { Change, Row } from '../model/actors/row.ts'
 import type { Caller, CallUsage } from '../model/environment.ts'
 import type { Aggregation } from '../queries/aggregate.ts'
 import { count, countLimits } from '../queries/count.ts'
@@ -47,15 +48,22 @@ interface Cache {
   bytes: number
   readonly rows: Map<string, Found>
   readonly pages: Map<string, { readonly type: string; readonly group: Group; readonly selection: Selection }>
-  /** [SN3] When each source last supplied something that is in the cache. */
-  readonly suppliedAt: Map<Source, Ticket>
   /** [SN4] The counts whose matches fit into one page. */
   readonly smallCounts: Set<string>
   /** [QF5] For the filters that have needed several pages. */
   readonly firstPageRows: Map<string, number>
+  /** [SN3] What the previous pass has recorded. */
+  previous?:
+    | { readonly startedAt: Ticket; readonly changes: ReadonlyMap<Source, readonly RowChange[]> }
+    | undefined
 }
 
 type ReadKind = 'rows' | 'page'
+
+/** [SN9] With `asOf`, it has seen no change since the start of the pass. */
+interface Loaded {
+  readonly asOf?: number | undefined
+}
 
 const rowOverheadBytes = 100
 /** Also for a page without rows, so that a loop over empty ranges reaches the limit. */
@@ -76,6 +84,8 @@ export class Pass implements Reader {
   readonly #cache: Cache
   readonly #startedAt: Ticket
   readonly #startTickets: ReadonlyMap<Source, Ticket>
+  /** [SN9] Empty in a first pass, so that a query whose rows are not contended costs no previous rows. */
+  readonly #startPoints = new Map<Source, number | undefined>()
   readonly #rows = new Set<string>()
   readonly #ranges: ReadRange[] = []
   /** The range of each count of unread entries in one group. */
@@ -89,7 +99,8 @@ export class Pass implements Reader {
   readonly #requests = new Map<string, Promise<readonly Found[]>>()
   /** Every change since the start, in order. A row that has entered a range and left it again shows only in the earlier one. */
   readonly #changes: RowChange[] = []
-  readonly #changedRows = new Set<string>()
+  /** With the first change of each. */
+  readonly #changedRows = new Map<string, RowChange>()
   readonly #changedTypes = new Set<string>()
   #changedBytes = 0
   /** Loads that may be ahead of their source. Each can tell, once that has caught up, whether it differs from the start. */
@@ -110,7 +121,6 @@ export class Pass implements Reader {
       bytes: 0,
       rows: new Map(),
       pages: new Map(),
-      suppliedAt: new Map(),
       smallCounts: new Set(),
       firstPageRows: new Map(),
     },
@@ -120,6 +130,7 @@ export class Pass implements Reader {
     this.#cache = cache
     this.#startedAt = ports.reads.freshness.now()
     this.#startTickets = new Map(Array.from(ports.sources.values(), source => [source, source.currentAt]))
+    if (number > 0) for (const source of ports.sources.values()) this.#startPoints.set(source, source.point)
   }
 
   get startedAtMs(): number {
@@ -156,7 +167,7 @@ export class Pass implements Reader {
     if (this.failure !== undefined) return
     for (const change of changes) {
       this.#changes.push(change)
-      this.#changedRows.add(change.row)
+      getOrCreate(this.#changedRows, change.row, () => change)
       this.#changedTypes.add(typeOf(change.row))
     }
   }
@@ -172,21 +183,34 @@ export class Pass implements Reader {
       if (missing.length === 0) return this.#use(source, 'rows')
       const add = (key: string, found: Found | undefined): void => {
         if (rows.has(key)) return
-        const row = found ?? group.changeStream.found(key)
+        const previous = this.#changedRows.get(key)?.previous
+        const row = previous === undefined ? (found ?? group.changeStream.found(key)) : foundOf(previous)
         this.#addBytes(Math.max(key.length, rowOverheadBytes) + readBytesOf(row.value))
         rows.set(key, row)
       }
-      const found = await this.#load(
+      const canUndo = ({ key }: OnKey): boolean =>
+        !this.#changedRows.has(key) || this.#changedRows.get(key)?.previous !== undefined
+      const loaded = (found: readonly Found[], asOf: number | undefined) => ({
+        found,
+        asOf: missing.every(canUndo) ? asOf : undefined,
+      })
+      const { found } = await this.#load(
         source,
         'rows',
         missing.map(({ key }) => typeOf(key)),
-        (tail, caller) => {
-          if (!tail.isLocal()) return this.#request(missing, caller)
+        (tail, caller, asOf) => {
+          if (!tail.isLocal())
+            return this.#request(missing, caller).then(async found => {
+              // The leader responds with its present rows, so the changes that they include must arrive first.
+              if (asOf !== undefined) await source.sync()
+              return loaded(found, asOf)
+            })
           // [OQ70] Each row is counted before the next one is loaded, also by a concurrent read.
           for (const { key } of missing) add(key, undefined)
-          return []
+          return loaded([], asOf)
         },
         () => missing.some(({ key }) => this.#changedRows.has(key)),
+        this.#number > 0,
       )
       for (const [at, { key }] of missing.entries()) add(key, found[at])
     }
@@ -314,12 +338,12 @@ export class Pass implements Reader {
     this.#addBytes(pageOverheadBytes)
     this.#searched.push({ actor, index: undefined, search: index, interval: keysWithPrefix(prefix, false) })
     this.#lastSearch = request.scope
-    const follow = (group: Group): Promise<void> =>
+    const follow = (group: Group): Promise<Loaded> =>
       this.#load(
         sources.get(group) as Source,
         'rows',
         [actor.type],
-        () => undefined,
+        () => ({}),
         () => false,
         true,
       )
@@ -349,8 +373,18 @@ export class Pass implements Reader {
     const source = this.#ports.sources.get(group) as Source
     const key = JSON.stringify([group.name, type, query.index, query.interval, limit, skip])
     const cached = this.#cache.pages.get(key)?.selection
+    // [SN3, SN8] Only its previous row shows that a write has removed an entry which the pass has not read.
+    const needsPrevious =
+      query.index !== undefined && (skip !== undefined || (this.#cache.previous?.changes.size ?? 0) > 1)
     if (cached !== undefined && (cached.skipped !== undefined || cached.covers(limit))) {
-      this.#use(source, 'page')
+      await this.#load(
+        source,
+        'page',
+        [type],
+        () => ({}),
+        () => false,
+        needsPrevious,
+      )
       return cached
     }
     let countedBytes = 0
@@ -363,21 +397,20 @@ export class Pass implements Reader {
       if (this.#isOver) throw new Unavailable('the run has ended')
       account(selection)
     }
-    const read = (tail: Tail, caller: Caller): Selection | Promise<Selection> => {
+    const read = (tail: Tail, caller: Caller, asOf?: number): Selection | Promise<Selection> => {
       // Later passes read spare rows, which replace those that concurrent writes remove from the page.
       const request = { query, limit: limit + 4 ** this.#number - 1, skip, caller, onBatch }
-      // Writes get in during a pause, so a later pass could fail as often as it pauses.
-      if (tail.isLocal()) return selectLocally(group, request, this.#number === 0)
+      // The writes during a pause could displace the previous rows that a later pass needs.
+      if (tail.isLocal()) return selectLocally(group, request, this.#number === 0, asOf)
       return selectRemotely(
         this.#ports.reads.remote,
-        { group, point: tail.point, member: source.probe.member },
+        { group, point: asOf ?? tail.point, isExact: asOf !== undefined, member: source.probe.member },
         request,
       )
     }
     // Any changed row of the type may have left the range.
     const hasChanged = (): boolean => this.#changedTypes.has(type)
-    const isCounted = skip !== undefined && query.index !== undefined
-    const selection = await this.#load(source, 'page', [type], read, hasChanged, isCounted)
+    const selection = await this.#load(source, 'page', [type], read, hasChanged, needsPrevious)
     account(selection)
     this.#hasLoadedPage ||= selection.skipped === undefined
     if (selection.skipped !== 'pending') this.#cache.pages.set(key, { type, group, selection })
@@ -391,13 +424,13 @@ export class Pass implements Reader {
     this.sources.add(source)
   }
 
-  async #load<Result>(
+  async #load<Result extends Loaded>(
     source: Source,
     kind: ReadKind,
     types: readonly string[],
-    read: (tail: Tail, caller: Caller) => Result | Promise<Result>,
+    read: (tail: Tail, caller: Caller, asOf: number | undefined) => Result | Promise<Result>,
     hasChanged: () => boolean,
-    isCounted = false,
+    needsPrevious = false,
   ): Promise<Result> {
     try {
       await source.probe.starting
@@ -405,16 +438,20 @@ export class Pass implements Reader {
       this.#requireMemory()
       this.#use(source, kind)
       const dueAt = this.#ports.reads.store.environment.nowMs() + readTimeoutMs
-      const pending = read(source.follow(types, isCounted), { dueAt })
-      if (hasChanged() || types.some(type => source.followedSince(type) > this.#startedAt))
-        this.#moved.add(source)
-      this.#onSupplied(source)
-      if (!(pending instanceof Promise)) return pending
-      this.#unverified.set(hasChanged, source)
+      const tail = source.follow(types, needsPrevious)
+      // The pass has not recorded the earlier changes of a new type, which would outdate a read as of its start.
+      const isNew = types.some(type => source.followedSince(type) > this.#startedAt)
+      const pending = read(tail, { dueAt }, isNew ? undefined : this.#startPoints.get(source))
+      let result = pending instanceof Promise ? undefined : pending
+      const hasMoved = (): boolean => isNew || (result?.asOf === undefined && hasChanged())
+      if (!(pending instanceof Promise)) {
+        if (hasMoved()) this.#moved.add(source)
+        return pending
+      }
+      this.#unverified.set(hasMoved, source)
       this.loads.add(pending)
-      const result = await pending.finally(() => this.loads.delete(pending))
+      result = await pending.finally(() => this.loads.delete(pending))
       if (this.#isOver) return await never()
-      this.#onSupplied(source)
       return result
     } catch (error) {
       return this.#fail(error)
@@ -426,10 +463,6 @@ export class Pass implements Reader {
     if (error instanceof Unavailable || error instanceof AccessDenied || error instanceof StorageError)
       this.failure ??= error
     throw error
-  }
-
-  #onSupplied(source: Source): void {
-    this.#cache.suppliedAt.set(source, this.#ports.reads.freshness.now())
   }
 
   #addBytes(bytes: number): void {
@@ -456,8 +489,10 @@ export class Pass implements Reader {
     this.#cache.rows.clear()
     this.#cache.pages.clear()
     this.#cache.bytes = 0
+    this.#cache.previous = undefined
     this.#listings.clear()
     this.#changes.length = 0
+    this.#changedRows.clear()
   }
 
   /**
@@ -467,7 +502,7 @@ export class Pass implements Reader {
   async verify(since: Ticket = 0): Promise<void> {
     const behind = [...this.sources].filter(({ currentAt }) => this.sources.size > 1 || currentAt < since)
     await Promise.all(Array.from(new Set([...this.#unverified.values(), ...behind]), source => source.sync()))
-    for (const [hasChanged, source] of this.#unverified) if (hasChanged()) this.#moved.add(source)
+    for (const [hasMoved, source] of this.#unverified) if (hasMoved()) this.#moved.add(source)
   }
 
   /**
@@ -498,48 +533,49 @@ export class Pass implements Reader {
     return this.sources.size === 1 && this.#counted.length === 1 && !isAffected(others, this.#changes)
   }
 
-  /** [SN3] One group may have changed if the others were read before its read point. So a busy group cannot starve a query. */
+  /** [SN3] One group may have changed if the others have not since before its read point. So a busy group cannot starve a query. */
   #isConsistentAcrossGroups(): boolean {
+    const { previous } = this.#cache
     const reads = this.#snapshotReads
-    const [changed, ...alsoChanged] = [...this.#changesBySource()].flatMap(([source, changes]) =>
-      isAffected(reads, changes) ? [source] : [],
-    )
-    if (alsoChanged.length > 0) return false
-    const readPointAt = this.#startTickets.get(changed as Source) ?? 0
-    return [...this.sources].every(
-      source => source === changed || (this.#cache.suppliedAt.get(source) ?? 0) < readPointAt,
-    )
+    const changes = this.#changesBySource()
+    const [changed] = [...changes].find(([, own]) => isAffected(reads, own)) ?? []
+    if (previous === undefined || changed === undefined) return false
+    // A row may have left a range before the pass has read it.
+    const ranges = reads.ranges.map(range => ({ ...range, isCounted: true }))
+    const isUnchanged = (source: Source): boolean =>
+      Math.max(previous.startedAt, source.completeSince) < (this.#startTickets.get(changed) ?? 0) &&
+      [previous.changes, changes].every(all => !isAffected({ ...reads, ranges }, all.get(source) ?? []))
+    return [...this.sources].every(source => source === changed || isUnchanged(source))
   }
 
-  #changesBySource(): Map<Source, Change[]> {
+  #changesBySource(): Map<Source, RowChange[]> {
     const { reads, sources } = this.#ports
     return Map.groupBy(this.#changes, ({ row }) => sources.get(reads.groups.of(row)) as Source)
   }
 
   /** After `verify`: a pass that starts now, with the rows of this one brought up to date. */
   next(): Pass {
-    for (const [source, changes] of this.#changesBySource())
-      if (this.#updateCache(source.group, changes)) this.#onSupplied(source)
+    const changes = this.#changesBySource()
+    for (const [{ group }, own] of changes) this.#updateCache(group, own)
+    this.#cache.previous = { startedAt: this.#startedAt, changes }
     return new Pass(this.#ports, this.#number + 1, this.#cache)
   }
 
-  /** Returns whether the changes concern anything in the cache. */
-  #updateCache(group: Group, changes: readonly Change[]): boolean {
+  #updateCache(group: Group, changes: readonly Change[]): void {
     const { rows, pages } = this.#cache
-    const cached = changes.filter(({ row }) => rows.has(row))
-    // Readers use the version only to tell whether the row exists.
-    for (const { row, kept } of cached)
-      rows.set(row, { value: (kept ?? null) as Json, version: Number(kept !== undefined) })
-    let isConcerned = cached.length > 0
+    for (const { row, kept } of changes) if (rows.has(row)) rows.set(row, foundOf(kept ?? null))
     for (const [key, page] of pages) {
       const own = page.group === group ? changes.filter(({ row }) => typeOf(row) === page.type) : []
       if (own.length === 0) continue
-      isConcerned = true
       if (page.selection.skipped === undefined) page.selection.apply(own)
       else pages.delete(key)
     }
-    return isConcerned
   }
+}
+
+/** Readers use the version only to tell whether the row exists. */
+function foundOf(row: Row | null): Found {
+  return { value: row as Json, version: Number(row !== null) }
 }
 
 function typeOf(row: string): string {

@@ -66,7 +66,7 @@ export class Source {
   readonly #listener: Required<TailListener>
   /** With the time since which each is followed. */
   readonly #types = new Map<string, Ticket>()
-  /** [SN8] The types of which a query has counted or skipped index entries. */
+  /** [SN8] The types whose changes come with their previous rows. */
   readonly #countedTypes = new Set<string>()
   readonly #waiting = new Map<Ticket, PromiseWithResolvers<void>>()
   #tail: Tail | undefined
@@ -84,12 +84,22 @@ export class Source {
     return this.#tail?.currentAt ?? 0
   }
 
+  /** The listener has received the changes up to this log position. */
+  get point(): number | undefined {
+    return this.#tail?.point
+  }
+
+  /** Since when it has had its present types. */
+  get completeSince(): Ticket {
+    return Math.max(0, ...this.#types.values())
+  }
+
   followedSince(type: string): Ticket {
     return this.#types.get(type) ?? Number.POSITIVE_INFINITY
   }
 
   /** From now on, the listener receives the changes to these types. Throws `Unavailable`. */
-  follow(types: readonly string[], isCounted = false): Tail {
+  follow(types: readonly string[], needsPrevious = false): Tail {
     const { latest, isStale } = this.probe
     if (latest === undefined || isStale) throw this.#unavailable()
     const { freshness, fence } = this.#ports
@@ -97,7 +107,7 @@ export class Source {
     const tail = this.#tail ?? this.#newTail(latest.point)
     const size = this.#types.size + this.#countedTypes.size
     for (const type of types) if (!this.#types.has(type)) this.#types.set(type, freshness.now())
-    if (isCounted) for (const type of types) this.#countedTypes.add(type)
+    if (needsPrevious) for (const type of types) this.#countedTypes.add(type)
     if (this.#types.size + this.#countedTypes.size > size) {
       const counted = this.#countedTypes.size > 0 && { countedTypes: [...this.#countedTypes] }
       tail.start({ type: '~', keys: '', otherTypes: [...this.#types.keys()], ...counted })

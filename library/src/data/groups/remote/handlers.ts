@@ -26,6 +26,7 @@ import { untag } from '../../model/values/tags.ts'
 import type { ChangeStream } from '../../replica/change-stream.ts'
 import { otherIn } from '../../replica/choices.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
+import { pagesOf } from '../../replica/earlier-pages.ts'
 import { backlogIn, feedRecordsIn, markedActors } from '../../replica/feed-marks.ts'
 import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
 import type { Mismatch } from '../../replica/scan-reports.ts'
@@ -332,19 +333,20 @@ function mismatchOf(id: IndexId, ports: HandlerPorts): Mismatch {
 /** Undefined if the request has no `seek`. */
 function orderedPage(
   group: Group,
-  { of, seek }: QueryOf<'page'>,
+  { of, seek, asOf }: QueryOf<'page'>,
   ports: HandlerPorts,
 ): QueryResponses['page'] | undefined {
   if (seek === undefined) return undefined
   const { index } = seek
   const own = index && usableIndex(group, index, ports)
-  if (index && own === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
-  const found = own ? group.indexes.seek(own.actor, own.index, seek) : group.indexes.seekKeys(of, seek)
-  const { entries, unknown, more, skipped, folded, shape } = found
+  if (index && own === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports), asOf }
+  const pages = pagesOf(group, own ?? of, asOf)
+  const { entries, unknown, more, skipped, folded, shape } = pages.read(seek)
   const served = index && own && servedBy(own, index, ports)
   return {
     items: [...entries, ...unknown],
     more,
+    asOf: pages.asOf,
     isOrdered: true,
     skipped,
     // `readAtPoint` awaits it.
@@ -354,10 +356,13 @@ function orderedPage(
   }
 }
 
-function page(group: Group, { of, after, limit, scan }: QueryOf<'page'>): QueryResponses['page'] {
+function page(group: Group, { of, after, limit, scan, asOf }: QueryOf<'page'>): QueryResponses['page'] {
   if (after === undefined && scan !== undefined) group.scans.count(of, scan)
   const { entries, more } = firstRows(group.indexes.ofType(of, after), limit, batchBytes)
-  return { items: entries, more }
+  const replaced = group.changeStream.replacedSince(asOf, of)
+  if (replaced === undefined) return { items: entries, more }
+  // Deleted rows are in no batch, so each has all replaced ones. They come first, because the last item is the cursor.
+  return { items: [...replaced.values(), ...entries.map(one => replaced.get(one.row) ?? one)], more, asOf }
 }
 
 const definitionIds = new WeakMap<Actor, string>()

@@ -175,6 +175,8 @@ export type GroupQuery =
       readonly limit: number
       /** Requests a page in key or index order instead. */
       readonly seek?: Seek & { readonly index: IndexId | undefined }
+      /** [SN9] Requests the rows of this position, which is at most `point`. */
+      readonly asOf?: number | undefined
       /** [OQ18] Why the caller scans the type. */
       readonly scan?: ScanNotice | undefined
       /** [OQ20] The member passes it before it reads. */
@@ -244,6 +246,8 @@ export interface QueryResponses extends RunResponses {
   readonly page: {
     readonly items: readonly (Change & { readonly position?: string })[]
     readonly more: boolean
+    /** [SN9] Absent if the response is of the present, as it always is from 0.8.0. */
+    readonly asOf?: number | undefined
     /** The member has served `seek`. Items without a position have unknown index values. */
     readonly isOrdered?: true
     /** Why it has not. */
