@@ -238,3 +238,22 @@ test('[SN7] two large counts across groups agree under steady writes to their ty
     await writes
   })
 })
+
+test('[SN1] a row is not patched with a change from before its type was followed', () =>
+  deploy({ actors: [Cell, Account] }, async ({ members: [app] }) => {
+    const [hasRead, hasWritten] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const result = app.query(async db => {
+      const cell = await numberIn(db, 'a')
+      hasRead.resolve()
+      await hasWritten.promise
+      return [cell, (await db.read(Account, 'a')).state.balance]
+    })
+    await hasRead.promise
+    // The query receives this commit because of the cell, but not the next one.
+    await app.transaction(tx => Promise.all([tx.get(Cell, 'b').add(1), tx.get(Account, 'a').add(1)]))
+    await app.get(Account, 'a').add(1)
+    await app.get(Cell, 'a').add(1)
+    await app.read(Cell, 'a')
+    hasWritten.resolve()
+    expect(await result).toEqual([1, 2])
+  }))

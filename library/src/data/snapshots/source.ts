@@ -5,6 +5,7 @@ import { detached } from '@synod/cluster/client/tracing.ts'
 import type { FenceGuard } from '../calls/fence-guard.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
+import { actorIn } from '../model/actors/keys.ts'
 import type { Store } from '../store/store.ts'
 import type { Freshness, Probe, Ticket } from '../watch/freshness.ts'
 import { Tail, type TailListener } from '../watch/tail.ts'
@@ -147,7 +148,11 @@ export class Source {
     const point = Math.max(confirmedPoint, this.#lastPoint, group.isHere ? group.changeStream.point : 0)
     const tailPorts = { members, freshness, environment: store.environment }
     this.#tail = new Tail(tailPorts, group, { point, history: undefined }, point, {
-      changed: this.#listener.changed,
+      // A local commit can have rows of other types, whose later changes the listener would miss.
+      changed: commit => {
+        const changes = commit.changes.filter(({ row }) => this.#types.has(actorIn(row)?.type ?? ''))
+        this.#listener.changed({ ...commit, changes })
+      },
       lost: () => {
         this.#listener.lost()
         this.reset()
