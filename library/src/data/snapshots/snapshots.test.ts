@@ -9,6 +9,7 @@ import { overrideLimits } from '../../runs/workflows/workflows.fixture.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { Account, deploy, numbered, open } from '../queries/deployments.fixture.ts'
 import { previousRowLimits } from '../replica/previous-rows.ts'
+import { Tail } from '../watch/tail.ts'
 import { Source } from './source.ts'
 
 const Cell = actor({
@@ -257,3 +258,52 @@ test('[SN1] a row is not patched with a change from before its type was followed
     hasWritten.resolve()
     expect(await result).toEqual([1, 2])
   }))
+
+/** Runs a query on a client during the writes. The changes of the first group reach that client late. */
+function readWithLateChanges(
+  write: (app: Application, round: number, pause: () => Promise<void>) => Promise<unknown>,
+  isConsistent: (db: Database) => Promise<boolean>,
+): Promise<void> {
+  return deploy({ actors: [Cell], replicas: 3 }, async ({ members: [app], connect, environment, sim }) => {
+    const client = connect({ actors: [Cell] })
+    const random = sim.random.fork('test')
+    const { request } = Tail.prototype
+    const late = vi.spyOn(Tail.prototype, 'request')
+    onTestFinished(() => late.mockRestore())
+    late.mockImplementation(async function (this: Tail, ...args) {
+      const response = await request.apply(this, args)
+      if (this.group === client.wiring.groups.all[0]) await environment.sleep(40)
+      return response
+    })
+    const pause = () => environment.sleep(random.between(0, 300))
+    let [isDone, round] = [false, 1]
+    await write(app, round, pause)
+    const writing = (async () => {
+      while (!isDone) await write(app, ++round, pause)
+    })()
+    for (let count = 0; count < 5 || round < 60; count++) expect(await client.query(isConsistent)).toBe(true)
+    isDone = true
+    await writing
+  })
+}
+
+test('[SN9] a row from the leader is undone, also if its change arrives after it', () =>
+  readWithLateChanges(
+    (app, round) =>
+      app.transaction(async tx => {
+        await tx.get(Cell, keyIn(0, 'head')).add(1)
+        await tx.get(Cell, keyIn(0, `${round}`)).add(1)
+        await tx.get(Cell, keyIn(0, `${round - 1}`)).remove()
+      }),
+    async db => db.exists(Cell, keyIn(0, `${await numberIn(db, keyIn(0, 'head'))}`)),
+  ))
+
+test('[SN3] a group that has changed during the previous pass does not count as unchanged', () =>
+  readWithLateChanges(
+    async (app, _, pause) => {
+      await app.get(Cell, keyIn(0)).add(1)
+      await app.get(Cell, keyIn(2)).add(1)
+      await pause()
+    },
+    async db => (await numberIn(db, keyIn(2))) <= (await numberIn(db, keyIn(0))),
+  ))
