@@ -78,6 +78,7 @@ export const slowUnitFiles: readonly string[] = [
   'library/src/hosts/join/single-founder.test.ts',
   'library/src/hosts/join/timelines.test.ts',
   'library/src/hosts/join/tls.test.ts',
+  'library/src/live/constant-writers.test.ts',
   'library/src/live/credentials.test.ts',
   'library/src/live/groups.test.ts',
   'library/src/live/limits.test.ts',
