@@ -23,6 +23,7 @@ import { isCodeError, isRequestError } from '../data/timers/code-errors.ts'
 import type { DeliveryPorts } from '../data/timers/delivery.ts'
 import { MemberWorkers } from '../data/timers/member-workers.ts'
 import { isMessageKey, type Mark } from '../data/timers/model/message-rows.ts'
+import { RetryTimes } from '../data/timers/model/retry-times.ts'
 import { dueTimers } from '../data/timers/model/timers.ts'
 import { moveStoredOutbox } from '../data/timers/outbox.ts'
 import { drainOutbox } from '../data/timers/outbox-drain.ts'
@@ -326,7 +327,8 @@ export class BackgroundWork {
   async #fireOrOffer(group: Group, row: string, unattended?: Row): Promise<TimerFailure | undefined> {
     const stored = unattended ?? group.changeStream.stored(row)?.row
     if (isMessageKey(row)) {
-      const type = String((stored as Mark | undefined)?.state?.type)
+      const type = (stored as Mark | undefined)?.state?.type
+      if (type === undefined) return this.#fireMark(row)
       const offer = (): boolean => group.offers.offer(type, row)
       if (this.#runs(type)) return this.#fireMark(row, offer)
       if (group.replica.leads) this.#memberWorkers.invite(group, type)
@@ -440,10 +442,11 @@ export class BackgroundWork {
       store,
       groups,
       log,
+      retries: new RetryTimes(),
       caller: async () => ({ dueAt: await begin() }),
       transaction(body, { type, key }, { trace, label } = { trace: undefined, label: undefined }) {
         const parent = trace && restoredSpan(trace)
-        const run = transact(body)
+        const run = transact(body, { yieldsToBacklog: true })
         // A process without an SDK has no span of its own, and passes the trace on.
         const traced = (caller: Caller): ReturnType<typeof run> =>
           run({ ...caller, spans: caller.spans ?? (parent && [parent]) })

@@ -85,7 +85,7 @@ export interface ApplicationPorts extends WorkerOptions {
 
 export type Transact = <Result>(
   body: (tx: Drafts) => Promise<Result>,
-  options?: Pick<TransactionPorts, 'skipsQueue'>,
+  options?: Pick<TransactionPorts, 'skipsQueue' | 'yieldsToBacklog'>,
 ) => (caller: Caller) => Promise<Result>
 
 /** The calls from a component to one that is built after it. No constructor may make them. */

@@ -10,8 +10,10 @@ interface ActorCalls {
   call(actor: Actor, key: string, method: Method, caller: Caller): Promise<unknown>
 }
 
+export class Backlogged extends Unavailable {}
+
 export function backlogError({ type }: Actor): Unavailable {
-  return new Unavailable(
+  return new Backlogged(
     `an actor of type ${type} is still firing missed timer runs; the call applied no changes. ` +
       'Retry later, or call a method that cancels their schedule',
   )

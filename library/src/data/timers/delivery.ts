@@ -5,6 +5,7 @@ import { usageError } from '@synod/runtime/protocol'
 import { storedRequest } from '../../runs/jobs/model/arguments.ts'
 import { messageOf } from '../../runs/journal/errors.ts'
 import { CallMeter, type FunctionStats } from '../calls/function-stats.ts'
+import { Backlogged } from '../calls/timer-backlog.ts'
 import type { Groups } from '../groups/groups.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { RecordNotFound } from '../model/actors/records.ts'
@@ -13,6 +14,7 @@ import type { Caller } from '../model/environment.ts'
 import { type FunctionName, functionName, labelOf } from '../model/function-names.ts'
 import type { Store } from '../store/store.ts'
 import type { Drafts } from '../transactions/drafts.ts'
+import type { RetryTimes } from './model/retry-times.ts'
 import { describeRequest, isMessage, type Message, type OutboxRequest } from './model/timers.ts'
 
 export interface SenderName {
@@ -26,9 +28,10 @@ export interface DeliveryPorts {
   readonly registry: Registry
   readonly stats: FunctionStats | undefined
   readonly log: Log
+  readonly retries: RetryTimes
   /** For one request. */
   caller(): Promise<Caller>
-  /** [WT20] Runs in `trace`, if given. */
+  /** [WT20] Runs in `trace`, if given. It does not wait for missed timer runs. */
   transaction<Result>(
     body: (tx: Drafts) => Promise<Result>,
     sender: SenderName,
@@ -74,10 +77,17 @@ export async function deliver<Item extends Pending>(
       size = 1
       if (batch.length > 1) continue
       const error = thrown ?? new Error('its method has thrown nothing')
-      failed.push({ item, timer: describeRequest(request), error, isRequest: true })
+      const isExpected = error instanceof Backlogged
+      failed.push({
+        item,
+        timer: describeRequest(request),
+        error,
+        isRequest: true,
+        ...(isExpected && { isExpected }),
+      })
       at += 1
       if (!isMessage(request)) continue
-      countFailure(meterOf(ports, request), sender, request, error, nowMs() - startMs)
+      if (!isExpected) countFailure(meterOf(ports, request), sender, request, error, nowMs() - startMs)
       break
     }
   }

@@ -1,7 +1,7 @@
 /** Random exchanges of messages, compared with a model. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { actor, IndefiniteError, simulate, Unavailable } from '../../index.ts'
+import { actor, IndefiniteError, simulate, type Transaction, Unavailable } from '../../index.ts'
 import { play } from './cluster.fixture.ts'
 import { broken, differences, Gone, Peer } from './messages.fixture.ts'
 
@@ -120,3 +120,91 @@ test('[OB12] a tree of messages reaches all of its leaves', { timeout: 300_000 }
     expect((await app.read(Branch, 'a')).state.leaves).toBe(1_600)
   })
 })
+
+test('[OB13] the cleanup of a placeholder does not reorder the messages of contended transactions', {
+  timeout: 300_000,
+}, () => {
+  const Inbox = actor({
+    type: 'inboxes',
+    state: () => ({ received: [] as number[], isOpen: false }),
+    on: {
+      receive(inbox, number: number) {
+        if (number > 1 && !inbox.isOpen) throw new Error('not yet')
+        inbox.received.push(number)
+      },
+      open: inbox => void Object.assign(inbox, { isOpen: true }),
+    },
+  })
+  const Router = actor({
+    type: 'routers',
+    state: () => ({ touches: 0 }),
+    on: {
+      touch: router => ++router.touches,
+      route(_, numbers: number[], { key, send }) {
+        for (const number of numbers) send(Inbox, key).receive(number)
+      },
+    },
+  })
+  const options = { actors: [Inbox, Router], faults: false, failOnBackgroundErrors: false }
+  return simulate(options, async app => {
+    const contend = (body: (tx: Transaction) => Promise<unknown>) =>
+      app.transaction(tx =>
+        tx
+          .get(Router, 'hot')
+          .touch()
+          .then(() => body(tx)),
+      )
+    const endMs = Date.now() + 2_000
+    const noise = async () => {
+      await sleep(600)
+      while (Date.now() < endMs) await contend(() => sleep(4))
+    }
+    const route = async (_: unknown, at: number) => {
+      const send = (...numbers: number[]) => contend(tx => tx.get(Router, `${at}`).route(numbers))
+      await sleep(5 * at)
+      // The cleanup is due a second after the first send.
+      const nextMs = Date.now() + 970 + 2 * at
+      await send(1, 1, 1)
+      await sleep(nextMs - Date.now())
+      await send(2)
+      await sleep(100)
+      await send(3)
+      await app.get(Inbox, `${at}`).open()
+    }
+    await Promise.all([noise(), noise(), noise(), ...Array.from({ length: 30 }, route)])
+    await sleep(10_000)
+    expect(new Set((await app.list(Inbox, '')).map(({ state }) => state.received.join()))).toEqual(
+      new Set(['1,1,1,2,3']),
+    )
+  })
+})
+
+test.each([{}, { clients: 1 }])(
+  '[OB14] stuck senders are retried at a bounded rate: %o',
+  { timeout: 300_000 },
+  layout => {
+    let attempts = 0
+    const Sink = actor({
+      type: 'sinks',
+      state: () => ({}),
+      on: {
+        ask: (_, _args, { key, send }): void => send(Sink, key).refuse(),
+        refuse() {
+          attempts += 1
+          throw new Error('no')
+        },
+      },
+    })
+    return simulate(
+      { actors: [Sink], faults: false, failOnBackgroundErrors: false, ...layout },
+      async app => {
+        await Promise.all(Array.from({ length: 600 }, (_, at) => app.get(Sink, `${at}`).ask()))
+        await sleep(900)
+        attempts = 0
+        await sleep(3_000)
+        // An attempt can run its method twice.
+        expect(attempts).toSatisfy((count: number) => count > 100 && count <= 2 * 310)
+      },
+    )
+  },
+)

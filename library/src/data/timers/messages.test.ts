@@ -313,6 +313,22 @@ test('[WT18] replies to missed runs wait behind a late message, and all arrive',
     { actors: [Clock] },
   ))
 
+test('[OB14] a message to an actor with a backlog does not occupy a worker, and is not logged', () =>
+  play(
+    async ({ connect, jump, log }) => {
+      const app = connect({ actors: [Clock, Agent, Ticket], logger: (_, line) => void log.push(line) })
+      await app.get(Clock, 'a').start({ to: 'a', counts: [0] })
+      await jump(200_000 * 60_000, 0)
+      await app.get(Clock, 'bidder').placeBids('a')
+      await jump(0, 20)
+      await app.get(Ticket, 'a').close(['ann'])
+      await jump(0, 100)
+      expect((await app.read(Clock, 'a')).state.ticks).toBeLessThan(200_000)
+      expect([await released(app, 'ann'), log]).toEqual([['#a'], []])
+    },
+    { actors: [] },
+  ))
+
 test('[OB7] the ID of a message does not look like an option', () => {
   const now = () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 })
   const draft = new Draft(Ticket, 'a', { row: undefined, version: 0 }, { now, unique: () => '-random' })

@@ -1,7 +1,7 @@
 /** Changes the outbox and the count of a sender, outside its methods. */
 
 import { Unavailable } from '@synod/cluster/client/errors.ts'
-import { getOrCreate, type Json, usageError } from '@synod/runtime/protocol'
+import { getOrCreate, type Json } from '@synod/runtime/protocol'
 import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
@@ -9,7 +9,7 @@ import type { Caller } from '../model/environment.ts'
 import { tag } from '../model/values/tags.ts'
 import type { Store } from '../store/store.ts'
 import type { Drafts } from '../transactions/drafts.ts'
-import type { DeliveryPorts, SenderName } from './delivery.ts'
+import type { DeliveryPorts } from './delivery.ts'
 import type { Agenda } from './model/agenda.ts'
 import { requestOf, requestRowIn, senderPrefix } from './model/message-rows.ts'
 import { describeRequest, type Message, type OutboxRequest } from './model/timers.ts'
@@ -78,24 +78,6 @@ export async function moveStoredOutbox(
     key,
   })
   return undefined
-}
-
-/** [OB13] Resolves to false if the sender still has a request. */
-export function removePlaceholder(
-  { registry, store, caller, transaction }: DeliveryPorts,
-  sender: SenderName,
-): Promise<boolean> {
-  const { type, key } = sender
-  const actor = registry.actors.get(type)
-  if (actor === undefined) throw usageError(`actor type ${type} is not registered: add it to \`actors\``)
-  const prefix = senderPrefix(rowKey(type, key))
-  return transaction(async tx => {
-    // The row is read first. A later request changes it, so that this attempt cannot commit.
-    await changeOutbox(tx, outboxOf(actor), key, () => undefined)
-    if ((await store.scan(prefix, prefix, await caller(), 1)).entries.length > 0) return false
-    await changeOutbox(tx, outboxOf(actor), key, agenda => agenda.resetCount())
-    return true
-  }, sender)
 }
 
 /** [OB7] Resolves to the message, with tags in its arguments, or to undefined if it is not pending. */

@@ -5,17 +5,11 @@ import { isConflict } from '@synod/cluster/client/optimistic-retry.ts'
 import type { Json } from '@synod/runtime/protocol'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
 import { type DeliveryPorts, deliver, type Pending, type SenderName } from './delivery.ts'
-import {
-  cleanupDelayMs,
-  type Mark,
-  markAt,
-  type RequestRow,
-  requestOf,
-  requestRowIn,
-} from './model/message-rows.ts'
+import { type Mark, markAt, type RequestRow, requestOf, requestRowIn } from './model/message-rows.ts'
+import { backoffAfter } from './model/retry-times.ts'
 import { isMessage } from './model/timers.ts'
-import { removePlaceholder } from './outbox.ts'
 
 interface Entry {
   readonly key: string
@@ -29,11 +23,6 @@ interface Stored extends Pending, Entry {
 
 /** A run takes up to three of a transaction's 1,000 operations. */
 const pageLimits = { rows: 250, length: 512 << 10 } as const
-const backoffMs = { first: cleanupDelayMs, max: 60_000 } as const
-
-function backoffAfter(failures: number): number {
-  return Math.min(backoffMs.first * 2 ** failures, backoffMs.max)
-}
 
 /** Resolves to the first failure. `offer` returns whether another process takes the mark instead. */
 export async function fireMark(
@@ -43,24 +32,12 @@ export async function fireMark(
 ): Promise<TimerFailure | undefined> {
   const { now } = ports.groups.of(key)
   let page = await readPage(ports, key)
-  const [mark, ...others] = page.entries
+  const [mark] = page.entries
   if (mark?.key !== key) return undefined
   const { state } = mark.value as unknown as Mark
+  if (state.type === undefined) return void (await removePlaceholder(ports, mark, state))
   const sender = actorIn(state.sender) as SenderName
-  const { actors, runTypes } = ports.registry
-  const isDefined = actors.has(state.type) || runTypes.has(state.type)
-  if (key.endsWith('/')) {
-    if (!isDefined) return { timer: 'deliver', error: undefined, isExpected: true }
-    const { checks = 0 } = state
-    const isDone = others.length === 0 && (await removePlaceholder(ports, sender))
-    await settle(
-      ports,
-      mark,
-      { ...state, checks: checks + 1 },
-      isDone ? undefined : now().wallMs + backoffAfter(checks),
-    )
-    return undefined
-  }
+  const isDefined = ports.registry.actors.has(state.type) || ports.registry.runTypes.has(state.type)
   let failure: TimerFailure | undefined
   let nextMs: number | undefined
   const resumeBy = (atMs: number): void => {
@@ -86,7 +63,7 @@ export async function fireMark(
     if (!isDefined && due.length > 0) return failure
     const retries = failed.map(({ item: { key, version, state } }) => {
       const { failures = 0 } = state
-      const retryAtMs = Math.ceil(now().wallMs) + backoffAfter(failures)
+      const retryAtMs = ports.retries.timeAfter(failures, now().wallMs)
       resumeBy(retryAtMs)
       const value = { state: { ...state, failures: failures + 1, retryAtMs } }
       return commitUnlessChanged(ports, { op: 'put', keyspace, key, value, version })
@@ -102,6 +79,23 @@ export async function fireMark(
   }
   await settle(ports, mark, state, nextMs)
   return failure
+}
+
+/** [OB13] The row is read before the requests. Each later request changes it, so that it stays. */
+async function removePlaceholder(ports: DeliveryPorts, mark: Entry, state: Mark['state']): Promise<void> {
+  const { store, groups, caller } = ports
+  const { sender: key, checks = 0 } = state
+  const [found] = await store.readRows([{ keyspace, key }], await caller())
+  const row = found?.value as Row | null | undefined
+  let nextMs: number | undefined
+  if (found !== undefined && row?.isPlaceholder) {
+    const isIdle =
+      !row.outbox && (await store.scan(mark.key, mark.key, await caller(), 1)).entries.length === 0
+    const isRemoved =
+      isIdle && (await commitUnlessChanged(ports, { op: 'delete', keyspace, key, version: found.version }))
+    if (!isRemoved) nextMs = groups.of(key).now().wallMs + backoffAfter(checks)
+  }
+  await settle(ports, mark, { ...state, checks: checks + 1 }, nextMs)
 }
 
 function storedIn(entry: Entry): Stored[] {
@@ -134,7 +128,7 @@ function settle(
   { key, version }: Entry,
   state: Mark['state'],
   atMs: number | undefined,
-): Promise<void> {
+): Promise<boolean> {
   return commitUnlessChanged(
     ports,
     atMs === undefined
@@ -143,10 +137,12 @@ function settle(
   )
 }
 
-async function commitUnlessChanged({ store, caller }: DeliveryPorts, operation: Operation): Promise<void> {
+async function commitUnlessChanged({ store, caller }: DeliveryPorts, operation: Operation): Promise<boolean> {
   try {
     await store.commit([operation], await caller())
+    return true
   } catch (error) {
-    if (!isConflict(error)) throw error
+    if (isConflict(error)) return false
+    throw error
   }
 }

@@ -7,6 +7,8 @@ import { workLimits } from '../groups/work-offers.ts'
 import { subjectOf, type TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Environment } from '../model/environment.ts'
+import { isMessageKey } from './model/message-rows.ts'
+import { maxFiring } from './timer-scheduler.ts'
 
 const announceMs = 3_000
 
@@ -54,6 +56,21 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
       },
     )
   }
+  /** The marks in progress, and whether each has been offered again since. */
+  const marks = new Map<string, boolean>()
+  const fireMark = async (item: WorkItem): Promise<void> => {
+    const isFiring = marks.has(item.row)
+    marks.set(item.row, true)
+    if (isFiring) return
+    while (marks.get(item.row) && !hasEnded) {
+      marks.set(item.row, false)
+      await fire(item)
+    }
+    marks.delete(item.row)
+  }
+  // [OB14] A delivery can wait for another group until its deadline, and the next poll must not wait with it.
+  const start = (item: WorkItem): Promise<void> | undefined =>
+    isMessageKey(item.row) && marks.size < maxFiring ? void fireMark(item) : fire(item)
   for (let announceAt = environment.nowMs(); !hasEnded; ) {
     if (ports.isPaused?.()) {
       await environment.sleep(pollPauseMs)
@@ -86,7 +103,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
       if (work === undefined) return environment.sleep(pollPauseMs)
       ports.onStorage(work.isStorageFull === true)
       const due = work.items.filter(({ grantedVersion }) => grantedVersion === undefined)
-      await Promise.all([ports.grants.receive(work), ...due.map(fire)])
+      await Promise.all([ports.grants.receive(work), ...due.map(start)])
     }
     await Promise.race([poll(), next.promise]).finally(stop)
   }

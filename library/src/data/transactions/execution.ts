@@ -46,6 +46,8 @@ export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'lists' | 
   readonly largeStates: LargeStateQueues
   /** [SG37] Whether it may overtake this process's other transactions on its rows. */
   readonly skipsQueue?: boolean
+  /** [OB14] Whether it throws at once if an actor is still firing missed runs. */
+  readonly yieldsToBacklog?: boolean
   catchUp(caller: Caller): Promise<Points>
 }
 
@@ -82,6 +84,7 @@ export async function transact<Result>(
     } catch (error) {
       if (error instanceof ConstraintsChanged || (error instanceof Refused && error.reason === 'invalid'))
         earlier = await parts.constraints.recover(error, execution.changedActors, caller, earlier)
+      else if (parts.yieldsToBacklog) throw error
       else await backlogs.catchUp(error)
     }
   }

@@ -190,11 +190,6 @@ export class Agenda {
     this.#scheduled = scheduledIn({ ...this.#scheduled, ...(outbox && { outbox }) })
   }
 
-  /** [OB13] For a sender without a pending request. */
-  resetCount(): void {
-    this.#scheduled = scheduledIn({ ...this.#scheduled, sent: 0 })
-  }
-
   /** Removes the message with this ID, or else the oldest request for this saga and key, and returns it. */
   take({ id, type, key }: Partial<OutboxRequest>): OutboxRequest | undefined {
     const { outbox = [] } = this.#scheduled

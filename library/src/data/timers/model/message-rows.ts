@@ -14,7 +14,7 @@
 import { hash } from 'node:crypto'
 import type { Operation } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
-import { actorIn, keyspace } from '../../model/actors/keys.ts'
+import { keyspace } from '../../model/actors/keys.ts'
 import type { TreeRow } from '../../model/actors/row.ts'
 import { decodeRecord, encodeRecord } from '../../model/values/tags.ts'
 import { isMessage, type OutboxRequest } from './timers.ts'
@@ -30,8 +30,8 @@ export interface Mark {
   readonly state: {
     /** Its row. */
     readonly sender: string
-    /** The type that a process must define to fire the mark. */
-    readonly type: string
+    /** The type that a process must define to fire the mark of a pair. */
+    readonly type?: string
     /** Of the mark of a sender: how often it has found requests. */
     readonly checks?: number
   }
@@ -129,9 +129,6 @@ export function moveOutbox(
     ...(count < outbox.length && { outbox: outbox.slice(count) }),
   }
   if (row.isPlaceholder && row.sent !== undefined)
-    puts.set(
-      prefix,
-      markAt({ sender, type: actorIn(sender)?.type ?? '' }, Math.ceil(wallMs) + cleanupDelayMs),
-    )
+    puts.set(prefix, markAt({ sender }, Math.ceil(wallMs) + cleanupDelayMs))
   return { row, puts: Array.from(puts, ([key, value]) => ({ op: 'put', keyspace, key, value })) }
 }
