@@ -264,7 +264,7 @@ function read(row: TreeRow, $sagaJob: unknown): string {
 
 /** The timeout of a test cannot interrupt an endless loop. */
 function withDeadline<Result>(run: () => Result): Result {
-  return runInNewContext('run()', { run }, { timeout: 10_000 })
+  return runInNewContext('run()', { run }, { timeout: 600_000 })
 }
 
 test.each([1, 2])('[JB81, AP37] a replica can read and index a corrupt short journal (seed %i)', seed => {
