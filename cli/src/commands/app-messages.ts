@@ -15,19 +15,19 @@ export async function dropMessageCommand(
   type: string,
   key: string,
   id: string,
-  options: WhereOptions & { readonly module: string; readonly json?: true },
+  options: WhereOptions & { readonly module: string; readonly json?: true; readonly all?: true },
 ): Promise<void> {
   const { actor } = await loadActorModule(options.module, type)
   const found = await findCluster(options, { isDataOnly: true })
   // The parentheses distinguish the entry from the call of a method.
-  const call = { type, key, method: '(drop-message)', args: { id } }
+  const call = { type, key, method: '(drop-message)', args: { id, ...(options.all && { all: true }) } }
   await audited(found, call, crypto.randomUUID(), async () => {
     checkKey(type, key)
     const app = await connectCommand(found, { actors: [actor] })
     const sender = { actor: app.wiring.registry.require(actor), key }
     const { store, transact } = app.wiring
     const drop = (caller: Caller): Promise<Message | undefined> =>
-      transact(tx => dropMessage(tx, sender, id, store, caller))(caller)
+      transact(tx => dropMessage(tx, sender, call.args, store, caller))(caller)
     const dropped = await app.wiring.calls.run(`${type} drop-message`, key, drop).finally(app.close)
     if (dropped === undefined)
       throw new Failure(
@@ -43,6 +43,7 @@ export async function dropMessageCommand(
           `dropped: ${dropped.type} ${dropped.key} ${method} ${JSON.stringify(args) ?? ''}`.trimEnd(),
         ),
       )
+    if (options.all && !options.json) print('dropped: all other messages to that receiver')
     return { isReplay: false }
   })
 }

@@ -99,6 +99,7 @@ export const app: CommandDefinition = {
       'discard a message that an actor has sent, and that cannot be delivered',
     )
       .requiredOption('--module <file>', 'a module that exports the type of the sender')
+      .option('--all', 'also discard all other messages of the sender to that receiver')
       .action(async (type, key, id, options) =>
         (await import('./app-messages.ts')).dropMessageCommand(type, key, id, options),
       )

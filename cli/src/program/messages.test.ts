@@ -57,6 +57,18 @@ test('[OB5, OB7] the Functions page locates a stuck message, and the commands sh
   await expect.poll(() => released('ann'), { timeout: 60_000 }).toEqual(['#second'])
 })
 
+test('[OB7] drop-message --all discards a whole pair, and no other', async () => {
+  const { app, run, released } = await start()
+  broken.add('ann').add('bob')
+  for (const _ of [1, 2]) await app.get(Ticket, 'a').close([...Array(300).fill('ann'), 'bob'])
+  const { pendingMessages } = JSON.parse((await run('app', 'get', 'tickets', 'a', '--json')).out)
+  const { id } = pendingMessages.find(({ key }: { key: string }) => key === 'ann')
+  expect(await run('app', 'drop-message', 'tickets', 'a', id, '--all', ...module)).toMatchObject({ code: 0 })
+  broken.clear()
+  await app.get(Ticket, 'a').close(['ann'])
+  await expect.poll(() => Promise.all(['ann', 'bob'].map(released))).toEqual([['#a'], ['#a', '#a']])
+})
+
 test('[OB8] an import delivers the messages of an export once, after it has written their receivers', async () => {
   const source = await start()
   const agents = Array.from({ length: 60 }, (_, at) => `agent${at}`)

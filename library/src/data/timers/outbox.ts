@@ -11,7 +11,7 @@ import type { Store } from '../store/store.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import type { DeliveryPorts } from './delivery.ts'
 import type { Agenda } from './model/agenda.ts'
-import { requestOf, requestRowIn, senderPrefix } from './model/message-rows.ts'
+import { pairKey, requestOf, requestRowIn, senderPrefix } from './model/message-rows.ts'
 import { describeRequest, type Message, type OutboxRequest } from './model/timers.ts'
 
 export interface Sender {
@@ -80,29 +80,51 @@ export async function moveStoredOutbox(
   return undefined
 }
 
-/** [OB7] Resolves to the message, with tags in its arguments, or to undefined if it is not pending. */
+/** [OB7] Resolves to the message, with tags in its arguments, or to undefined if it is not pending. `all`: with its whole pair. */
 export async function dropMessage(
   tx: Drafts,
   { actor, key }: Sender,
-  id: string,
+  { id, all = false }: { readonly id: string; readonly all?: boolean | undefined },
   store: Store,
   caller: Caller,
 ): Promise<Message | undefined> {
-  const tagged = (request: OutboxRequest): Message => tag(request as unknown as Json) as unknown as Message
-  const taken = await changeOutbox(tx, outboxOf(actor), key, agenda => agenda.take({ id }))
-  if (taken !== undefined) return tagged(taken)
   const prefix = senderPrefix(rowKey(actor.type, key))
+  const finish = async (request: OutboxRequest, row = ''): Promise<Message> => {
+    const pair = pairKey(prefix, request)
+    if (all) {
+      await dropRows(store, pair, row, caller)
+      await changeOutbox(tx, outboxOf(actor), key, agenda => {
+        for (const one of agenda.scheduled.outbox ?? []) if (pairKey(prefix, one) === pair) agenda.take(one)
+      })
+    }
+    // The next message of the pair need not wait for the backoff of this one.
+    await tx.rewrite(pair, mark => mark && { ...mark, dates: { deliver: { atMs: 0 } } })
+    return tag(request as unknown as Json) as unknown as Message
+  }
+  const taken = await changeOutbox(tx, outboxOf(actor), key, agenda => agenda.take({ id }))
+  if (taken !== undefined) return finish(taken)
   for (let [after, more] = [prefix, true]; more; ) {
     const page = await store.scan(prefix, after, caller)
     for (const entry of page.entries) {
       const state = requestRowIn(entry.value)
       if (state === undefined || requestOf(state).id !== id) continue
-      const pair = entry.key.slice(0, entry.key.indexOf('.', prefix.length))
-      // The next message of the pair need not wait for the backoff of this one.
-      await tx.rewrite(pair, mark => mark && { ...mark, dates: { deliver: { atMs: 0 } } })
-      return (await tx.remove(entry.key)) ? tagged(requestOf(state)) : undefined
+      return (await tx.remove(entry.key)) ? finish(requestOf(state), entry.key) : undefined
     }
     ;[after, more] = [page.entries.at(-1)?.key ?? after, page.more]
   }
   return undefined
+}
+
+/** [OB7] Discards the other messages of a pair. While `kept` is stuck, none of them is delivered. */
+async function dropRows(store: Store, pair: string, kept: string, caller: Caller): Promise<void> {
+  for (let [after, more] = [pair, true]; more; ) {
+    const page = await store.scan(pair, after, caller, 500)
+    const keys = page.entries.map(({ key }) => key).filter(key => key !== kept)
+    if (keys.length > 0)
+      await store.commit(
+        keys.map(key => ({ op: 'delete', keyspace, key })),
+        caller,
+      )
+    ;[after, more] = [page.entries.at(-1)?.key ?? after, page.more]
+  }
 }
