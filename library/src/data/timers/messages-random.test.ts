@@ -82,6 +82,35 @@ test.for(Array.from({ length: seeds }, (_, at) => at + 1))(
     ),
 )
 
+test.for(Array.from({ length: seeds }, (_, at) => at + 1))(
+  '[OB6, OB12] messages keep their order while processes disagree about the finalization: seed %i',
+  { timeout: 120_000 },
+  seed => {
+    let isFinalized = (): boolean => false
+    return play(
+      async ({ app, sim, jump }) => {
+        broken.clear()
+        const random = () => sim.random.next()
+        for (let step = 0; step < 40; step++) {
+          if (step === 10) isFinalized = () => random() < 0.5
+          if (step === 30) isFinalized = () => true
+          const { key, args } = randomStart(random)
+          if (random() < 0.3) broken.add(key)
+          else broken.delete(key)
+          await app.get(Peer, key).start({ ...args, count: Math.min(args.count, 30) })
+          await jump(0, random() * 300)
+        }
+        broken.clear()
+        await jump(0, 130_000)
+        const peers = await app.list(Peer, '')
+        expect([peers.length > 0, differences(peers)]).toEqual([true, []])
+      },
+      { actors: [Peer, Gone], clusterVersion: () => (isFinalized() ? 9 : 8) },
+      seed,
+    )
+  },
+)
+
 test('[OB12] a receiver that replies to many senders is not starved by them', { timeout: 300_000 }, () => {
   const senders = 800
   const Hub = actor({

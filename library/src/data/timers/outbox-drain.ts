@@ -1,6 +1,7 @@
 /** [OB6] Until an upgrade from 0.8.0 is finalized, requests stay in the outbox of their sender, where that release can deliver them. */
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { type DeliveryPorts, deliver, type Pending } from './delivery.ts'
+import type { Agenda } from './model/agenda.ts'
 import { isMessage, type OutboxRequest } from './model/timers.ts'
 import { changeOutbox, heldByImports, outboxOf, type Sender } from './outbox.ts'
 
@@ -24,7 +25,9 @@ export async function drainOutbox(
     const items = pair.map((request): Pending => {
       // A transaction has one draft of each row.
       const own = request.type === actor.type && request.key === key ? actor : outboxOf(actor)
-      return { request, take: tx => changeOutbox(tx, own, key, agenda => agenda.take(request) !== undefined) }
+      // A process that already knows of the finalization may have moved earlier requests into rows.
+      const take = (agenda: Agenda): boolean => !agenda.scheduled.sent && agenda.take(request) !== undefined
+      return { request, take: tx => changeOutbox(tx, own, key, take) }
     })
     failures.push(...(await deliver(ports, { type: actor.type, key }, items, batchSize)))
   }
