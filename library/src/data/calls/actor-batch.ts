@@ -35,8 +35,8 @@ export interface ActorQueue {
   readonly waiting: Call[]
   /** [WT18] The calls that wait for missed timer runs, or for the next commit. They precede `waiting`. */
   readonly deferred: Call[]
-  /** A commit of the missed runs was rejected, so the methods no longer wait for them. */
-  skipsBacklog: boolean
+  /** For the current batch: whether missed runs hold its methods, or no longer do because their commit was rejected. */
+  backlog: 'holds' | 'rejected' | undefined
   /** A rejected batch runs again in parts, and a waiting call must not overtake any of them. */
   isSplitting: boolean
 }
@@ -108,10 +108,11 @@ export class BatchExecutor {
       timers,
       timerSpan,
     )
-    const isBehind = draft.timers.isBehind && !queue.skipsBacklog
-    if (!isBehind) return this.#runMethods(batch, draft, queue.deferred.length > 0)
+    if (!draft.timers.isBehind || queue.backlog === 'rejected')
+      return this.#runMethods(batch, draft, queue.deferred.length > 0)
     const cancelled = draft.timers.runIfCancelling(() => this.#runMethods(batch, draft, false))
     // The timers commit even if the backlog holds the methods.
+    queue.backlog = cancelled ? undefined : 'holds'
     if (cancelled === undefined) return this.#runMethods(batch, draft, true)
     // [WT23] The calls that wait are earlier, so they must not run after this batch.
     const earlier = queue.deferred.length

@@ -40,6 +40,7 @@ const Rental = actor({
     mail: (_rental, to: string, { run }) => run(Mail, to, { to }),
     text: ({ text }) => text,
     runs: ({ runs }) => runs,
+    repair: rental => void Object.assign(rental, { kind: 'count', text: '' }),
   },
 })
 
@@ -132,6 +133,18 @@ test.each(['call', 'transaction'] as const)('[WT18, WT19] a %s can end a backlog
     },
     { ...code, deadlineMs: 2_000 },
   ),
+)
+
+test.each(['call', 'transaction'] as const)(
+  '[WT18] a %s can repair a state whose backlog cannot commit',
+  how =>
+    play(async ({ app, jump }) => {
+      await app.get(Rental, 'a').start({ kind: 'grow' })
+      await jump(900 * day)
+      const repair = (target: Pick<Application, 'get'>) => target.get(Rental, 'a').repair()
+      const repaired = how === 'call' ? repair(app) : app.transaction(repair)
+      expect(await repaired.then(() => counts.call(app))).toBe(900)
+    }, code),
 )
 
 test.each(['mail', 'append'] as const)(

@@ -1,6 +1,6 @@
 /** [WT18] Holds a transaction back while one of its actors fires more missed runs than fit in one commit. */
 import { type CallResult, resultOf } from '@synod/cluster/client/bodies.ts'
-import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
+import { IndefiniteError, Refused, Unavailable } from '@synod/cluster/client/errors.ts'
 import type { CallSpan } from '@synod/cluster/client/tracing.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { awaitBacklog, type Draft, type Method } from '../model/actors/draft.ts'
@@ -82,13 +82,13 @@ export class TransactionBacklogs {
     const held = [...(this.#held?.keys() ?? [])]
     this.#held = undefined
     if (held.length === 0 || !(error instanceof Unavailable)) throw error
-    const waits = held.map(async ({ actor, key, rowKey }) => {
-      if (await this.#actorCalls.call(actor, key, awaitBacklog, this.#caller))
+    const waits = held.map(({ actor, key, rowKey }) =>
+      this.#actorCalls.call(actor, key, awaitBacklog, this.#caller).catch((cause: unknown) => {
+        // Only the timers may have committed, so the transaction has had no effect, whatever their error says.
+        if (!(cause instanceof Refused)) throw cause instanceof IndefiniteError ? error : cause
         this.#rejected = (this.#rejected ?? new Set()).add(rowKey)
-    })
-    // Only the timers may have committed, so the transaction has had no effect, whatever their error says.
-    await Promise.all(waits).catch((cause: unknown) =>
-      Promise.reject(cause instanceof IndefiniteError ? error : cause),
+      }),
     )
+    await Promise.all(waits)
   }
 }
