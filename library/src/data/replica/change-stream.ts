@@ -101,6 +101,11 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
     return { ...commit, changes, size: commit.size + bytes }
   }
 
+  /** The previous rows of earlier commits are gone. */
+  get previousRowsSince(): number {
+    return this.#history.previousRows.displacedPoint
+  }
+
   /** [SN9] The rows of a type that have changed after a position, as they were at it. Undefined unless all of them are known. */
   replacedSince(point: number | undefined, type: string): ReadonlyMap<string, Change> | undefined {
     if (point === undefined) return undefined

@@ -100,9 +100,12 @@ test.each([1, 2, 3])('[SN9] a read as of a position equals the read at that posi
       await environment.sleep(100)
       const { point } = local.changeStream
       const expected = await readAll()
-      for (let count = 0; count < writes; count++) await write(random.pick(keys))
-      await environment.sleep(100)
-      expect(await readAll(point)).toEqual(expected)
+      // The second round continues the difference of the first.
+      for (const _ of [1, 2]) {
+        for (let count = 0; count < writes; count++) await write(random.pick(keys))
+        await environment.sleep(100)
+        expect(await readAll(point)).toEqual(expected)
+      }
     }
   }),
 )

@@ -3,12 +3,11 @@
  * that have changed since, and puts in those of the rows that they have replaced.
  */
 import { errorMessage } from '@synod/runtime/protocol'
-import { type Change, holdsActor, isRow } from '../model/actors/row.ts'
-import { stateVersionOf } from '../model/actors/row-encoding.ts'
-import { fieldIndexOf, usesDefaults } from '../model/indexes/field-index.ts'
+import { holdsActor } from '../model/actors/row.ts'
 import { Fold, type Folded, type FoldSpec } from '../model/indexes/fold.ts'
-import { keyOf, trustedPositions } from '../model/indexes/index-values.ts'
+import { keyOf } from '../model/indexes/index-values.ts'
 import type { ChangeStream } from './change-stream.ts'
+import { type Difference, differenceSince } from './entry-difference.ts'
 import type { Indexes, NamedIndex } from './indexes.ts'
 import {
   beyond,
@@ -24,12 +23,6 @@ import {
 
 type Read = (seek: Seek) => SeekPage
 
-/** The entries of the changed rows. */
-interface Difference {
-  readonly present: readonly Entry[]
-  readonly earlier: readonly Entry[]
-}
-
 /** Without `asOf`, the pages are of the present, because the replica cannot undo the changes. Use it within `Indexes.whenReady`. */
 export function pagesOf(
   { indexes, changeStream }: { readonly indexes: Indexes; readonly changeStream: ChangeStream },
@@ -40,31 +33,13 @@ export function pagesOf(
   const isList = typeof of === 'string'
   const read: Read = seek =>
     isList ? indexes.seekKeys(of, seek) : indexes.seek(of.actor, of.index, seek, mayPause)
-  const replaced = changeStream.replacedSince(asOf, isList ? of : of.actor.type)
-  if (replaced === undefined) return { read }
-  const changed = Array.from(replaced.keys(), row => changeStream.read(row))
-  const [present, earlier] = [entriesOf(of, changed), entriesOf(of, replaced.values())]
-  if (present === undefined || earlier === undefined) return { read }
-  const rows = [...replaced.values()].flatMap(({ kept }) => (holdsActor(kept) && isRow(kept) ? [kept] : []))
+  const difference = asOf === undefined ? undefined : differenceSince(changeStream, of, asOf)
+  if (difference === undefined) return { read }
   const now = isList ? undefined : indexes.shape(of.actor, of.index)
-  const fieldIndex = isList ? undefined : fieldIndexOf(of.actor, of.index)
   // [FI4] Only the defaults that the present entries use were compared with the caller's.
-  if (fieldIndex && !now?.usesDefaults && rows.some(row => usesDefaults(fieldIndex, row))) return { read }
-  const shape = now && { ...now, versions: [...new Set([...now.versions, ...rows.map(stateVersionOf)])] }
-  return { asOf, read: seek => ({ ...undo(read, seek, { present, earlier }), shape }) }
-}
-
-/** Undefined if the index value of a row is unknown. */
-function entriesOf(of: NamedIndex | string, rows: Iterable<Change>): Entry[] | undefined {
-  const entries: Entry[] = []
-  for (const change of rows) {
-    if (!holdsActor(change.kept)) continue
-    const positions =
-      typeof of === 'string' ? [keyOf(change.row)] : trustedPositions(of.actor, of.index, change)
-    if (positions === null) return undefined
-    for (const position of positions) entries.push({ ...change, position })
-  }
-  return entries
+  if (difference.usesDefaults && !now?.usesDefaults) return { read }
+  const shape = now && { ...now, versions: [...new Set([...now.versions, ...difference.versions])] }
+  return { asOf, read: seek => ({ ...undo(read, seek, difference), shape }) }
 }
 
 function undo(read: Read, seek: Seek, all: Difference): SeekPage {
