@@ -15,7 +15,7 @@ import { day } from '../timers/plans.fixture.ts'
 const user = new AsyncLocalStorage<string>()
 const Mail = saga({ type: 'mails', steps: { send: { call: async ({ to }: { to: string }) => mark(to) } } })
 
-type Kind = 'count' | 'append' | 'mail' | 'grow'
+type Kind = 'count' | 'append' | 'mail' | 'grow' | 'creep'
 
 const Rental = actor({
   type: 'rentals',
@@ -24,6 +24,7 @@ const Rental = actor({
     bill(rental, { run }) {
       rental.runs += 1
       rental.text += rental.kind === 'grow' ? 'x'.repeat(10_000) : (user.getStore() ?? '')
+      if (rental.kind === 'creep') rental.text += 'x'.repeat(3_000)
       if (rental.kind === 'append') rental.lines.append('x'.repeat(10_000))
       if (rental.kind === 'mail') run(Mail, `${rental.runs}`, { to: 'tenant' })
     },
@@ -146,6 +147,16 @@ test.each(['call', 'transaction'] as const)(
       expect(await repaired.then(() => counts.call(app))).toBe(900)
     }, code),
 )
+
+test('[WT18] a repair succeeds behind a call that waits, if a later part of the backlog cannot commit', () =>
+  play(async ({ connect, jump }) => {
+    const app = connect({ ...code, worker: false })
+    const rental = app.get(Rental, 'a')
+    await rental.start({ kind: 'creep' })
+    await jump(900 * day)
+    const [, repaired] = await Promise.allSettled([rental.runs(), jump(0, 0.01).then(() => rental.repair())])
+    expect([repaired.status, await rental.runs()]).toEqual(['fulfilled', 900])
+  }, onClients))
 
 test.each(['mail', 'append'] as const)(
   '[WT18, WT23] only a cancellation precedes missed runs that %s',

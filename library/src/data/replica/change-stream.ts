@@ -51,6 +51,8 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
   readonly definitions = new IndexDefinitions()
   /** [SN8] Set by the first reader that needs them. Until then, no write pays for it. */
   keepsPreviousRows = false
+  /** The previous rows of the commits up to this position are gone. */
+  previousRowsSince = 0
   /** [UQ16] Receives each write while the replica applies it. */
   onWrite: ((write: ValueChange) => void) | undefined
   readonly #replica: () => ReplicaData | undefined
@@ -88,7 +90,7 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
     const commit = { changes, point, history, size }
     if (this.keepsPreviousRows) {
       const previous = ours.map(value => (value.previous ?? null) as unknown as Row | null)
-      this.#history.previousRows.add(commit, previous)
+      this.#history.previousRows.add(commit, previous, this.#displacerOf(point))
     }
     this.#add(commit)
   }
@@ -99,11 +101,6 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
     if (rows === undefined) return commit
     const changes = commit.changes.map((change, at) => ({ ...change, previous: rows[at] ?? null }))
     return { ...commit, changes, size: commit.size + bytes }
-  }
-
-  /** The previous rows of earlier commits are gone. */
-  get previousRowsSince(): number {
-    return this.#history.previousRows.displacedPoint
   }
 
   /** [SN9] The rows of a type that have changed after a position, as they were at it. Undefined unless all of them are known. */
@@ -122,6 +119,13 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
       }
     }
     return commits && replaced
+  }
+
+  /** A closure in the caller would retain the rows of its scope. */
+  #displacerOf(point: number): () => void {
+    return () => {
+      this.previousRowsSince = point
+    }
   }
 
   #add(commit: Commit): void {

@@ -7,7 +7,7 @@ test('[SN8] the oldest rows leave first, and an oversized commit displaces none'
   overrideLimits(previousRowLimits, { maxBytes: 100_000 })
   const previous = new PreviousRows()
   const commits = [40_000, 40_000, 40_000, 200_000].map(length => {
-    const commit = { point: length }
+    const commit = {}
     previous.add(commit, [{ state: { text: 'x'.repeat(length) } } as unknown as Row])
     return commit
   })

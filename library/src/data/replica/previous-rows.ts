@@ -11,7 +11,7 @@ interface Replaced {
   /** One for each change of the commit. Null stands for a row that did not exist. */
   rows: readonly (Row | null)[] | undefined
   readonly bytes: number
-  readonly point: number
+  readonly onDisplaced: (() => void) | undefined
 }
 
 /** The rows of a commit are sent in one message, so `maxBytes` must stay well below the limit of a frame. */
@@ -23,11 +23,9 @@ export class PreviousRows {
   /** Oldest first. */
   readonly #held: Replaced[] = []
   #bytes = 0
-  /** The position of the latest commit whose rows were displaced. */
-  displacedPoint = 0
 
-  add(commit: { readonly point: number }, rows: readonly (Row | null)[]): void {
-    const replaced = { rows, point: commit.point, bytes: previousRowLimits.commitBytes + heapSizeOf(rows) }
+  add(commit: object, rows: readonly (Row | null)[], onDisplaced?: () => void): void {
+    const replaced = { rows, onDisplaced, bytes: previousRowLimits.commitBytes + heapSizeOf(rows) }
     if (replaced.bytes > this.#limitBytes) return
     this.#byCommit.set(commit, replaced)
     this.#held.push(replaced)
@@ -35,7 +33,7 @@ export class PreviousRows {
     while (this.#bytes > this.#limitBytes) {
       const oldest = this.#held.shift() as Replaced
       oldest.rows = undefined
-      this.displacedPoint = oldest.point
+      oldest.onDisplaced?.()
       this.#bytes -= oldest.bytes
     }
   }

@@ -6,6 +6,7 @@ import type { Json } from '@synod/runtime/protocol'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
+import { indexIds, keyIndex } from '../model/indexes/labels.ts'
 import { type DeliveryPorts, deliver, type Pending, type SenderName } from './delivery.ts'
 import { type Mark, markAt, type RequestRow, requestOf, requestRowIn } from './model/message-rows.ts'
 import { backoffAfter } from './model/retry-times.ts'
@@ -23,6 +24,8 @@ interface Stored extends Pending, Entry {
 
 /** A run takes up to three of a transaction's 1,000 operations. */
 const pageLimits = { rows: 250, length: 512 << 10 } as const
+/** After this time, no client has capacity for a retry. */
+const offerMs = 10_000
 
 /** Resolves to the first failure. `offer` returns whether another process takes the mark instead. */
 export async function fireMark(
@@ -49,9 +52,9 @@ export async function fireMark(
     const waiting = all.filter(({ state: { retryAtMs = 0 } }) => retryAtMs > now().wallMs)
     for (const one of waiting) resumeBy(one.state.retryAtMs as number)
     const due = isOrdered && waiting.length > 0 ? [] : all.filter(one => !waiting.includes(one))
-    const earlierFailures = due[0]?.state.failures ?? 0
+    const { failures: earlierFailures = 0, retryAtMs: dueMs = 0 } = due[0]?.state ?? {}
     // [CN6] A client may have newer code, so it gets every second attempt.
-    if (earlierFailures % 2 === 1 && offer?.()) return undefined
+    if (earlierFailures % 2 === 1 && now().wallMs < dueMs + offerMs && offer?.()) return undefined
     const failed = await deliver(
       ports,
       sender,
@@ -63,7 +66,9 @@ export async function fireMark(
     if (!isDefined && due.length > 0) return failure
     const retries = failed.map(({ item: { key, version, state } }) => {
       const { failures = 0 } = state
-      const retryAtMs = ports.retries.timeAfter(failures, now().wallMs)
+      const retryAtMs = Math.ceil(
+        now().wallMs + ports.retries.delayAfter(failures, ports.store.environment.nowMs()),
+      )
       resumeBy(retryAtMs)
       const value = { state: { ...state, failures: failures + 1, retryAtMs } }
       return commitUnlessChanged(ports, { op: 'put', keyspace, key, value, version })
@@ -91,8 +96,11 @@ async function removePlaceholder(ports: DeliveryPorts, mark: Entry, state: Mark[
   if (found !== undefined && row?.isPlaceholder) {
     const isIdle =
       !row.outbox && (await store.scan(mark.key, mark.key, await caller(), 1)).entries.length === 0
-    const isRemoved =
-      isIdle && (await commitUnlessChanged(ports, { op: 'delete', keyspace, key, version: found.version }))
+    // [TX56] A placeholder has no index entries. Without labels, its deletion would conflict with every query of its type.
+    const actor = ports.registry.actors.get(actorIn(key)?.type ?? '')
+    const indexLabels = [keyIndex, ...(actor ? indexIds(actor).values() : [])]
+    const deletion = { op: 'delete', keyspace, key, version: found.version, indexLabels } as const
+    const isRemoved = isIdle && (await commitUnlessChanged(ports, deletion))
     if (!isRemoved) nextMs = groups.of(key).now().wallMs + backoffAfter(checks)
   }
   await settle(ports, mark, { ...state, checks: checks + 1 }, nextMs)

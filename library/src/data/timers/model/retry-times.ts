@@ -11,10 +11,10 @@ export class RetryTimes {
   /** First retries have their own series, so that a brief failure does not wait behind those that persist. */
   readonly #nextMs = { first: 0, later: 0 }
 
-  /** `failures`: before this one. The times are in Unix milliseconds. */
-  timeAfter(failures: number, wallMs: number): number {
+  /** `failures`: before this one. `nowMs` is monotonic, so that a wrong wall clock does not postpone all later retries. */
+  delayAfter(failures: number, nowMs: number): number {
     const series = failures === 0 ? 'first' : 'later'
-    this.#nextMs[series] = Math.max(this.#nextMs[series], wallMs) + spacingMs
-    return Math.ceil(Math.max(wallMs + backoffAfter(failures), this.#nextMs[series]))
+    this.#nextMs[series] = Math.max(this.#nextMs[series], nowMs) + spacingMs
+    return Math.max(backoffAfter(failures), this.#nextMs[series] - nowMs)
   }
 }
