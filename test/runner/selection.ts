@@ -103,6 +103,7 @@ export const slowUnitFiles: readonly string[] = [
   'library/src/runs/queues/retries.test.ts',
   'library/src/runs/queues/start-order-random.test.ts',
   'library/src/data/transactions/constraints-random.test.ts',
+  'library/src/data/replica/earlier-pages.test.ts',
   'library/src/runs/queues/undo.test.ts',
   'library/src/data/replica/record-index.test.ts',
   'library/src/runs/worker/isolation.test.ts',
