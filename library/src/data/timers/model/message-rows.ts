@@ -24,7 +24,7 @@ const messageType = '#message'
 const digestLength = 22
 const countLength = 11
 /** A sender that keeps sending needs no cleanup meanwhile. */
-export const cleanupDelayMs = 1_000
+const cleanupDelayMs = 1_000
 
 export interface Mark {
   readonly state: {
