@@ -6,7 +6,6 @@ import { oldLimitBytes, oldUsedBytes } from '@synod/cluster/node/capacity/heap-l
 import type { Log } from '@synod/cluster/node/logging/log.ts'
 import { newestClusterVersion, type Request } from '@synod/runtime/protocol'
 import { type ApplicationBudget, applicationBudget } from '../data/budget/application-budget.ts'
-import type { Pace } from '../data/budget/time-slices.ts'
 import { ActorCalls } from '../data/calls/actor-calls.ts'
 import { CallPacer } from '../data/calls/call-pacer.ts'
 import { CallRunner, type CallRunnerPorts } from '../data/calls/call-runner.ts'
@@ -26,19 +25,17 @@ import { type OnceActor, onceActor } from '../data/idempotency/model/once.ts'
 import { type IdempotencyLimits, idempotencyLimits } from '../data/idempotency/model/records.ts'
 import { Retention } from '../data/idempotency/retention.ts'
 import { Registry } from '../data/model/actors/registry.ts'
-import type { Caller, SessionNode } from '../data/model/environment.ts'
+import type { SessionNode } from '../data/model/environment.ts'
 import { Omissions } from '../data/queries/omissions.ts'
 import { PageMemory } from '../data/queries/page-memory.ts'
 import type { ListPorts } from '../data/queries/sources.ts'
 import { SearchCache } from '../data/search/cache.ts'
-import type { Rank } from '../data/snapshots/search.ts'
-import { SingleQueries, type ValidatedReads } from '../data/snapshots/single-queries.ts'
+import { SingleQueries } from '../data/snapshots/single-queries.ts'
 import type { SourcePorts } from '../data/snapshots/source.ts'
 import { Store } from '../data/store/store.ts'
 import type { DropReport } from '../data/timers/model/timer-pass.ts'
 import { ConstraintRecord } from '../data/transactions/constraint-record.ts'
 import { uniqueLookup } from '../data/transactions/unique-lookup.ts'
-import { validatedReads } from '../data/transactions/validated-query.ts'
 import { Freshness } from '../data/watch/freshness.ts'
 import { Subscriptions } from '../data/watch/watch.ts'
 import { DefinitionCheck } from './definition-check.ts'
@@ -72,7 +69,6 @@ export interface DataAccess
   readonly retention: Retention
   readonly once: OnceActor
   readonly begin: Upcalls['begin']
-  validatedReads(pace: Pace, caller: Caller): ValidatedReads
   /** Responds to the request of another process. */
   serve(name: string, query: AnyQuery, request: Request): void
   /** The clock of a group, for the handshake of a client. Undefined if this process does not know it. */
@@ -185,18 +181,12 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     stepEnd: upcalls.stepEnd,
   })
   const searches = new SearchCache(sources, lists, pacer.functions)
-  const reads: DataAccess['validatedReads'] = (pace, caller) => {
-    const rank: Rank = request => searches.rank(request, caller.dueAt)
-    const readPorts = { lists, registry, pace, caller, rank }
-    return validatedReads(readPorts)
-  }
   const queries = new SingleQueries({
     reads: { ...sources, searches },
     lists,
     registry,
     cluster,
     slicer: pacer.functions,
-    validatedReads: reads,
   })
   const retention = new Retention({
     groups,
@@ -224,7 +214,6 @@ export function wireData(ports: ApplicationPorts, upcalls: Upcalls): DataAccess 
     listPorts: lists,
     once: onceActor(retention),
     begin: callStart(ports, { fence, groups, subscriptions, deadlineMs }),
-    validatedReads: reads,
     serve(name, query, request) {
       const group = groups.all.find(one => one.name === name)
       // The node is in the middle of a turn.

@@ -2,9 +2,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { keyIn } from '../app.fixture.ts'
 import { numbered } from '../data/queries/deployments.fixture.ts'
-import { previousRowLimits } from '../data/replica/previous-rows.ts'
 import { PublicError, query, range } from '../index.ts'
-import { overrideLimits } from '../runs/workflows/workflows.fixture.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const [role, document] = [(id: string) => keyIn(0, id), (id: string) => keyIn(2, id)]
@@ -66,8 +64,7 @@ test('[LQ1] while two groups keep changing, a query keeps its last consistent re
   )
 })
 
-test('[SN7, LQ3] two large counts keep updating under steady writes to their type, and never go back', () => {
-  overrideLimits(previousRowLimits, { maxBytes: 0 })
+test('[SN8, LQ3] two large counts keep updating under steady writes to their type, and never go back', () => {
   const counts = query({
     run: db => Promise.all(['new', 'sold'].map(name => db.count(Lot, 'byPrice', range({ prefix: [name] })))),
   })

@@ -34,8 +34,6 @@ export class LiveQuery implements MeasuredCall {
   result: Result = noResult
   /** Each run replaces it, even if the result is the same. */
   validity: Validity = neverValid
-  /** [SN7] When the leaders last validated its result. A later result must not be older. */
-  validatedAt: Ticket = 0
   reads = noReads
   /** Whether its result depends on `expiresAt` of the caller, which can differ after each authentication. */
   readsExpiry = false

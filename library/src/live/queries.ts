@@ -216,7 +216,6 @@ export class LiveQueries {
     const run: Run = new Run(this.#wiring, this.#ports, {
       lane: owner.lane,
       validations: this.#listener.validations,
-      since: query.validatedAt,
       position: () => this.#position,
       meet: () => this.rendezvous.meet(query, onWait),
       onWait,
@@ -280,7 +279,6 @@ export class LiveQueries {
       if (subscriber === owner) continue
       query.subscribers.delete(subscriber)
       subscriber.query = this.#add(query)
-      subscriber.query.validatedAt = query.validatedAt
       subscriber.query.subscribers.add(subscriber)
       subscriber.since = Math.max(subscriber.since, currentAt)
       this.#schedule(subscriber.query)
@@ -289,8 +287,7 @@ export class LiveQueries {
   }
 
   #publish(query: LiveQuery, run: Run, outcome: string, snapshotAt: 'now' | Ticket): void {
-    const { pass, validatedAt = query.validatedAt } = run
-    query.validatedAt = validatedAt
+    const { pass } = run
     if (outcome !== query.result.text) query.result = nextResult(query.result, outcome, ++this.#lastVersion)
     this.#dependencies.delete(query, query.reads)
     query.reads = pass.reads
@@ -302,7 +299,6 @@ export class LiveQueries {
       sources: [...pass.sources],
       from: pass.isAsOfStart ? run.startPosition : this.#position,
       readAt: now,
-      mayBeAhead: run.validatedAt !== undefined,
       ...(snapshotAt !== 'now' && { until: run.startPosition, outdatedAt: snapshotAt }),
     })
     query.isSuspect = false

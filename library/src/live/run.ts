@@ -21,8 +21,6 @@ export type Returned = string | { readonly error: unknown }
 export interface RunOwner {
   readonly lane: Lane
   readonly validations: Validations
-  /** [LQ3] The result must include every change that was acknowledged before this. */
-  readonly since: Ticket
   /** The number of commits that the endpoint has received. */
   position(): number
   /** [LQ20] Undefined unless the run must wait for other ones. */
@@ -36,12 +34,8 @@ const maxPasses = 6
 /** The remaining passes serve only the query's own snapshot. */
 const maxMeetingPasses = 3
 const timeoutTicks = 10
-const validationTimeoutMs = 5_000
 
-export type RunPorts = Pick<
-  Wiring,
-  'registry' | 'listPorts' | 'freshness' | 'store' | 'validatedReads' | 'pacer' | 'cluster'
->
+export type RunPorts = Pick<Wiring, 'registry' | 'listPorts' | 'freshness' | 'pacer' | 'cluster'>
 
 export class Run {
   pass: Pass
@@ -49,8 +43,6 @@ export class Run {
   startPosition: number
   hasTimedOut = false
   hasReadExpiry = false
-  /** [SN7] Set if the leaders have validated the result. It may then be newer than the sources. */
-  validatedAt: Ticket | undefined
   /** Set before `execute`, if the application counts its functions. */
   usage: CallMeter | undefined
   readonly #owner: RunOwner
@@ -88,8 +80,7 @@ export class Run {
     caller: LiveCaller,
     publish: (returned: Returned, snapshotAt: 'now' | Ticket) => void,
   ): Promise<void> {
-    const { registry, listPorts: lists, freshness, store } = this.#wiring
-    const { since } = this.#owner
+    const { registry, listPorts: lists } = this.#wiring
     for (let count = 0, hasMet = false; count < maxPasses; count++) {
       if (count > 0) {
         if (this.usage) this.usage.retries += 1
@@ -97,7 +88,7 @@ export class Run {
         this.startPosition = this.#owner.position()
       }
       const { pass } = this
-      const pace = this.#newPace()
+      const pace = new Pace(this.#wiring.pacer.functions, { onPause: this.#owner.onWait })
       const returned = await this.#invoke(
         api,
         call,
@@ -106,7 +97,7 @@ export class Run {
         pace,
       )
       pass.close()
-      if (pass.failure === undefined) await pass.verify(since)
+      if (pass.failure === undefined) await pass.verify()
       const mayMeet: boolean =
         count < maxMeetingPasses && pass.sources.size === 1 && !(hasMet && pass.isAsOfStart)
       const meeting: Promise<void> | undefined =
@@ -115,27 +106,11 @@ export class Run {
       if (hasMet) await meeting
       this.#requireResult(returned)
       const snapshotAt = pass.snapshotAt()
-      if (snapshotAt === 'now' || (!hasMet && snapshotAt !== undefined && snapshotAt >= since))
-        return publish(returned, snapshotAt)
+      if (snapshotAt === 'now' || (!hasMet && snapshotAt !== undefined)) return publish(returned, snapshotAt)
     }
-    const pace = this.#newPace()
-    const reads = this.#wiring.validatedReads(pace, {
-      dueAt: store.environment.nowMs() + validationTimeoutMs,
-      usage: this.usage,
-    })
-    const startedAt = freshness.now()
-    const returned = await this.#invoke(api, call, caller, reads.database, pace)
-    const isValid = this.pass.failure === undefined && (await reads.areValid())
-    this.#requireResult(returned)
-    this.validatedAt = freshness.now()
-    if (isValid) return publish(returned, startedAt)
     throw new Unavailable(
       `it has read other changing rows in each of ${maxPasses} attempts: if the rows lie in several replication groups, give their keys one prefix`,
     )
-  }
-
-  #newPace(): Pace {
-    return new Pace(this.#wiring.pacer.functions, { onPause: this.#owner.onWait })
   }
 
   async #invoke(api: Api, call: Call, caller: LiveCaller, db: Database, pace: Pace): Promise<Returned> {

@@ -12,8 +12,6 @@ interface Bounds {
   readonly sources: readonly Source[]
   readonly from: number
   readonly readAt: Ticket
-  /** [SN7] The result comes from the leaders, so it can include commits that have no position yet. */
-  readonly mayBeAhead?: boolean
   readonly until?: number
   readonly outdatedAt?: Ticket
 }
@@ -30,9 +28,9 @@ export class Validity {
   until: number
   #outdatedAt: Ticket | undefined
 
-  constructor({ sources, from, readAt, mayBeAhead, until = Number.POSITIVE_INFINITY, outdatedAt }: Bounds) {
+  constructor({ sources, from, readAt, until = Number.POSITIVE_INFINITY, outdatedAt }: Bounds) {
     this.sources = sources
-    this.order = sources.length === 1 && !mayBeAhead ? (sources[0] as Source) : this
+    this.order = sources.length === 1 ? (sources[0] as Source) : this
     this.from = sources.length === 0 ? 0 : from
     this.readAt = sources.length === 0 ? 0 : readAt
     this.until = until

@@ -1,9 +1,10 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { play } from '../../app.fixture.ts'
 import { actor, IncompleteResult, query, type Searchable, simulate, type Transaction } from '../../index.ts'
 import { Lot, observe, playLive, sleep } from '../../live/live.fixture.ts'
 import { overrideLimits } from '../../runs/workflows/workflows.fixture.ts'
-import { Pace, TimeSlicer } from '../budget/time-slices.ts'
+import { TimeSlicer } from '../budget/time-slices.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { maxRetained } from '../replica/change-stream.ts'
 import { containsAll } from '../snapshots/search.ts'
@@ -206,25 +207,17 @@ test('an actor of newer code makes the results of its prefix incomplete', () => 
   )
 })
 
-test('a hit that a write has removed is replaced, and the validated reads of a query can search', () =>
-  play([Ticket], async ({ apps: [app, other], environment }) => {
+test('a hit that a write has removed is replaced', () =>
+  play([Ticket], async ({ apps: [app, other] }) => {
     const { searches } = app.wiring
     await write(app, { 'a/1': 'jam', 'a/2': 'jam' })
-    const usage = { retries: 0, rowsRead: 0, rowsReturned: undefined }
-    const reads = app.wiring.validatedReads(new Pace(app.wiring.pacer.functions), {
-      dueAt: environment.nowMs() + 5_000,
-      usage,
-    })
     const rank = searches.rank.bind(searches)
+    const outside = AsyncLocalStorage.snapshot()
     vi.spyOn(searches, 'rank').mockImplementationOnce((...args) =>
-      rank(...args).finally(() => write(other, { 'a/1': 'solved' })),
+      rank(...args).finally(() => outside(() => write(other, { 'a/1': 'solved' }))),
     )
-    const hits = await (reads.database as unknown as Searchable).search(Ticket, 'text', 'a/', 'jam', {
-      limit: 1,
-    })
+    const hits = await app.query(db => db.search(Ticket, 'text', 'a/', 'jam', { limit: 1 }))
     expect(hits).toMatchObject([{ key: 'a/2' }])
-    // The first ranking has read two entries, and the second one.
-    expect([await reads.areValid(), usage.rowsRead]).toEqual([true, 3])
   }))
 
 test('a live search runs only for the texts of its prefix, and misses no write during its run', () => {

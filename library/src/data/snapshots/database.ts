@@ -55,15 +55,13 @@ const caller = { dueAt: Number.POSITIVE_INFINITY }
 export interface DatabasePorts {
   readonly registry: Registry
   readonly lists: Pick<ListPorts, 'store' | 'omissions'>
-  /** [SN7] For a query whose reader cannot rank. A transaction has neither. */
-  readonly rank?: Rank
 }
 
 const loadTimeoutMs = 5_000
 
 export function databaseOf(
   reader: Reader,
-  { registry, lists, rank: otherRank = rejectSearch }: DatabasePorts,
+  { registry, lists }: DatabasePorts,
   pacing: Pacing,
   usage?: CallUsage,
 ): QueryDatabase {
@@ -155,7 +153,7 @@ export function databaseOf(
   ): Promise<unknown> {
     const scope = searchScope(registry.require(given), index, prefix)
     const ports = {
-      rank: reader.rank?.bind(reader) ?? otherRank,
+      rank: reader.rank?.bind(reader) ?? rejectSearch,
       rows,
       omissions: lists.omissions,
       pacing,

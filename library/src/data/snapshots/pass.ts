@@ -13,7 +13,7 @@ import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change, Row } from '../model/actors/row.ts'
 import type { Caller, CallUsage } from '../model/environment.ts'
 import type { Aggregation } from '../queries/aggregate.ts'
-import { count, countLimits } from '../queries/count.ts'
+import { count } from '../queries/count.ts'
 import type { PositionedPage } from '../queries/filter.ts'
 import { pageOf } from '../queries/list.ts'
 import { type OffsetPorts, offsetLimits, selectAtOffset } from '../queries/offset.ts'
@@ -48,8 +48,6 @@ interface Cache {
   bytes: number
   readonly rows: Map<string, Found>
   readonly pages: Map<string, { readonly type: string; readonly group: Group; readonly selection: Selection }>
-  /** [SN4] The counts whose matches fit into one page. */
-  readonly smallCounts: Set<string>
   /** [QF5] For the filters that have needed several pages. */
   readonly firstPageRows: Map<string, number>
   /** [SN3] What the previous pass has recorded. */
@@ -88,8 +86,6 @@ export class Pass implements Reader {
   readonly #startPoints = new Map<Source, number | undefined>()
   readonly #rows = new Set<string>()
   readonly #ranges: ReadRange[] = []
-  /** The range of each count of unread entries in one group. */
-  readonly #counted: ReadRange[] = []
   /** A change in these makes the result outdated, but leaves it valid. */
   readonly #searched: ReadRange[] = []
   #lastSearch: SearchScope | undefined
@@ -109,8 +105,6 @@ export class Pass implements Reader {
   readonly #moved = new Set<Source>()
   /** The sources of which it has read only one page, which is a snapshot in itself. */
   readonly #singlePages = new Set<Source>()
-  /** Whether it has loaded a page of rows, as opposed to taking it from the cache. */
-  #hasLoadedPage = false
   #isOver = false
 
   constructor(
@@ -121,7 +115,6 @@ export class Pass implements Reader {
       bytes: 0,
       rows: new Map(),
       pages: new Map(),
-      smallCounts: new Set(),
       firstPageRows: new Map(),
     },
   ) {
@@ -152,7 +145,7 @@ export class Pass implements Reader {
   }
 
   get reads(): ReadSet {
-    return { rows: [...this.#rows], ranges: [...this.#ranges, ...this.#counted, ...this.#searched] }
+    return { rows: [...this.#rows], ranges: [...this.#ranges, ...this.#searched] }
   }
 
   /** Describes the build that its latest search is waiting for. */
@@ -296,10 +289,7 @@ export class Pass implements Reader {
   /** [SN4] A count depends on the entries of its range, or on the actors of its prefix, and is repeated after a change. */
   async count(query: Query, usage?: CallUsage, aggregation?: Aggregation): Promise<number> {
     const { actor, index, interval } = query
-    const { smallCounts } = this.#cache
     const needed = this.#ports.reads.groups.ofKeys(actor.type, query.prefix)
-    const key = JSON.stringify([actor.type, index, interval])
-    const readsRows = smallCounts.has(key) && (needed.length > 1 || !needed[0]?.isHere)
     this.#addBytes(pageOverheadBytes)
     const select = async (
       group: Group,
@@ -307,12 +297,11 @@ export class Pass implements Reader {
       limit: number,
       skip: Skip | undefined,
     ): Promise<Selection> => {
-      const selection = await this.#select(group, rest, limit, readsRows ? undefined : skip)
+      const selection = await this.#select(group, rest, limit, skip)
       for (const { row } of index === undefined ? [] : selection.items) this.#rows.add(row)
       for (const unknown of selection.unknown) this.#rows.add(rowKey(actor.type, unknown.key))
       if (selection.skipped === undefined) this.#ranges.push({ actor, index, interval: rest.interval })
-      else if (selection.skipped !== 'pending')
-        this.#counted.push({ actor, index, interval, isCounted: true })
+      else if (selection.skipped !== 'pending') this.#ranges.push({ actor, index, interval, isCounted: true })
       return selection
     }
     const total = await count(
@@ -327,7 +316,6 @@ export class Pass implements Reader {
     })
     // The cache keeps the groups until the run ends.
     if (aggregation !== undefined) this.#addBytes(aggregation.bytes)
-    if (total < countLimits.pageRows) smallCounts.add(key)
     return total
   }
 
@@ -412,7 +400,6 @@ export class Pass implements Reader {
     const hasChanged = (): boolean => this.#changedTypes.has(type)
     const selection = await this.#load(source, 'page', [type], read, hasChanged, needsPrevious)
     account(selection)
-    this.#hasLoadedPage ||= selection.skipped === undefined
     if (selection.skipped !== 'pending') this.#cache.pages.set(key, { type, group, selection })
     return selection
   }
@@ -514,8 +501,7 @@ export class Pass implements Reader {
     // A ranking includes every write that was acknowledged before the start.
     if (this.#searched.length > 0 && !isAffected(this.#snapshotReads, this.#changes))
       return Math.min(this.#startedAt, ...Array.from(this.sources, ({ currentAt }) => currentAt))
-    const isPerGroup = [...this.#moved].every(source => this.#singlePages.has(source)) || this.#isAsOfCount()
-    if (!isPerGroup) return undefined
+    if ([...this.#moved].some(source => !this.#singlePages.has(source))) return undefined
     if (this.sources.size > 1 && !this.#isConsistentAcrossGroups()) return undefined
     return Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
   }
@@ -523,14 +509,6 @@ export class Pass implements Reader {
   get #snapshotReads(): ReadSet {
     const { rows, ranges } = this.reads
     return { rows, ranges: ranges.filter(({ search }) => search === undefined) }
-  }
-
-  /** [SN4] If nothing else has changed, all reads are a snapshot of the moment of their only count. */
-  #isAsOfCount(): boolean {
-    // A row may have left the range of a page before it was loaded, and no change shows that.
-    if (this.#hasLoadedPage) return false
-    const others = { rows: [...this.#rows], ranges: this.#ranges }
-    return this.sources.size === 1 && this.#counted.length === 1 && !isAffected(others, this.#changes)
   }
 
   /** [SN3] One group may have changed if the others have not since before its read point. So a busy group cannot starve a query. */

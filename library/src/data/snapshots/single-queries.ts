@@ -19,14 +19,6 @@ export interface SingleQueryPorts extends DatabasePorts {
   readonly reads: PassPorts['reads']
   readonly slicer: TimeSlicer
   readonly cluster: object
-  /** [SN7] The reads of a transaction, for a query whose passes are invalidated by changes. */
-  validatedReads(pace: Pace, caller: Caller): ValidatedReads
-}
-
-export interface ValidatedReads {
-  readonly database: Database
-  /** Whether the reads so far are still current. */
-  areValid(): Promise<boolean>
 }
 
 type Body<Result> = (db: Database & Searchable) => Result | PromiseLike<Result>
@@ -45,7 +37,6 @@ const maxPasses = 6
 const backoffMs = { first: 10, max: 500 } as const
 /** Of the rows of all concurrent queries. */
 const maxTotalBytes = oldLimitBytes() / 8
-class Contended extends Unavailable {}
 
 const contention =
   'the rows that it reads or counts keep changing. Read fewer of them, give their keys one prefix, or use app.transaction, which briefly delays their writers'
@@ -102,8 +93,7 @@ export class SingleQueries {
     this.#runs.add(run)
     try {
       for (let pauseMs: number = backoffMs.first; ; pauseMs = Math.min(2 * pauseMs, backoffMs.max)) {
-        let outcome = await this.#attempt(run, body, since)
-        if (outcome instanceof Contended) outcome = (await this.#validate(run, body, caller)) ?? outcome
+        const outcome = await this.#attempt(run, body, since)
         if (!(outcome instanceof Error))
           return 'value' in outcome ? outcome.value : Promise.reject(outcome.error)
         if (!(outcome instanceof Unavailable)) throw outcome
@@ -148,22 +138,7 @@ export class SingleQueries {
       run.isContended ||= snapshotAt === undefined && count > 0
       run.pass = pass.next()
     }
-    return new Contended(contention)
-  }
-
-  /** [SN7] Resolves to undefined if the reads have not formed a snapshot. */
-  async #validate<Result>(
-    { expired }: Run,
-    body: Body<Result>,
-    caller: Caller,
-  ): Promise<CallResult<Result> | undefined> {
-    const { slicer, validatedReads } = this.#ports
-    const pace = new Pace(slicer)
-    const reads = validatedReads(pace, caller)
-    const called = this.#call(body, reads.database as Database & Searchable, pace)
-    const outcome = await Promise.race([called, expired])
-    pace.close(0)
-    return outcome !== undefined && (await reads.areValid()) ? outcome : undefined
+    return new Unavailable(contention)
   }
 
   #call<Result>(body: Body<Result>, db: Database & Searchable, pace: Pace): Promise<CallResult<Result>> {

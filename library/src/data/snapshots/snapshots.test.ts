@@ -5,10 +5,8 @@ import { keyIn, play, playGroups } from '../../app.fixture.ts'
 import type { Application } from '../../application/application.ts'
 import { immortal, nodesFor, Process } from '../../hosts/simulation/process.ts'
 import { actor, counter, type Database, job, range } from '../../index.ts'
-import { overrideLimits } from '../../runs/workflows/workflows.fixture.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { Account, deploy, numbered, open } from '../queries/deployments.fixture.ts'
-import { previousRowLimits } from '../replica/previous-rows.ts'
 import { Tail } from '../watch/tail.ts'
 import { Source } from './source.ts'
 
@@ -214,8 +212,7 @@ test('[SN2] the test finds a result without its read points', async () => {
   await expect(readAcrossGroups()).rejects.toThrow(/without its cause|half of a transaction/)
 })
 
-test('[SN7] two large counts across groups agree under steady writes to their type', () => {
-  overrideLimits(previousRowLimits, { maxBytes: 0 })
+test('[SN3, SN8] two large counts across groups agree under steady writes to their type', () => {
   return deploy({ replicas: 3, deadlineMs: 2_000 }, async ({ members: [writer], connect, environment }) => {
     const keys = numbered('k', 2_200)
     await open(writer, keys)
