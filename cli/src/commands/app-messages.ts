@@ -26,9 +26,18 @@ export async function dropMessageCommand(
     const app = await connectCommand(found, { actors: [actor] })
     const sender = { actor: app.wiring.registry.require(actor), key }
     const { store, transact } = app.wiring
+    let wasPending = false
     const drop = (caller: Caller): Promise<Message | undefined> =>
-      transact(tx => dropMessage(tx, sender, call.args, store, caller))(caller)
+      transact(async tx => {
+        const message = await dropMessage(tx, sender, call.args, store, caller)
+        wasPending ||= message !== undefined
+        return message
+      })(caller)
     const dropped = await app.wiring.calls.run(`${type} drop-message`, key, drop).finally(app.close)
+    if (dropped === undefined && wasPending && options.all)
+      throw new Failure(
+        printable(`message ${id} was delivered meanwhile, but others to its receiver may have been dropped`),
+      )
     if (dropped === undefined)
       throw new Failure(
         printable(

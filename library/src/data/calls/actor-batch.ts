@@ -108,6 +108,8 @@ export class BatchExecutor {
       timers,
       timerSpan,
     )
+    // The last part of a backlog holds the methods too, and can be rejected like any other.
+    if (queue.deferred.length > 0) queue.backlog ??= 'holds'
     if (!draft.timers.isBehind || queue.backlog === 'rejected')
       return this.#runMethods(batch, draft, queue.deferred.length > 0)
     const cancelled = draft.timers.runIfCancelling(() => this.#runMethods(batch, draft, false))

@@ -148,15 +148,21 @@ test.each(['call', 'transaction'] as const)(
     }, code),
 )
 
-test('[WT18] a repair succeeds behind a call that waits, if a later part of the backlog cannot commit', () =>
-  play(async ({ connect, jump }) => {
-    const app = connect({ ...code, worker: false })
-    const rental = app.get(Rental, 'a')
-    await rental.start({ kind: 'creep' })
-    await jump(900 * day)
-    const [, repaired] = await Promise.allSettled([rental.runs(), jump(0, 0.01).then(() => rental.repair())])
-    expect([repaired.status, await rental.runs()]).toEqual(['fulfilled', 900])
-  }, onClients))
+test.each([400, 900])(
+  '[WT18] a repair succeeds behind a call that waits, if a later part of %i days cannot commit',
+  days =>
+    play(async ({ connect, jump }) => {
+      const app = connect({ ...code, worker: false })
+      const rental = app.get(Rental, 'a')
+      await rental.start({ kind: 'creep' })
+      await jump(days * day)
+      const [, repaired] = await Promise.allSettled([
+        rental.runs(),
+        jump(0, 0.01).then(() => rental.repair()),
+      ])
+      expect([repaired.status, await rental.runs()]).toEqual(['fulfilled', days])
+    }, onClients),
+)
 
 test.each(['mail', 'append'] as const)(
   '[WT18, WT23] only a cancellation precedes missed runs that %s',

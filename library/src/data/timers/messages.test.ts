@@ -335,3 +335,19 @@ test('[OB7] the ID of a message does not look like an option', () => {
   draft.run({ name: 'close', args: ['ann'] })
   expect(draft.row?.outbox?.[0]?.id).toMatch(/^\w/)
 })
+
+test('[OB14] a failure under a wall clock that is a year ahead does not postpone its pair', () =>
+  play(
+    async ({ app, jump }) => {
+      const yearMs = 365 * 86_400_000
+      broken.add('ann')
+      await jump(yearMs, 3_000)
+      await app.get(Ticket, 'a').close(['ann'])
+      await jump(0, 500)
+      await jump(-yearMs, 0)
+      broken.clear()
+      await jump(0, 5_000)
+      expect(await released(app, 'ann')).toEqual(['#a'])
+    },
+    { actors: [Agent, Ticket] },
+  ))

@@ -5,13 +5,14 @@ import { getOrCreate, type Json } from '@synod/runtime/protocol'
 import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { tag } from '../model/values/tags.ts'
 import type { Store } from '../store/store.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import type { DeliveryPorts } from './delivery.ts'
 import type { Agenda } from './model/agenda.ts'
-import { pairKey, requestOf, requestRowIn, senderPrefix } from './model/message-rows.ts'
+import { type Mark, markAfter, pairKey, requestOf, requestRowIn, senderPrefix } from './model/message-rows.ts'
 import { describeRequest, type Message, type OutboxRequest } from './model/timers.ts'
 
 export interface Sender {
@@ -98,7 +99,7 @@ export async function dropMessage(
       })
     }
     // The next message of the pair need not wait for the backoff of this one.
-    await tx.rewrite(pair, mark => mark && { ...mark, dates: { deliver: { atMs: 0 } } })
+    await tx.rewrite(pair, mark => mark && (markAfter((mark as Mark).state, 0) as unknown as Row))
     return tag(request as unknown as Json) as unknown as Message
   }
   const taken = await changeOutbox(tx, outboxOf(actor), key, agenda => agenda.take({ id }))

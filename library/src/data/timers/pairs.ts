@@ -8,7 +8,7 @@ import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { indexIds, keyIndex } from '../model/indexes/labels.ts'
 import { type DeliveryPorts, deliver, type Pending, type SenderName } from './delivery.ts'
-import { type Mark, markAt, type RequestRow, requestOf, requestRowIn } from './model/message-rows.ts'
+import { type Mark, markAfter, type RequestRow, requestOf, requestRowIn } from './model/message-rows.ts'
 import { backoffAfter } from './model/retry-times.ts'
 import { isMessage } from './model/timers.ts'
 
@@ -49,12 +49,12 @@ export async function fireMark(
   for (;;) {
     const all = page.entries.flatMap(storedIn)
     const isOrdered = all.some(({ request }) => isMessage(request))
-    const waiting = all.filter(({ state: { retryAtMs = 0 } }) => retryAtMs > now().wallMs)
-    for (const one of waiting) resumeBy(one.state.retryAtMs as number)
+    const waiting = all.filter(({ state: { retryMs = 0 } }) => retryMs > now().earliestMs)
+    for (const one of waiting) resumeBy(one.state.retryMs as number)
     const due = isOrdered && waiting.length > 0 ? [] : all.filter(one => !waiting.includes(one))
-    const { failures: earlierFailures = 0, retryAtMs: dueMs = 0 } = due[0]?.state ?? {}
+    const { failures: earlierFailures = 0, retryMs: dueMs = 0 } = due[0]?.state ?? {}
     // [CN6] A client may have newer code, so it gets every second attempt.
-    if (earlierFailures % 2 === 1 && now().wallMs < dueMs + offerMs && offer?.()) return undefined
+    if (earlierFailures % 2 === 1 && now().earliestMs < dueMs + offerMs && offer?.()) return undefined
     const failed = await deliver(
       ports,
       sender,
@@ -66,11 +66,11 @@ export async function fireMark(
     if (!isDefined && due.length > 0) return failure
     const retries = failed.map(({ item: { key, version, state } }) => {
       const { failures = 0 } = state
-      const retryAtMs = Math.ceil(
-        now().wallMs + ports.retries.delayAfter(failures, ports.store.environment.nowMs()),
+      const retryMs = Math.ceil(
+        now().earliestMs + ports.retries.delayAfter(failures, ports.store.environment.nowMs()),
       )
-      resumeBy(retryAtMs)
-      const value = { state: { ...state, failures: failures + 1, retryAtMs } }
+      resumeBy(retryMs)
+      const value = { state: { ...state, failures: failures + 1, retryMs } }
       return commitUnlessChanged(ports, { op: 'put', keyspace, key, value, version })
     })
     await Promise.all(retries)
@@ -101,7 +101,7 @@ async function removePlaceholder(ports: DeliveryPorts, mark: Entry, state: Mark[
     const indexLabels = [keyIndex, ...(actor ? indexIds(actor).values() : [])]
     const deletion = { op: 'delete', keyspace, key, version: found.version, indexLabels } as const
     const isRemoved = isIdle && (await commitUnlessChanged(ports, deletion))
-    if (!isRemoved) nextMs = groups.of(key).now().wallMs + backoffAfter(checks)
+    if (!isRemoved) nextMs = groups.of(key).now().earliestMs + backoffAfter(checks)
   }
   await settle(ports, mark, { ...state, checks: checks + 1 }, nextMs)
 }
@@ -141,7 +141,7 @@ function settle(
     ports,
     atMs === undefined
       ? { op: 'delete', keyspace, key, maxVersion: version }
-      : { op: 'put', keyspace, key, value: markAt(state, Math.ceil(atMs)), version },
+      : { op: 'put', keyspace, key, value: markAfter(state, atMs), version },
   )
 }
 

@@ -35,8 +35,9 @@ export interface Mark {
     /** Of the mark of a sender: how often it has found requests. */
     readonly checks?: number
   }
-  /** In Unix milliseconds. With 0, a new request precedes all retries, and keeps its turn if another follows. */
-  readonly dates: { readonly deliver: { readonly atMs: number } }
+  /** A mark has one of these two timers. */
+  readonly dates?: { readonly deliver: { readonly atMs: number } }
+  readonly timers?: { readonly deliver: number }
 }
 
 export interface RequestRow {
@@ -48,7 +49,8 @@ export interface RequestRow {
     readonly sentAtMs?: number
     /** [OB2] These two are in the request, because each send replaces the mark. */
     readonly failures?: number
-    readonly retryAtMs?: number
+    /** By the clock of the group, which a wrong wall clock cannot move. */
+    readonly retryMs?: number
   }
 }
 
@@ -69,8 +71,10 @@ export function pairKey(prefix: string, request: OutboxRequest): string {
   return prefix + digestOf(isMessage(request) ? `${request.type}/${request.key}` : request.type)
 }
 
-export function markAt(state: Mark['state'], atMs: number): Json {
-  return { state: { ...state }, dates: { deliver: { atMs } } }
+/** `dueMs`: by the clock of the group. A mark that is due at once has the date 0, so it keeps its turn if another request follows. */
+export function markAfter(state: Mark['state'], dueMs: number): Json {
+  const timer = dueMs === 0 ? { dates: { deliver: { atMs: 0 } } } : { timers: { deliver: Math.ceil(dueMs) } }
+  return { state: { ...state }, ...timer }
 }
 
 /** The row may hold any JSON value (AP37). */
@@ -106,7 +110,7 @@ export function moveOutbox(
   before: TreeRow,
   max: number,
   unique: string,
-  wallMs: number,
+  nowMs: number,
 ): MovedOutbox {
   const { outbox = [], sent = 0, ...rest } = before
   const prefix = senderPrefix(sender)
@@ -121,7 +125,7 @@ export function moveOutbox(
     puts.set(`${pair}.${number}.${unique}`, {
       state: isMessage(request) ? { ...state, sentAtMs: request.atMs } : state,
     })
-    puts.set(pair, markAt({ sender, type: request.type }, 0))
+    puts.set(pair, markAfter({ sender, type: request.type }, 0))
   }
   const row: TreeRow = {
     ...rest,
@@ -129,6 +133,6 @@ export function moveOutbox(
     ...(count < outbox.length && { outbox: outbox.slice(count) }),
   }
   if (row.isPlaceholder && row.sent !== undefined)
-    puts.set(prefix, markAt({ sender }, Math.ceil(wallMs) + cleanupDelayMs))
+    puts.set(prefix, markAfter({ sender }, nowMs + cleanupDelayMs))
   return { row, puts: Array.from(puts, ([key, value]) => ({ op: 'put', keyspace, key, value })) }
 }
