@@ -23,3 +23,10 @@ test('[AP75] a timer that gets into a group with another clock has as long to go
   Array.from(regrouped({ begin: { map }, groups, places: [moving] } as unknown as GroupStates, map, carried))
   expect(valueAt(home.store, { keyspace, key })?.value).toEqual({ state: {}, timers: { ring: 95_000 } })
 })
+
+test('[AP75, OB14] the retry of a message moves to the clock of its new group', () => {
+  const rowWith = (retryMs: number) => ({
+    state: { $request: '{}', sender: 'a/tickets/a', failures: 1, retryMs },
+  })
+  expect(carried(rowWith(5_000), -2_000)).toEqual(rowWith(3_000))
+})

@@ -13,6 +13,7 @@ import {
 } from '../../runs/journal/journal-format.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { isRow, treeIn } from '../model/actors/row.ts'
+import { requestRowIn } from '../timers/model/message-rows.ts'
 
 /** Throws a `TypeError` if it is no choice. */
 export function checkReplicas(replicas: unknown): void {
@@ -55,6 +56,8 @@ export function refuseOtherLayout(data: string, map: ShardMap): void {
  */
 export function carried(value: Json, laterMs: number, steadyLaterMs = 0): Json {
   if (!isRow(value)) return value
+  const request = requestRowIn(value)
+  if (request?.retryMs !== undefined) return { state: { ...request, retryMs: request.retryMs + laterMs } }
   const [state, { timers, steady }] = [treeIn(value), value]
   const journal = journalIn(state)
   const offsetMs = journal?.workflow?.steadyOffsetMs
