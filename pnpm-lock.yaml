@@ -377,12 +377,18 @@ importers:
       '@synod/runtime':
         specifier: workspace:*
         version: link:../runtime
+      content-disposition:
+        specifier: 3.1.0
+        version: 3.1.0
       croner:
         specifier: 11.2.0
         version: 11.2.0
       nanoid:
         specifier: 6.0.2
         version: 6.0.2
+      range-parser:
+        specifier: 2.0.0
+        version: 2.0.0
       ws:
         specifier: 8.23.0
         version: 8.23.0
@@ -438,6 +444,9 @@ importers:
       hono:
         specifier: 4.13.19
         version: 4.13.19
+      multilingual-stemmer:
+        specifier: 2.1.1
+        version: 2.1.1
       pino:
         specifier: 10.4.0
         version: 10.4.0
@@ -1732,6 +1741,10 @@ packages:
     resolution: {integrity: sha512-cgnQ88TRrWcC7pVq46RzJVRMktu3W2RcbnoidnfBsl1bmDCBwJS/udcIZpKoCrbAYYaCqsz1yZCVIgbIaU3ddQ==}
     engines: {node: '>=22.12.0'}
 
+  content-disposition@3.1.0:
+    resolution: {integrity: sha512-6lwVDK9bsenmMu7hxcLuUiu+FzFBDAdfQR1LKbE+SCo7/Qfpm2NG8X9f8AJgumfoVID/4r1stSxcmCeiT7pfkQ==}
+    engines: {node: '>=22'}
+
   cookie-es@3.1.1:
     resolution: {integrity: sha512-UaXxwISYJPTr9hwQxMFYZ7kNhSXboMXP+Z3TRX6f1/NyaGPfuNUZOWP1pUEb75B2HjfklIYLVRfWiFZJyC6Npg==}
 
@@ -1904,6 +1917,10 @@ packages:
   msgpackr@2.1.6:
     resolution: {integrity: sha512-2hvi26eiyGGxkn3vghdeGJ2q84YE3/8M7hBLh0ZTBDblR4Mls7FRRCNi+ywAy5IhaOL0rSZCulW7cokXu2YX0g==}
 
+  multilingual-stemmer@2.1.1:
+    resolution: {integrity: sha512-fY+XKW/i83Q7YJc2oEmc9zzxfQJaKc5s7Bebae4dx99DsqBeu8hWGNhkj4UvRWuSC/26yj2uGcRTCIvxkxouRQ==}
+    engines: {node: '>=22'}
+
   nanoid@3.3.20:
     resolution: {integrity: sha512-uKdg2G3GNCKQn9byYOpxbGqrT2fGO5KRt5J/8b3pok8rT6qxGWF6hxMyJiEYtAf+FVyYuD9hRaDqX5uPFYJ4ZQ==}
     engines: {node: ^10 || ^12 || ^13.7 || ^14 || >=15.0.1}
@@ -2046,6 +2063,10 @@ packages:
 
   quick-format-unescaped@4.0.4:
     resolution: {integrity: sha512-tYC1Q1hgyRuHgloV/YXs2w15unPVh8qfu/qCTfhTYamaw7fyhumKa2yGpdSo87vY32rIclj+4fWYQXUMs9EHvg==}
+
+  range-parser@2.0.0:
+    resolution: {integrity: sha512-oo1OWPM+Kr0RNsLxydqNnFjO1FJMBCK5Pv4zbtUVP5eqESF7mbhFFWkbq1Y2hoR2tQnRtB8XUhm98nJ2AXnvZg==}
+    engines: {node: '>=22'}
 
   react-dom@19.3.1:
     resolution: {integrity: sha512-Y0bARz53lhEC1NMCASs0/j+faB/zqt3R8hpvg1e8+61ZVJ4UL0UdC4cBbXfZMcIuhrfgeILTLe+ZeBCavQPtKQ==}
@@ -3319,6 +3340,8 @@ snapshots:
 
   commander@15.1.0: {}
 
+  content-disposition@3.1.0: {}
+
   cookie-es@3.1.1: {}
 
   croner@11.2.0: {}
@@ -3447,6 +3470,8 @@ snapshots:
   msgpackr@2.1.6:
     optionalDependencies:
       msgpackr-extract: 3.0.7
+
+  multilingual-stemmer@2.1.1: {}
 
   nanoid@3.3.20: {}
 
@@ -3583,6 +3608,8 @@ snapshots:
   pure-rand@8.4.2: {}
 
   quick-format-unescaped@4.0.4: {}
+
+  range-parser@2.0.0: {}
 
   react-dom@19.3.1(react@19.3.1):
     dependencies:
