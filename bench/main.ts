@@ -25,6 +25,7 @@ import { benchImport, defaultRecords, importParts } from './import.ts'
 import { benchLive, liveDefaults, liveParts } from './live/live.ts'
 import { benchMessages } from './messages.ts'
 import { benchPut } from './put.ts'
+import { benchRateLimit } from './rate-limit.ts'
 import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
 import { benchRemoteTell } from './remote-tell.ts'
@@ -93,6 +94,7 @@ const benches: Readonly<Record<string, Bench>> = {
   live: { run: benchLive, seconds: liveDefaults.seconds, parts: liveParts },
   feeds: { run: benchFeeds, parts: feedParts },
   messages: { run: benchMessages },
+  'rate-limit': { run: benchRateLimit, seconds: 4 },
   aggregate: { run: benchAggregate, seconds: 4 },
   search: { run: benchSearch, seconds: searchSeconds },
   checkout: { run: benchCheckout },

@@ -1,17 +1,16 @@
 /** Messages between actors, compared with an outbox table in PostgreSQL, and the cost of following a workflow's output. */
-import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
-import { adminToken } from '../cluster/src/node/http/auth/access.ts'
 import type { Application as WiredApplication } from '../library/src/application/application.ts'
 import { createClient } from '../library/src/browser/index.ts'
-import { type Application, actor, connect, join, query, serve, workflow } from '../library/src/index.ts'
+import { type Application, actor, join, query, serve, workflow } from '../library/src/index.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import { scratchFolder } from './harness/cleanup.ts'
+import { startClient } from './harness/connected.ts'
 import { interleaveRounds } from './harness/interleave.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { findPostgres, missingPostgres, startPostgres } from './peers/postgres.ts'
@@ -70,7 +69,7 @@ interface Side {
 export async function benchMessages({ seconds, progress }: BenchOptions): Promise<BenchReport> {
   const data = scratchFolder('messages')
   const app = await join({ actors: [Agent, Ticket], runs: [Answer], data })
-  const remote = await startClient()
+  const remote = await startClient({ actors: [Agent, Ticket] })
   const peer = findPostgres() && (await startPostgres({ schema, users: callers + 1, isAlone: true }))
   const pool = peer && new pg.Pool({ connectionString: peer.url, max: callers + 1 })
   try {
@@ -126,26 +125,6 @@ async function load(side: Side, receivers: number, seconds: number): Promise<voi
   await Promise.all(Array.from({ length: callers }, call))
   await side.drain()
   side.ms += performance.now() - startMs
-}
-
-async function startClient(): Promise<{ client: Application; member: Application; stop(): Promise<void> }> {
-  const [data, secret, server] = [scratchFolder('messages'), randomUUID(), createServer()]
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
-  const member = await join({ name: 'a', members: { a: address }, secret, server, data, actors: [] })
-  await member.ready
-  const client = await connect({
-    urls: [`http://${address}`],
-    token: adminToken(secret),
-    actors: [Agent, Ticket],
-  })
-  const stop = async (): Promise<void> => {
-    await client.close()
-    await member.leave()
-    server.close()
-    removeFolder(data)
-  }
-  return { client, member, stop }
 }
 
 function synodSide(app: Application, member: Application): Side {

@@ -184,6 +184,12 @@ export type { RunSnapshot } from './runs/journal/run-outcome.ts'
 export type { SagaStatus } from './runs/journal/status.ts'
 export type { SignalOutcome } from './runs/journal/waits.ts'
 export { type Queue, type QueueDefinition, queue } from './runs/queues/model/definition.ts'
+export {
+  type RateDecision,
+  type RateLimit,
+  type RateLimitDefinition,
+  rateLimit,
+} from './runs/queues/model/rate-limit.ts'
 export type {
   CancelOptions,
   CheckResult,

@@ -36,6 +36,8 @@ export const featureVersions = {
   shortJournals: 9,
   /** A message is a row of its own (OB12). */
   messageRows: 9,
+  /** The keys of a queue have rows for their rate limit, whose timers every member can fire (RT4). */
+  keyRates: 9,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

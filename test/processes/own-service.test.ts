@@ -27,6 +27,7 @@ const pages = [
   'how-to/transactions',
   'how-to/timers',
   'how-to/messages',
+  'how-to/rate-limits',
   'reference/sagas',
   'how-to/workflows',
   'how-to/queries',
@@ -178,10 +179,17 @@ test('one process calls an actor, and finds its state again', async () => {
   await follow('tutorial/first-actor')
 })
 
-test.each(['transactions', 'timers', 'messages', 'workflows', 'queries', 'relations', 'search', 'testing'])(
-  'the examples of how-to/%s run',
-  name => follow(`how-to/${name}`),
-)
+test.each([
+  'transactions',
+  'timers',
+  'messages',
+  'rate-limits',
+  'workflows',
+  'queries',
+  'relations',
+  'search',
+  'testing',
+])('the examples of how-to/%s run', name => follow(`how-to/${name}`))
 
 test('the examples of reference/sagas run', () => follow('reference/sagas'))
 

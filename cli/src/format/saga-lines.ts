@@ -121,6 +121,7 @@ export function limitsText({ concurrency, perKey, rate }: QueueLimits, overrides
   const parts = [
     concurrency === undefined ? undefined : `concurrency ${concurrency}${mark('concurrency')}`,
     perKey && `${perKey.concurrency} per key${mark('perKey')}`,
+    perKey?.rate && `${perKey.rate.count} per ${perKey.rate.perMs / 1_000} s and key`,
     rate && `${rate.count} per ${rate.perMs / 1_000} s${mark('rate')}`,
   ]
   return parts.filter(part => part !== undefined).join(', ') || 'none'

@@ -12,7 +12,6 @@ import { ErasureResumer } from '../data/erasure/resumption.ts'
 import { FeedDispatcher } from '../data/feeds/dispatcher.ts'
 import { type Group, nowhereIn } from '../data/groups/groups.ts'
 import type { WorkItem } from '../data/groups/remote/client-protocol.ts'
-import { onceType } from '../data/idempotency/model/once.ts'
 import type { TimerFailure } from '../data/model/actors/draft-timers.ts'
 import { actorIn } from '../data/model/actors/keys.ts'
 import { firstDue, type Row } from '../data/model/actors/row.ts'
@@ -39,7 +38,8 @@ import { timerNames } from '../runs/journal/journal-format.ts'
 import { restoredSpan } from '../runs/journal/step-spans.ts'
 import { QueueExchange } from '../runs/queues/exchange.ts'
 import { holdsIdleSlot } from '../runs/queues/idle-slots.ts'
-import { queueActor, queueType } from '../runs/queues/model/queue-actor.ts'
+import { queueActor } from '../runs/queues/model/queue-actor.ts'
+import { keyRateActor } from '../runs/queues/model/rate-limit.ts'
 import { checkDedupeId } from '../runs/worker/dedupe.ts'
 import { RunExpiry } from '../runs/worker/expiry.ts'
 import { followActiveRuns } from '../runs/worker/handovers.ts'
@@ -403,7 +403,7 @@ export class BackgroundWork {
     if (await engine.onTimer({ type, key }, offered)) return undefined
     if (type === scheduleType || type === dedupeType || type === chunkType)
       return this.#fireWithJournal(type, key)
-    const actor = type === onceType ? once : type === queueType ? queueActor : registry.actors.get(type)
+    const actor = [once, queueActor, keyRateActor].find(one => one.type === type) ?? registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
     const fire = (caller: Caller) =>

@@ -34,6 +34,7 @@ export interface Failure {
   readonly data?: unknown
   readonly id?: string
   readonly isStorageFull?: boolean
+  readonly retryAfterMs?: number
   readonly issues?: readonly ArgumentIssue[]
   readonly mayHaveTakenEffect?: boolean
 }

@@ -16,17 +16,30 @@ export class LiveError extends Error {
   readonly issues?: readonly ArgumentIssue[] | undefined
   /** With the code `LIMIT_EXCEEDED`: true if the server's storage is full. */
   readonly isStorageFull?: boolean | undefined
+  /** With the code `LIMIT_EXCEEDED`: how long until the rate limit of a mutation admits another call, in milliseconds. */
+  readonly retryAfterMs?: number | undefined
   /** For a mutation: false if it has had no effect, and never will. */
   readonly mayHaveTakenEffect: boolean
 
   /** @internal */
-  constructor({ code, message, data, id, issues, isStorageFull, mayHaveTakenEffect = false }: Failure) {
+  constructor(failure: Failure) {
+    const {
+      code,
+      message,
+      data,
+      id,
+      issues,
+      isStorageFull,
+      retryAfterMs,
+      mayHaveTakenEffect = false,
+    } = failure
     super(message)
     this.code = code
     this.data = data
     this.id = id
     this.issues = issues
     this.isStorageFull = isStorageFull
+    this.retryAfterMs = retryAfterMs
     this.mayHaveTakenEffect = mayHaveTakenEffect
     Object.defineProperty(this, brand, { value: true })
   }

@@ -9,6 +9,7 @@ import type { Schema, SchemaType } from '../data/model/actors/schema.ts'
 import type { QueryDatabase } from '../data/model/reads.ts'
 import type { Transaction } from '../data/model/transaction.ts'
 import type { StorableRun } from '../data/model/values/storable.ts'
+import type { RateLimit } from '../runs/queues/model/rate-limit.ts'
 
 /** The result of `authenticate`. Add your own fields, such as a role, and annotate the parameter of `run` with that type. */
 export interface LiveCaller {
@@ -37,6 +38,8 @@ export interface MutationDefinition<Args, Caller, Result>
   extends LiveDefinition<Transaction, Args, Caller, Result> {
   /** The mutations with this option commit in the order in which their client has called them. Default: true. */
   readonly ordered?: boolean | undefined
+  /** Each call takes a grant for its user, even if it then fails. Without one, it fails with `LIMIT_EXCEEDED` and `retryAfterMs`. */
+  readonly limit?: RateLimit | undefined
 }
 
 /** The result of `query` or `mutation`. */
@@ -49,6 +52,8 @@ export interface LiveFunction<Kind extends 'query' | 'mutation', Args, Result, C
   readonly run: (access: never, caller: Caller, args: never) => unknown
   /** The option of a mutation. */
   readonly ordered?: boolean
+  /** The option of a mutation. */
+  readonly limit?: RateLimit
   /** Only for type inference. */
   readonly '~types'?: { readonly args: Args; readonly result: Result }
 }
@@ -107,10 +112,12 @@ export function mutation<
   definition: MutationDefinition<ArgsSchema, Caller, Result> &
     StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ): LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
-  const args = checkedSchema('mutation', definition, { ordered: is.boolean })
-  const { run, ordered = true } = definition
-  return { kind: 'mutation', args, run, ...(ordered && { ordered }) }
+  const args = checkedSchema('mutation', definition, { ordered: is.boolean, limit: limitRule })
+  const { run, limit, ordered = true } = definition
+  return { kind: 'mutation', args, run, ...(ordered && { ordered }), ...(limit && { limit }) }
 }
+
+const limitRule = is.rule('the result of rateLimit()', limit => Object(limit).isRateLimit === true)
 
 function checkedSchema(
   kind: string,

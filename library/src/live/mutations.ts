@@ -8,9 +8,10 @@ import { encode, type Failure, type MutateRequest } from '../browser/protocol.ts
 import { decodeOnce, runOnce } from '../data/idempotency/model/once.ts'
 import { mutationKeyInfix, ResultExpired } from '../data/idempotency/model/records.ts'
 import type { Caller } from '../data/model/environment.ts'
-import type { FunctionName } from '../data/model/function-names.ts'
+import { type FunctionName, methodName } from '../data/model/function-names.ts'
 import { needsNewerCode } from '../data/queries/readable.ts'
 import type { Drafts } from '../data/transactions/drafts.ts'
+import type { RateDecision, RateLimit } from '../runs/queues/model/rate-limit.ts'
 import { type AnyFunction, type LiveCaller, query } from './definition.ts'
 import type { EndpointLog } from './endpoint-log.ts'
 import { type Api, functionOf, invoke, RequestError, subjectOf } from './outcomes.ts'
@@ -26,7 +27,8 @@ export function keyRetentionMs({ retention }: Pick<Wiring, 'retention'>): number
   return Math.min(retention.retentionMs, 3_600_000)
 }
 
-export type MutationPorts = TelemetryPorts & Pick<Wiring, 'calls' | 'transact' | 'once' | 'retention'>
+export type MutationPorts = TelemetryPorts &
+  Pick<Wiring, 'calls' | 'transact' | 'once' | 'retention' | 'actorCalls' | 'registry'>
 
 export interface MutationHost {
   readonly wiring: MutationPorts
@@ -94,7 +96,13 @@ export async function runMutation(
       label: subject,
     })
   }
+  let retryAfterMs = 0
   const call = async (tx: Drafts): Promise<string> => {
+    // [RT3] Only now, because a repeated mutation gets its stored result.
+    if (retryAfterMs > 0) {
+      const message = `too many calls of ${name}: try again in ${Math.ceil(retryAfterMs / 1_000)} s`
+      throw new RequestError('LIMIT_EXCEEDED', message, { retryAfterMs })
+    }
     const running = invoke(
       api,
       'mutation',
@@ -115,7 +123,11 @@ export async function runMutation(
     return outcome
   }
   try {
-    return await telemetryOf(wiring).measure(subject, () => once(call, functionOf(api, 'mutation', name)))
+    return await telemetryOf(wiring).measure(subject, async () => {
+      const limit = api.functions.get(name)?.limit
+      if (limit !== undefined) retryAfterMs = await charge(wiring, limit, caller)
+      return once(call, functionOf(api, 'mutation', name))
+    })
   } catch (error) {
     const verdict = verdictOf(error, name)
     if (typeof verdict === 'object')
@@ -132,6 +144,14 @@ export async function runMutation(
       (notRecorded: unknown) => verdictOf(notRecorded, name) ?? encode({ error: uncertain }),
     )
   }
+}
+
+/** [RT3] Resolves to `waitMs`. Like `app.get(limit, user).take()`. */
+async function charge(wiring: MutationPorts, limit: RateLimit, { user }: LiveCaller): Promise<number> {
+  const named = methodName(limit.type, 'take')
+  const take = (caller: Caller): Promise<unknown> =>
+    wiring.actorCalls.call(wiring.registry.require(limit), user, { name: 'take', args: undefined }, caller)
+  return ((await wiring.calls.run(named.name, user, take, { function: named })) as RateDecision).waitMs
 }
 
 /** Undefined if the mutation itself has failed. */

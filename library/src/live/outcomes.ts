@@ -17,7 +17,7 @@ export class RequestError extends Error {
   constructor(
     code: LiveErrorCode,
     message: string,
-    details?: Pick<Failure, 'mayHaveTakenEffect' | 'issues'>,
+    details?: Pick<Failure, 'mayHaveTakenEffect' | 'issues' | 'retryAfterMs'>,
   ) {
     super(message)
     this.failure = { code, message, ...details }

@@ -214,8 +214,11 @@ export interface QueueLimits {
   readonly concurrency?: number | undefined
   /** At most `count` attempts start in any period of `perMs`. */
   readonly rate?: { readonly count: number; readonly perMs: number } | undefined
-  /** How many steps with the same `queueKey` are in progress. With 1, they run in order, including their retries. */
-  readonly perKey?: { readonly concurrency: number } | undefined
+  /**
+   * The same for each `queueKey`. `concurrency` counts the steps in progress: with 1, they run in order, including their retries.
+   * Only code can set `rate`.
+   */
+  readonly perKey?: { readonly concurrency: number; readonly rate?: QueueLimits['rate'] } | undefined
 }
 
 /** The state of a queue in the whole cluster. */

@@ -62,6 +62,7 @@ function limitsText({ limits: { concurrency, rate, perKey }, overrides = {} }: Q
   const parts = [
     concurrency && `${digits(concurrency)} at once${mark('concurrency')}`,
     perKey && `${digits(perKey.concurrency)} per key${mark('perKey')}`,
+    perKey?.rate && `${digits(perKey.rate.count)} per ${durationText(perKey.rate.perMs)} and key`,
     rate && `${digits(rate.count)} per ${durationText(rate.perMs)}${mark('rate')}`,
   ]
   return parts.filter(Boolean).join(', ') || 'none'

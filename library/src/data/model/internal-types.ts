@@ -1,6 +1,7 @@
 import { chunkArgsType, chunkType } from '../../runs/jobs/model/chunks.ts'
 import { dedupeType, scheduleType } from '../../runs/jobs/model/rows.ts'
 import { queueType } from '../../runs/queues/model/queue-actor.ts'
+import { keyRateType } from '../../runs/queues/model/rate-limit.ts'
 import { onceType } from '../idempotency/model/records.ts'
 
 /** The types of the library's own rows. An application cannot define them. */
@@ -11,11 +12,13 @@ export const internalTypes: readonly string[] = [
   scheduleType,
   chunkType,
   chunkArgsType,
+  keyRateType,
 ]
 
 const purposes = new Map([
   [onceType, 'retention of idempotency keys'],
   [queueType, 'queue admission'],
+  [keyRateType, 'rate limits of queues'],
   [chunkType, 'leases and retention of jobs'],
   [dedupeType, 'deduplication of runs'],
   [scheduleType, 'schedules'],

@@ -150,6 +150,10 @@ export class Drafts implements Transaction {
 
   get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
     const actor = this.#ports.registry.prefer(given)
+    if (actor.isRateLimit)
+      throw usageError(
+        `a failed transaction would refund the rate limit ${actor.type}: pass it to the mutation as \`limit\`, or call it through app.get before the transaction`,
+      )
     checkKey(actor.type, key)
     return refTo(given, method => this.call(actor, key, method))
   }

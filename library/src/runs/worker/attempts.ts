@@ -8,7 +8,13 @@ import { IncompatibleDefinition } from '../../data/model/actors/unreadable.ts'
 import { MissingConstraint } from '../../data/model/indexes/constraints.ts'
 import { UniqueViolation } from '../../data/model/indexes/uniqueness.ts'
 import { AccessDenied } from '../../data/store/access-errors.ts'
-import { backoffMs, defaultTimeoutMs, type StepContext, type StepOptions } from '../journal/definition.ts'
+import {
+  backoffMs,
+  defaultTimeoutMs,
+  type Step,
+  type StepContext,
+  type StepOptions,
+} from '../journal/definition.ts'
 import {
   Fenced,
   Impossible,
@@ -32,6 +38,7 @@ import type { Operation } from '../workflows/model/state.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { RunName } from './journal-store.ts'
+import { type TakeKeyRate, withKeyRate } from './key-rate.ts'
 import type { Planner } from './planner.ts'
 import { type CallPorts, Postponed, RunningCall } from './running-call.ts'
 import { RunningAttempt } from './step-transactions.ts'
@@ -47,6 +54,7 @@ export interface AttemptPorts extends CallPorts {
   /** True from the start of a shutdown, including the time in which the process still starts tasks. */
   isShuttingDown(): boolean
   throttle(queue: string, delayMs: number): Promise<void>
+  readonly takeKeyRate: TakeKeyRate
   startSpan(task: Task): CallSpan | undefined
   count(event: 'completed' | 'failedAttempt'): void
   onError(error: unknown): void
@@ -55,15 +63,15 @@ export interface AttemptPorts extends CallPorts {
 export interface Attempt {
   readonly task: Task
   readonly step: StepRecord
-  readonly options: StepOptions
+  readonly options: StepOptions & Pick<Step, 'queue'>
 }
 
 /** [SG10] A shutdown waits this long for a call whose signal it has aborted. */
 const shutdownGraceMs = 1_000
 const shuttingDown = 'its process was shutting down'
 const never = Number.POSITIVE_INFINITY
-/** Each check for space takes two commits, and a whole backlog can be waiting. */
-const spaceBackoffMs = { first: 5_000, max: 300_000 } as const
+/** Each postponed attempt takes two commits, and a whole backlog can be waiting. */
+const postponedBackoffMs = { first: 5_000, max: 300_000 } as const
 
 export class Attempts {
   readonly ports: AttemptPorts
@@ -112,7 +120,8 @@ export class Attempts {
       1 + earlierAttempts(step, task.type === 'execute'),
       this.ports.startSpan(task),
     )
-    running.start(client, this.label(task), this.#mustAwaitSpace(attempt) ? undefined : run)
+    const limited = withKeyRate(run, this.ports.takeKeyRate, attempt.options.queue, step.queue)
+    running.start(client, this.label(task), this.#mustAwaitSpace(attempt) ? undefined : limited)
     return this.supervise(running, attempt, fence, onWake)
   }
 
@@ -206,7 +215,7 @@ export class Attempts {
       return this.isLeaving ? { ...failed, backoffMs: runLimits.leaseMs, isShutdown } : failed
     }
     if (error instanceof Postponed) {
-      const { first, max } = spaceBackoffMs
+      const { first, max } = postponedBackoffMs
       const delayMs = Math.min(max, first * 2 ** (attempt.step.interruptions ?? 0))
       const backoff = Math.round(delayMs * (1 - this.ports.environment.random() / 2))
       const { steps } = attempt.task
@@ -215,8 +224,9 @@ export class Attempts {
         steps,
         kind: 'interrupted',
         message: error.message,
-        backoffMs: backoff,
-        needsSpace: true,
+        backoffMs: error.waitMs ?? backoff,
+        needsSpace: error.needsSpace,
+        isThrottled: error.waitMs !== undefined,
         isPostponed: true,
       }
     }

@@ -41,9 +41,11 @@ export function fitsChunk(run: NewRun): run is NewJob {
   return run.encodedArgs !== undefined
 }
 
-/** Whether the definition and the options permit a chunk. A rate limit needs the claim of each worker (QU3). */
+/** Whether the definition and the options permit a chunk. A rate limit needs the claim of each worker (QU3, RT4). */
 export function mayShareChunk({ specs: [step], steps }: Saga, options: StartOptions): boolean {
-  if (step === undefined || !isGrantable(step) || (steps[step.name] as Step).queue?.limits.rate) return false
+  if (step === undefined || !isGrantable(step)) return false
+  const { rate, perKey } = (steps[step.name] as Step).queue?.limits ?? {}
+  if (rate ?? perKey?.rate) return false
   for (const name in options) if (name !== 'priority' && options[name as 'key'] !== undefined) return false
   return true
 }

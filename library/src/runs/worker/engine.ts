@@ -34,6 +34,7 @@ import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
 import type { DeferredStart } from './deferred-start.ts'
 import { JournalClient, renewIntervalOf } from './journal-client.ts'
 import type { JournalStore, RunName } from './journal-store.ts'
+import { hasKeyRate, type TakeKeyRate } from './key-rate.ts'
 import { type ChunkGrant, LeasedChunk } from './leased-chunk.ts'
 import { Outcomes } from './outcomes.ts'
 import { OverdueLeases, type RenewalSender } from './overdue-leases.ts'
@@ -60,6 +61,7 @@ export interface RunEnginePorts extends WorkerOptions {
   readonly environment: Environment
   readonly queues: Pick<QueueStore, 'publish' | 'hasRate'>
   throttle(queue: string, delayMs: number): Promise<void>
+  readonly takeKeyRate: TakeKeyRate
   workflowPlanner(workflow: Saga, key: string, client: JournalClient): Planner
   readonly budget: Pick<ApplicationBudget, 'runs' | 'storage'>
   readonly log: Log
@@ -327,7 +329,7 @@ export class RunEngine {
     { sinceMs, durationMs }: Grant,
     onOutcome: (leased: LeasedChunk) => void,
   ): LeasedChunk | undefined {
-    if (this.#isNodeFenced) return undefined
+    if (this.#isNodeFenced || hasKeyRate(granted.runType)) return undefined
     const { runType, chunkKey, fence } = granted
     const renewalDueMs = sinceMs + renewIntervalOf(Math.min(durationMs, this.#settings.leaseMs))
     return new LeasedChunk(
@@ -453,6 +455,7 @@ export class RunEngine {
           : this.#ports.workflowPlanner(runType, key, client),
       claim: isOverdue => this.claimFor(runType, owner, isOverdue),
       throttle: this.#ports.throttle,
+      takeKeyRate: this.#ports.takeKeyRate,
       hasRate: queue => this.#ports.queues.hasRate(queue),
       storage: this.#ports.budget.storage,
       notify: (tx, child) => notifyParent(store, tx, key, child),

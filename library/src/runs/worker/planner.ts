@@ -1,5 +1,5 @@
 /** A planner supplies a worker with the code of a run: the step list of a saga, or a replayed workflow. */
-import { type Saga, type Work, workOf } from '../journal/definition.ts'
+import { type Saga, type Step, type Work, workOf } from '../journal/definition.ts'
 import type { Fence, RunEvent, TaskOutcome } from '../journal/events.ts'
 import type { Journal, StepRecord, Task } from '../journal/journal.ts'
 import { inputFor } from '../journal/results.ts'
@@ -22,7 +22,7 @@ export interface Planner {
   /** Must resolve before the other methods are used. */
   load?(): Promise<unknown>
   /** The code and options for the first step of a task. */
-  work(task: Task): Work
+  work(task: Task): Work & Pick<Step, 'queue'>
   /** `unstored`: results that only the memory of this worker has. */
   input(journal: Journal, step: string, unstored: ReadonlyMap<string, unknown>): never
   idempotencyKey(step: StepRecord): string
@@ -34,7 +34,11 @@ export interface Planner {
 
 export function stepListPlanner(runType: Saga, key: string): Planner {
   return {
-    work: task => workOf(runType, task),
+    // [QU8] A compensation uses the queue of its step.
+    work: task => ({
+      ...workOf(runType, task),
+      queue: (runType.steps[task.steps[0] as string] as Step).queue,
+    }),
     input: (journal, step, unstored) => inputFor(runType, journal, step, unstored),
     idempotencyKey: step => stepKey({ type: runType.type, key }, step),
   }

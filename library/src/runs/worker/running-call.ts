@@ -26,7 +26,17 @@ export interface CallPorts {
 }
 
 /** Ends an attempt before the user's code has started. */
-export class Postponed extends Error {}
+export class Postponed extends Error {
+  /** Without it, the step backs off. */
+  readonly waitMs: number | undefined
+  readonly needsSpace: true | undefined
+
+  constructor(message: string, { waitMs, needsSpace }: { waitMs?: number; needsSpace?: true } = {}) {
+    super(message)
+    this.waitMs = waitMs
+    this.needsSpace = needsSpace
+  }
+}
 
 const source = Symbol('source')
 
@@ -82,7 +92,7 @@ export class RunningCall {
     overdueLeases.onCallStarted()
     this.invocation = new Invocation(supervisor, invocation =>
       run === undefined
-        ? Promise.reject(new Postponed('storage is full, so the call waits for space'))
+        ? Promise.reject(new Postponed('storage is full, so the call waits for space', { needsSpace: true }))
         : traced(label, attempt.run.key, this.#span, () =>
             transactions.during(attempt, () => run(this.#contextFor(invocation))),
           ),

@@ -10,6 +10,7 @@ import { poolOf } from './concurrency.ts'
 import type { Assignment, RunEngine } from './engine.ts'
 import { renewIntervalOf } from './journal-client.ts'
 import type { JournalStore } from './journal-store.ts'
+import { hasKeyRate } from './key-rate.ts'
 import { ShortRun, type ShortRunPorts } from './short-run.ts'
 import type { ShortWrites } from './short-writes.ts'
 
@@ -71,7 +72,7 @@ export class ShortRuns {
     // The replica would report no change that it has applied already.
     const isCurrent = (group.changeStream.stored(row)?.version ?? 0) <= stored.version
     const isHeld = job?.stage === stages.running && job.owner === owner && isCurrent && renewalInMs > 0
-    if (!isHeld || !isOpen() || engine.hasWorker(row)) {
+    if (!isHeld || !isOpen() || engine.hasWorker(row) || hasKeyRate(run.runType)) {
       run.release()
       return false
     }

@@ -3,7 +3,7 @@
 import { DefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { copyValue } from '../../data/model/values/value.ts'
-import type { Saga, Work } from '../journal/definition.ts'
+import type { Saga } from '../journal/definition.ts'
 import { ResultUnavailable } from '../journal/errors.ts'
 import { isTerminal, type Journal, type StepRecord, stepNamed, type Task } from '../journal/journal.ts'
 import type { JournalClient } from '../worker/journal-client.ts'
@@ -138,7 +138,7 @@ export class WorkflowPlanner implements Planner {
   }
 
   /** [WF12] The compensations of a workflow are functions that only its replay provides. */
-  work({ type, steps: [name = ''] }: Task): Work {
+  work({ type, steps: [name = ''] }: Task): ReturnType<Planner['work']> {
     const { replay } = this.#loaded ?? {}
     const request = replay?.compensable.get(name)?.request
     if (request?.kind === 'change' && request.undo !== undefined)
@@ -151,6 +151,7 @@ export class WorkflowPlanner implements Planner {
     if (request?.kind === 'call' && request.options.undo !== undefined)
       return {
         ...request.options.undoOptions,
+        queue: request.options.queue,
         call: (result, key, context) => request.options.undo?.(result, { ...context, key }),
       }
     const missing = (): never => {

@@ -7,7 +7,7 @@ import type { NotAnActor, RunInput, Saga, Steps } from '../../../runs/journal/de
 import type { Collection } from '../../collections/model/collection.ts'
 import { type SearchFields, validateSearch } from '../../search/model/definition.ts'
 import type { TimerDue } from '../../timers/model/agenda.ts'
-import type { Caller } from '../environment.ts'
+import type { Caller, ClusterTime } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
 import type { AnyIndexFunction, AsFunctions, FieldDeclaration } from '../indexes/field-types.ts'
 import { fieldFunction, isFieldList } from '../indexes/markers.ts'
@@ -25,6 +25,8 @@ export interface Context<Timers extends string = string> {
   readonly key: string
   /** The cluster's wall clock in Unix milliseconds, which also fires dates. A method that runs again after a conflict reads it again. */
   now(): number
+  /** The clock of the actor's group, which neither jumps nor includes downtime. @internal */
+  clock(): ClusterTime
   /** Whether the actor was stored when this method began. By default, that is from its first write until `deleteActor`. */
   exists(): boolean
   /**
@@ -208,6 +210,8 @@ export interface Actor<
   readonly isInternal?: true
   /** Its methods only replace the fields of the state, and neither they nor their callers change a value in place (SG60). @internal */
   readonly sharesValues?: true
+  /** [RT2] A transaction cannot use it. @internal */
+  readonly isRateLimit?: true
   /** It only changes the outbox, and fires no timers (WT8). @internal */
   readonly isOutbox?: true
   /**

@@ -33,9 +33,11 @@ export const priorityRule = { ...is.integer(-maxPriority, maxPriority), isNumeri
 /** @internal */
 export const queueRule = is.rule('the result of queue()', isQueue)
 /** @internal */
+export const rateRules = { count: is.required(is.count), perMs: is.required(is.count) }
+/** The limits that an operator can override. @internal */
 export const queueLimitRules: OptionRules<QueueLimits> = {
   concurrency: is.count,
-  rate: is.object({ count: is.required(is.count), perMs: is.required(is.count) }),
+  rate: is.object(rateRules),
   perKey: is.object({ concurrency: is.required(is.count) }),
 }
 const nameRule = is.text("1 to 63 letters, digits, '.', '_' or '-'", /^[\w.-]{1,63}$/)
@@ -49,7 +51,12 @@ const nameRule = is.text("1 to 63 letters, digits, '.', '_' or '-'", /^[\w.-]{1,
 export function queue(definition: QueueDefinition): Queue {
   const { name, concurrency, rate, perKey } = Object(definition) as QueueDefinition
   checkValue('the name of a queue', name, nameRule)
-  checkDefinition(`queue ${name}`, definition, { name: true, ...queueLimitRules })
+  checkDefinition(`queue ${name}`, definition, {
+    name: true,
+    ...queueLimitRules,
+    // [RT4] Without a concurrency, all waiting steps of a key would poll.
+    perKey: is.object({ concurrency: is.required(is.count), rate: is.object(rateRules) }),
+  })
   return { name, limits: JSON.parse(JSON.stringify({ concurrency, rate, perKey })) }
 }
 

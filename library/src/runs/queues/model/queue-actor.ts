@@ -9,6 +9,7 @@ import type { QueueLease } from '../../../upgrade/queue-leases.ts'
 import type { QueueLimits } from './definition.ts'
 import { type Grant, grantLimits } from './grants.ts'
 import { afterPublication, type Published, type PublisherRole, publishedLimits } from './publications.ts'
+import { advance, type RateLog } from './rate-log.ts'
 import type { Turns } from './turns.ts'
 
 export const queueType = 'synod.queue'
@@ -54,8 +55,6 @@ export function usageOf({ usage, admitted, movedAt }: QueueState, group: string)
   return admitted === 0 && movedAt !== undefined ? { admitted: 0, running: 0 } : usage?.[group]
 }
 
-export type RateLog = readonly (readonly [atMs: number, count: number])[]
-
 /** In `slotsRow`, `limits` is a copy of `publishedLimits` of the other row, and `publications` has no meaning. */
 export interface QueueState extends Published {
   /** An operator's limits. They are separate, because any process can replace `limits`. */
@@ -100,7 +99,8 @@ export interface QueueSettings {
 }
 
 export function limitsOf({ limits, overrides }: QueueState): QueueLimits {
-  return { ...limits, ...overrides }
+  const perKey = overrides?.perKey && { perKey: { ...limits?.perKey, ...overrides.perKey } }
+  return { ...limits, ...overrides, ...perKey }
 }
 
 export interface QueueUpdate
@@ -216,23 +216,8 @@ export const queueActor: Actor<{
   }).definition,
 }
 
-/** Claims that are closer than a period divided by this share an entry, which has the later time. */
-const logEntries = 64
-
 /** [QU3] The log without expired entries, and with the steps that have been claimed since it was written. */
 export function currentLog(state: QueueState, stillUnclaimed: number, now: ClusterTime): RateLog {
-  const { log, unclaimed } = state
   const perMs = limitsOf(state).rate?.perMs
-  if (perMs === undefined) return []
-  const nowMs = Math.ceil(now.latestMs)
-  // The group's clock goes back after a restore.
-  const entries = log
-    .map(([atMs, count]): [number, number] => [atMs > nowMs + perMs ? nowMs : atMs, count])
-    .filter(([atMs]) => atMs + perMs > now.earliestMs)
-  const claimed = unclaimed - stillUnclaimed
-  if (claimed <= 0) return entries
-  const bucketOf = (atMs: number): number => Math.floor((atMs * logEntries) / perMs)
-  const last = entries.at(-1)
-  if (last === undefined || bucketOf(last[0]) < bucketOf(nowMs)) return [...entries, [nowMs, claimed]]
-  return entries.with(-1, [Math.max(last[0], nowMs), last[1] + claimed])
+  return perMs === undefined ? [] : advance(state.log, state.unclaimed - stillUnclaimed, perMs, now)
 }
