@@ -76,7 +76,8 @@ export class SearchCache implements Ranker {
     await this.#build(this.#open(scope))
   }
 
-  async rank({ scope, words, limit }: RankRequest, dueAt: number): Promise<Ranking> {
+  async rank(request: RankRequest, dueAt: number): Promise<Ranking> {
+    const { scope } = request
     const { environment } = this.#lists.store
     const table = this.#open(scope)
     if (!table.isBuilt) {
@@ -86,7 +87,7 @@ export class SearchCache implements Ranker {
       await Promise.race([this.#build(table), expired.promise]).finally(cancel)
     }
     await Promise.all(this.#sourcesOf(scope).map(source => source.sync()))
-    return table.rank(words, limit)
+    return table.rank(request)
   }
 
   progressOf(scope: SearchScope): string | undefined {
@@ -114,7 +115,7 @@ export class SearchCache implements Ranker {
     const { actor, index, prefix } = scope
     const id = idOf(actor.type, index, prefix)
     const known = this.#entries.get(id)
-    // Another definition may have other fields, defaults or migration steps.
+    // Another definition may have other fields, filters, stems, defaults or migration steps.
     if (known !== undefined && known.table.scope.actor !== actor) this.#drop(id, 'its definition has changed')
     if ((known?.expiresAtMs ?? Number.POSITIVE_INFINITY) <= this.#lists.store.environment.nowMs())
       this.#drop(id, 'it exceeded a limit')

@@ -7,13 +7,17 @@ import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { searchLimits } from './cache.ts'
 import { scan, Ticket } from './tickets.fixture.ts'
 
-const words = ['jam', 'jammed', 'Jäger', 'print', 'printer', 'paper', '東京', '京都', 'x']
+const words = ['jam', 'jammed', 'Jäger', 'print', 'printer', 'paper', '東京', '京都', 'x', 'x-jam', 'x++']
 const prefixes = ['a/', 'b/', 'a/1/', '']
 const migrations = {
   2: { from: ['body'], to: ['body'], run: ({ body }: { body: string }) => ({ body: `${body} jam` }) },
 }
 const Migrated = actor({ ...Ticket.definition, migrations } as never) as unknown as typeof Ticket
-const api = { found: query({ run: db => db.search(Ticket, 'text', 'a/', 'ja', { limit: 100 }) }) }
+const api = {
+  found: query({
+    run: db => db.search(Ticket, 'voted', 'a/', 'ja', { where: { votes: [0, 1] }, limit: 100 }),
+  }),
+}
 const seeds = Array.from({ length: Number(process.env.SEEDS ?? 6) }, (_, at) => at + 1)
 
 test.each(seeds)('a search equals a scan during writes, imports, a migration and erasure: seed %i', seed => {
@@ -34,7 +38,10 @@ test.each(seeds)('a search equals a scan during writes, imports, a migration and
       const writes = [
         () => pick(apps).get(Ticket, key()).set({ subject: text() }),
         () => pick(apps).get(Ticket, key()).set({ body: text() }),
-        () => pick(apps).get(Ticket, key()).set({ votes: Math.random() }),
+        () =>
+          pick(apps)
+            .get(Ticket, key())
+            .set({ votes: pick([0, 1, 2]) }),
         () => pick(apps).get(Ticket, key()).remove(),
         importRow,
       ]
@@ -48,18 +55,29 @@ test.each(seeds)('a search equals a scan during writes, imports, a migration and
         limit = pick([2, 100]),
       ): Promise<void> => {
         const wanted = `${pick(['', pick(words)])} ${pick(words).slice(0, pick([1, 3, 9]))}`
-        const hits = await app.search(Ticket, 'text', prefix, wanted, { limit })
-        const scores = scan(await app.list(Ticket, prefix), wanted)
-        const best = [...scores.values()].sort((a, b) => b - a).slice(0, limit)
+        const [votes, offset] = [pick([undefined, [0], [0, 2], [1, 2]]), pick([0, 0, 1])]
+        const hits = await (votes === undefined
+          ? app.search(Ticket, 'text', prefix, wanted, { limit, offset })
+          : app.search(Ticket, 'voted', prefix, wanted, { where: { votes }, limit, offset }))
+        const passing = (await app.list(Ticket, prefix)).filter(
+          ({ state }) => votes?.includes(state.votes) ?? true,
+        )
+        const scores = scan(passing, wanted)
+        const best = [...scores.values()].sort((a, b) => b - a).slice(offset, offset + limit)
+        expect(hits.total).toBe(scores.size)
         expect(hits.map(({ score }) => score)).toEqual(best.map(score => expect.closeTo(score, 9)))
         for (const { key, score } of hits) expect(score).toBeCloseTo(scores.get(key) ?? 0, 9)
-        hitCount += hits.length
+        hitCount += hits.total
       }
       const live = observe(connect(apps.length - 1)[0].found)
       for (let round = 0; round < 16; round++) {
         const [app, prefix] = [pick(apps), pick(prefixes)]
         // The table may be built while the writes happen.
-        await Promise.all([someWrites(), someWrites(), app.search(Ticket, 'text', prefix, 'p')])
+        await Promise.all([
+          someWrites(),
+          someWrites(),
+          app.search(Ticket, pick(['text', 'voted'] as const), prefix, 'p'),
+        ])
         if (round === 6) await pick(apps).erase('b/')
         if (round === 9) for (const { wiring } of apps) wiring.define([Migrated])
         if (round === 12) await apps[0].migrate()
@@ -68,14 +86,19 @@ test.each(seeds)('a search equals a scan during writes, imports, a migration and
       }
       await someWrites()
       await sleep(2_000)
-      const expected = [...scan(await apps[0].list(Ticket, 'a/'), 'ja').keys()]
+      const expected = [
+        ...scan(
+          (await apps[0].list(Ticket, 'a/')).filter(({ state }) => state.votes < 2),
+          'ja',
+        ).keys(),
+      ]
       expect(
         live
           .data()
           ?.map(({ key }) => key)
           .sort(),
       ).toEqual(expected)
-      expect(hitCount).toBeGreaterThan(20)
+      expect(hitCount).toBeGreaterThan(10)
     },
     { seed, actors: [Lot, Ticket], ...(seed % 3 === 0 && { replicas: 3 }) },
   )

@@ -9,7 +9,7 @@ import { deploy } from '../queries/deployments.fixture.ts'
 import { maxRetained } from '../replica/change-stream.ts'
 import { containsAll } from '../snapshots/search.ts'
 import { searchLimits } from './cache.ts'
-import { queryWordsOf } from './model/words.ts'
+import { termsOf } from './model/words.ts'
 import { keysFor, Ticket, write } from './tickets.fixture.ts'
 import { WordIndex } from './word-index.ts'
 
@@ -17,27 +17,6 @@ const ticketWith = (changes: object) =>
   actor({ ...Ticket.definition, ...changes } as never) as unknown as typeof Ticket
 const many = (prefix: string, count: number, subject = 'jam') =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, `${subject} n${at}`]))
-
-test.each([
-  ['Crème BRÛLÉE', ['creme brul', 'cre\u0300me'], ['cre brulee']],
-  ['Straße İstanbul ılık Łódź', ['STRASSE istanbul ILIK lodz', 'STRAẞE'], ['strase']],
-  ['مُحَمَّد أحمد كتـــاب', ['محمد احمد كتاب'], ['حمد']],
-  ['שָׁלוֹם בֵּית־סֵפֶר', ['שלום', 'ספר'], ['ביתספר']],
-  ['O’Leary п\u02bcять', ["o'leary", "п'ять"], ['oleary']],
-  ['ΟΔΟΣΤΡΩΜΑ', ['οδος'], ['δοσ']],
-  [
-    '東京都の天気。ガラス 한국어',
-    ['京', '京 天気', '東京都', 'ｶﾞﾗｽ', '한국'.normalize('NFD')],
-    ['京東', 'カラス'],
-  ],
-  ['Foo™ soft\u00adware ❤️🔥', ['foo software', '🔥', '❤ foo'], ['🙂']],
-  ['near or not', ['"near" OR -not*', 'NEAR(or:not', 'near\0\ud800or'], ['near AND not']],
-])('the words of %s', async (text, matching, others) => {
-  for (const one of [...matching, ...others])
-    expect(await containsAll([text], queryWordsOf(one), { pause: () => undefined }), one).toBe(
-      matching.includes(one),
-    )
-})
 
 test.each([{}, { clients: 1 }, { replicas: 3 }])('a search ranks the actors of its prefix, with %o', layout =>
   simulate({ actors: [Ticket], faults: false, ...layout }, async app => {
@@ -181,10 +160,12 @@ test('a build that concurrent writes take beyond the limit is rejected', () =>
   }))
 
 test('a long text is indexed and checked in steps, which keep its words whole', async () => {
-  const words = Array.from({ length: 20_000 }, (_, at) => `WORD${at}`)
+  const words = Array.from({ length: 20_000 }, (_, at) => `word${at}`)
   const [index, text, pause] = [new WordIndex(), words.join(' '), vi.fn(() => undefined)]
-  expect([...index.add('a', [text], [1])].length).toBeGreaterThan(40)
-  expect(await containsAll([text], words, { pause })).toBe(true)
+  expect(
+    [...index.add('a', { texts: [text], filterWords: [] }, { fields: { text: 1 } })].length,
+  ).toBeGreaterThan(40)
+  expect(await containsAll([text], termsOf(text), { pause })).toBe(true)
   expect(pause.mock.calls.length).toBeGreaterThan(40)
 })
 

@@ -5,8 +5,9 @@ import { rangeError } from '@synod/runtime/protocol'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import type { Listing } from '../model/reads.ts'
 import type { RowChange } from '../replica/change-stream.ts'
-import type { Ranking, SearchScope } from '../snapshots/search.ts'
-import { changedTexts, searchFieldsOf, type Texts, textsIn } from './model/texts.ts'
+import type { Ranking, RankRequest, SearchScope } from '../snapshots/search.ts'
+import type { DeclaredSearch } from './model/definition.ts'
+import { changedTexts, searchIndexOf, type Texts, textsIn } from './model/texts.ts'
 import { TaskQueue } from './task-queue.ts'
 import { type Steps, WordIndex } from './word-index.ts'
 
@@ -29,7 +30,7 @@ export class SearchTable {
   error: Error | undefined
   isBuilt = false
   readonly #ports: TablePorts
-  readonly #weights: readonly number[]
+  readonly #declared: DeclaredSearch
   /** Loads, changes and searches pause, and must not overlap. */
   readonly #tasks = new TaskQueue()
   /** The tasks share it, because many short ones can follow each other in one turn. */
@@ -49,7 +50,7 @@ export class SearchTable {
     this.scope = scope
     this.#ports = ports
     this.#pace = new Pace(ports.slicer)
-    this.#weights = Object.values(searchFieldsOf(scope.actor, scope.index))
+    this.#declared = searchIndexOf(scope.actor, scope.index)
   }
 
   get size(): number {
@@ -99,12 +100,12 @@ export class SearchTable {
   }
 
   /** The result includes every change that the table has received. */
-  rank(words: readonly string[], limit: number): Promise<Ranking> {
+  rank(request: RankRequest): Promise<Ranking> {
     return this.#tasks.run(async () => {
       await this.#paced(this.#update())
       this.#requireOpen()
-      const unreadable = [...this.#unreadable].slice(0, limit)
-      return { ...(await this.#paced(this.#index.rank(words, limit))), unreadable }
+      const unreadable = [...this.#unreadable].slice(0, request.limit)
+      return { ...(await this.#paced(this.#index.rank(request))), unreadable }
     })
   }
 
@@ -166,7 +167,7 @@ export class SearchTable {
     if (this.error !== undefined) return
     this.#index.delete(key)
     if (this.#unreadable.delete(key)) this.#otherBytes -= bytesOf(key)
-    if (texts) yield* this.#index.add(key, texts, this.#weights)
+    if (texts) yield* this.#index.add(key, texts, this.#declared)
     if (texts !== null) return
     this.#unreadable.add(key)
     this.#otherBytes += bytesOf(key)
@@ -199,6 +200,7 @@ export class SearchTable {
   }
 }
 
-function bytesOf(key: string, texts?: Texts): number {
-  return (texts ?? []).reduce((sum, text) => sum + 2 * text.length, overheadBytes.key + 2 * key.length)
+function bytesOf(key: string, content?: Texts): number {
+  const strings = content ? [...content.texts, ...content.filterWords] : []
+  return strings.reduce((sum, text) => sum + 2 * text.length, overheadBytes.key + 2 * key.length)
 }

@@ -2,11 +2,15 @@
  * An inverted index in memory, ranked by BM25 (Robertson and Zaragoza, _The Probabilistic Relevance Framework_, 2009). Long
  * operations are generators, which yield where the caller may pause. The index must not change during such a pause.
  *
- * Scores depend only on the present actors of one prefix, so neither another tenant nor a deleted text affects a result.
+ * Scores depend only on the present actors of one prefix that pass `where`. So they reveal nothing about another tenant, a deleted
+ * text, or a text that the caller may not read.
  */
 
-import type { Ranked } from '../snapshots/search.ts'
-import { piecesOf, wordsOf } from './model/words.ts'
+import type { Ranked, Ranking, RankRequest } from '../snapshots/search.ts'
+import type { DeclaredSearch } from './model/definition.ts'
+import type { Conditions } from './model/filters.ts'
+import type { Content } from './model/texts.ts'
+import { piecesOf, type Term, wordsOf } from './model/words.ts'
 
 export type Steps<Result> = Generator<void, Result, void>
 
@@ -16,19 +20,20 @@ const blockSize = 8
 const frequencyBits = 8
 const maxFrequency = 2 ** frequencyBits - 1
 /** Words are grouped by their first character, so that a prefix needs only one group. */
-const bucketCount = 64
+const bucketCount = 128
 const workPerStep = 4_096
 const bm25 = { k1: 1.2, b: 0.75 } as const
-/** The share with which a word counts if the query has only its start. */
-const completionWeight = 0.5
+/** The share with which a word counts if it is not the exact word of a term. */
+const inexactWeight = 0.5
 /** Estimates of the memory that each takes, without its characters. */
 const overheadBytes = { bucket: 300, word: 70, document: 180 } as const
 
-/** The documents that have one word of a query. */
-interface Matches {
-  readonly documents: number[]
-  /** By document. */
-  readonly frequencies: Float64Array
+/** The documents that pass `where`. */
+interface Passing {
+  /** Their entry in `#passed`, or 0 if all pass. */
+  readonly stamp: number
+  readonly size: number
+  readonly length: number
 }
 
 export class WordIndex {
@@ -42,8 +47,14 @@ export class WordIndex {
   readonly #keys: string[] = []
   /** By document: its number of words plus one, or 0 once it is deleted. */
   readonly #lengths: number[] = []
-  /** Reused by `rank`, because large buffers for each search would cause full garbage collections. */
-  #scratch = new Float64Array(0)
+  /** By document. `rank` reuses these four, because large buffers for each search would cause full garbage collections. */
+  #scores = new Float64Array(0)
+  #frequencies = new Float64Array(0)
+  /** The stamps of the last condition and of the last term that a document has matched, together with all before it. */
+  #passed = new Float64Array(0)
+  #matched = new Float64Array(0)
+  /** No stamp is used twice, so a search for a rare word need not clear the entries of all documents. */
+  #stamp = 0
   #liveLength = 0
   #deletedLength = 0
   #heapBytes = 0
@@ -61,11 +72,16 @@ export class WordIndex {
   }
 
   /** The index must not have the key. */
-  *add(key: string, texts: readonly string[], weights: readonly number[]): Steps<void> {
+  *add(key: string, { texts, filterWords }: Content, { fields, stem }: DeclaredSearch): Steps<void> {
     const document = this.#addDocument(key, 1)
+    const weights = Object.values(fields)
+    for (const [at, word] of filterWords.entries()) {
+      this.#post(word, document, 1)
+      if ((at + 1) % workPerStep === 0) yield
+    }
     for (const [at, text] of texts.entries())
       for (const piece of piecesOf(text)) {
-        const words = wordsOf(piece)
+        const words = wordsOf(piece, stem)
         for (const word of words) this.#post(word, document, weights[at] as number)
         this.#lengths[document] = (this.#lengths[document] as number) + words.length
         this.#liveLength += words.length
@@ -100,54 +116,91 @@ export class WordIndex {
     return copy
   }
 
-  /** The best documents that have all words, the last as a prefix. `entries` counts the documents of each word. */
-  *rank(words: readonly string[], limit: number): Steps<{ best: Ranked[]; entries: number }> {
+  /** The whole part of a score is the number of exact terms, and its fraction is proportional to BM25. */
+  *rank({ terms, conditions, limit }: Omit<RankRequest, 'scope'>): Steps<Omit<Ranking, 'unreadable'>> {
     const { k1, b } = bm25
-    const count = this.#keys.length
-    if (this.#scratch.length < 3 * count) this.#scratch = new Float64Array(4 * count)
-    const scores = this.#scratch.fill(0).subarray(0, count)
-    const matchedWords = this.#scratch.subarray(count, 2 * count)
-    const frequencies = this.#scratch.subarray(2 * count)
-    const meanLength = this.#liveLength / this.size
+    if (this.#scores.length < this.#keys.length) {
+      const buffer = (): Float64Array<ArrayBuffer> => new Float64Array(Math.ceil(1.25 * this.#keys.length))
+      ;[this.#scores, this.#frequencies, this.#passed, this.#matched] = [
+        buffer(),
+        buffer(),
+        buffer(),
+        buffer(),
+      ]
+    }
+    const [scores, frequencies, matched] = [this.#scores, this.#frequencies, this.#matched]
+    const passing = yield* this.#filter(conditions)
+    const meanLength = passing.length / passing.size
+    const rarityOf = (count: number): number => Math.log((passing.size + 1) / (count + 0.5))
     let candidates: number[] = []
     let entries = 0
-    for (const [at, word] of words.entries()) {
-      const documents: number[] = []
-      yield* this.#collect(word, at === words.length - 1, { documents, frequencies })
-      const rarity = Math.log(1 + (this.size - documents.length + 0.5) / (documents.length + 0.5))
+    for (const [at, term] of terms.entries()) {
+      const { documents, exactCount } = yield* this.#collect(term, passing)
+      const weight = rarityOf(documents.length) / rarityOf(0) / terms.length
+      const stamp = ++this.#stamp
       entries += documents.length
-      candidates = documents.filter(document => {
+      candidates = documents.filter((document, position) => {
         const frequency = frequencies[document] as number
         frequencies[document] = 0
-        if (matchedWords[document] !== at) return false
+        if (at > 0 && matched[document] !== stamp - 1) return false
         const damping = k1 * (1 - b + (b * (this.#lengths[document] as number)) / meanLength)
-        scores[document] =
-          (scores[document] as number) + (rarity * frequency * (k1 + 1)) / (frequency + damping)
-        matchedWords[document] = at + 1
+        const score = Number(position < exactCount) + (weight * frequency) / (frequency + damping)
+        scores[document] = at === 0 ? score : (scores[document] as number) + score
+        matched[document] = stamp
         return true
       })
       if (candidates.length === 0) break
       yield
     }
-    return { best: yield* this.#best(candidates, scores, limit), entries }
+    return { best: yield* this.#best(candidates, scores, limit), total: candidates.length, entries }
   }
 
-  *#collect(wanted: string, isPrefix: boolean, { documents, frequencies }: Matches): Steps<void> {
-    const bucket = this.#bucketOf(wanted)
+  *#filter(conditions: Conditions): Steps<Passing> {
+    const [passed, lengths] = [this.#passed, this.#lengths]
+    let passing: Passing = { stamp: 0, size: this.size, length: this.#liveLength }
+    for (const words of conditions) {
+      const [previous, next] = [passing.stamp, { stamp: ++this.#stamp, size: 0, length: 0 }]
+      const add = (document: number): void => {
+        if (previous === 0 ? passed[document] === next.stamp : passed[document] !== previous) return
+        passed[document] = next.stamp
+        next.size += 1
+        next.length += lengths[document] as number
+      }
+      for (const word of words) {
+        this.#visit(this.#lastOf(word), add)
+        yield
+      }
+      passing = next
+    }
+    return passing
+  }
+
+  /** Lists the passing documents that match a term, first those with its exact word, and sets their `#frequencies`. */
+  *#collect(
+    { exact, others, prefix }: Term,
+    { stamp }: Passing,
+  ): Steps<{ documents: number[]; exactCount: number }> {
+    const [frequencies, passed] = [this.#frequencies, this.#passed]
+    const documents: number[] = []
     let work = 0
     const add = (last: number, share: number): void =>
       this.#visit(last, (document, frequency) => {
+        work += 1
+        if (stamp !== 0 && passed[document] !== stamp) return
         if (frequencies[document] === 0) documents.push(document)
         frequencies[document] = (frequencies[document] as number) + share * frequency
-        work += 1
       })
-    if (!isPrefix) return add(bucket?.get(wanted) ?? 0, 1)
-    for (const [word, last] of bucket ?? []) {
-      if (word.startsWith(wanted)) add(last, word === wanted ? 1 : completionWeight)
+    add(this.#lastOf(exact), 1)
+    const result = { documents, exactCount: documents.length }
+    for (const word of others) add(this.#lastOf(word), inexactWeight)
+    if (prefix === undefined) return result
+    for (const [word, last] of this.#bucketOf(prefix) ?? []) {
+      if (word.startsWith(prefix) && word !== exact && !others.includes(word)) add(last, inexactWeight)
       if (++work < workPerStep) continue
       work = 0
       yield
     }
+    return result
   }
 
   *#best(candidates: readonly number[], scores: Float64Array, limit: number): Steps<Ranked[]> {
@@ -211,6 +264,10 @@ export class WordIndex {
     }
     this.#blocks[start] = previous
     return start + 1
+  }
+
+  #lastOf(word: string): number {
+    return this.#bucketOf(word)?.get(word) ?? 0
   }
 
   #bucketOf(word: string): Map<string, number> | undefined {

@@ -23,6 +23,7 @@ import { addCounters, exists } from '../queries/read.ts'
 import { readRunStatus } from '../queries/run-status.ts'
 import { longestList } from '../queries/selection.ts'
 import type { ListPorts } from '../queries/sources.ts'
+import type { SearchOptions } from '../search/model/definition.ts'
 import { type Rank, rejectSearch, search, searchScope } from './search.ts'
 
 export interface Reader {
@@ -149,7 +150,11 @@ export function databaseOf(
   }
 
   async function searchIn(
-    ...[given, index, prefix, text, options]: Parameters<QueryDatabase['search']>
+    given: Actor,
+    index: string,
+    prefix: string,
+    text: string,
+    options?: SearchOptions<unknown>,
   ): Promise<unknown> {
     const scope = searchScope(registry.require(given), index, prefix)
     const ports = {

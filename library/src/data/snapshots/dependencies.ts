@@ -11,7 +11,7 @@ export interface ReadRange extends Pick<Query, 'actor' | 'interval'> {
   readonly index: string | undefined
   /** [SN8] Its entries were counted or skipped unread. It depends on the entries that a write adds or removes. */
   readonly isCounted?: boolean
-  /** A range of keys depends only on the fields of this search index. */
+  /** A range of keys depends only on the fields and filters of this search index. */
   readonly search?: string | undefined
 }
 

@@ -1,7 +1,8 @@
 /**
  * `db.search`: a table ranks the keys, and the reader of the query supplies their states. The states are part of the query's
- * snapshot, and contain the words. The choice of hits and their scores may be newer or older than the snapshot, so that
- * constant writes cannot starve a search. A transaction cannot search, because no group could validate the result.
+ * snapshot, pass `where`, and contain the words. The choice of hits, their scores and their total may be newer or older than the
+ * snapshot, so that constant writes cannot starve a search. A transaction cannot search, because no group could validate the
+ * result.
  */
 
 import type { Found, OnKey } from '@synod/cluster/client/optimistic-retry.ts'
@@ -21,8 +22,9 @@ import { listQuery } from '../queries/query.ts'
 import { readLeading } from '../queries/read.ts'
 import { unreadable } from '../queries/readable.ts'
 import type { SearchHit, SearchOptions } from '../search/model/definition.ts'
-import { searchFieldsOf, textsIn } from '../search/model/texts.ts'
-import { piecesOf, queryWordsOf, wordsOf } from '../search/model/words.ts'
+import { type Conditions, conditionsOf } from '../search/model/filters.ts'
+import { searchIndexOf, textsIn } from '../search/model/texts.ts'
+import { piecesOf, type Stem, type Term, termsOf, wordsOf } from '../search/model/words.ts'
 
 export interface SearchScope {
   readonly actor: Actor
@@ -32,8 +34,9 @@ export interface SearchScope {
 
 export interface RankRequest {
   readonly scope: SearchScope
-  /** At least one. The last is a prefix. */
-  readonly words: readonly string[]
+  /** At least one. */
+  readonly terms: readonly Term[]
+  readonly conditions: Conditions
   readonly limit: number
 }
 
@@ -44,6 +47,8 @@ export interface Ranked {
 
 export interface Ranking {
   readonly best: readonly Ranked[]
+  /** The number of all matches. */
+  readonly total: number
   /** The keys of unreadable actors, also up to the limit. */
   readonly unreadable: readonly string[]
   /** The number of index entries that were read. */
@@ -70,13 +75,15 @@ interface SearchPorts {
 const hitLimits = { default: 20, max: 1_000 } as const
 const maxTextLength = 10_000
 const checkOptions = optionCheck<SearchOptions>('search', {
+  where: true,
   limit: is.limit(hitLimits.max),
+  offset: is.integer(0),
   allowIncomplete: is.boolean,
 })
 
 /** Throws a `TypeError` for an unknown index or an invalid prefix. */
 export function searchScope(actor: Actor, index: string, prefix: string): SearchScope {
-  searchFieldsOf(actor, index)
+  searchIndexOf(actor, index)
   listQuery(actor, prefix, {})
   return { actor, index, prefix }
 }
@@ -91,34 +98,47 @@ export async function search(
   ports: SearchPorts,
   scope: SearchScope,
   text: string,
-  options: SearchOptions = {},
+  options: SearchOptions<unknown> = {},
 ): Promise<readonly object[]> {
   checkOptions(options)
-  const { limit = hitLimits.default, allowIncomplete } = options
+  const { limit = hitLimits.default, offset = 0, allowIncomplete } = options
+  if (offset + limit > hitLimits.max)
+    throw rangeError(
+      `search: offset plus limit is ${offset + limit}: only the best ${hitLimits.max} hits can be read`,
+    )
+  const { filters = [], stem } = searchIndexOf(scope.actor, scope.index)
+  const conditions = 'where' in options ? conditionsOf(filters, options.where) : []
   checkValue('search: the text', text, is.text('a string'))
   if (text.length > maxTextLength)
     throw rangeError(`the text of a search has ${text.length} characters: shorten it to ${maxTextLength}`)
-  const words = queryWordsOf(text)
-  if (words.length === 0) return listing([], [], undefined)
+  const terms = termsOf(text, stem)
+  if (terms.length === 0 || conditions.some(words => words.length === 0)) return resultOf([], [], 0)
   // Concurrent writes may have removed candidates, which further ones then replace.
   for (let size = limit; ; size *= 2) {
-    const request = { scope, words, limit: size }
+    const request = { scope, terms, conditions, limit: offset + size }
     const ranking = await ports.rank(request)
     addRowsRead(ports.usage, ranking.entries)
-    const { hits, omitted } = await readHits(ports, request, ranking)
-    const lacksHits = hits.length < limit && ranking.best.length === size
-    if (lacksHits || (omitted.length === 0 && ranking.unreadable.length === size)) continue
+    const best = ranking.best.slice(offset)
+    const unknown = ranking.unreadable.map(key => ({ key, score: 0 }))
+    const { hits, omitted } = await readHits(ports, request, [...best, ...unknown])
+    const lacksHits = hits.length < limit && best.length === size
+    if (lacksHits || (omitted.length === 0 && unknown.length === request.limit)) continue
     ports.omissions.check(scope.actor, omitted, allowIncomplete)
-    return listing(hits.slice(0, limit), omitted, undefined)
+    return resultOf(hits.slice(0, limit), omitted, ranking.total - best.length + hits.length)
   }
+}
+
+function resultOf(hits: SearchHit<object>[], omitted: Unreadable[], total: number): readonly object[] {
+  return Object.defineProperty(listing(hits, omitted, undefined), 'total', { value: total })
 }
 
 async function readHits(
   { rows, pacing }: SearchPorts,
-  { scope: { actor, index }, words }: RankRequest,
-  ranking: Ranking,
+  { scope: { actor, index }, terms, conditions }: RankRequest,
+  candidates: readonly Ranked[],
 ): Promise<{ hits: SearchHit<object>[]; omitted: Unreadable[] }> {
-  const candidates = [...ranking.best, ...ranking.unreadable.map(key => ({ key, score: 0 }))]
+  const { stem } = searchIndexOf(actor, index)
+  const wanted = conditions.map(words => new Set(words))
   const keys = candidates.map(({ key }) => ({ keyspace, key: rowKey(actor.type, key) }))
   const found: Found[] = []
   for (let size = keys.length; found.length < keys.length; ) {
@@ -134,7 +154,9 @@ async function readHits(
     const kept = stored.value as unknown as Row
     try {
       const state = stateOf(actor, row, kept)
-      if (await containsAll(textsIn(actor, index, state), words, pacing)) hits.push({ key, state, score })
+      const { texts, filterWords } = textsIn(actor, index, state)
+      const passes = wanted.every(words => filterWords.some(word => words.has(word)))
+      if (passes && (await containsAll(texts, terms, pacing, stem))) hits.push({ key, state, score })
     } catch (error) {
       omitted.push(unreadable({ row, kept }, error))
     }
@@ -145,16 +167,23 @@ async function readHits(
 
 export async function containsAll(
   texts: readonly string[],
-  query: readonly string[],
+  terms: readonly Term[],
   pacing: Pacing,
+  stem?: Stem,
 ): Promise<boolean> {
-  const [missing, last] = [new Set(query.slice(0, -1)), query.at(-1) ?? '']
-  let hasLast = false
+  let missing = terms
   for (const piece of texts.flatMap(piecesOf)) {
-    const words = wordsOf(piece)
-    hasLast ||= words.some(word => word.startsWith(last))
-    if (missing.size > 0) for (const word of words) missing.delete(word)
-    if (hasLast && missing.size === 0) return true
+    const words = wordsOf(piece, stem)
+    const has = Set.prototype.has.bind(new Set(words))
+    missing = missing.filter(
+      ({ exact, others, prefix }) =>
+        !(
+          (prefix !== undefined && words.some(word => word.startsWith(prefix))) ||
+          has(exact) ||
+          others.some(has)
+        ),
+    )
+    if (missing.length === 0) return true
     await pacing.pause()
   }
   return false

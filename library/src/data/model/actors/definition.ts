@@ -5,7 +5,7 @@ import { optionCheck } from '@synod/cluster/config/unknown-options.ts'
 import { type Nothing, type Synchronous, usageError } from '@synod/runtime/protocol'
 import type { NotAnActor, RunInput, Saga, Steps } from '../../../runs/journal/definition.ts'
 import type { Collection } from '../../collections/model/collection.ts'
-import { type SearchFields, validateSearch } from '../../search/model/definition.ts'
+import { type SearchFields, type SearchIndex, validateSearch } from '../../search/model/definition.ts'
 import type { TimerDue } from '../../timers/model/agenda.ts'
 import type { Caller, ClusterTime } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
@@ -154,10 +154,12 @@ export interface Definition<
   /** By index; default 1. Raise it when the results of a function change, so that processes with the old and the new code can tell. */
   readonly indexVersions?: Readonly<Record<string, number>>
   /**
-   * The indexes for `search`, each with its fields and their weights, as in `{ text: { subject: 3, body: 1 } }`. They are
-   * kept in the memory of each process that searches.
+   * The indexes for `search`, each with its fields and their weights, as in `{ text: { subject: 3, body: 1 } }`, or with
+   * `{ fields, filters, stem }`. They are kept in the memory of each process that searches.
    */
-  readonly search?: Readonly<Record<string, NoInfer<SearchFields<WithoutCounters<State>>>>>
+  readonly search?: Readonly<
+    Record<string, NoInfer<SearchFields<WithoutCounters<State>> | SearchIndex<WithoutCounters<State>>>>
+  >
   /**
    * The schema version of the state. Calls to an actor that was stored with a higher version throw `NewerState`.
    * Default: that of the last step in `migrations`, or 1.
@@ -201,6 +203,7 @@ export interface Actor<
   State extends object = object,
   Index extends DefinedIndexes = DefinedIndexes,
   Search extends string = string,
+  Filters = unknown,
 > {
   /** The name of the actor type. */
   readonly type: string
@@ -235,6 +238,7 @@ export interface Actor<
     readonly state: State
     readonly index: Index
     readonly search: Search
+    readonly filters: Filters
   }
 }
 
@@ -305,6 +309,11 @@ type Phantom<Type extends Actor> = NonNullable<Type[typeof methods]>
 export type IndexOf<Type extends Actor> = keyof Phantom<Type>['index'] & string
 /** The names of the search indexes of an actor type: `SearchOf<typeof Ticket>`. */
 export type SearchOf<Type extends Actor> = Phantom<Type>['search']
+/** The names of the filters of a search index. */
+export type FilterOf<Type extends Actor, Index> = keyof StateOf<Type> &
+  (Phantom<Type>['filters'][Index & keyof Phantom<Type>['filters']] extends readonly (infer Name)[]
+    ? Name
+    : never)
 /** The value type of an index: `ValueOf<typeof Courier, 'free'>`. */
 export type ValueOf<Type extends Actor, Name extends IndexOf<Type>> = Exclude<
   ReturnType<Phantom<Type>['index'][Name]>,
@@ -373,19 +382,26 @@ export function actor<
   Schemas = unknown,
   Given extends keyof AnyDefinition = 'on',
   Search extends string = never,
+  const Filters = unknown,
 >(
   definition: ActorOptions<State, On, Timers, Index> & {
     readonly state: NoInfer<MustReturnStorableData<State>>
     readonly on?: Synchronous<On> &
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
-    readonly search?: Readonly<Record<Search, unknown>>
+    readonly search?: Readonly<Record<Search, unknown>> & {
+      readonly [Name in keyof Filters]: {
+        readonly filters?: Filters[Name]
+        readonly [other: string]: unknown
+      }
+    }
   } & { readonly [Name in Given]?: unknown },
 ): Actor<
   DefinedMethods<Given, On, State, Schemas>,
   State,
   AsFunctions<WithoutCounters<State>, Index>,
-  NoInfer<Search>
+  NoInfer<Search>,
+  NoInfer<Filters>
 > {
   checkType(definition.type)
   const completed = withMethods(withDeclarations(definition as unknown as AnyDefinition))

@@ -4,6 +4,7 @@
  */
 import { hash32 } from '@synod/actors'
 import { historyIn } from '../../../upgrade/recorded-defaults.ts'
+import { declaredSearch } from '../../search/model/definition.ts'
 import { declaredIndex } from '../indexes/markers.ts'
 import type { Actor } from './definition.ts'
 import type { Shapes, VersionDefaults } from './earlier-defaults.ts'
@@ -67,9 +68,10 @@ export function indexedFields(actor: Actor): { readonly index: string; readonly 
     ...Object.keys(index).flatMap(
       name => declaredIndex(actor, name).fields?.map(field => ({ index: name, field })) ?? [],
     ),
-    ...Object.entries(search).flatMap(([name, fields]) =>
-      Object.keys(fields).map(field => ({ index: name, field })),
-    ),
+    ...Object.entries(search).flatMap(([name, declared]) => {
+      const { fields, filters = [] } = declaredSearch(declared)
+      return [...Object.keys(fields), ...filters].map(field => ({ index: name, field }))
+    }),
   ]
 }
 

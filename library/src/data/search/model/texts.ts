@@ -1,18 +1,26 @@
-/** Reads the searched fields of actors. */
+/** Reads the searched fields and the filters of actors. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../../model/actors/definition.ts'
 import { type Change, holdsActor, isFields, type Row, stateOf } from '../../model/actors/row.ts'
+import { type DeclaredSearch, declaredSearch } from './definition.ts'
+import { filterWordsOf } from './filters.ts'
 
-/** One text for each field of an index. Undefined if the actor is not stored, and null if it is unreadable. */
-export type Texts = readonly string[] | undefined | null
+export interface Content {
+  /** One for each field of the index. */
+  readonly texts: readonly string[]
+  readonly filterWords: readonly string[]
+}
 
-/** The weights by field. Throws a `TypeError` if the type lacks the index. */
-export function searchFieldsOf({ type, definition }: Actor, index: string): Readonly<Record<string, number>> {
+/** Undefined if the actor is not stored, and null if it is unreadable. */
+export type Texts = Content | undefined | null
+
+/** Throws a `TypeError` if the type lacks the index. */
+export function searchIndexOf({ type, definition }: Actor, index: string): DeclaredSearch {
   const { search = {} } = definition
-  if (typeof index === 'string' && Object.hasOwn(search, index))
-    return search[index] as Record<string, number>
+  if (typeof index === 'string' && Object.hasOwn(search, index)) return declaredSearch(search[index])
   const names = Object.keys(search)
   const name = String(index).slice(0, 100)
   const remedy = names.length > 0 ? suggestion(name, names) : 'add the option search to its definition'
@@ -20,16 +28,18 @@ export function searchFieldsOf({ type, definition }: Actor, index: string): Read
 }
 
 /** A value that is no string has no words. */
-export function textsIn(actor: Actor, index: string, state: object): readonly string[] {
-  return Object.keys(searchFieldsOf(actor, index)).map(field =>
-    [textAt(state, field)]
+export function textsIn(actor: Actor, index: string, state: object): Content {
+  const { fields, filters = [] } = searchIndexOf(actor, index)
+  const texts = Object.keys(fields).map(field =>
+    [valueAt(state, field)]
       .flat()
       .filter(value => typeof value === 'string')
       .join(' '),
   )
+  return { texts, filterWords: filters.flatMap((field, at) => filterWordsOf(at, valueAt(state, field))) }
 }
 
-function textAt(state: object, field: string): unknown {
+function valueAt(state: object, field: string): unknown {
   return field
     .split('.')
     .reduce<unknown>(
@@ -47,7 +57,7 @@ function textsOf(actor: Actor, index: string, { row, kept }: Change): Texts {
   }
 }
 
-/** The new texts of an actor, or false if the write is known to have left them unchanged. */
+/** The new texts and filter values of an actor, or false if the write is known to have left them unchanged. */
 export function changedTexts(
   actor: Actor,
   index: string,
@@ -56,6 +66,5 @@ export function changedTexts(
   const after = textsOf(actor, index, change)
   if (change.previous === undefined) return after
   const before = textsOf(actor, index, { row: change.row, kept: change.previous ?? undefined })
-  const isSame = before && after ? before.every((text, at) => text === after[at]) : before === after
-  return isSame ? false : after
+  return isDeepStrictEqual(before, after) ? false : after
 }
