@@ -19,8 +19,8 @@ const blockSize = 8
 /** A posting is the number of a document, followed by the weighted frequency of the word in these bits. */
 const frequencyBits = 8
 const maxFrequency = 2 ** frequencyBits - 1
-/** Words are grouped by their first character, so that a prefix needs only one group. */
-const bucketCount = 128
+/** Words are grouped by their first two characters, so that a prefix needs only a few groups. */
+const bucketCounts = { first: 128, second: 8 } as const
 const workPerStep = 4_096
 const bm25 = { k1: 1.2, b: 0.75 } as const
 /** The share with which a word counts if it is not the exact word of a term. */
@@ -194,12 +194,14 @@ export class WordIndex {
     const result = { documents, exactCount: documents.length }
     for (const word of others) add(this.#lastOf(word), inexactWeight)
     if (prefix === undefined) return result
-    for (const [word, last] of this.#bucketOf(prefix) ?? []) {
-      if (word.startsWith(prefix) && word !== exact && !others.includes(word)) add(last, inexactWeight)
-      if (++work < workPerStep) continue
-      work = 0
-      yield
-    }
+    const first = bucketNumberOf(prefix)
+    for (let at = first; at < first + (prefix.length > 1 ? 1 : bucketCounts.second); at++)
+      for (const [word, last] of this.#buckets.get(at) ?? []) {
+        if (word.startsWith(prefix) && word !== exact && !others.includes(word)) add(last, inexactWeight)
+        if (++work < workPerStep) continue
+        work = 0
+        yield
+      }
     return result
   }
 
@@ -271,13 +273,18 @@ export class WordIndex {
   }
 
   #bucketOf(word: string): Map<string, number> | undefined {
-    return this.#buckets.get(word.charCodeAt(0) % bucketCount)
+    return this.#buckets.get(bucketNumberOf(word))
   }
 
   #addBucket(word: string): Map<string, number> {
     const bucket = new Map<string, number>()
-    this.#buckets.set(word.charCodeAt(0) % bucketCount, bucket)
+    this.#buckets.set(bucketNumberOf(word), bucket)
     this.#heapBytes += overheadBytes.bucket
     return bucket
   }
+}
+
+function bucketNumberOf(word: string): number {
+  const { first, second } = bucketCounts
+  return (word.charCodeAt(0) % first) * second + (word.length > 1 ? word.charCodeAt(1) % second : 0)
 }

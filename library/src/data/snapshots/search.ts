@@ -73,6 +73,7 @@ interface SearchPorts {
 }
 
 const hitLimits = { default: 20, max: 1_000 } as const
+const maxTermsToScan = 16
 const maxTextLength = 10_000
 const checkOptions = optionCheck<SearchOptions>('search', {
   where: true,
@@ -174,14 +175,13 @@ export async function containsAll(
   let missing = terms
   for (const piece of texts.flatMap(piecesOf)) {
     const words = wordsOf(piece, stem)
-    const has = Set.prototype.has.bind(new Set(words))
+    // Hashing all words costs more than looking for a few terms, but a pasted text has thousands.
+    const distinct = missing.length > maxTermsToScan ? new Set(words) : undefined
+    const has = (word: string): boolean => distinct?.has(word) ?? words.includes(word)
+    const hasStart = (prefix?: string): boolean =>
+      prefix !== undefined && words.some(word => word.startsWith(prefix))
     missing = missing.filter(
-      ({ exact, others, prefix }) =>
-        !(
-          (prefix !== undefined && words.some(word => word.startsWith(prefix))) ||
-          has(exact) ||
-          others.some(has)
-        ),
+      ({ exact, others, prefix }) => !(has(exact) || others.some(has) || hasStart(prefix)),
     )
     if (missing.length === 0) return true
     await pacing.pause()

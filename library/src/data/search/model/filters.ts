@@ -19,8 +19,7 @@ const maxValues = 1_000
 
 /** An array has the words of its elements. A missing field has none, and so passes no condition. */
 export function filterWordsOf(filter: number, field: unknown): string[] {
-  return [field]
-    .flat()
+  return elementsOf(field)
     .filter(isFilterValue)
     .map(value => `${reserved.filter}${filter}${encodeElements(value)}`)
 }
@@ -36,13 +35,17 @@ export function conditionsOf(filters: readonly string[], where: unknown): Condit
       const remedy = filters.length > 0 ? suggestion(shown, filters) : 'add it to the filters of the index'
       throw usageError(`search: where names ${shown}, which is not a filter; ${remedy}`)
     }
-    const values: readonly unknown[] = Array.isArray(wanted) ? wanted : [wanted]
+    const values = elementsOf(wanted)
     count += values.length
     if (count > maxValues) throw rangeError(`search: where has more than ${maxValues} values: use fewer`)
     const expected = 'use a string, number, boolean, bigint, date or null, or an array of them'
     if (!values.every(isFilterValue)) throw invalidOption(`search: where.${name}`, wanted, expected)
     return filterWordsOf(filters.indexOf(name), values)
   })
+}
+
+export function elementsOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [value]
 }
 
 function isFilterValue(value: unknown): value is FilterValue {

@@ -6,7 +6,7 @@ import { usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../../model/actors/definition.ts'
 import { type Change, holdsActor, isFields, type Row, stateOf } from '../../model/actors/row.ts'
 import { type DeclaredSearch, declaredSearch } from './definition.ts'
-import { filterWordsOf } from './filters.ts'
+import { elementsOf, filterWordsOf } from './filters.ts'
 
 export interface Content {
   /** One for each field of the index. */
@@ -31,8 +31,7 @@ export function searchIndexOf({ type, definition }: Actor, index: string): Decla
 export function textsIn(actor: Actor, index: string, state: object): Content {
   const { fields, filters = [] } = searchIndexOf(actor, index)
   const texts = Object.keys(fields).map(field =>
-    [valueAt(state, field)]
-      .flat()
+    elementsOf(valueAt(state, field))
       .filter(value => typeof value === 'string')
       .join(' '),
   )

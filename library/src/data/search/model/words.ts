@@ -96,14 +96,15 @@ export function wordsOf(text: string, stem?: Stem): string[] {
 /** The distinct terms of a query. The last one has a prefix, unless a separator follows it. Throws if `stem` fails. */
 export function termsOf(text: string, stem?: Stem): readonly Term[] {
   const normalized = normalize(text)
-  const terms = Array.from(normalized.matchAll(token)).flatMap(({ 0: whole, index }) => {
-    const own = startsUnspaced.test(whole) ? unspacedTerms(whole) : spacedTerms(whole, stem)
-    const isOpen = index + whole.length === normalized.length
-    return own.map(({ prefix, ...term }, at) =>
-      isOpen && at === own.length - 1 ? { ...term, prefix } : term,
-    )
-  })
-  return [...new Map(terms.map(term => [JSON.stringify(term), term])).values()]
+  const tokens = normalized.match(token) ?? []
+  const termsIn = (whole: string): Required<Term>[] =>
+    startsUnspaced.test(whole) ? unspacedTerms(whole) : spacedTerms(whole, stem)
+  const last = tokens.pop()
+  if (last === undefined) return []
+  const terms = [...new Set(tokens), last].flatMap(termsIn)
+  const open = normalized.endsWith(last) ? terms.splice(-1) : []
+  const closed = new Map(terms.map(({ exact, others }) => [`${exact} ${others}`, { exact, others }]))
+  return [...closed.values(), ...open]
 }
 
 /** One term for each part, so that `ac/dc` finds `ACDC` and, with a lower rank, `DC and AC`. */
