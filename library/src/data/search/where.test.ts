@@ -104,9 +104,9 @@ test('a where that is no condition is rejected, also without words', () =>
 test('the compiler and actor check the filters', () => {
   const define = (text: object) => () => postWith(text)
   expect(define({ fields: { text: 1 }, filter: ['room'] })).toThrow('did you mean filters?')
-  expect(define({ fields: { text: 1 }, filters: ['author.name'] })).toThrow('top-level fields')
+  expect(define({ fields: { text: 1 }, filters: ['author.name'] })).toThrow('a top-level field')
   expect(define({ fields: { text: 1 }, stem: 'english' })).toThrow('use a function')
-  expect(define({ text: 1, filters: ['room'] })).toThrow('its weights belong in fields')
+  expect(define({ text: 1, filters: ['room'] })).toThrow('as the weight of filters')
   expect(define({ fields: ['text'] })).toThrow('fields with their weights')
   // @ts-expect-error An object is no filter.
   actor({ type: 'posts', state, search: { text: { fields: { text: 1 }, filters: ['author'] } } })
@@ -125,10 +125,12 @@ test('the compiler and actor check the filters', () => {
     expect(total).toBe(1)
     // @ts-expect-error It is a filter of another index.
     await expect(app.search(Post, 'tagged', '', 'x', { where: { room: 'x' } })).rejects.toThrow(
-      'not a filter',
+      'search: where',
     )
     // @ts-expect-error The index has no filters.
-    await expect(app.search(Post, 'plain', '', 'x', { where: { room: 'x' } })).rejects.toThrow('not a filter')
+    await expect(app.search(Post, 'plain', '', 'x', { where: { room: 'x' } })).rejects.toThrow(
+      'search: where',
+    )
     // @ts-expect-error A room is a string.
     await app.search(Post, 'text', '', 'x', { where: { room: 1 } })
     await app.search(Post, 'tagged', '', 'x', { where: { tags: ['x'] } })
@@ -178,13 +180,13 @@ test('a reload changes the filters and the stems', () =>
     app.wiring.define([postWith({ fields: { text: 1 }, filters: ['tags', 'room'] })])
     expect([await found(app, { room: 'x' }), await found(app, {}, 'jams')]).toEqual(['a', ''])
     app.wiring.define([postWith({ text: 1 })])
-    await expect(found(app, { room: 'x' })).rejects.toThrow('not a filter')
+    await expect(found(app, { room: 'x' })).rejects.toThrow('search: where')
   }))
 
 test.each([
   [() => JSON.parse('{'), SyntaxError],
-  [() => undefined, 'stem has returned undefined'],
-  [async () => 'jam', 'stem has returned a Promise'],
+  [() => undefined, 'stem is undefined'],
+  [async () => 'jam', '(a Promise)'],
 ])('a stem that fails for a word fails only the queries with that word: %#', (fail, error) => {
   const stem = (word: string) => (word === 'poison' ? fail() : english(word))
   return play([Post], async ({ apps: [app] }) => {

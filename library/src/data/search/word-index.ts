@@ -8,8 +8,7 @@
 
 import type { Ranked, Ranking, RankRequest } from '../snapshots/search.ts'
 import type { DeclaredSearch } from './model/definition.ts'
-import type { Conditions } from './model/filters.ts'
-import type { Content } from './model/texts.ts'
+import type { Conditions, Content } from './model/texts.ts'
 import { piecesOf, type Term, wordsOf } from './model/words.ts'
 
 export type Steps<Result> = Generator<void, Result, void>
@@ -28,14 +27,6 @@ const inexactWeight = 0.5
 /** Estimates of the memory that each takes, without its characters. */
 const overheadBytes = { bucket: 300, word: 70, document: 180 } as const
 
-/** The documents that pass `where`. */
-interface Passing {
-  /** Their entry in `#passed`, or 0 if all pass. */
-  readonly stamp: number
-  readonly size: number
-  readonly length: number
-}
-
 export class WordIndex {
   /** The postings are outside the heap, where the garbage collector does not visit them. Position 0 ends a list. */
   #blocks = new Uint32Array(8 * blockSize)
@@ -47,14 +38,11 @@ export class WordIndex {
   readonly #keys: string[] = []
   /** By document: its number of words plus one, or 0 once it is deleted. */
   readonly #lengths: number[] = []
-  /** By document. `rank` reuses these four, because large buffers for each search would cause full garbage collections. */
+  /** By document. Reused by `rank`, because large buffers for each search would cause full garbage collections. */
   #scores = new Float64Array(0)
   #frequencies = new Float64Array(0)
-  /** The stamps of the last condition and of the last term that a document has matched, together with all before it. */
-  #passed = new Float64Array(0)
-  #matched = new Float64Array(0)
-  /** No stamp is used twice, so a search for a rare word need not clear the entries of all documents. */
-  #stamp = 0
+  /** The number of conditions, and then of terms, that a document has matched without a miss. */
+  #matched = new Uint32Array(0)
   #liveLength = 0
   #deletedLength = 0
   #heapBytes = 0
@@ -120,33 +108,29 @@ export class WordIndex {
   *rank({ terms, conditions, limit }: Omit<RankRequest, 'scope'>): Steps<Omit<Ranking, 'unreadable'>> {
     const { k1, b } = bm25
     if (this.#scores.length < this.#keys.length) {
-      const buffer = (): Float64Array<ArrayBuffer> => new Float64Array(Math.ceil(1.25 * this.#keys.length))
-      ;[this.#scores, this.#frequencies, this.#passed, this.#matched] = [
-        buffer(),
-        buffer(),
-        buffer(),
-        buffer(),
-      ]
+      this.#scores = new Float64Array(Math.ceil(1.25 * this.#keys.length))
+      this.#frequencies = new Float64Array(this.#scores.length)
+      this.#matched = new Uint32Array(this.#scores.length)
     }
-    const [scores, frequencies, matched] = [this.#scores, this.#frequencies, this.#matched]
+    const [scores, frequencies, matched] = [this.#scores, this.#frequencies, this.#matched.fill(0)]
     const passing = yield* this.#filter(conditions)
     const meanLength = passing.length / passing.size
     const rarityOf = (count: number): number => Math.log((passing.size + 1) / (count + 0.5))
     let candidates: number[] = []
     let entries = 0
     for (const [at, term] of terms.entries()) {
-      const { documents, exactCount } = yield* this.#collect(term, passing)
+      const documents: number[] = []
+      const exactCount = yield* this.#collect(term, conditions.length, documents)
       const weight = rarityOf(documents.length) / rarityOf(0) / terms.length
-      const stamp = ++this.#stamp
       entries += documents.length
       candidates = documents.filter((document, position) => {
         const frequency = frequencies[document] as number
         frequencies[document] = 0
-        if (at > 0 && matched[document] !== stamp - 1) return false
+        if (matched[document] !== conditions.length + at) return false
         const damping = k1 * (1 - b + (b * (this.#lengths[document] as number)) / meanLength)
         const score = Number(position < exactCount) + (weight * frequency) / (frequency + damping)
         scores[document] = at === 0 ? score : (scores[document] as number) + score
-        matched[document] = stamp
+        matched[document] = conditions.length + at + 1
         return true
       })
       if (candidates.length === 0) break
@@ -155,46 +139,40 @@ export class WordIndex {
     return { best: yield* this.#best(candidates, scores, limit), total: candidates.length, entries }
   }
 
-  *#filter(conditions: Conditions): Steps<Passing> {
-    const [passed, lengths] = [this.#passed, this.#lengths]
-    let passing: Passing = { stamp: 0, size: this.size, length: this.#liveLength }
-    for (const words of conditions) {
-      const [previous, next] = [passing.stamp, { stamp: ++this.#stamp, size: 0, length: 0 }]
-      const add = (document: number): void => {
-        if (previous === 0 ? passed[document] === next.stamp : passed[document] !== previous) return
-        passed[document] = next.stamp
-        next.size += 1
-        next.length += lengths[document] as number
-      }
+  /** Returns the number and the total length of the documents that pass. */
+  *#filter(conditions: Conditions): Steps<{ size: number; length: number }> {
+    let passing = { size: this.size, length: this.#liveLength }
+    for (const [at, words] of conditions.entries()) {
+      passing = { size: 0, length: 0 }
       for (const word of words) {
-        this.#visit(this.#lastOf(word), add)
+        this.#visit(this.#lastOf(word), document => {
+          if (this.#matched[document] !== at) return
+          this.#matched[document] = at + 1
+          passing.size += 1
+          passing.length += this.#lengths[document] as number
+        })
         yield
       }
-      passing = next
     }
     return passing
   }
 
-  /** Lists the passing documents that match a term, first those with its exact word, and sets their `#frequencies`. */
-  *#collect(
-    { exact, others, prefix }: Term,
-    { stamp }: Passing,
-  ): Steps<{ documents: number[]; exactCount: number }> {
-    const [frequencies, passed] = [this.#frequencies, this.#passed]
-    const documents: number[] = []
+  /** Lists the passing documents of a term, and sets their frequencies. Those with the exact word are first; it returns their number. */
+  *#collect({ exact, others, prefix }: Term, conditionCount: number, documents: number[]): Steps<number> {
+    const [frequencies, matched] = [this.#frequencies, this.#matched]
     let work = 0
     const add = (last: number, share: number): void =>
       this.#visit(last, (document, frequency) => {
         work += 1
-        if (stamp !== 0 && passed[document] !== stamp) return
+        if ((matched[document] as number) < conditionCount) return
         if (frequencies[document] === 0) documents.push(document)
         frequencies[document] = (frequencies[document] as number) + share * frequency
       })
     add(this.#lastOf(exact), 1)
-    const result = { documents, exactCount: documents.length }
+    const exactCount = documents.length
     for (const word of others) add(this.#lastOf(word), inexactWeight)
-    if (prefix === undefined) return result
-    const first = bucketNumberOf(prefix)
+    if (prefix === undefined) return exactCount
+    const first = bucketOf(prefix)
     for (let at = first; at < first + (prefix.length > 1 ? 1 : bucketCounts.second); at++)
       for (const [word, last] of this.#buckets.get(at) ?? []) {
         if (word.startsWith(prefix) && word !== exact && !others.includes(word)) add(last, inexactWeight)
@@ -202,7 +180,7 @@ export class WordIndex {
         work = 0
         yield
       }
-    return result
+    return exactCount
   }
 
   *#best(candidates: readonly number[], scores: Float64Array, limit: number): Steps<Ranked[]> {
@@ -241,7 +219,7 @@ export class WordIndex {
   }
 
   #post(word: string, document: number, weight: number): void {
-    const bucket = this.#bucketOf(word) ?? this.#addBucket(word)
+    const bucket = this.#buckets.get(bucketOf(word)) ?? this.#addBucket(word)
     const last = bucket.get(word) ?? 0
     const latest = this.#blocks[last] as number
     if (last !== 0 && latest >>> frequencyBits === document) {
@@ -269,22 +247,18 @@ export class WordIndex {
   }
 
   #lastOf(word: string): number {
-    return this.#bucketOf(word)?.get(word) ?? 0
-  }
-
-  #bucketOf(word: string): Map<string, number> | undefined {
-    return this.#buckets.get(bucketNumberOf(word))
+    return this.#buckets.get(bucketOf(word))?.get(word) ?? 0
   }
 
   #addBucket(word: string): Map<string, number> {
     const bucket = new Map<string, number>()
-    this.#buckets.set(bucketNumberOf(word), bucket)
+    this.#buckets.set(bucketOf(word), bucket)
     this.#heapBytes += overheadBytes.bucket
     return bucket
   }
 }
 
-function bucketNumberOf(word: string): number {
+function bucketOf(word: string): number {
   const { first, second } = bucketCounts
   return (word.charCodeAt(0) % first) * second + (word.length > 1 ? word.charCodeAt(1) % second : 0)
 }

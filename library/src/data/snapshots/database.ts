@@ -23,7 +23,6 @@ import { addCounters, exists } from '../queries/read.ts'
 import { readRunStatus } from '../queries/run-status.ts'
 import { longestList } from '../queries/selection.ts'
 import type { ListPorts } from '../queries/sources.ts'
-import type { SearchOptions } from '../search/model/definition.ts'
 import { type Rank, rejectSearch, search, searchScope } from './search.ts'
 
 export interface Reader {
@@ -150,11 +149,7 @@ export function databaseOf(
   }
 
   async function searchIn(
-    given: Actor,
-    index: string,
-    prefix: string,
-    text: string,
-    options?: SearchOptions<unknown>,
+    ...[given, index, prefix, text, options]: [Actor, string, string, string, (object | undefined)?]
   ): Promise<unknown> {
     const scope = searchScope(registry.require(given), index, prefix)
     const ports = {

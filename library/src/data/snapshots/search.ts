@@ -22,8 +22,7 @@ import { listQuery } from '../queries/query.ts'
 import { readLeading } from '../queries/read.ts'
 import { unreadable } from '../queries/readable.ts'
 import type { SearchHit, SearchOptions } from '../search/model/definition.ts'
-import { type Conditions, conditionsOf } from '../search/model/filters.ts'
-import { searchIndexOf, textsIn } from '../search/model/texts.ts'
+import { type Conditions, conditionsOf, searchIndexOf, textsIn } from '../search/model/texts.ts'
 import { piecesOf, type Stem, type Term, termsOf, wordsOf } from '../search/model/words.ts'
 
 export interface SearchScope {
@@ -104,9 +103,7 @@ export async function search(
   checkOptions(options)
   const { limit = hitLimits.default, offset = 0, allowIncomplete } = options
   if (offset + limit > hitLimits.max)
-    throw rangeError(
-      `search: offset plus limit is ${offset + limit}: only the best ${hitLimits.max} hits can be read`,
-    )
+    throw rangeError(`search: offset plus limit is ${offset + limit}: use at most ${hitLimits.max}`)
   const { filters = [], stem } = searchIndexOf(scope.actor, scope.index)
   const conditions = 'where' in options ? conditionsOf(filters, options.where) : []
   checkValue('search: the text', text, is.text('a string'))
@@ -178,11 +175,10 @@ export async function containsAll(
     // Hashing all words costs more than looking for a few terms, but a pasted text has thousands.
     const distinct = missing.length > maxTermsToScan ? new Set(words) : undefined
     const has = (word: string): boolean => distinct?.has(word) ?? words.includes(word)
-    const hasStart = (prefix?: string): boolean =>
-      prefix !== undefined && words.some(word => word.startsWith(prefix))
-    missing = missing.filter(
-      ({ exact, others, prefix }) => !(has(exact) || others.some(has) || hasStart(prefix)),
-    )
+    missing = missing.filter(({ exact, others, prefix }) => {
+      if (has(exact) || others.some(has)) return false
+      return prefix === undefined || !words.some(word => word.startsWith(prefix))
+    })
     if (missing.length === 0) return true
     await pacing.pause()
   }

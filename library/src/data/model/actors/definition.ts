@@ -390,10 +390,7 @@ export function actor<
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
     readonly search?: Readonly<Record<Search, unknown>> & {
-      readonly [Name in keyof Filters]: {
-        readonly filters?: Filters[Name]
-        readonly [other: string]: unknown
-      }
+      readonly [Name in keyof Filters]: { readonly filters?: Filters[Name]; [other: string]: unknown }
     }
   } & { readonly [Name in Given]?: unknown },
 ): Actor<

@@ -35,16 +35,14 @@ type FilterFields<State> = {
 export interface SearchIndex<State> {
   /** The searched fields, with their weights. */
   readonly fields: SearchFields<State>
-  /** Up to 16 top-level fields for `where`. Each holds a string, number, boolean, bigint, date or null, or an array of them. */
+  /** The top-level fields for `where`. Each holds a string, number, boolean, bigint, date or null, or an array of them. */
   readonly filters?: readonly FilterFields<State>[]
   /** Returns the stem of a word, which is in lower case and has its accents. It must depend only on the word. */
   readonly stem?: (word: string) => string
 }
 
 /** The option `where` of an index: by filter, a value or an array of alternatives. */
-export type SearchWhere<Type extends Actor, Index extends SearchOf<Type>> = [FilterOf<Type, Index>] extends [
-  never,
-]
+export type SearchWhere<Type extends Actor, Index> = [FilterOf<Type, Index>] extends [never]
   ? Readonly<Record<string, never>>
   : { readonly [Name in FilterOf<Type, Index>]?: OneOrMany<ElementOf<StateOf<Type>[Name]>> }
 type OneOrMany<Value> = Value | readonly Value[]
@@ -96,23 +94,9 @@ export interface Searchable {
 
 const maxFields = 16
 const maxWeight = 100
-const indexRules = {
-  fields: true,
-  filters: is.rule(
-    `up to ${maxFields} top-level fields, like ['room']`,
-    names =>
-      Array.isArray(names) &&
-      names.length <= maxFields &&
-      names.every(name => typeof name === 'string' && /^[^.]+$/.test(name)),
-  ),
-  stem: is.callback,
-} as const
+const filters = is.arrayOf(is.text('a top-level field', /^[^.]+$/), "an array of fields, like ['room']")
 
-export interface DeclaredSearch {
-  readonly fields: Readonly<Record<string, number>>
-  readonly filters?: readonly string[]
-  readonly stem?: (word: string) => string
-}
+export type DeclaredSearch = SearchIndex<Record<string, string>>
 
 /** A searched field may be named `fields`, but its weight is no object. */
 export function declaredSearch(index: unknown): DeclaredSearch {
@@ -125,16 +109,14 @@ export function validateSearch(type: string, search: unknown = {}): void {
   if (!is.isObject(search)) throw usageError(`actor type ${type}: search must be an object, ${example}`)
   for (const [name, index] of Object.entries(search)) {
     const subject = `actor type ${type}: the search index ${name}`
-    checkDefinition(subject, declaredSearch(index), indexRules)
-    const { fields } = declaredSearch(index)
-    const weights = is.isObject(fields) ? Object.entries(fields) : []
+    const declared = declaredSearch(index)
+    checkDefinition(subject, declared, { fields: true, filters, stem: is.callback })
+    const weights = is.isObject(declared.fields) ? Object.entries(declared.fields) : []
     if (weights.length === 0 || weights.length > maxFields)
       throw usageError(`${subject} needs 1 to ${maxFields} fields with their weights, ${example}`)
     for (const [field, weight] of weights) {
       if (field.split('.').includes(''))
         throw usageError(`${subject} needs fields like 'subject' or 'address.city', not '${field}'`)
-      if (typeof weight !== 'number' && (field === 'filters' || field === 'stem'))
-        throw usageError(`${subject} has the option ${field}, so its weights belong in fields: { … }`)
       if (typeof weight !== 'number' || !Number.isInteger(weight) || weight < 1 || weight > maxWeight)
         throw usageError(`${subject} needs an integer from 1 to ${maxWeight} as the weight of ${field}`)
     }

@@ -1,18 +1,24 @@
-/** Reads the searched fields and the filters of actors. */
+/** Reads the searched fields and the filters of actors, and the option `where`. */
 
-import { isDeepStrictEqual } from 'node:util'
+import { isDeepStrictEqual, types } from 'node:util'
 import { suggestion } from '@synod/cluster/config/suggestions.ts'
-import { usageError } from '@synod/runtime/protocol'
+import { invalidOption, requireKnownOptions } from '@synod/cluster/config/unknown-options.ts'
+import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../../model/actors/definition.ts'
 import { type Change, holdsActor, isFields, type Row, stateOf } from '../../model/actors/row.ts'
-import { type DeclaredSearch, declaredSearch } from './definition.ts'
-import { elementsOf, filterWordsOf } from './filters.ts'
+import { encodeElements } from '../../model/indexes/encoding.ts'
+import { type DeclaredSearch, declaredSearch, type FilterValue } from './definition.ts'
 
 export interface Content {
   /** One for each field of the index. */
   readonly texts: readonly string[]
   readonly filterWords: readonly string[]
 }
+
+/** An actor passes if it has a filter word of each list. */
+export type Conditions = readonly (readonly string[])[]
+
+const maxValues = 1_000
 
 /** Undefined if the actor is not stored, and null if it is unreadable. */
 export type Texts = Content | undefined | null
@@ -36,6 +42,39 @@ export function textsIn(actor: Actor, index: string, state: object): Content {
       .join(' '),
   )
   return { texts, filterWords: filters.flatMap((field, at) => filterWordsOf(at, valueAt(state, field))) }
+}
+
+/** Applications control access with `where`, so anything that is no condition is rejected. Ignoring it would widen the result. */
+export function conditionsOf(filters: readonly string[], where: unknown): Conditions {
+  // A promise or a map has no fields, and would let every actor pass. A test runner may have its own `Object`.
+  if (!isFields(where) || Object.getPrototypeOf(Object.getPrototypeOf(where) ?? where) !== null)
+    throw invalidOption('search: where', where, 'use a plain object, or {} for all actors')
+  if (filters.length === 0 && Object.keys(where).length > 0)
+    throw invalidOption('search: where', where, 'add its fields to the filters of the index')
+  requireKnownOptions('search: where', where, filters)
+  if (Object.values(where).reduce<number>((sum, one) => sum + elementsOf(one).length, 0) > maxValues)
+    throw rangeError(`search: where has more than ${maxValues} values: use fewer`)
+  return Object.entries(where).map(([name, wanted]) => {
+    if (elementsOf(wanted).every(isFilterValue)) return filterWordsOf(filters.indexOf(name), wanted)
+    const expected = 'use a string, number, boolean, bigint, date or null, or an array of them'
+    throw invalidOption(`search: where.${name}`, wanted, expected)
+  })
+}
+
+/** No word of a text starts with `=`. A missing field has no filter word, and so passes no condition. */
+function filterWordsOf(filter: number, field: unknown): string[] {
+  return elementsOf(field).flatMap(value =>
+    isFilterValue(value) ? `=${filter}${encodeElements(value)}` : [],
+  )
+}
+
+function isFilterValue(value: unknown): value is FilterValue {
+  if (typeof value === 'number' || types.isDate(value)) return Number.isFinite(Number(value))
+  return value === null || ['string', 'boolean', 'bigint'].includes(typeof value)
+}
+
+function elementsOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [value]
 }
 
 function valueAt(state: object, field: string): unknown {

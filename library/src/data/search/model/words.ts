@@ -4,8 +4,7 @@
  * query is split by a dictionary, because a dictionary splits the same word differently in different sentences.
  */
 
-import { describeValue } from '@synod/cluster/config/unknown-options.ts'
-import { usageError } from '@synod/runtime/protocol'
+import { invalidOption } from '@synod/cluster/config/unknown-options.ts'
 
 export type Stem = (word: string) => string
 
@@ -16,9 +15,6 @@ export interface Term {
   /** The start of a word. */
   readonly prefix?: string
 }
-
-/** The first characters of stems and filter values. No word of a text starts with them. */
-export const reserved = { stem: '~', filter: '=' } as const
 
 const scripts = String.raw`[\p{scx=Hani}\p{scx=Hira}\p{scx=Kana}\p{scx=Hang}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}]`
 const unspaced = String.raw`[${scripts}&&[\p{L}\p{N}]]`
@@ -45,23 +41,12 @@ const ignored = new RegExp(String.raw`[[\p{Default_Ignorable_Code_Point}\u0640]-
 /** Also the optional marks of Hebrew and Arabic. */
 const accent = /[\u0300-\u036f]|(?=\p{Mn})[\u0591-\u06ff]/gu
 /** Unicode does not decompose these letters. */
-const plainLetters: Readonly<Record<string, string>> = {
-  æ: 'ae',
-  đ: 'd',
-  ħ: 'h',
-  ł: 'l',
-  ø: 'o',
-  œ: 'oe',
-  ς: 'σ',
-}
+const plainLetters: Readonly<Record<string, string>> = { æ: 'ae', đ: 'd', ħ: 'h', ł: 'l', ø: 'o', œ: 'oe' }
 const specialLetter = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'g')
 
 const pieceLength = 2_000
-const pieceToWordEnd = new RegExp(
-  String.raw`.{1,${pieceLength}}[\p{L}\p{N}\p{M}\p{Cf}\p{RI}${joiners}’+#]{0,1000}`,
-  'gsv',
-)
-
+const wordEnd = String.raw`[\p{L}\p{N}\p{M}\p{Cf}\p{RI}${joiners}’+#]{0,1000}`
+const pieceToWordEnd = new RegExp(`.{1,${pieceLength}}${wordEnd}`, 'gsv')
 let segmenter: Intl.Segmenter | undefined
 
 /** Callers pause between the pieces. They also bound normalization, whose time is quadratic in a run of marks. */
@@ -82,10 +67,10 @@ export function wordsOf(text: string, stem?: Stem): string[] {
   for (const whole of normalize(text).match(token) ?? []) {
     if (!nonAlphanumeric.test(whole)) add(whole, whole)
     else if (startsUnspaced.test(whole))
-      for (const [at, one] of charactersOf(whole).entries())
+      for (const [at, one] of (whole.match(character) ?? []).entries())
         words.push(...(at === 0 ? [] : [`${words.at(-1)}${one}`]), one)
     else
-      for (const word of new Set([joined(whole), ...whole.split(joiner)])) {
+      for (const word of new Set([whole.replace(droppedJoiner, ''), ...whole.split(joiner)])) {
         add(word, fold(word))
         if (sign.test(word)) words.push(fold(word.replace(sign, '')))
       }
@@ -109,8 +94,8 @@ export function termsOf(text: string, stem?: Stem): readonly Term[] {
 
 /** One term for each part, so that `ac/dc` finds `ACDC` and, with a lower rank, `DC and AC`. */
 function spacedTerms(whole: string, stem: Stem | undefined): Required<Term>[] {
-  const exact = fold(joined(whole))
-  const stems = stemsOf(joined(whole), stem)
+  const joined = whole.replace(droppedJoiner, '')
+  const [exact, stems] = [fold(joined), stemsOf(joined, stem)]
   return whole.split(joiner).map(one => ({
     exact,
     others: one === whole ? stems : [...new Set([fold(one), ...stems, ...stemsOf(one, stem)])],
@@ -123,7 +108,7 @@ function unspacedTerms(run: string): Required<Term>[] {
   segmenter ??= new Intl.Segmenter('en', { granularity: 'word' })
   const starts = new Set(Array.from(segmenter.segment(run), ({ index }) => index)).add(run.length)
   let end = 0
-  return charactersOf(run).flatMap((one, at, all) => {
+  return (run.match(character) ?? []).flatMap((one, at, all) => {
     const [exact, isStart] = [(all[at - 1] ?? '') + one, starts.has(end)]
     end += one.length
     if (at === 0 && !starts.has(end)) return []
@@ -131,22 +116,11 @@ function unspacedTerms(run: string): Required<Term>[] {
   })
 }
 
-/** A stemmer needs the accents, so they are removed afterwards. An empty stem would match unrelated words. */
+/** No word of a text starts with `~`. A stemmer needs the accents. An empty stem would match unrelated words. */
 function stemsOf(word: string, stem: Stem | undefined): string[] {
   const result: unknown = stem === undefined ? '' : stem(word)
-  if (typeof result !== 'string')
-    throw usageError(
-      `search: stem has returned ${describeValue(result, true)}: return a string for every word`,
-    )
-  return result === '' ? [] : [reserved.stem + fold(result)]
-}
-
-function charactersOf(run: string): string[] {
-  return run.match(character) ?? []
-}
-
-function joined(whole: string): string {
-  return whole.replace(droppedJoiner, '')
+  if (typeof result !== 'string') throw invalidOption('search: the result of stem', result, 'return a string')
+  return result === '' ? [] : [`~${fold(result)}`]
 }
 
 function normalize(text: string): string {
@@ -170,5 +144,5 @@ function fold(word: string): string {
   if (!nonAscii.test(word)) return word
   // Only upper case unites ß with ss, and ı with i.
   const plain = word.normalize('NFD').replace(accent, '').toUpperCase().toLowerCase().normalize('NFC')
-  return plain.replace(specialLetter, special => plainLetters[special] as string)
+  return plain.replaceAll('ς', 'σ').replace(specialLetter, special => plainLetters[special] as string)
 }
