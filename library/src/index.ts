@@ -104,8 +104,10 @@ export type {
   Searchable,
   SearchFields,
   SearchHit,
+  SearchIndex,
   SearchOptions,
   SearchResult,
+  SearchWhere,
 } from './data/search/model/definition.ts'
 export type { TimerDue } from './data/timers/model/agenda.ts'
 export type { CronSchedule } from './data/timers/model/cron.ts'

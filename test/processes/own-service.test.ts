@@ -79,6 +79,8 @@ afterAll(async () => {
 function install(): void {
   linkLibrary(folder)
   symlinkSync(join(root, 'cluster', 'node_modules', 'zod'), join(folder, 'node_modules', 'zod'))
+  const stemmer = join('node_modules', 'multilingual-stemmer')
+  symlinkSync(join(root, 'library', stemmer), join(folder, stemmer))
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   const compilerOptions = {
     paths: Object.fromEntries(Object.entries(libraryPaths).map(([name, file]) => [name, [file]])),

@@ -56,7 +56,7 @@ import { filteredOptions, find, list, resultOf } from '../data/queries/list.ts'
 import { countQuery, findQuery } from '../data/queries/query.ts'
 import { exists, readState } from '../data/queries/read.ts'
 import { readSnapshot } from '../data/queries/single-reads.ts'
-import type { Searchable, SearchOptions, SearchResult } from '../data/search/model/definition.ts'
+import type { Searchable, SearchOptions, SearchResult, SearchWhere } from '../data/search/model/definition.ts'
 import { type SearchScope, searchScope } from '../data/snapshots/search.ts'
 import { type ConstraintControl, constraintControl } from '../data/transactions/constraint-control.ts'
 import type { Update, WatchOptionsWith } from '../data/watch/update.ts'
@@ -453,17 +453,17 @@ export class Application {
   /**
    * Finds the actors of a prefix that contain every word of `text`, the last as the start of a word, with the best first. The
    * prefix ends with a slash (`acme/`), or is `''` for the whole type. `text` has no syntax, so it can come from a user. The
-   * result includes every change that was acknowledged before the call.
+   * result includes every change that was acknowledged before the call. `where` restricts it by the filters of the index.
    *
    * The first search of a prefix in a process builds its index, and throws `Unavailable` if that lasts until its deadline.
    * Throws a `RangeError` if the prefix has more than 200,000 actors, or if its index does not fit into memory.
    */
-  search<Type extends Actor>(
+  search<Type extends Actor, Index extends SearchOf<Type> = SearchOf<Type>>(
     actor: Type,
-    index: SearchOf<Type>,
+    index: Index,
     prefix: string,
     text: string,
-    options?: SearchOptions,
+    options?: SearchOptions<SearchWhere<Type, Index>>,
   ): Promise<SearchResult<StateOf<Type>>> {
     const { queries } = this.#wiring
     const read = (caller: Caller) => queries.run(db => db.search(actor, index, prefix, text, options), caller)

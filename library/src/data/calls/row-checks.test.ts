@@ -329,6 +329,10 @@ describe('[SC16] a new definition', () => {
       'the index text names box.sise, which neither',
       release(fields, { search: { text: { 'box.sise': 1 } } }),
     ],
+    [
+      'the index text names rom, which neither',
+      release(fields, { search: { text: { fields: { name: 1 }, filters: ['rom'] } } }),
+    ],
     ['the unique index by names emial', release(fields, { index: { by: unique('emial') } })],
   ])('[SC10, SC12, MG15] is refused: %s', async (refusal, next) => {
     expect(await outcomeOf({}, release(fields), next)).toContain(refusal)
