@@ -4,7 +4,7 @@ import type { ReadOptions } from '@synod/cluster/client/read-options.ts'
 import type { RunResult } from '../../runs/jobs/model/definition.ts'
 import type { Saga, Steps } from '../../runs/journal/definition.ts'
 import type { RunSnapshot } from '../../runs/journal/run-outcome.ts'
-import type { Emitting } from '../../runs/workflows/model/definition.ts'
+import type { Emitting, ProgressOf } from '../../runs/workflows/model/definition.ts'
 import type { Collection } from '../collections/model/collection.ts'
 import type { Searchable } from '../search/model/definition.ts'
 import type { Counter } from './actors/counter.ts'
@@ -182,7 +182,10 @@ export interface QueryDatabase extends Searchable {
   /** Whether the actor is stored. */
   exists(actor: Actor, key: string): Promise<boolean>
   /** Reads the phase, the progress and the outcome of a run. Resolves to undefined if the key is unknown or has expired. */
-  runStatus<Of extends Steps>(type: Saga<Of>, key: string): Promise<RunSnapshot<RunResult<Of>> | undefined>
+  runStatus<Of extends Steps>(
+    type: Saga<Of>,
+    key: string,
+  ): Promise<RunSnapshot<RunResult<Of>, ProgressOf<Of>> | undefined>
   /**
    * Reads the values that a workflow has emitted since its start or its latest `continueAs`, by step. Each step has only the
    * values of its latest attempt. The result is empty if the key is unknown or has expired. Throws a `RangeError` above 1 MiB.

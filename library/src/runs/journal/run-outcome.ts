@@ -6,11 +6,11 @@ import { type RunPhase, runPhase } from './phase.ts'
 import { resultsOf } from './results.ts'
 
 /** The result of `db.runStatus`. */
-export interface RunSnapshot<Result = unknown> {
+export interface RunSnapshot<Result = unknown, Progress = unknown> {
   /** `completed`, `failed` and `cancelled` are final. */
   readonly phase: RunPhase
-  /** What the running attempt of a job last passed to `progress`. */
-  readonly progress?: unknown
+  /** What the running attempt of a job last passed to `progress`, or `{ done, total }` once a workflow has used `ctx.forEach`. */
+  readonly progress?: Progress
   /** The result of a completed run. */
   readonly result?: Result
   /** True if a completed run has no `result`, because it has expired or could not be stored. */
@@ -28,15 +28,16 @@ export function resultOfRun(journal: StoredJournal): unknown {
 
 export function snapshotOf(journal: StoredJournal): RunSnapshot {
   const { failure, lease, argsDigest, steps } = journal
-  const phase = runPhase(journal)
+  const progress = (failure ? undefined : lease?.progress) ?? journal.workflow?.progress
+  const current = copyValue({ phase: runPhase(journal), progress }) as RunSnapshot
   if (failure)
     return {
-      phase,
+      ...current,
       failure: Object.defineProperty({ step: failure.step, cause: failure.cause }, 'message', {
         value: failure.message,
       }),
     }
-  if (phase !== 'completed') return copyValue({ phase, progress: lease?.progress }) as RunSnapshot
+  if (current.phase !== 'completed') return current
   const isMissing = argsDigest !== undefined || steps.some(({ resultError }) => resultError !== undefined)
-  return isMissing ? { phase, isResultMissing: true } : { phase, result: resultOfRun(journal) }
+  return isMissing ? { ...current, isResultMissing: true } : { ...current, result: resultOfRun(journal) }
 }

@@ -57,7 +57,7 @@ export interface SagaStatus {
   readonly startedAt?: number
   /** When it reached its final state. */
   readonly endedAt?: number
-  /** What the running attempt of a job last passed to `progress`. */
+  /** What the running attempt of a job last passed to `progress`, or `{ done, total }` of a workflow's `ctx.forEach`. */
   readonly progress?: Json
   /** How often it was restarted. */
   readonly restarts?: number
@@ -119,7 +119,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     stack: journal.stack,
     startedAt: journal.startedAtMs,
     endedAt: journal.endedAtMs,
-    progress: journal.lease?.progress,
+    progress: journal.lease?.progress ?? workflow?.progress,
     restarts: journal.restarts,
     parent: parent && { type: parent.type, key: parent.key },
     workflow: workflow && {

@@ -12,6 +12,7 @@ import {
 } from '@synod/cluster/config/unknown-options.ts'
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { jsonBytes } from '../../data/collections/model/format.ts'
+import type { Actor } from '../../data/model/actors/definition.ts'
 import type { Transaction } from '../../data/model/transaction.ts'
 import { storedSizeOf } from '../../data/model/values/tags.ts'
 import { copyValue } from '../../data/model/values/value.ts'
@@ -24,6 +25,7 @@ import { idRule, retryRules, retrySynonyms, runRules, runSynonyms } from '../jou
 import { requireStorable } from '../journal/results.ts'
 import { uniqueKeyOf } from '../journal/step-transactions.ts'
 import { priorityRule, queueRule, ticketFor } from '../queues/model/definition.ts'
+import { forEach, type Loop, type Page } from './for-each.ts'
 import type {
   EffectOptions,
   OperationOptions,
@@ -47,7 +49,9 @@ export type Request = Pick<HistoryEntry, 'id' | 'undoes'> &
       }
     | {
         readonly kind: 'change'
-        readonly body: (tx: Transaction) => unknown
+        /** `items`: the size of `page`. */
+        readonly body: (tx: Transaction, items: number) => unknown
+        readonly page?: Page
         readonly undo: ((tx: Transaction, result: unknown) => unknown) | undefined
       }
     /** `isNamed`: the result includes the name of the signal. */
@@ -114,6 +118,7 @@ export function contextFor(ports: ContextPorts): Context {
   const undoables = new WeakMap<Promise<unknown>, () => Promise<void>>()
   const children = new WeakMap<Promise<unknown>, { readonly name: string; readonly runType: Saga }>()
   const undoing = new Set<string>()
+  const progress = { done: 0, total: 0 }
   const undoable = (given: string, operation: Undoable): Promise<never> => {
     const { name, promise } = request(given, operation)
     let undone: Promise<void> | undefined
@@ -168,9 +173,22 @@ export function contextFor(ports: ContextPorts): Context {
         kind: 'change',
         id: shortId(options.id),
         cancellable: options.cancellable ?? true,
-        body,
+        body: tx => body(tx),
         undo: options.undo as never,
       })
+    },
+    forEach(name, actor, index, match, body, surplus?: unknown) {
+      const where = named('forEach', name)
+      if (actor?.definition === undefined)
+        throw usageError(`${where}: the second argument must be an actor type`)
+      checkValue(`${where}: the fifth argument`, body, is.callback)
+      rejectOptions(where, surplus)
+      const transact = (label: string, page: Page): Promise<never> =>
+        request(label, { kind: 'change', body: page.body as never, undo: undefined, page }).promise
+      return forEach(
+        { progress, transact },
+        { name, actor: actor as Actor, index, match, body: body as Loop['body'] },
+      )
     },
     undo(operation) {
       enter('undo')

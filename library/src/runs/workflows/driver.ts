@@ -15,9 +15,18 @@ import { restartChild } from '../worker/children.ts'
 import type { JournalStore, RunName } from '../worker/journal-store.ts'
 import type { LeaseScope } from '../worker/planner.ts'
 import type { RunRequests } from '../worker/requests.ts'
-import { Batch, type BatchTime } from './batch.ts'
+import { Batch, type BatchTime, type Result } from './batch.ts'
 import { requirePayload } from './context.ts'
-import { isCompleted, jumpsFor, nextDateMs, type Operation, workflowLimits } from './model/state.ts'
+import { PageSizes } from './for-each.ts'
+import { labelOf } from './model/operation-ids.ts'
+import {
+  type HistoryEntry,
+  isCompleted,
+  jumpsFor,
+  nextDateMs,
+  type Operation,
+  workflowLimits,
+} from './model/state.ts'
 import { bodyOf, isCancelling, isStopping } from './model/transitions.ts'
 import type { WorkflowPlanner } from './planner.ts'
 import type { Pending, Replay, Run } from './replay.ts'
@@ -50,6 +59,9 @@ export class Driver {
   readonly #calls: RunningCalls
   /** Why a commit of this run can never succeed. */
   #problem: string | undefined
+  /** [WF32] The operation whose failure is that problem, if `skip` can accept it. */
+  #skippable: string | undefined
+  readonly #pageSizes = new PageSizes()
   #interruptions = 0
   #prefersSignals = false
   /** Logged when the lease has ended, if its last batch is stored. */
@@ -115,7 +127,7 @@ export class Driver {
   async #turn(before: Loaded): Promise<void> {
     const { client, attempts } = this.#scope
     const { replay } = before
-    if (this.#problem !== undefined) replay.park(this.#problem)
+    if (this.#problem !== undefined) replay.park(this.#problem, this.#skippable)
     this.#calls.update(replay)
     const run = this.#run
     const pace = new Pace(this.#ports.pacer.functions)
@@ -271,6 +283,17 @@ export class Driver {
       times: [this.#ports.wallMs(this.#name)],
     }
     let { replay } = before
+    const { page } = replay.changes.get(name) as Pending<'change'>
+    const items = page === undefined ? 1 : this.#pageSizes.next(labelOf(name), page)
+    const followsDeferredWrite = client.hasDeferredWrite
+    const batchWith = (result: Result, undo?: 'change'): Batch => {
+      const batch = new Batch(run, replay, this.#time)
+      batch.record({ ...operation, undo }, result)
+      // After a rewind, `page` belongs to a replay that has moved on.
+      const progress = replay.changes.get(name)?.page?.progressAfter(result.result)
+      if (progress !== undefined) batch.add({ type: 'progress', progress })
+      return batch
+    }
     let last: { readonly batch: Batch; readonly after: Loaded | undefined } | undefined
     let hasMovedOn = false
     const rewind = async (): Promise<void> => {
@@ -289,7 +312,7 @@ export class Driver {
       let value: unknown
       unfinished = { pace, sinceMs: this.#ports.environment.nowMs() }
       try {
-        value = await request.body(tx)
+        value = await request.body(tx, items)
       } finally {
         if (!pace.isClosed) unfinished = undefined
       }
@@ -300,12 +323,11 @@ export class Driver {
       )
       // A body that has timed out may still return.
       if (own !== attemptCount) throw new Fenced('the attempt is over')
-      const batch = new Batch(run, replay, this.#time)
-      const entry = batch.record({ ...operation, undo: request.undo && 'change' }, { state: 'done', result })
+      const batch = batchWith({ state: 'done', result }, request.undo && 'change')
       last = { batch, after: undefined }
       if (before.entries !== undefined) {
         hasMovedOn = true
-        await replay.deliver(entry)
+        await replay.deliver(batch.entries[0] as HistoryEntry)
         last = { batch, after: await this.#complete(batch, run, { replay, entries: before.entries }, false) }
       }
       return this.#eventsOf(batch)
@@ -313,10 +335,13 @@ export class Driver {
     const span = attempts.ports.startSpan(task)
     try {
       await inSpanUntilEnd(span, client.commitWith(attempts.label(task), span, attempt))
+      if (page !== undefined) this.#pageSizes.record(labelOf(name), items, true)
     } catch (error) {
       attemptCount += 1
+      if (page !== undefined) this.#pageSizes.record(labelOf(name), items, false)
       // [WF24] Immediate retries would occupy a core.
       if (
+        items === 1 &&
         unfinished &&
         unfinished.pace.busyMs > busyShare * (this.#ports.environment.nowMs() - unfinished.sinceMs)
       )
@@ -329,8 +354,14 @@ export class Driver {
         return
       }
       await rewind()
-      const batch = new Batch(run, replay, this.#time)
-      batch.record(operation, { state: 'rejected', thrown: storedError(error) })
+      // [WF31] The next turn tries half of the page. The journal may have rejected a deferred write that the replay has seen.
+      if (items > 1) return planner.retain(followsDeferredWrite ? undefined : { ...before, replay })
+      if (page?.parksWith !== undefined && !run.workflow.confirmed?.includes(name)) {
+        this.#problem = `${name}: ${page.parksWith}. Cause: ${messageOf(error)}`
+        this.#skippable = name
+        return
+      }
+      const batch = batchWith({ state: 'rejected', thrown: storedError(error) })
       last = { batch, after: undefined }
       await client.commit(this.#eventsOf(batch))
     }

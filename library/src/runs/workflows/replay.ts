@@ -550,7 +550,7 @@ export class Replay {
   #parksOnUnawaitedWork(): boolean {
     const errors = this.#unhandledErrors
     const step = this.#latestRequests.find(
-      ({ kind, settle }) => kind === 'call' && !this.promises.isGivenUp(settle.promise),
+      one => (one.kind === 'call' || 'page' in one) && !this.promises.isGivenUp(one.settle.promise),
     )
     const code = 'unawaited work'
     if ((step === undefined && errors.length === 0) || this.#confirmed?.includes(code)) return false
@@ -627,8 +627,13 @@ export class Replay {
     if (this.problem?.name === confirmableError) this.problem = undefined
   }
 
-  park(message: string): void {
-    this.problem ??= { name: 'Error', message: messageOf(message) }
+  /** With `code`, `skip` can confirm it. */
+  park(message: string, code?: string): void {
+    this.problem ??= {
+      name: code === undefined ? 'Error' : confirmableError,
+      code,
+      message: messageOf(message),
+    }
   }
 
   async #activate(resume: () => void): Promise<void> {

@@ -2,8 +2,15 @@
 
 import * as is from '@synod/cluster/config/option-rules.ts'
 import { checkDefinition, checkValue, type OptionRules } from '@synod/cluster/config/unknown-options.ts'
-import { checkType } from '../../../data/model/actors/definition.ts'
+import {
+  type Actor,
+  checkType,
+  type IndexOf,
+  type Taken,
+  type ValueOf,
+} from '../../../data/model/actors/definition.ts'
 import type { Schema, SchemaType } from '../../../data/model/actors/schema.ts'
+import type { IndexRange } from '../../../data/model/indexes/range.ts'
 import type { Transaction } from '../../../data/model/transaction.ts'
 import type { MustReturnStorableData, StorableRun } from '../../../data/model/values/storable.ts'
 import { type ArgsSchema, parseArgs, type StartArgs } from '../../jobs/model/arguments.ts'
@@ -21,7 +28,7 @@ import type {
 import { retentionOf } from '../../journal/definition.ts'
 import { runTypeRules, runTypeSynonyms } from '../../journal/option-rules.ts'
 import { type Queue, queueRule } from '../../queues/model/definition.ts'
-import { bodyName } from './state.ts'
+import { bodyName, type ForEachProgress } from './state.ts'
 
 /** The parameter of a compensating call. */
 export interface UndoContext extends StepContext {
@@ -77,6 +84,23 @@ type Named<Signals, Name> = Name extends keyof Signals
   ? { readonly name: Name; readonly value: Signals[Name] }
   : never
 
+/** The result of `ctx.forEach`. */
+export interface ForEachResult {
+  /** The number of actors for which the body has committed. */
+  readonly done: number
+  /** The number of listed actors that no longer matched at their turn. */
+  readonly skipped: number
+  /** The actors for which the body has thrown, and so had no effect, each with the first 200 characters of the error's message. */
+  readonly failed: readonly { readonly key: string; readonly message: string }[]
+}
+
+/** The progress of a job is what it passes to `progress`. Its type differs from that of a workflow only by having no signals. */
+export type ProgressOf<Of> = Of extends { readonly $workflow: { readonly signals: infer Signals } }
+  ? [keyof Signals] extends [never]
+    ? unknown
+    : ForEachProgress
+  : unknown
+
 /** The first parameter of a workflow. The function may await only these operations. Their results consist of JSON, dates and bigints. */
 export interface WorkflowContext<Signals = Record<string, unknown>, Value = unknown> {
   /** The key that was passed to `run`. */
@@ -100,6 +124,20 @@ export interface WorkflowContext<Signals = Record<string, unknown>, Value = unkn
       readonly undo?: ((tx: Transaction, result: Awaited<Result>) => unknown) | undefined
     },
   ): Promise<Awaited<Result>>
+  /**
+   * Calls `body` in a transaction for each actor that matches a value or a range of an index. It commits exactly once for each. The
+   * whole is not atomic, and a cancellation undoes nothing. Throws `Impossible`, before any change, above 250,000 actors.
+   *
+   * @example
+   * const { done, failed } = await ctx.forEach('purge', Post, 'author', author, post => post.delete())
+   */
+  forEach<Type extends Actor, Name extends IndexOf<Type>>(
+    name: string,
+    actor: Type,
+    index: Name,
+    value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
+    body: (actor: Taken<Type>, tx: Transaction) => unknown,
+  ): Promise<ForEachResult>
   /** Waits for a step or transaction, such as the loser of a race, and runs its `undo` if it took effect. The run continues. */
   undo(operation: Promise<unknown>): Promise<void>
   /**

@@ -117,6 +117,14 @@ export interface StreamEntry {
   readonly value: Json
 }
 
+/** The progress of all calls of `ctx.forEach` in a run. */
+export interface ForEachProgress {
+  /** The number of actors that have had their turn, including those that were skipped or have failed. */
+  readonly done: number
+  /** The number of actors that have been listed so far. */
+  readonly total: number
+}
+
 export interface WorkflowState {
   /** Completed operations are in order of completion. */
   open: Operation[]
@@ -168,6 +176,8 @@ export interface WorkflowState {
   /** [SG7] By ID: the attempts that are still outstanding. It overrides the history entry, which cannot change. */
   abandoned?: Readonly<Record<string, readonly number[]>> | undefined
   hasCancelledChildren?: true | undefined
+  /** [WF33] Release 0.8.0 preserves it, and does not show it. */
+  progress?: ForEachProgress | undefined
   /** [WF3] Consecutive replays that parked the run. */
   parks?: number | undefined
   /** [LQ60] The length of the stream at the latest `continueAs`. Step IDs start again there. Releases before 0.8.0 did not update it. */
@@ -189,6 +199,7 @@ export type Action =
   /** [WF26] Sets `lostSignals`, and puts the signals of `returned` back into the inbox. */
   | { readonly type: 'keepSignals'; readonly ids: readonly string[]; readonly returned?: readonly Received[] }
   | { readonly type: 'stopOrdering' }
+  | { readonly type: 'progress'; readonly progress: ForEachProgress }
   | { readonly type: 'returned' }
   /** The function has thrown, and its other branches clean up before the run fails. */
   | { readonly type: 'cancel'; readonly step: string; readonly message: string }

@@ -155,6 +155,9 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
     case 'stopOrdering':
       workflow.restart &&= { ...workflow.restart, unorderedFrom: workflow.length }
       break
+    case 'progress':
+      workflow.progress = action.progress
+      break
     case 'returned':
       workflow.hasReturned = true
       break
@@ -250,6 +253,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: RunEffects): 
       argsChangedAt: undefined,
       hasReturned: undefined,
       lostSignals: undefined,
+      progress: undefined,
     })
     out.history?.clear()
     if (workflow.stream !== undefined && workflow.stream.bytes > workflowLimits.streamBytes / 2) {
