@@ -3,21 +3,37 @@ import type { Actor, IndexOf, StateOf, ValueOf } from './actors/definition.ts'
 import type { FieldsOf, StoredValue } from './indexes/field-types.ts'
 import type { IndexRange } from './indexes/range.ts'
 
-/** Groups a field of dates, or of Unix milliseconds, by calendar day (`'2027-03-28'`) or month (`'2027-03'`). */
+/**
+ * Groups a field of dates, or of Unix milliseconds, by local hour (`'2027-03-28T14:00+02:00'`), day (`'2027-03-28'`), ISO week
+ * (`'2027-W12'`) or month (`'2027-03'`).
+ */
 export interface Period<Field extends string = string> {
   /** A field of the index. */
   readonly field: Field
   /** The length of each group. */
-  readonly unit: 'day' | 'month'
+  readonly unit: 'hour' | 'day' | 'week' | 'month'
   /** An IANA name such as `'Europe/Berlin'`, or `'UTC'`. */
   readonly timeZone: string
 }
 
+/** A function and the field of the index to which it applies. It omits null, so `count` is the number of other values. */
+export type Total<Field extends string = string, Numeric extends string = Field> =
+  | { readonly sum: Numeric }
+  | { readonly min: Field }
+  | { readonly max: Field }
+  | { readonly count: Field }
+
 /** The options of `aggregate`. */
-export interface AggregateOptions<By = string | Period, Of = string> {
+export interface AggregateOptions<
+  By = string | Period,
+  Of = string,
+  Named = Readonly<Record<string, Total>>,
+> {
   /** The fields of the index to group by. Default: all entries form one group. */
   readonly by?: readonly By[] | undefined
-  /** The fields of the index to add up. */
+  /** The totals of each group by their names, like `{ revenue: { sum: 'price' } }`. */
+  readonly totals?: Named | undefined
+  /** Fields of the index that get all of their totals, under the name of the field. */
   readonly of?: readonly Of[] | undefined
 }
 
@@ -45,9 +61,23 @@ export type GroupingIn<Type extends Actor, Name extends IndexOf<Type>> =
   | FieldsOf<Type, Name>
   | Period<FieldsOf<Type, Name>>
 type OrNull<Value, Result> = null extends Value ? Result | null : Result
+type NumericIn<State, Field> = Field extends string
+  ? NonNullable<StoredValue<State, Field>> extends number | bigint
+    ? Field
+    : never
+  : never
+export type TotalsIn<Type extends Actor, Name extends IndexOf<Type>> = Readonly<
+  Record<string, Total<FieldsOf<Type, Name>, NumericIn<StateOf<Type>, FieldsOf<Type, Name>>>>
+>
+type Widened<Value> = Value extends number ? number : Value extends bigint ? bigint : Value
+type TotalValue<State, One> = One extends { readonly count: string }
+  ? number
+  : One extends { readonly sum: infer Field }
+    ? Widened<StoredValue<State, Field>>
+    : StoredValue<State, One[keyof One]>
 
-/** A group in the result of `aggregate`. The totals of a field are null if all its values in the group are. */
-export type AggregateGroup<State, By, Of extends string> = {
+/** A group in the result of `aggregate`. Except for a count, a total is null if all values of its field in the group are. */
+export type AggregateGroup<State, By, Of extends string, Named = unknown> = {
   /** The number of its entries. */
   readonly count: number
 } & {
@@ -58,7 +88,7 @@ export type AggregateGroup<State, By, Of extends string> = {
     : StoredValue<State, One>
 } & {
   readonly [Field in Of]: OrNull<StoredValue<State, Field>, Totals<NonNullable<StoredValue<State, Field>>>>
-}
+} & { readonly [Name in keyof Named]: TotalValue<State, Named[Name]> }
 
 /** The signature of `aggregate`, which `app`, `db` and `tx` share. */
 export type Aggregate = <
@@ -66,9 +96,10 @@ export type Aggregate = <
   Name extends IndexOf<Type>,
   const By extends GroupingIn<Type, Name> = never,
   const Of extends FieldsOf<Type, Name> = never,
+  const Named extends TotalsIn<Type, Name> = Record<never, never>,
 >(
   actor: Type,
   index: Name,
   value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-  options?: AggregateOptions<By, Of>,
-) => Promise<AggregateGroup<StateOf<Type>, By, Of>[]>
+  options?: AggregateOptions<By, Of, Named>,
+) => Promise<AggregateGroup<StateOf<Type>, By, Of, Named>[]>

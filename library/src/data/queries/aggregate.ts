@@ -12,6 +12,7 @@ import { decodeElements } from '../model/indexes/encoding.ts'
 import { type FieldTotals, Fold, type FoldSpec, foldLimits } from '../model/indexes/fold.ts'
 import { keyOf, requirePositions } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
+import { periodText } from '../model/indexes/periods.ts'
 import { checkTimeZone } from '../model/values/time-zone.ts'
 import { contains, type Skip } from '../replica/seek.ts'
 import type { Query } from './query.ts'
@@ -19,14 +20,25 @@ import type { Item, Selection } from './selection.ts'
 
 const periodRules: OptionRules<Period> = {
   field: true,
-  unit: is.required(is.oneOf('day', 'month')),
+  unit: is.required(is.oneOf('hour', 'day', 'week', 'month')),
   timeZone: true,
+}
+
+const totalRules = { sum: true, min: true, max: true, count: true } as const
+type Kind = keyof typeof totalRules
+
+/** A property of each group. Without `kind`, it has all totals of its field. */
+interface Output {
+  readonly name: string
+  readonly at: number
+  readonly kind?: Kind
 }
 
 export class Aggregation {
   readonly #query: Query
   readonly #options: AggregateOptions
   readonly #fields: readonly string[]
+  readonly #outputs: Output[] = []
   #spec: FoldSpec
   #fold: Fold
 
@@ -48,19 +60,20 @@ export class Aggregation {
 
   #specOf(options: AggregateOptions): FoldSpec {
     const list = is.rule(`an array, like ['${this.#fields[0]}']`, Array.isArray)
-    checkOptions(this.#subject, options, { by: list, of: list })
-    const { by = [], of = [] } = options
+    const byName = is.rule(`an object, like { largest: { max: '${this.#fields[0]}' } }`, is.isObject)
+    checkOptions(this.#subject, options, { by: list, of: list, totals: byName })
+    const { by = [], of = [], totals = {} } = options
     const used = new Set(['count'])
-    const positionOf = (field: string): number => {
+    const positionOf = (field: string, name = field): number => {
       if (!this.#fields.includes(field))
         throw usageError(
           `${this.#subject}: the index has no field ${inspect(field)}; ${suggestion(String(field), this.#fields)}`,
         )
-      if (used.has(field))
+      if (used.has(name))
         throw usageError(
-          `${this.#subject}: the result would have ${field} twice: use each field once, and none named count`,
+          `${this.#subject}: the result would have ${name} twice: each group has count and the fields in by, so give a total another name with the option totals`,
         )
-      used.add(field)
+      used.add(name)
       return this.#fields.indexOf(field)
     }
     const groupingOf = (one: string | Period): FoldSpec['by'][number] => {
@@ -70,7 +83,20 @@ export class Aggregation {
       checkTimeZone(`${this.#subject}, by`, timeZone)
       return { at: positionOf(field), unit, timeZone }
     }
-    return { by: by.map(groupingOf), of: of.map(positionOf) }
+    const groupings = by.map(groupingOf)
+    const outputs = this.#outputs
+    for (const name of of) outputs.push({ name, at: positionOf(name) })
+    for (const [name, total] of Object.entries(totals)) {
+      const where = `${this.#subject}, total ${name}`
+      const [first, second] = is.isObject(total) ? Object.entries(total) : []
+      if (first === undefined || second !== undefined)
+        throw usageError(`${where}: use one of sum, min, max and count, like { max: '${this.#fields[0]}' }`)
+      checkOptions(where, total, totalRules)
+      outputs.push({ name, at: positionOf(first[1], name), kind: first[0] as Kind })
+    }
+    const folded = [...new Set(outputs.map(({ at }) => at))]
+    const unsummed = folded.filter(at => !outputs.some(one => one.at === at && (one.kind ?? 'sum') === 'sum'))
+    return { by: groupings, of: folded, ...(unsummed.length > 0 && { unsummed }) }
   }
 
   /** A replica that finds more entries than the limit does not scan them. */
@@ -124,15 +150,31 @@ export class Aggregation {
     const { by, of } = this.#spec
     return this.#fold.groups.map(({ key, count, fields }) =>
       Object.fromEntries([
-        ...decodeElements(key).map((value, n) => [this.#fields[by[n]?.at as number], value]),
+        ...decodeElements(key).map((value, n) => [
+          this.#fields[by[n]?.at as number],
+          periodText(by[n]?.unit, value),
+        ]),
         ['count', count],
-        ...fields.map((totals, n) => [this.#fields[of[n] as number], decodedTotals(totals)]),
+        ...this.#outputs.map(one => [
+          one.name,
+          this.#valueOf(one, fields[of.indexOf(one.at)] as FieldTotals),
+        ]),
       ]),
+    )
+  }
+
+  #valueOf({ name, at, kind }: Output, folded: FieldTotals): unknown {
+    const totals = decodedTotals(folded)
+    if (kind === 'count') return folded.count
+    if (kind === undefined || totals === null) return totals
+    if (totals[kind] !== undefined) return totals[kind]
+    throw rangeError(
+      `${this.#subject}, total ${name}: ${this.#fields[at]} is not a number or a bigint, so it has no sum`,
     )
   }
 }
 
-function decodedTotals(totals: FieldTotals): object | null {
+function decodedTotals(totals: FieldTotals): Partial<Record<Kind, unknown>> | null {
   const { count, sum } = totals
   if (count === 0) return null
   if (typeof totals.min === 'number') return { ...totals }

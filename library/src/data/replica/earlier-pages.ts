@@ -47,8 +47,9 @@ function undo(read: Read, seek: Seek, all: Difference): SeekPage {
   const changed = present.length + earlier.length
   if (changed === 0) return read(seek)
   const { entries: wanted = 0, limit = 0, fold } = seek.skip ?? {}
-  // Even with all earlier entries and the one that it reads, this skips no more than the caller wants.
-  const entries = wanted - earlier.length - 1
+  // Even with all earlier entries and the one that it reads, this skips no more than the caller wants. A fold needs the whole
+  // range instead, which may have grown beyond the limit since.
+  const entries = fold ? wanted + present.length : wanted - earlier.length - 1
   const omitting = fold && { fold: { ...fold, omit: present.map(({ row }) => keyOf(row)) } }
   const first = read({
     ...seek,
@@ -98,8 +99,8 @@ async function foldWith(
     const fold = new Fold(spec)
     fold.merge(folded)
     for (const { position } of entries) fold.add(position)
-    return { groups: fold.groups }
+    return { ...folded, groups: fold.groups }
   } catch (error) {
-    return { problem: errorMessage(error) }
+    return { problem: errorMessage(error), revision: folded.revision }
   }
 }

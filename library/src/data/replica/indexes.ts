@@ -414,7 +414,7 @@ export class Indexes {
     })
     const spec = seek.skip?.fold
     const size = start?.rest === undefined ? start?.skipped : undefined
-    const isCounted = typeof size === 'number' && size <= foldLimits.entries
+    const isCounted = typeof size === 'number' && size <= foldLimits.entries + (spec?.omit?.length ?? 0)
     return {
       ...page,
       shape: this.shape(actor, name),

@@ -1,7 +1,8 @@
 /** [AG1] Groups the entries of a field index, and adds them up. Pure. */
-import { errorMessage, getOrCreate, rangeError } from '@synod/runtime/protocol'
-import { dayMs, TimeZone } from '../values/time-zone.ts'
-import { decodeDouble, decodeElements, encodeElements, keyAt, maxElements, nextElement } from './encoding.ts'
+import { errorMessage, rangeError } from '@synod/runtime/protocol'
+import type { Period } from '../aggregates.ts'
+import { decodeDouble, decodeElements, keyAt, maxElements, nextElement } from './encoding.ts'
+import { type Grouping, periods } from './periods.ts'
 
 export const foldLimits = {
   entries: 250_000,
@@ -16,8 +17,10 @@ export const foldLimits = {
 
 /** A wire format, as is `Folded`. Each `at` is the position of a field in the index. */
 export interface FoldSpec {
-  readonly by: readonly { readonly at: number; readonly unit?: 'day' | 'month'; readonly timeZone?: string }[]
+  readonly by: readonly { readonly at: number; readonly unit?: Period['unit']; readonly timeZone?: string }[]
   readonly of: readonly number[]
+  /** The fields in `of` whose sum is not needed, and so cannot overflow. */
+  readonly unsummed?: readonly number[] | undefined
   /** [AG3] The keys of actors whose entries are left out. */
   readonly omit?: readonly string[]
 }
@@ -37,15 +40,18 @@ export interface FoldedGroup {
 }
 
 /** `problem`: a limit or an invalid value, which another replica would report too. */
-export type Folded = { readonly groups: readonly FoldedGroup[] } | { readonly problem: string }
+export type Folded = ({ readonly groups: readonly FoldedGroup[] } | { readonly problem: string }) & {
+  /** Of the `FoldSpec` that the replica understands. Release 0.8.0 sends none. */
+  readonly revision?: number | undefined
+}
 
-/** Returns the encoded group of the element between two offsets of a position. */
-type Grouping = (position: string, start: number, end: number) => string
+/** [AG6] Release 0.8.0 would take an hour or a week for a month, and ignore `unsummed`. */
+export function isFoldOf({ by, unsummed }: FoldSpec, folded: object | undefined): boolean {
+  const isNew = unsummed !== undefined || by.some(({ unit }) => unit === 'hour' || unit === 'week')
+  return folded !== undefined && (!isNew || 'revision' in folded)
+}
 
-/** A few days before the last `Date`, so that its local day is one too. */
-const maxDateMs = 99_999_990 * dayMs
-const maxTimeZones = 20
-const timeZones = new Map<string, TimeZone>()
+const revision = 2
 
 export class Fold {
   readonly #spec: FoldSpec
@@ -56,16 +62,18 @@ export class Fold {
   readonly #starts: number[]
   /** The type of each field of `of`, which all groups must share. */
   readonly #tags: (string | undefined)[] = []
+  readonly #isSummed: readonly boolean[]
   #characters = 0
 
   constructor(spec: FoldSpec) {
     // The request may come from a client.
-    if (spec.by.length + spec.of.length > maxElements)
+    if (Math.max(spec.by.length, spec.of.length) > maxElements)
       throw rangeError(`an aggregate can have at most ${maxElements} fields`)
     this.#spec = spec
     this.#groupings = spec.by.map(({ unit, timeZone = 'UTC' }) =>
       unit === undefined ? (position, start, end) => position.slice(start, end) : periods(unit, timeZone),
     )
+    this.#isSummed = spec.of.map(at => !spec.unsummed?.includes(at))
     this.#omitted = spec.omit?.length ? new Set(spec.omit) : undefined
     const elements = Math.min(16, Math.max(-1, ...spec.of, ...spec.by.map(({ at }) => at)) + 1)
     this.#starts = Array.from({ length: elements + 1 }, () => 0)
@@ -136,9 +144,9 @@ export class Fold {
     const isFirst = totals.count === 0
     this.#tags[field] ??= tagOf(min)
     if (tagOf(min) !== this.#tags[field])
-      throw rangeError('a field in `of` has values of several types: migrate the actors')
+      throw rangeError('a field with totals has values of several types: migrate the actors')
     totals.count += count
-    totals.sum = plus(totals.sum, sum)
+    if (this.#isSummed[field]) totals.sum = plus(totals.sum, sum)
     if (isFirst || min < totals.min) totals.min = this.#replace(totals.min, min)
     if (isFirst || max > totals.max) totals.max = this.#replace(totals.max, max)
   }
@@ -172,9 +180,9 @@ export async function foldInSteps(
       fold ??= new Fold(spec)
       for (const position of positions) fold.addStored(position)
     } catch (error) {
-      return { problem: errorMessage(error) }
+      return { problem: errorMessage(error), revision }
     }
-    if (isLast) return { groups: fold.groups }
+    if (isLast) return { groups: fold.groups, revision }
   }
 }
 
@@ -192,29 +200,6 @@ function plus(one: number | string, other: number | string): number | string {
   const sum = one + other
   if (Math.max(Math.abs(sum), Math.abs(other)) <= Number.MAX_SAFE_INTEGER) return sum
   throw rangeError(
-    'a value or a sum exceeds the safe range of a number: store the field as a bigint, or a time as a Date',
+    'a value or a sum exceeds the safe range of a number: store the field as a bigint, or request only the totals that you need with the option totals',
   )
-}
-
-/** Groups dates, or Unix milliseconds, by their local day or month. */
-function periods(unit: 'day' | 'month', name: string): Grouping {
-  if (timeZones.size >= maxTimeZones && !timeZones.has(name)) timeZones.clear()
-  const zone = getOrCreate(timeZones, name, () => new TimeZone(name))
-  const keys = new Map<number, string>()
-  return (position, start) => {
-    const tag = position[start]
-    if (tag === 'a') return tag
-    const ms = decodeDouble(position, start + 1)
-    if ((tag !== 'd' && tag !== 'n') || Math.abs(ms) > maxDateMs)
-      throw rangeError(
-        `a field that is grouped by ${unit} has a value that is not a date, or is out of range: store a Date, or Unix milliseconds`,
-      )
-    const day = Math.floor((ms + zone.offsetAt(ms)) / dayMs)
-    let key = keys.get(day)
-    if (key === undefined) {
-      key = encodeElements(new Date(day * dayMs).toISOString().slice(0, unit === 'day' ? -14 : -17))
-      keys.set(day, key)
-    }
-    return key
-  }
 }
