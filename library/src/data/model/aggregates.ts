@@ -3,10 +3,7 @@ import type { Actor, IndexOf, StateOf, ValueOf } from './actors/definition.ts'
 import type { FieldsOf, StoredValue } from './indexes/field-types.ts'
 import type { IndexRange } from './indexes/range.ts'
 
-/**
- * Groups a field of dates, or of Unix milliseconds, by local hour (`'2027-03-28T14:00+02:00'`), day (`'2027-03-28'`), ISO week
- * (`'2027-W12'`) or month (`'2027-03'`).
- */
+/** Groups dates or Unix milliseconds by hour (`'2027-03-28T14:00+02:00'`), day (`'2027-03-28'`), ISO week (`'2027-W12'`) or month (`'2027-03'`). */
 export interface Period<Field extends string = string> {
   /** A field of the index. */
   readonly field: Field
@@ -16,19 +13,11 @@ export interface Period<Field extends string = string> {
   readonly timeZone: string
 }
 
-/** A function and the field of the index to which it applies. It omits null, so `count` is the number of other values. */
-export type Total<Field extends string = string, Numeric extends string = Field> =
-  | { readonly sum: Numeric }
-  | { readonly min: Field }
-  | { readonly max: Field }
-  | { readonly count: Field }
+/** By name: a function, and the field to which it applies. It omits null, so `count` is the number of other values. */
+type Choice<Field> = Record<string, { sum: Field } | { min: Field } | { max: Field } | { count: Field }>
 
 /** The options of `aggregate`. */
-export interface AggregateOptions<
-  By = string | Period,
-  Of = string,
-  Named = Readonly<Record<string, Total>>,
-> {
+export interface AggregateOptions<By = string | Period, Of = string, Named = Choice<string>> {
   /** The fields of the index to group by. Default: all entries form one group. */
   readonly by?: readonly By[] | undefined
   /** The totals of each group by their names, like `{ revenue: { sum: 'price' } }`. */
@@ -61,20 +50,10 @@ export type GroupingIn<Type extends Actor, Name extends IndexOf<Type>> =
   | FieldsOf<Type, Name>
   | Period<FieldsOf<Type, Name>>
 type OrNull<Value, Result> = null extends Value ? Result | null : Result
-type NumericIn<State, Field> = Field extends string
-  ? NonNullable<StoredValue<State, Field>> extends number | bigint
-    ? Field
-    : never
-  : never
-export type TotalsIn<Type extends Actor, Name extends IndexOf<Type>> = Readonly<
-  Record<string, Total<FieldsOf<Type, Name>, NumericIn<StateOf<Type>, FieldsOf<Type, Name>>>>
->
-type Widened<Value> = Value extends number ? number : Value extends bigint ? bigint : Value
-type TotalValue<State, One> = One extends { readonly count: string }
+export type TotalsIn<Type extends Actor, Name extends IndexOf<Type>> = Choice<FieldsOf<Type, Name>>
+type Total<Kind, Value> = Kind extends 'count'
   ? number
-  : One extends { readonly sum: infer Field }
-    ? Widened<StoredValue<State, Field>>
-    : StoredValue<State, One[keyof One]>
+  : OrNull<Value, Totals<NonNullable<Value>>[Kind & keyof Totals<NonNullable<Value>>]>
 
 /** A group in the result of `aggregate`. Except for a count, a total is null if all values of its field in the group are. */
 export type AggregateGroup<State, By, Of extends string, Named = unknown> = {
@@ -88,7 +67,9 @@ export type AggregateGroup<State, By, Of extends string, Named = unknown> = {
     : StoredValue<State, One>
 } & {
   readonly [Field in Of]: OrNull<StoredValue<State, Field>, Totals<NonNullable<StoredValue<State, Field>>>>
-} & { readonly [Name in keyof Named]: TotalValue<State, Named[Name]> }
+} & {
+  readonly [Name in keyof Named]: Total<keyof Named[Name], StoredValue<State, Named[Name][keyof Named[Name]]>>
+}
 
 /** The signature of `aggregate`, which `app`, `db` and `tx` share. */
 export type Aggregate = <

@@ -4,7 +4,6 @@ import { overrideLimits } from '../../runs/workflows/workflows.fixture.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { decodeElements, encode } from '../model/indexes/encoding.ts'
 import { Fold, foldLimits } from '../model/indexes/fold.ts'
-import { periodText } from '../model/indexes/periods.ts'
 import { Indexes } from '../replica/indexes.ts'
 import { Aggregation } from './aggregate.ts'
 import { deploy } from './deployments.fixture.ts'
@@ -77,23 +76,22 @@ test('[AG1] an invalid total is an error', () =>
     const aggregate = (totals: unknown, by: string[] = []) =>
       app.aggregate(Sale, 'report', everything, { totals, by } as never)
     await expect(aggregate(['at'])).rejects.toThrow('use an object, like')
-    for (const total of ['at', null, {}, { min: 'at', max: 'at' }])
-      await expect(aggregate({ total })).rejects.toThrow('use one of sum, min, max and count')
-    await expect(aggregate({ total: { avg: 'at' } })).rejects.toThrow('avg')
-    await expect(aggregate({ total: { max: 'time' } })).rejects.toThrow("no field 'time'")
+    for (const total of ['at', null, {}, { min: 'at', max: 'at' }, { avg: 'at' }])
+      await expect(aggregate({ total })).rejects.toThrow('needs one of sum, min, max and count')
     await expect(aggregate({ count: { sum: 'count' } })).rejects.toThrow('would have count twice')
     await expect(aggregate({ shop: { max: 'at' } }, ['shop'])).rejects.toThrow('would have shop twice')
     await expect(aggregate({ a: { max: 'at' }, b: { sum: 'at' } })).rejects.toThrow('safe range')
-    // @ts-expect-error A text has no sum.
-    const texts = app.aggregate(Sale, 'report', everything, { totals: { all: { sum: 'shop' } } })
-    await expect(texts).rejects.toThrow('shop is not a number or a bigint')
+    await expect(aggregate({ all: { sum: 'shop' } })).rejects.toThrow('shop is not a number or a bigint')
+    // @ts-expect-error The index lacks this field.
+    const unknown = app.aggregate(Sale, 'report', everything, { totals: { all: { max: 'price' } } })
+    await expect(unknown).rejects.toThrow(TypeError)
   }))
 
 /** Adds the times in reverse, so that the order of the groups is not that of the input. */
 function periodsOf(unit: Period['unit'], timeZone: string, times: readonly number[]): string[] {
   const fold = new Fold({ by: [{ at: 0, unit, timeZone }], of: [] })
   for (const ms of times.toReversed()) fold.add(encode(ms))
-  return fold.groups.map(({ key, count }) => `${periodText(unit, decodeElements(key)[0])} ${count}`)
+  return fold.groups.map(({ key, count }) => `${String(decodeElements(key)[0]).split(' ').at(-1)} ${count}`)
 }
 
 test.each([

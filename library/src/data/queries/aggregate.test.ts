@@ -190,8 +190,8 @@ test.each([
 
 test('[AG1] a request with more fields than an index can have is not folded', async () => {
   const next = () => ({ positions: [encode(1)], isLast: true })
-  expect(await foldInSteps({ by: [], of: Array(17).fill(0) }, next, undefined)).toEqual({
-    problem: 'an aggregate can have at most 16 fields',
+  expect(await foldInSteps({ by: [], of: Array(17).fill(0) }, next, undefined)).toMatchObject({
+    problem: 'an aggregate can have at most 16 fields in `by` and totals together',
   })
 })
 

@@ -12,7 +12,6 @@ import { decodeElements } from '../model/indexes/encoding.ts'
 import { type FieldTotals, Fold, type FoldSpec, foldLimits } from '../model/indexes/fold.ts'
 import { keyOf, requirePositions } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
-import { periodText } from '../model/indexes/periods.ts'
 import { checkTimeZone } from '../model/values/time-zone.ts'
 import { contains, type Skip } from '../replica/seek.ts'
 import type { Query } from './query.ts'
@@ -24,21 +23,12 @@ const periodRules: OptionRules<Period> = {
   timeZone: true,
 }
 
-const totalRules = { sum: true, min: true, max: true, count: true } as const
-type Kind = keyof typeof totalRules
-
-/** A property of each group. Without `kind`, it has all totals of its field. */
-interface Output {
-  readonly name: string
-  readonly at: number
-  readonly kind?: Kind
-}
-
 export class Aggregation {
   readonly #query: Query
   readonly #options: AggregateOptions
   readonly #fields: readonly string[]
-  readonly #outputs: Output[] = []
+  /** One for each field of the fold. Without `kind`, the result has all totals of the field. */
+  readonly #outputs: { readonly name: string; readonly field: string; readonly kind?: string }[] = []
   #spec: FoldSpec
   #fold: Fold
 
@@ -83,20 +73,20 @@ export class Aggregation {
       checkTimeZone(`${this.#subject}, by`, timeZone)
       return { at: positionOf(field), unit, timeZone }
     }
-    const groupings = by.map(groupingOf)
-    const outputs = this.#outputs
-    for (const name of of) outputs.push({ name, at: positionOf(name) })
+    for (const field of of) this.#outputs.push({ name: field, field })
     for (const [name, total] of Object.entries(totals)) {
-      const where = `${this.#subject}, total ${name}`
       const [first, second] = is.isObject(total) ? Object.entries(total) : []
-      if (first === undefined || second !== undefined)
-        throw usageError(`${where}: use one of sum, min, max and count, like { max: '${this.#fields[0]}' }`)
-      checkOptions(where, total, totalRules)
-      outputs.push({ name, at: positionOf(first[1], name), kind: first[0] as Kind })
+      if (first === undefined || second !== undefined || !['sum', 'min', 'max', 'count'].includes(first[0]))
+        throw usageError(
+          `${this.#subject}: the total ${name} needs one of sum, min, max and count, like { max: '${this.#fields[0]}' }`,
+        )
+      this.#outputs.push({ name, kind: first[0], field: first[1] })
     }
-    const folded = [...new Set(outputs.map(({ at }) => at))]
-    const unsummed = folded.filter(at => !outputs.some(one => one.at === at && (one.kind ?? 'sum') === 'sum'))
-    return { by: groupings, of: folded, ...(unsummed.length > 0 && { unsummed }) }
+    return {
+      by: by.map(groupingOf),
+      of: this.#outputs.map(({ field, name }) => positionOf(field, name)),
+      unsummed: this.#outputs.flatMap(({ kind = 'sum' }, n) => (kind === 'sum' ? [] : n)),
+    }
   }
 
   /** A replica that finds more entries than the limit does not scan them. */
@@ -147,34 +137,25 @@ export class Aggregation {
   }
 
   get result(): object[] {
-    const { by, of } = this.#spec
+    const { by } = this.#spec
+    const shown = (value: unknown, n: number): unknown =>
+      by[n]?.unit === 'hour' && typeof value === 'string' ? value.split(' ')[1] : value
     return this.#fold.groups.map(({ key, count, fields }) =>
       Object.fromEntries([
-        ...decodeElements(key).map((value, n) => [
-          this.#fields[by[n]?.at as number],
-          periodText(by[n]?.unit, value),
-        ]),
+        ...decodeElements(key).map((value, n) => [this.#fields[by[n]?.at as number], shown(value, n)]),
         ['count', count],
-        ...this.#outputs.map(one => [
-          one.name,
-          this.#valueOf(one, fields[of.indexOf(one.at)] as FieldTotals),
-        ]),
+        ...this.#outputs.map(({ name, field, kind }, n) => {
+          const totals = decodedTotals(fields[n] as FieldTotals)
+          if (kind === undefined || totals === null) return [name, kind === 'count' ? 0 : totals]
+          if (kind in totals) return [name, totals[kind]]
+          throw rangeError(`${this.#subject}: ${field} is not a number or a bigint, so it has no sum`)
+        }),
       ]),
-    )
-  }
-
-  #valueOf({ name, at, kind }: Output, folded: FieldTotals): unknown {
-    const totals = decodedTotals(folded)
-    if (kind === 'count') return folded.count
-    if (kind === undefined || totals === null) return totals
-    if (totals[kind] !== undefined) return totals[kind]
-    throw rangeError(
-      `${this.#subject}, total ${name}: ${this.#fields[at]} is not a number or a bigint, so it has no sum`,
     )
   }
 }
 
-function decodedTotals(totals: FieldTotals): Partial<Record<Kind, unknown>> | null {
+function decodedTotals(totals: FieldTotals): Record<string, unknown> | null {
   const { count, sum } = totals
   if (count === 0) return null
   if (typeof totals.min === 'number') return { ...totals }

@@ -1,8 +1,8 @@
 /** [AG1] Groups the entries of a field index, and adds them up. Pure. */
-import { errorMessage, rangeError } from '@synod/runtime/protocol'
+import { errorMessage, getOrCreate, rangeError } from '@synod/runtime/protocol'
 import type { Period } from '../aggregates.ts'
-import { decodeDouble, decodeElements, keyAt, maxElements, nextElement } from './encoding.ts'
-import { type Grouping, periods } from './periods.ts'
+import { dayMs, TimeZone } from '../values/time-zone.ts'
+import { decodeDouble, decodeElements, encodeElements, keyAt, maxElements, nextElement } from './encoding.ts'
 
 export const foldLimits = {
   entries: 250_000,
@@ -19,8 +19,8 @@ export const foldLimits = {
 export interface FoldSpec {
   readonly by: readonly { readonly at: number; readonly unit?: Period['unit']; readonly timeZone?: string }[]
   readonly of: readonly number[]
-  /** The fields in `of` whose sum is not needed, and so cannot overflow. */
-  readonly unsummed?: readonly number[] | undefined
+  /** The indexes in `of` whose sum is not needed, and so cannot overflow. */
+  readonly unsummed?: readonly number[]
   /** [AG3] The keys of actors whose entries are left out. */
   readonly omit?: readonly string[]
 }
@@ -47,11 +47,19 @@ export type Folded = ({ readonly groups: readonly FoldedGroup[] } | { readonly p
 
 /** [AG6] Release 0.8.0 would take an hour or a week for a month, and ignore `unsummed`. */
 export function isFoldOf({ by, unsummed }: FoldSpec, folded: object | undefined): boolean {
-  const isNew = unsummed !== undefined || by.some(({ unit }) => unit === 'hour' || unit === 'week')
+  const isNew = unsummed?.length || by.some(({ unit }) => unit === 'hour' || unit === 'week')
   return folded !== undefined && (!isNew || 'revision' in folded)
 }
 
+/** Returns the encoded group of the element between two offsets of a position. */
+type Grouping = (position: string, start: number, end: number) => string
+
 const revision = 2
+const hourMs = 3_600_000
+/** A few days before the last `Date`, so that its local day is one too. */
+const maxDateMs = 99_999_990 * dayMs
+const maxTimeZones = 20
+const timeZones = new Map<string, TimeZone>()
 
 export class Fold {
   readonly #spec: FoldSpec
@@ -62,18 +70,16 @@ export class Fold {
   readonly #starts: number[]
   /** The type of each field of `of`, which all groups must share. */
   readonly #tags: (string | undefined)[] = []
-  readonly #isSummed: readonly boolean[]
   #characters = 0
 
   constructor(spec: FoldSpec) {
     // The request may come from a client.
-    if (Math.max(spec.by.length, spec.of.length) > maxElements)
-      throw rangeError(`an aggregate can have at most ${maxElements} fields`)
+    if (spec.by.length + spec.of.length > maxElements)
+      throw rangeError(`an aggregate can have at most ${maxElements} fields in \`by\` and totals together`)
     this.#spec = spec
     this.#groupings = spec.by.map(({ unit, timeZone = 'UTC' }) =>
       unit === undefined ? (position, start, end) => position.slice(start, end) : periods(unit, timeZone),
     )
-    this.#isSummed = spec.of.map(at => !spec.unsummed?.includes(at))
     this.#omitted = spec.omit?.length ? new Set(spec.omit) : undefined
     const elements = Math.min(16, Math.max(-1, ...spec.of, ...spec.by.map(({ at }) => at)) + 1)
     this.#starts = Array.from({ length: elements + 1 }, () => 0)
@@ -146,7 +152,7 @@ export class Fold {
     if (tagOf(min) !== this.#tags[field])
       throw rangeError('a field with totals has values of several types: migrate the actors')
     totals.count += count
-    if (this.#isSummed[field]) totals.sum = plus(totals.sum, sum)
+    if (!this.#spec.unsummed?.includes(field)) totals.sum = plus(totals.sum, sum)
     if (isFirst || min < totals.min) totals.min = this.#replace(totals.min, min)
     if (isFirst || max > totals.max) totals.max = this.#replace(totals.max, max)
   }
@@ -202,4 +208,48 @@ function plus(one: number | string, other: number | string): number | string {
   throw rangeError(
     'a value or a sum exceeds the safe range of a number: store the field as a bigint, or request only the totals that you need with the option totals',
   )
+}
+
+/** [AG7] Groups dates, or Unix milliseconds, by their local period. */
+function periods(unit: Period['unit'], name: string): Grouping {
+  if (timeZones.size >= maxTimeZones && !timeZones.has(name)) timeZones.clear()
+  const zone = getOrCreate(timeZones, name, () => new TimeZone(name))
+  const keys = new Map<number, string>()
+  return (position, start) => {
+    const tag = position[start]
+    if (tag === 'a') return tag
+    const ms = decodeDouble(position, start + 1)
+    if ((tag !== 'd' && tag !== 'n') || Math.abs(ms) > maxDateMs)
+      throw rangeError(
+        `a field that is grouped by ${unit} has a value that is not a date, or is out of range: store a Date, or Unix milliseconds`,
+      )
+    const offsetMs = zone.offsetAt(ms)
+    const period = Math.floor((ms + offsetMs) / (unit === 'hour' ? hourMs : dayMs))
+    // An offset is less than 100,000 seconds.
+    const id = 200_000 * period + offsetMs / 1_000
+    let key = keys.get(id)
+    if (key === undefined) {
+      key = encodeElements(unit === 'hour' ? hourKey(zone, period * hourMs, offsetMs) : dateKey(unit, period))
+      keys.set(id, key)
+    }
+    return key
+  }
+}
+
+/** The texts of a repeated hour would sort in reverse, so the key begins with an instant and a space. */
+function hourKey(zone: TimeZone, localMs: number, offsetMs: number): string {
+  const startMs = localMs - offsetMs
+  // If the offset changes in the middle of an hour, only the end of the later part is an instant within it.
+  const orderMs = zone.offsetAt(startMs) === offsetMs ? startMs : startMs + hourMs - 1
+  const offset = new Date(Math.abs(offsetMs)).toISOString().slice(11, offsetMs % 60_000 === 0 ? 16 : 19)
+  return `${encodeElements(orderMs)} ${new Date(localMs).toISOString().slice(0, -8)}${offsetMs < 0 ? '-' : '+'}${offset}`
+}
+
+function dateKey(unit: Period['unit'], day: number): string {
+  const date = new Date(day * dayMs)
+  if (unit !== 'week') return date.toISOString().slice(0, unit === 'day' ? -14 : -17)
+  // A week begins on Monday, and belongs to the year of its Thursday.
+  const thursdayMs = date.setUTCDate(date.getUTCDate() + 4 - (date.getUTCDay() || 7))
+  const week = Math.floor((thursdayMs - date.setUTCMonth(0, 1)) / (7 * dayMs)) + 1
+  return `${date.toISOString().slice(0, -20)}-W${String(week).padStart(2, '0')}`
 }
