@@ -17,6 +17,7 @@ import { benchFailover } from './failover.ts'
 import { benchFeeds, feedParts } from './feeds/feeds.ts'
 import { type BenchReport, misses, printReport } from './figures/figure.ts'
 import { thisMachine } from './figures/machine.ts'
+import { benchForEach } from './for-each.ts'
 import { benchGrow } from './grow.ts'
 import { installCleanup } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
@@ -95,6 +96,7 @@ const benches: Readonly<Record<string, Bench>> = {
   feeds: { run: benchFeeds, parts: feedParts },
   messages: { run: benchMessages },
   'rate-limit': { run: benchRateLimit, seconds: 4 },
+  'for-each': { run: benchForEach, seconds: 6 },
   aggregate: { run: benchAggregate, seconds: 4 },
   search: { run: benchSearch, seconds: searchSeconds },
   checkout: { run: benchCheckout },

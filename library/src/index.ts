@@ -206,6 +206,7 @@ export type { RunList, RunListOptions, TimeRange } from './runs/worker/run-list.
 export type { Emitted, StreamOptions } from './runs/workflows/histories.ts'
 export {
   type EffectOptions,
+  type ForEachResult,
   type OperationOptions,
   type ReceiveOptions,
   type UndoContext,
@@ -216,3 +217,4 @@ export {
   type WorkflowStepOptions,
   workflow,
 } from './runs/workflows/model/definition.ts'
+export type { ForEachProgress } from './runs/workflows/model/state.ts'

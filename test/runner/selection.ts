@@ -124,6 +124,7 @@ export const slowUnitFiles: readonly string[] = [
   'library/src/data/watch/random.test.ts',
   'library/src/data/watch/recovery.test.ts',
   'library/src/runs/workflows/children.test.ts',
+  'library/src/runs/workflows/for-each-random.test.ts',
   'library/src/runs/workflows/large-args.test.ts',
   'library/src/runs/workflows/endless-loop.test.ts',
   'library/src/runs/workflows/large-search.test.ts',

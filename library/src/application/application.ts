@@ -26,7 +26,7 @@ import type {
 } from '../data/model/actors/definition.ts'
 import { checkKey } from '../data/model/actors/keys.ts'
 import { refTo } from '../data/model/actors/ref.ts'
-import type { AggregateGroup, AggregateOptions, GroupingIn } from '../data/model/aggregates.ts'
+import type { AggregateGroup, AggregateOptions, GroupingIn, TotalsIn } from '../data/model/aggregates.ts'
 import type { Caller } from '../data/model/environment.ts'
 import {
   type CallOptions,
@@ -398,19 +398,20 @@ export class Application {
    * and reads no state. Throws a `RangeError` above 250,000 entries or 10,000 groups.
    *
    * @example
-   * await app.aggregate(Ticket, 'report', range({ prefix: [tenant] }), { by: ['status'], of: ['minutes'] })
+   * await app.aggregate(Ticket, 'report', range({ prefix: [tenant] }), { by: ['status'], totals: { spent: { sum: 'minutes' } } })
    */
   aggregate<
     Type extends Actor,
     Name extends IndexOf<Type>,
     const By extends GroupingIn<Type, Name> = never,
     const Of extends FieldsOf<Type, Name> = never,
+    const Named extends TotalsIn<Type, Name> = Record<never, never>,
   >(
     actor: Type,
     index: Name,
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-    options?: AggregateOptions<By, Of>,
-  ): Promise<AggregateGroup<StateOf<Type>, By, Of>[]> {
+    options?: AggregateOptions<By, Of, Named>,
+  ): Promise<AggregateGroup<StateOf<Type>, By, Of, Named>[]> {
     const { registry, listPorts } = this.#wiring
     const run = (caller: Caller): Promise<object[]> => {
       const query = findQuery(registry.require(actor), index, value, {})

@@ -5,7 +5,7 @@ import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexId } from '../groups/remote/protocol.ts'
 import { type Change, holdsActor } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
-import { type FoldSpec, foldInSteps, foldLimits } from '../model/indexes/fold.ts'
+import { type FoldSpec, foldInSteps, foldLimits, isFoldOf } from '../model/indexes/fold.ts'
 import type { Indexes } from '../replica/indexes.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
 import { batchBytes, contains, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
@@ -109,7 +109,7 @@ async function seekAll(
     const response = await reader.seek({ ...selection.nextSeek(maxBytes), index })
     const { items, more, mismatch, skipped, folded, shape } = response
     if (mismatch !== undefined) return mismatch
-    if (skip?.fold && folded === undefined && Number(skipped) < skip.entries) return 'index_differs'
+    if (skip?.fold && !isFoldOf(skip.fold, folded) && Number(skipped) < skip.entries) return 'index_differs'
     // Without `exact`, a row whose value is unknown has no position, so only evaluated positions match.
     const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, items)
     if (!isVerified && !hasPositions(query, items)) {

@@ -39,8 +39,9 @@ import type { IndexedValue } from '../model/indexes/encoding.ts'
 import type { Obligations } from '../model/indexes/entry-changes.ts'
 import { matchedValue } from '../model/indexes/index-values.ts'
 import { TimerUniqueness, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
-import type { Database } from '../model/reads.ts'
+import type { Database, Listing, ListOptions } from '../model/reads.ts'
 import type { TakeOptions, Transaction } from '../model/transaction.ts'
+import { find } from '../queries/list.ts'
 import { findQuery, type Query } from '../queries/query.ts'
 import { rejectSearch } from '../snapshots/search.ts'
 import { type QueryPorts, TransactionQueries } from './queries.ts'
@@ -199,6 +200,23 @@ export class Drafts implements Transaction {
 
   get exists(): Database['exists'] {
     return this.#database.exists
+  }
+
+  /** [WF29] Reads like `app.find`, so later writes are no conflict. */
+  findUnvalidated(
+    actor: Actor,
+    index: string,
+    match: unknown,
+    options: ListOptions,
+  ): Promise<Listing<object>> {
+    const { lists, registry, caller } = this.#ports
+    return find(lists, registry.require(actor), index, match, options, caller)
+  }
+
+  /** [WF30] An actor after its due timers. The commit validates its row. */
+  async currentDraft(actor: Actor, key: string): Promise<Draft> {
+    const { backlogs, registry } = this.#ports
+    return backlogs.requireCurrent(await this.#draftOf(registry.prefer(actor), key))
   }
 
   /** For programs that no compiler checks. */
