@@ -1,10 +1,12 @@
-/** Connects the subscriptions and the mutations of a client to its connection, across reconnections (../live/SPEC.md). */
+/** Connects the subscriptions, the mutations and the rooms of a client to its connection, across reconnections (../live/SPEC.md). */
 import { Connection, type Transport } from './connection.ts'
 import { type Internals, internals, type OptimisticUpdate } from './extensions.ts'
 import { InitialData } from './initial-data.ts'
 import { Mutations } from './mutations.ts'
 import { Observable } from './observable.ts'
 import { encode, type Failure, type ServerMessage, type Welcome } from './protocol.ts'
+import type { RoomRef } from './room-types.ts'
+import { Rooms } from './rooms.ts'
 import { type State, Subscriptions } from './subscriptions.ts'
 import { credentialsChanged, signedOut, type Tabs } from './tabs.ts'
 import {
@@ -15,6 +17,8 @@ import {
   type QueryRef,
   type SessionOptions,
 } from './types.ts'
+
+type AnyRoom = RoomRef<unknown, unknown, unknown, unknown>
 
 const closed: Failure = { code: 'CLOSED', message: 'the client is closed' }
 
@@ -28,6 +32,7 @@ export class Client {
   verifyUser: ((onVerified: () => void) => void) | undefined
   readonly #connection: Connection
   readonly #mutations: Mutations
+  readonly #rooms: Rooms
   readonly #timeoutMs: number
   readonly #tabs: Tabs | undefined
   readonly #hasConstantToken: boolean
@@ -50,9 +55,13 @@ export class Client {
       onMessage: (message, text) => this.#receive(message, text),
       onAttempt: () => this.#mutations.onAttempt(this.#tabs?.focusPeriod()),
       onDisconnect: refusal => this.#onDisconnect(refusal),
-      onLag: () => this.subscriptions.render(),
+      onLag: () => {
+        this.subscriptions.render()
+        this.#rooms.render()
+      },
     })
     this.subscriptions = new Subscriptions(this.#connection)
+    this.#rooms = new Rooms(this.#connection, () => this.#flushSoon())
     this.initialData = new InitialData(this.subscriptions)
     this.#mutations = new Mutations(this.#connection, this.subscriptions, timeoutMs, () => {
       this.initialData.onMutation()
@@ -71,6 +80,11 @@ export class Client {
       unsubscribe()
       this.#flushSoon()
     }
+  }
+
+  join(name: string, args: string, options: Parameters<AnyRoom['join']>[1]): ReturnType<AnyRoom['join']> {
+    if (this.#refusal !== undefined) this.#connection.resume()
+    return this.#rooms.join(name, args, options, this.#refusal)
   }
 
   read(name: string, args: string): Promise<unknown> {
@@ -149,6 +163,7 @@ export class Client {
   #forgetResults(): void {
     this.initialData.hasUserChanged = true
     this.subscriptions.clear()
+    this.#rooms.clear()
   }
 
   /** React's strict mode unsubscribes and subscribes again at once, which then sends nothing. */
@@ -166,13 +181,14 @@ export class Client {
   #flush(): void {
     const connection = this.#connection
     const subscribed = this.subscriptions.prune((...ended) => this.initialData.onUnsubscribe(...ended))
-    if (subscribed + this.#mutations.size === 0 || this.#refusal === closed) return
+    if (subscribed + this.#rooms.prune() + this.#mutations.size === 0 || this.#refusal === closed) return
     connection.start()
     connection.check()
     const { welcome } = connection
     if (welcome === undefined) return
     this.subscriptions.flush(welcome)
     this.#mutations.flush(welcome)
+    this.#rooms.flush()
   }
 
   #reportStatus(): void {
@@ -194,6 +210,7 @@ export class Client {
   #receive(message: ServerMessage, text: string): void {
     if (message.type === 'welcome') this.#onWelcome(message)
     else if (message.type === 'result') this.subscriptions.onResult(message, text)
+    else if (message.type === 'room') this.#rooms.onMessage(message)
     else if (message.type === 'ordered') this.#mutations.onOrdered(message.key)
     else if (message.type === 'retry') this.#mutations.onRetry(message.key, message.isInDoubt)
     else if (message.type === 'response') {
@@ -222,11 +239,12 @@ export class Client {
     this.initialData.hasUserChanged ||= refusal !== undefined
     this.subscriptions.onDisconnect(refusal)
     this.#mutations.onDisconnect(refusal)
+    this.#rooms.onDisconnect(refusal)
     this.#flushSoon()
   }
 }
 
-/** Only the types tell queries from mutations, so each name gets the methods of both. */
+/** Only the types tell queries, mutations and rooms apart, so each name gets the methods of all. */
 export function clientOver<Api>(transport: Transport, options: SessionOptions): LiveClient<Api> {
   const client = new Client(transport, options)
   const internalsFor = (name: string): Internals => ({
@@ -239,7 +257,8 @@ export function clientOver<Api>(transport: Transport, options: SessionOptions): 
       subscribe: (args, listener) => client.subscribe(name, encode(args, true), listener),
       read: async args => client.read(name, encode(args, true)),
       state: args => client.subscriptions.state(name, encode(args, true)),
-    } satisfies QueryRef<unknown, unknown>)
+      join: (args, options) => client.join(name, encode(args, true), options),
+    } satisfies QueryRef<unknown, unknown> & AnyRoom)
   const members: Record<PropertyKey, unknown> = {
     [internals]: internalsFor(''),
     $reconnect: () => client.reconnect(true),

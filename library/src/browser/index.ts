@@ -1,4 +1,4 @@
-/** `synod/browser`: live queries and mutations over one WebSocket. It imports nothing from Node.js. */
+/** `synod/browser`: live queries, mutations and rooms over one WebSocket. It imports nothing from Node.js. */
 import { clientOver } from './client.ts'
 import type { Transport } from './connection.ts'
 import { tabs } from './tabs.ts'
@@ -7,6 +7,7 @@ import type { LiveClient, SessionOptions } from './types.ts'
 export { followSession } from './better-auth.ts'
 export { connectionOf, withOptimisticUpdate } from './extensions.ts'
 export type { ArgumentIssue, LiveErrorCode } from './protocol.ts'
+export type { JoinedRoom, RoomActions, RoomOptions, RoomPeer, RoomRef, RoomState } from './room-types.ts'
 export {
   type ConnectionRef,
   type ConnectionState,

@@ -29,7 +29,8 @@ const otherUser: Failure = { code: 'UNAUTHENTICATED', message: 'the user has cha
 const leftTab: Failure = { code: 'UNAVAILABLE', message: 'the tab lost the focus before it had connected' }
 
 /** A page without TLS lacks `randomUUID`. */
-const randomKey = (): string => crypto.randomUUID?.() ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
+export const randomKey = (): string =>
+  crypto.randomUUID?.() ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
 
 export class Mutations {
   /** The user for whom the page calls mutations, once that is known. */

@@ -2,7 +2,10 @@
 
 export const protocolVersion = 1
 /** [LQ28] Each side ignores unknown fields, but a server rejects unknown types, so those need a new revision. */
-export const protocolRevision = 2
+export const protocolRevision = 3
+/** The revision of the oldest pages that a server accepts. */
+export const oldestRevision = 2
+export const roomsRevision = 3
 
 /** [LQ24] A query of every endpoint. It takes the ID of a client, and returns the `sequence` of its last ordered commit. */
 export const sequenceQuery = '$sequence'
@@ -87,6 +90,43 @@ export interface ResultMessage {
   readonly outcome?: Outcome
 }
 
+export interface JoinRequest {
+  readonly type: 'join'
+  readonly id: number
+  readonly name: string
+  readonly args: string
+  /** [PR5] The ID of the peer follows from it, so that it is the same on each connection. */
+  readonly secret: string
+  /** Rises with each request that has this secret. */
+  readonly generation: number
+  readonly state: string
+}
+
+/** States and events are encoded separately, like arguments. */
+export type RoomRequest =
+  | JoinRequest
+  | { readonly type: 'set'; readonly id: number; readonly state: string }
+  /** `number` rises with each event of the peer. */
+  | { readonly type: 'emit'; readonly id: number; readonly number: number; readonly event: string }
+  | { readonly type: 'leave'; readonly id: number }
+
+/** It has either the changes of a room, or one of the last three fields. */
+export interface RoomMessage {
+  readonly type: 'room'
+  readonly id: number
+  /** The ID of the page's own peer. With it, `peers` replaces the list, and ends an error or a stale mark. */
+  readonly self?: string
+  /** Without a profile, the previous one still applies. */
+  readonly peers?: readonly (readonly [id: string, state: unknown, profile?: unknown])[]
+  readonly events?: readonly (readonly [from: string, number: number, event: unknown])[]
+  readonly left?: readonly string[]
+  readonly isStale?: boolean
+  /** The page is not in the room. */
+  readonly error?: Failure
+  /** Why an event of this page was dropped. */
+  readonly eventError?: Failure
+}
+
 export type ClientMessage =
   | {
       readonly type: 'hello'
@@ -99,6 +139,7 @@ export type ClientMessage =
   | SubscribeRequest
   | { readonly type: 'unsubscribe'; readonly id: number }
   | MutateRequest
+  | RoomRequest
   /** The client will not send this mutation again. */
   | { readonly type: 'abandon'; readonly key: string }
   | { readonly type: 'pong'; readonly nonce: string }
@@ -120,6 +161,7 @@ export interface Welcome {
 export type ServerMessage =
   | Welcome
   | ResultMessage
+  | RoomMessage
   /** With `isReflected`, the stale results include the mutation too. */
   | {
       readonly type: 'response'

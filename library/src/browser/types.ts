@@ -1,5 +1,6 @@
 /** The types that a page sees. They follow from the type of the server's `api`, without importing its code. */
 import type { ArgumentIssue, Failure, LiveErrorCode } from './protocol.ts'
+import type { RoomRef } from './room-types.ts'
 
 const brand = Symbol.for('synod.LiveError')
 
@@ -99,16 +100,31 @@ export interface ClientControl {
   $close(): void
 }
 
-/** A `QueryRef` for each query of `Api`, and an asynchronous function for each mutation. */
+/** A `QueryRef` for each query of `Api`, a `RoomRef` for each room, and an asynchronous function for each mutation. */
 export type LiveClient<Api> = ClientControl & {
   readonly [Name in keyof Api]: Api[Name] extends {
-    readonly kind: infer Kind
-    readonly '~types'?: { readonly args: infer Args; readonly result: infer Result }
+    readonly room: object
+    readonly '~room'?: infer Types extends Record<
+      'args' | 'profile' | 'state' | 'stateInput' | 'event' | 'eventInput',
+      unknown
+    >
   }
-    ? Kind extends 'query'
-      ? QueryRef<Args, Received<Result>>
-      : (...args: ArgsParameter<Args>) => Promise<Received<Result>>
-    : never
+    ? RoomRef<
+        Types['args'],
+        Received<Types['state']>,
+        Received<Types['event']>,
+        Received<Types['profile']>,
+        Types['stateInput'],
+        Types['eventInput']
+      >
+    : Api[Name] extends {
+          readonly kind: infer Kind
+          readonly '~types'?: { readonly args: infer Args; readonly result: infer Result }
+        }
+      ? Kind extends 'query'
+        ? QueryRef<Args, Received<Result>>
+        : (...args: ArgsParameter<Args>) => Promise<Received<Result>>
+      : never
 }
 
 /** How a client authenticates, and how long it retries. */

@@ -33,6 +33,9 @@ const windowBytes = 128 << 10
 const pingBytes = windowBytes / 4
 const pingTicks = 30
 const timeoutTicks = 150
+/** [PR4] Their sum stays below the 15 seconds within which a silent page leaves its rooms. */
+const roomPingTicks = 5
+const roomTimeoutTicks = 9
 const burstSeconds = 5
 const bytesPerMessage = 4 << 10
 
@@ -48,6 +51,8 @@ export class Channel {
   /** A client cannot guess a nonce, so its pong proves that it has read this far. */
   readonly #pings: { readonly nonce: string; readonly sentBytes: number }[] = []
   #silentTicks = 0
+  /** The silent ticks during which a ping was open. */
+  #overdueTicks = 0
   #credit: number
 
   constructor(peer: Peer, messagesPerSecond: number, unique: () => string) {
@@ -59,6 +64,11 @@ export class Channel {
 
   get bytes(): number {
     return this.#peer.bufferedBytes + this.#queuedBytes
+  }
+
+  /** A slow link can cause this too, so it does not end the connection. */
+  get isSilent(): boolean {
+    return this.#overdueTicks >= roomTimeoutTicks
   }
 
   push(message: Pending): void {
@@ -84,7 +94,7 @@ export class Channel {
     if (ping?.nonce !== nonce) return false
     this.#pings.shift()
     this.#acknowledgedBytes = ping.sentBytes
-    this.#silentTicks = 0
+    this.#silentTicks = this.#overdueTicks = 0
     for (const message of this.#queue ?? []) {
       if (this.#isFull || !this.#send(message)) break
       this.#queue?.delete(message)
@@ -104,10 +114,12 @@ export class Channel {
   }
 
   /** Returns false if the client has stopped responding. */
-  onTick(): boolean {
+  onTick(hasRooms: boolean): boolean {
     if (this.#credit < 0 && this.#credit + this.#rate >= 0) this.#peer.setPaused?.(false)
     this.#credit = Math.min(this.#credit + this.#rate, burstSeconds * this.#rate)
-    if (++this.#silentTicks === pingTicks) this.#ping()
+    this.#silentTicks += 1
+    if (this.#pings.length > 0) this.#overdueTicks += 1
+    else if (this.#silentTicks >= (hasRooms ? roomPingTicks : pingTicks)) this.#ping()
     return this.#silentTicks < timeoutTicks
   }
 

@@ -7,9 +7,11 @@ import type { Frame, Peer } from './channel.ts'
 import { EndpointLog } from './endpoint-log.ts'
 import type { Authenticate } from './handshake.ts'
 import { type MutationPorts, sequenceQueryOf } from './mutations.ts'
+import { defaultPath } from './options.ts'
 import type { Api } from './outcomes.ts'
 import { LiveQueries, type QueryListener, type QueryPorts } from './queries.ts'
 import { type Result, ResultFrames, type ResultHeader } from './result.ts'
+import { type LinkPorts, RoomLinks } from './rooms/links.ts'
 import { type Handshake, handshakeInterrupted, handshakeTicks, Session, type SessionHost } from './session.ts'
 import { type Telemetry, telemetryOf, type Usage } from './telemetry.ts'
 import { Validations } from './validations.ts'
@@ -19,7 +21,7 @@ const maxRevocationBytes = 1 << 20
 
 const revocationBytes = (user: string): number => 100 + 2 * user.length
 
-type EndpointPorts = QueryPorts & MutationPorts & Pick<Wiring, 'log' | 'fence'>
+type EndpointPorts = QueryPorts & MutationPorts & LinkPorts & Pick<Wiring, 'log' | 'fence'>
 
 export class Endpoint implements SessionHost, QueryListener {
   readonly wiring: EndpointPorts
@@ -28,6 +30,7 @@ export class Endpoint implements SessionHost, QueryListener {
   readonly log: EndpointLog
   readonly queries: LiveQueries
   readonly validations: Validations
+  readonly rooms: RoomLinks
   readonly sessions = new Set<Session>()
   readonly waiting = new Set<Session>()
   mutationBytes = 0
@@ -39,7 +42,7 @@ export class Endpoint implements SessionHost, QueryListener {
   readonly #frames = new ResultFrames()
   #isClosed = false
 
-  constructor(wiring: EndpointPorts, api: Api, authenticate: Authenticate) {
+  constructor(wiring: EndpointPorts, api: Api, authenticate: Authenticate, path: string = defaultPath) {
     const { groups, freshness } = wiring
     this.wiring = wiring
     this.api = { ...api, functions: new Map(api.functions).set(sequenceQuery, sequenceQueryOf(wiring)) }
@@ -47,6 +50,7 @@ export class Endpoint implements SessionHost, QueryListener {
     this.log = new EndpointLog(wiring)
     this.validations = new Validations(wiring.store.environment, api.limits.maxBytes / 4)
     this.queries = new LiveQueries(wiring, this.api, this)
+    this.rooms = new RoomLinks(wiring, path)
     this.#telemetry = telemetryOf(wiring)
     this.#telemetry.endpoints.add(this)
     this.#cleanups.push(freshness.monitor(groups.all, () => this.#onTick()))
@@ -55,11 +59,16 @@ export class Endpoint implements SessionHost, QueryListener {
 
   /** Whether a client waits for it. A simulation must not skip time then. */
   get isBusy(): boolean {
-    const isActive = ({ hasAccess, mutations, view }: Session): boolean =>
-      !hasAccess || mutations.open > 0 || view.isWaiting
+    const isActive = ({ hasAccess, mutations, view, rooms }: Session): boolean =>
+      !hasAccess || mutations.open > 0 || view.isWaiting || [...rooms.all.values()].some(one => one.isWaiting)
     const awaitsResult = ({ view: { subscriptions } }: Session): boolean =>
       [...subscriptions.values()].some(({ query, since }) => query.currentAt < since && !query.keepsTimingOut)
-    return this.queries.isBusy || [...this.waiting].some(awaitsResult) || [...this.sessions].some(isActive)
+    return (
+      this.queries.isBusy ||
+      this.rooms.isBusy ||
+      [...this.waiting].some(awaitsResult) ||
+      [...this.sessions].some(isActive)
+    )
   }
 
   /** Returns why a new connection must go elsewhere, if it must. */
@@ -190,7 +199,7 @@ export class Endpoint implements SessionHost, QueryListener {
     if (this.queries.bytes + bufferedBytes <= maxBytes) return
     const bySize = Array.from(this.sessions, session => ({
       session,
-      bytes: session.view.queryBytes + session.bufferedBytes,
+      bytes: session.view.queryBytes + session.rooms.queryBytes + session.bufferedBytes,
     }))
     for (const { session } of bySize.sort((a, b) => b.bytes - a.bytes)) {
       // The margin keeps the next subscription from causing another sort.

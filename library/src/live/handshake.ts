@@ -2,7 +2,7 @@
 
 import { IndefiniteError, Unavailable } from '@synod/cluster/client/errors.ts'
 import { errorMessage, usageError } from '@synod/runtime/protocol'
-import { type ClientMessage, type Failure, protocolRevision, protocolVersion } from '../browser/protocol.ts'
+import { type ClientMessage, type Failure, oldestRevision, protocolVersion } from '../browser/protocol.ts'
 import type { LiveCaller } from './definition.ts'
 import type { EndpointLog } from './endpoint-log.ts'
 import type { LiveRequest, ServeOptions } from './options.ts'
@@ -15,6 +15,7 @@ type Check = (value: unknown) => boolean
 const isText: Check = value => typeof value === 'string'
 const isName: Check = value => typeof value === 'string' && value.length <= 200
 const isKey: Check = value => typeof value === 'string' && /^[\w-]{8,64}$/.test(value)
+const isCount: Check = value => Number.isSafeInteger(value) && (value as number) > 0
 const isBoolean: Check = value => typeof value === 'boolean'
 
 const fieldsByType: {
@@ -22,7 +23,7 @@ const fieldsByType: {
 } = {
   hello: {
     version: value => value === protocolVersion,
-    revision: value => Number.isSafeInteger(value) && (value as number) >= protocolRevision,
+    revision: value => Number.isSafeInteger(value) && (value as number) >= oldestRevision,
     token: value => value === undefined || isText(value),
   },
   authenticate: { token: isText },
@@ -39,6 +40,17 @@ const fieldsByType: {
     isOrdered: isBoolean,
   },
   abandon: { key: isKey },
+  join: {
+    id: Number.isSafeInteger,
+    name: isName,
+    args: isText,
+    secret: isKey,
+    generation: isCount,
+    state: isText,
+  },
+  set: { id: Number.isSafeInteger, state: isText },
+  emit: { id: Number.isSafeInteger, number: isCount, event: isText },
+  leave: { id: Number.isSafeInteger },
   pong: { nonce: isText },
 }
 

@@ -25,7 +25,7 @@ export interface LiveLimits {
   readonly maxMessageBytes: number
   /** The size of a result. Default: 1 MiB. */
   readonly maxResultBytes: number
-  /** The subscriptions of a connection. Default: 256. */
+  /** The subscriptions of a connection, and separately its rooms. Default: 256. */
   readonly maxSubscriptions: number
   /** The open mutations of a connection. The client queues further ones. Default: 32. */
   readonly maxMutations: number
@@ -39,7 +39,7 @@ export interface LiveLimits {
 
 /** The options of `serve`. */
 export interface ServeOptions<Api, Caller extends LiveCaller> {
-  /** The queries and mutations. A client can reach nothing else. */
+  /** The queries, mutations and rooms. A client can reach nothing else. */
   readonly api: Api & LiveApi<NoInfer<Caller>>
   /** Identifies the user of each connection, and checks it again within every five minutes. To reject it, return nothing, or throw a `PublicError`. Any other error is an outage: the page keeps its data, and retries. */
   readonly authenticate: (
@@ -54,6 +54,8 @@ export interface ServeOptions<Api, Caller extends LiveCaller> {
   /** Replaces some of the default limits. */
   readonly limits?: Partial<LiveLimits> | undefined
 }
+
+export const defaultPath = '/live'
 
 export const checkServeOptions = (options: ServeOptions<LiveApi, LiveCaller>): void =>
   checkDefinition('serve', options ?? null, serveRules)

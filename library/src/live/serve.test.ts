@@ -124,8 +124,8 @@ test.each([
 
 test.each([
   [undefined, { type: 'goodbye', error: { message: expect.stringContaining('revision: reload the page') } }],
-  [2, { type: 'welcome', revision: 2 }],
-  [3, { type: 'welcome', revision: 2 }],
+  [2, { type: 'welcome', revision: 3 }],
+  [4, { type: 'welcome', revision: 3 }],
 ])('[LQ28] a client of revision %s is welcomed or told to reload', async (revision, expected) => {
   start()
   const socket = await open()

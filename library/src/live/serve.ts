@@ -8,7 +8,7 @@ import { clientOver } from '../browser/client.ts'
 import type { LiveClient, SessionOptions } from '../browser/types.ts'
 import { functionsOf, type LiveApi, type LiveCaller } from './definition.ts'
 import { Endpoint } from './endpoint.ts'
-import { checkServeOptions, limitsOf, type ServeOptions } from './options.ts'
+import { checkServeOptions, defaultPath, limitsOf, type ServeOptions } from './options.ts'
 import { acceptSockets, type Link, localTransport } from './transports.ts'
 
 /** The result of `serve`. */
@@ -51,7 +51,7 @@ export function serve<Api, Caller extends LiveCaller>(
   options: ServeOptions<Api, Caller>,
 ): LiveServer<Api> {
   checkServeOptions(options as ServeOptions<LiveApi, LiveCaller>)
-  const { server, authenticate, path = '/live', origins = [] } = options
+  const { server, authenticate, path = defaultPath, origins = [] } = options
   const api = {
     functions: functionsOf(options.api as LiveApi),
     limits: limitsOf(options.limits),
@@ -64,7 +64,7 @@ export function serve<Api, Caller extends LiveCaller>(
     if (isClosed) throw usageError('the endpoint is closed')
     const { application: app, link } = host.liveLink()
     const endpoint = getOrCreate(endpoints, app, () =>
-      detached(() => new Endpoint(app.wiring, api, authenticate)),
+      detached(() => new Endpoint(app.wiring, api, authenticate, path)),
     )
     return { endpoint, link }
   }

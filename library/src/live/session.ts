@@ -1,4 +1,4 @@
-/** The server's state of one connection: its caller, its subscriptions and its open mutations (SPEC.md, LQ8 to LQ11). */
+/** The server's state of one connection: its caller, its subscriptions, its rooms and its open mutations (SPEC.md, LQ8 to LQ11). */
 
 import { createHash } from 'node:crypto'
 import { detached } from '@synod/cluster/client/tracing.ts'
@@ -24,11 +24,14 @@ import { type Authenticator, expired, identify, parseMessage } from './handshake
 import { type MutationOwner, MutationQueue, type MutationQueueHost } from './mutation-queue.ts'
 import { keyRetentionMs, type Verdict } from './mutations.ts'
 import type { LiveRequest } from './options.ts'
+import { schemasOf } from './rooms/definition.ts'
+import type { RoomsHost, RoomsOwner } from './rooms/membership.ts'
+import { Memberships } from './rooms/memberships.ts'
 import { View, type ViewHost, type ViewOwner } from './view.ts'
 
 /** What the sessions of an endpoint share. */
-export interface SessionHost extends Authenticator, ViewHost, MutationQueueHost {
-  readonly wiring: ViewHost['wiring'] & MutationQueueHost['wiring']
+export interface SessionHost extends Authenticator, ViewHost, MutationQueueHost, RoomsHost {
+  readonly wiring: RoomsHost['wiring'] & MutationQueueHost['wiring']
   /** The sessions that must `review` their subscriptions after the next read point. */
   readonly waiting: Set<Session>
   isRevokedSince(user: string, ticket: Ticket): boolean
@@ -44,12 +47,13 @@ export const handshakeInterrupted: Failure = {
   message: 'the authentication was interrupted',
 }
 
-export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
+export class Session implements ViewOwner, MutationOwner, CredentialsOwner, RoomsOwner {
   readonly host: SessionHost
   readonly channel: Channel
   readonly openedAt: Ticket
   readonly view: View = new View(this)
   readonly mutations: MutationQueue = new MutationQueue(this)
+  readonly rooms: Memberships = new Memberships(this)
   readonly #peer: Peer
   /** Until `hello`. */
   #handshake: Handshake | undefined
@@ -85,7 +89,8 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
   }
 
   get bufferedBytes(): number {
-    const otherBytes = this.channel.bytes + this.view.retainedBytes + (this.#credentials?.bytes ?? 0)
+    const otherBytes =
+      this.channel.bytes + this.view.retainedBytes + this.rooms.stateBytes + (this.#credentials?.bytes ?? 0)
     return this.#responses.reduce((sum, { bytes }) => sum + bytes, otherBytes)
   }
 
@@ -119,10 +124,11 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
 
   onTick(heartbeat: Buffer | undefined): void {
     this.#ticks += 1
-    if (!this.channel.onTick())
+    if (!this.channel.onTick(this.rooms.all.size > 0))
       this.close({ code: 'UNAVAILABLE', message: 'the client has stopped responding' })
     if (this.caller === undefined && this.#ticks > handshakeTicks) this.close(authenticationTimedOut)
     if (this.caller === undefined || !this.checkExpiry()) return
+    for (const membership of this.rooms.all.values()) membership.onTick()
     this.review()
     this.mutations.onTick()
     this.#credentials?.onTick()
@@ -138,6 +144,7 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
 
   review(): void {
     this.view.review()
+    for (const membership of this.rooms.all.values()) membership.review()
   }
 
   awaitReadPoint(): void {
@@ -149,7 +156,7 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
   }
 
   onAuthenticated(change: CallerChange): void {
-    for (const subscription of this.view.subscriptions.values())
+    for (const subscription of [...this.view.subscriptions.values(), ...this.rooms.all.values()])
       if (change === 'fields' || (change === 'expiry' && subscription.query.readsExpiry))
         this.host.queries.onCallerChanged(subscription)
     this.review()
@@ -185,6 +192,7 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
     if (this.#isClosed) return
     this.#isClosed = true
     this.view.close()
+    this.rooms.close()
     // A page that the user has left cannot send its last changes again.
     this.mutations.close(failure === undefined ? this.#expiresAtMs : 0)
     if (failure !== undefined) this.#peer.send(textOf({ type: 'goodbye', error: failure }))
@@ -203,7 +211,11 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
     else if (message.type === 'subscribe') this.#subscribe(message)
     else if (message.type === 'unsubscribe') this.view.unsubscribe(message.id)
     else if (message.type === 'abandon') this.mutations.abandon(message.key)
-    else this.mutations.add(message)
+    else if (message.type === 'mutate') this.mutations.add(message)
+    else {
+      this.rooms.receive(message)
+      if (message.type === 'join') this.host.onGrowth()
+    }
   }
 
   async #greet(handshake: Handshake, { token }: ClientMessage & { type: 'hello' }): Promise<void> {
@@ -229,17 +241,16 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner {
 
   #subscribe(request: SubscribeRequest): void {
     const { view, host } = this
-    const { id } = request
+    const { id, name } = request
     const { maxSubscriptions } = host.api.limits
     view.unsubscribe(id)
-    if (view.subscriptions.size < maxSubscriptions) view.subscribe(request)
-    else
-      this.#send({
-        type: 'result',
-        id,
-        isStale: false,
-        outcome: { error: tooManySubscriptions(maxSubscriptions) },
-      })
+    const refuse = (error: Failure): void =>
+      this.#send({ type: 'result', id, isStale: false, outcome: { error } })
+    // The key that a room's `run` returns is not meant for the page.
+    if (schemasOf(host.api.functions.get(name)))
+      refuse({ code: 'NOT_FOUND', message: `${name} is a room, not a query: use join` })
+    else if (view.subscriptions.size < maxSubscriptions) view.subscribe(request)
+    else refuse(tooManySubscriptions(maxSubscriptions))
     host.onGrowth()
   }
 

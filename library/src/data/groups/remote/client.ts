@@ -19,11 +19,13 @@ import {
   type QueryResponses,
 } from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
+import type { RoomsResponse } from './room-protocol.ts'
 import { type AnyQuery, maxChunkMs, type ResponseChunk, type ServerRequest, serverAddress } from './server.ts'
 
 /** A response, its sender, and when the query was sent, by the local clock. */
 export type Received<Query extends AnyQuery> = (QueryResponses & {
   readonly work: WorkResponse
+  readonly rooms: RoomsResponse
 })[Query['type']] & {
   readonly askedAt: number
   readonly member: NodeId
@@ -121,7 +123,7 @@ export class RemoteClient {
     for (const member of prefer === undefined ? order : new Set([prefer, ...order])) {
       const askedAt = environment.nowMs()
       if (askedAt > dueAt) break
-      const response = await (member === group.replica.node && sent.type !== 'work'
+      const response = await (member === group.replica.node && sent.type !== 'work' && sent.type !== 'rooms'
         ? handleQuery(group, sent, this.#ports, dueAt)
         : this.#queryRemote(member, group, sent, dueAt))
       if (response === undefined) {
@@ -179,7 +181,8 @@ export class RemoteClient {
     query: AnyQuery,
     dueAt: number,
   ): Promise<object | undefined> {
-    const fullTimeoutMs = travelMs + (query.type === 'time' ? 0 : isFold(query) ? maxFoldMs : maxQueryWaitMs)
+    const isImmediate = query.type === 'time' || query.type === 'rooms'
+    const fullTimeoutMs = travelMs + (isImmediate ? 0 : isFold(query) ? maxFoldMs : maxQueryWaitMs)
     // A barrier waits throughout an outage, which must not delay the error beyond the deadline.
     const leftMs =
       'barrier' in query ? Math.max(lastRoundMs, dueAt - this.#ports.environment.nowMs()) : fullTimeoutMs

@@ -25,6 +25,7 @@ import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek, SkipResult } from '../../replica/seek.ts'
 import type { RangeName } from '../range.ts'
 import type { WorkQuery } from './client-protocol.ts'
+import type { RoomsQuery } from './room-protocol.ts'
 import type { RunQuery, RunResponses } from './run-queries.ts'
 
 export interface IndexId {
@@ -290,6 +291,6 @@ export const maxQueryWaitMs = 1_000
 /** [AG5] How long a member has for a fold, including its time in the queue. */
 export const maxFoldMs = 4_000
 
-export function isFold(query: GroupQuery | WorkQuery): boolean {
+export function isFold(query: GroupQuery | WorkQuery | RoomsQuery): boolean {
   return query.type === 'page' && query.seek?.skip?.fold !== undefined
 }

@@ -6,6 +6,7 @@ import type { DropReport } from '../../timers/model/timer-pass.ts'
 import type { Group } from '../groups.ts'
 import type { Renewal, WorkQuery } from './client-protocol.ts'
 import { type HandlerPorts, handleQuery } from './handlers.ts'
+import { exchangeRooms } from './room-host.ts'
 import { type AnyQuery, type QueryCompletion, serverAddress } from './server.ts'
 
 export interface ResponderPorts extends HandlerPorts {
@@ -47,6 +48,7 @@ async function responseTo(
   }
   // Without `replicas`, `isHere` is true even before the replica has its rows.
   if (!changeStream.hasState || !replica.members.includes(replica.node)) return undefined
+  if (query.type === 'rooms') return exchangeRooms(group, query, ports.environment)
   if (query.type !== 'work') return await handleQuery(group, query, ports)
   if (replica.leads && 'dropped' in query) {
     ports.drops?.receive(query.dropped)

@@ -15,8 +15,9 @@ import {
 } from '@synod/runtime/protocol'
 import type { WorkQuery, WorkResponse } from './client-protocol.ts'
 import type { AnyResponse, GroupQuery } from './protocol.ts'
+import type { RoomsQuery, RoomsResponse } from './room-protocol.ts'
 
-export type AnyQuery = GroupQuery | WorkQuery
+export type AnyQuery = GroupQuery | WorkQuery | RoomsQuery
 
 export type ServerRequest =
   | { readonly type: 'app.question'; readonly group: string; readonly question: AnyQuery }
@@ -26,7 +27,7 @@ export type ServerRequest =
 export interface QueryCompletion {
   readonly type: 'app.answered'
   readonly request: Request
-  readonly answer: AnyResponse | WorkResponse | undefined
+  readonly answer: AnyResponse | WorkResponse | RoomsResponse | undefined
 }
 
 interface Continuation {

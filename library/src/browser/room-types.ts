@@ -1,0 +1,67 @@
+/** The types of a room, as a page sees it. */
+import type { LiveError } from './types.ts'
+
+/** Another page in a room. */
+export interface RoomPeer<State, Profile> {
+  /** Identifies the page while it stays in the room, also across reconnections. Two tabs of one user are two peers. */
+  readonly id: string
+  /** From `run` on the server. */
+  readonly profile: Profile
+  /** The latest state that the peer has set. */
+  readonly state: State
+}
+
+/** The state of a room. */
+export interface RoomState<State, Profile> {
+  /** The other peers. Empty while the room loads, and while it has an error. */
+  readonly others: readonly RoomPeer<State, Profile>[]
+  /** Why this page is not in the room. It joins when the cause is gone. */
+  readonly error: LiveError | undefined
+  /** Whether neither a list nor an error has arrived yet. */
+  readonly isLoading: boolean
+  /** Whether changes and events may be missing, for example because the connection is lost. */
+  readonly isStale: boolean
+}
+
+export const joining: RoomState<never, never> = {
+  others: [],
+  error: undefined,
+  isLoading: true,
+  isStale: false,
+}
+
+/** The options of `join` and `useRoom`. */
+export interface RoomOptions<StateInput, State, Event, Profile> {
+  /** The initial state of this page. Change it with `set`. */
+  readonly state: StateInput
+  /** Receives each event of another peer at most once, in the order in which that peer has emitted them. */
+  readonly onEvent?: ((event: Event, from: RoomPeer<State, Profile>) => void) | undefined
+}
+
+/** What a page can send to a room. */
+export interface RoomActions<StateInput, EventInput> {
+  /** Replaces the state of this page. The others may skip states, but always receive the latest one. */
+  set(state: StateInput): void
+  /** Sends an event to the others. It is dropped while this page is not in the room, and beyond 20 per second. */
+  emit(event: EventInput): void
+}
+
+/** The result of `join`. */
+export interface JoinedRoom<StateInput, EventInput, State, Profile>
+  extends RoomActions<StateInput, EventInput> {
+  /** Returns the current state of the room. */
+  state(): RoomState<State, Profile>
+  /** Calls `listener` with each new state, until `leave`. Returns the function that unsubscribes. */
+  subscribe(listener: (state: RoomState<State, Profile>) => void): () => void
+  /** Leaves the room. Later calls of `set` and `emit` do nothing. */
+  leave(): void
+}
+
+/** A room of a client. The input types are what its schemas accept, and the others what they return. */
+export interface RoomRef<Args, State, Event, Profile, StateInput = State, EventInput = Event> {
+  /** Joins the room, and joins again after each reconnection. The calls of one client with equal arguments share one peer. */
+  join(
+    args: Args,
+    options: RoomOptions<StateInput, State, Event, Profile>,
+  ): JoinedRoom<StateInput, EventInput, State, Profile>
+}
