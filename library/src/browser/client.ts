@@ -5,8 +5,8 @@ import { InitialData } from './initial-data.ts'
 import { Mutations } from './mutations.ts'
 import { Observable } from './observable.ts'
 import { encode, type Failure, type ServerMessage, type Welcome } from './protocol.ts'
-import type { RoomRef } from './room-types.ts'
-import { Rooms } from './rooms.ts'
+import type { RoomOptions, RoomRef } from './room-types.ts'
+import { type AnyJoinedRoom, Rooms } from './rooms.ts'
 import { type State, Subscriptions } from './subscriptions.ts'
 import { credentialsChanged, signedOut, type Tabs } from './tabs.ts'
 import {
@@ -17,8 +17,6 @@ import {
   type QueryRef,
   type SessionOptions,
 } from './types.ts'
-
-type AnyRoom = RoomRef<unknown, unknown, unknown, unknown>
 
 const closed: Failure = { code: 'CLOSED', message: 'the client is closed' }
 
@@ -82,7 +80,7 @@ export class Client {
     }
   }
 
-  join(name: string, args: string, options: Parameters<AnyRoom['join']>[1]): ReturnType<AnyRoom['join']> {
+  join(name: string, args: string, options: RoomOptions<unknown, unknown, unknown>): AnyJoinedRoom {
     if (this.#refusal !== undefined) this.#connection.resume()
     return this.#rooms.join(name, args, options, this.#refusal)
   }
@@ -258,7 +256,7 @@ export function clientOver<Api>(transport: Transport, options: SessionOptions): 
       read: async args => client.read(name, encode(args, true)),
       state: args => client.subscriptions.state(name, encode(args, true)),
       join: (args, options) => client.join(name, encode(args, true), options),
-    } satisfies QueryRef<unknown, unknown> & AnyRoom)
+    } satisfies QueryRef<unknown, unknown> & RoomRef<unknown, unknown, unknown, unknown>)
   const members: Record<PropertyKey, unknown> = {
     [internals]: internalsFor(''),
     $reconnect: () => client.reconnect(true),

@@ -7,7 +7,7 @@ import type { LiveClient, SessionOptions } from './types.ts'
 export { followSession } from './better-auth.ts'
 export { connectionOf, withOptimisticUpdate } from './extensions.ts'
 export type { ArgumentIssue, LiveErrorCode } from './protocol.ts'
-export type { JoinedRoom, RoomActions, RoomOptions, RoomPeer, RoomRef, RoomState } from './room-types.ts'
+export type { JoinedRoom, RoomOptions, RoomPeer, RoomRef, RoomState } from './room-types.ts'
 export {
   type ConnectionRef,
   type ConnectionState,

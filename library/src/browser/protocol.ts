@@ -102,14 +102,6 @@ export interface JoinRequest {
   readonly state: string
 }
 
-/** States and events are encoded separately, like arguments. */
-export type RoomRequest =
-  | JoinRequest
-  | { readonly type: 'set'; readonly id: number; readonly state: string }
-  /** `number` rises with each event of the peer. */
-  | { readonly type: 'emit'; readonly id: number; readonly number: number; readonly event: string }
-  | { readonly type: 'leave'; readonly id: number }
-
 /** It has either the changes of a room, or one of the last three fields. */
 export interface RoomMessage {
   readonly type: 'room'
@@ -139,7 +131,12 @@ export type ClientMessage =
   | SubscribeRequest
   | { readonly type: 'unsubscribe'; readonly id: number }
   | MutateRequest
-  | RoomRequest
+  | JoinRequest
+  /** States and events are encoded separately, like arguments. */
+  | { readonly type: 'set'; readonly id: number; readonly state: string }
+  /** `number` rises with each event of the peer. */
+  | { readonly type: 'emit'; readonly id: number; readonly number: number; readonly event: string }
+  | { readonly type: 'leave'; readonly id: number }
   /** The client will not send this mutation again. */
   | { readonly type: 'abandon'; readonly key: string }
   | { readonly type: 'pong'; readonly nonce: string }

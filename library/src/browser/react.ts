@@ -2,14 +2,7 @@
 import * as React from 'react'
 import { connectionOf, internalsOf } from './extensions.ts'
 import { decode, encode } from './protocol.ts'
-import {
-  type JoinedRoom,
-  joining,
-  type RoomActions,
-  type RoomOptions,
-  type RoomRef,
-  type RoomState,
-} from './room-types.ts'
+import { type JoinedRoom, joining, type RoomOptions, type RoomRef, type RoomState } from './room-types.ts'
 import {
   type ClientControl,
   type ConnectionState,
@@ -96,13 +89,6 @@ export function useConnection(client: ClientControl): ConnectionState {
   return useSyncExternalStore(subscribe, state, () => idle)
 }
 
-/** The options of `useRoom`. */
-export interface UseRoomOptions<StateInput, State, Event, Profile>
-  extends RoomOptions<StateInput, State, Event, Profile> {
-  /** With false, the hook does not join, and stays in the loading state. Default: true. */
-  readonly enabled?: boolean | undefined
-}
-
 /**
  * Keeps a page in a room while the component is mounted. Arguments are compared by value, and new ones join their room with
  * `state`. Components with equal arguments share one peer. On the server it renders the loading state, and opens no connection.
@@ -110,39 +96,37 @@ export interface UseRoomOptions<StateInput, State, Event, Profile>
  * @example
  * const { others, set, emit } = useRoom(client.board, id, { state: { x: 0, y: 0 }, onEvent })
  */
-export function useRoom<Args, State, Event, Profile, StateInput, EventInput>(
-  room: RoomRef<Args, State, Event, Profile, StateInput, EventInput>,
+export function useRoom<Args, State, Event, Profile>(
+  room: RoomRef<Args, State, Event, Profile>,
   args: NoInfer<Args>,
-  options: NoInfer<UseRoomOptions<StateInput, State, Event, Profile>>,
-): RoomState<State, Profile> & RoomActions<StateInput, EventInput> {
-  const key = options.enabled === false ? undefined : encode(args, true)
+  options: NoInfer<RoomOptions<State, Event, Profile>>,
+): RoomState<State, Profile> & Pick<JoinedRoom<State, Event, Profile>, 'set' | 'emit'> {
+  const key = encode(args, true)
   const [latest] = useState({ options })
-  useEffect(() => {
-    latest.options = options
-  })
+  useEffect(() => void Object.assign(latest, { options }))
   const store = useMemo(() => {
-    let joined: JoinedRoom<StateInput, EventInput, State, Profile> | undefined
+    let joined: JoinedRoom<State, Event, Profile> | undefined
     // The effects of children run before this component joins.
-    let early: { readonly state: StateInput } | undefined
+    let early: { readonly state: State } | undefined
     const subscribe = (onChange: () => void): (() => void) => {
-      if (key === undefined) return () => undefined
       const own = room.join(decode(key) as Args, {
         state: latest.options.state,
         onEvent: (event, from) => latest.options.onEvent?.(event, from),
       })
+      const unsubscribe = own.subscribe(onChange)
       if (early !== undefined) own.set(early.state)
-      own.subscribe(onChange)
       joined = own
       return () => {
+        unsubscribe()
         own.leave()
         joined = undefined
       }
     }
-    const set = (state: StateInput): void => {
+    const set = (state: State): void => {
       early = { state }
       joined?.set(state)
     }
-    const emit = (event: EventInput): void => joined?.emit(event)
+    const emit = (event: Event): void => joined?.emit(event)
     return { subscribe, state: () => joined?.state() ?? joining, actions: { set, emit } }
   }, [room, key, latest])
   const state = useSyncExternalStore<RoomState<State, Profile>>(store.subscribe, store.state, () => joining)

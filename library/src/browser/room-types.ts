@@ -31,37 +31,29 @@ export const joining: RoomState<never, never> = {
 }
 
 /** The options of `join` and `useRoom`. */
-export interface RoomOptions<StateInput, State, Event, Profile> {
+export interface RoomOptions<State, Event, Profile> {
   /** The initial state of this page. Change it with `set`. */
-  readonly state: StateInput
+  readonly state: State
   /** Receives each event of another peer at most once, in the order in which that peer has emitted them. */
   readonly onEvent?: ((event: Event, from: RoomPeer<State, Profile>) => void) | undefined
 }
 
-/** What a page can send to a room. */
-export interface RoomActions<StateInput, EventInput> {
-  /** Replaces the state of this page. The others may skip states, but always receive the latest one. */
-  set(state: StateInput): void
-  /** Sends an event to the others. It is dropped while this page is not in the room, and beyond 20 per second. */
-  emit(event: EventInput): void
-}
-
 /** The result of `join`. */
-export interface JoinedRoom<StateInput, EventInput, State, Profile>
-  extends RoomActions<StateInput, EventInput> {
+export interface JoinedRoom<State, Event, Profile> {
   /** Returns the current state of the room. */
   state(): RoomState<State, Profile>
-  /** Calls `listener` with each new state, until `leave`. Returns the function that unsubscribes. */
+  /** Calls `listener` with each new state. Returns the function that unsubscribes. */
   subscribe(listener: (state: RoomState<State, Profile>) => void): () => void
+  /** Replaces the state of this page. The others may skip states, but always receive the latest one. */
+  set(state: State): void
+  /** Sends an event to the others. It is dropped while this page is not in the room, and beyond 20 per second. */
+  emit(event: Event): void
   /** Leaves the room. Later calls of `set` and `emit` do nothing. */
   leave(): void
 }
 
-/** A room of a client. The input types are what its schemas accept, and the others what they return. */
-export interface RoomRef<Args, State, Event, Profile, StateInput = State, EventInput = Event> {
+/** A room of a client. */
+export interface RoomRef<Args, State, Event, Profile> {
   /** Joins the room, and joins again after each reconnection. The calls of one client with equal arguments share one peer. */
-  join(
-    args: Args,
-    options: RoomOptions<StateInput, State, Event, Profile>,
-  ): JoinedRoom<StateInput, EventInput, State, Profile>
+  join(args: Args, options: RoomOptions<State, Event, Profile>): JoinedRoom<State, Event, Profile>
 }

@@ -17,18 +17,18 @@ export class RoomView {
   /** The number of each sender's last event. The most recent sender is last. */
   readonly #lastEvents = new Map<string, number>()
   /** Apart from the lag of the connection. */
-  #isStale = false
+  isStale = false
 
   /** Returns the new events, with their senders. */
   apply({ self, peers, events = [], left = [], error, isStale }: RoomMessage): [unknown, Peer][] {
     if (error !== undefined) this.reset(error)
-    if (isStale) this.#isStale = true
+    if (isStale) this.isStale = true
     if (peers === undefined) return []
     const known = this.#peers
     if (self !== undefined) {
       this.#peers = new Map()
       this.#self = self
-      this.#isStale = false
+      this.isStale = false
     }
     for (const [id, state, ...profile] of peers) {
       const previous = known.get(id)
@@ -50,16 +50,12 @@ export class RoomView {
   /** Discards the list, because the user has changed or may have lost access. */
   reset(failure?: Failure): void {
     this.#peers.clear()
-    this.#isStale = false
+    this.isStale = false
     this.#show({ ...joining, error: failure && new LiveError(failure), isLoading: failure === undefined })
   }
 
-  markStale(): void {
-    this.#isStale = true
-  }
-
   render(isBehind: boolean): void {
-    this.#show({ isStale: this.#isStale || isBehind })
+    this.#show({ isStale: this.isStale || isBehind })
   }
 
   #show(change: Partial<RoomState<unknown, unknown>>): void {

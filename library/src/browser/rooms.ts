@@ -3,28 +3,35 @@ import type { Connection } from './connection.ts'
 import { EventRate } from './event-rate.ts'
 import { randomKey } from './mutations.ts'
 import { encode, type Failure, type RoomMessage, roomsRevision } from './protocol.ts'
-import type { JoinedRoom, RoomOptions, RoomState } from './room-types.ts'
+import type { JoinedRoom, RoomOptions } from './room-types.ts'
 import { RoomView } from './room-view.ts'
 import { LiveError } from './types.ts'
 
-type Options = RoomOptions<unknown, unknown, unknown, unknown>
+type Options = RoomOptions<unknown, unknown, unknown>
+export type AnyJoinedRoom = JoinedRoom<unknown, unknown, unknown>
 
-interface Room {
+class Room {
   readonly id: number
   readonly name: string
   readonly args: string
-  readonly secret: string
-  readonly view: RoomView
-  readonly eventRate: EventRate
+  readonly secret = randomKey()
+  readonly view = new RoomView()
+  readonly eventRate = new EventRate()
   /** One for each call of `join` that has not left. */
-  readonly users: Set<Pick<Options, 'onEvent'>>
-  state: string
+  readonly users = new Set<Pick<Options, 'onEvent'>>()
+  state = ''
   /** The state of the last attempt on this connection. */
   sentState: string | undefined
   /** Whether the server knows it. */
-  isJoined: boolean
-  generation: number
-  lastEvent: number
+  isJoined = false
+  generation = 0
+  lastEvent = 0
+
+  constructor(id: number, name: string, args: string) {
+    this.id = id
+    this.name = name
+    this.args = args
+  }
 }
 
 /** Half of the interval at which servers exchange changes. */
@@ -36,9 +43,7 @@ const oldServer: Failure = { code: 'UNAVAILABLE', message: 'the server runs a re
 export class Rooms {
   readonly #connection: Connection
   readonly #onChange: () => void
-  /** By name and arguments. */
-  readonly #all = new Map<string, Room>()
-  readonly #byId = new Map<number, Room>()
+  readonly #all = new Map<number, Room>()
   /** While it runs, new states wait. */
   #pause: ReturnType<typeof setTimeout> | undefined
   #lastId = 0
@@ -48,30 +53,20 @@ export class Rooms {
     this.#onChange = onChange
   }
 
-  join(
-    name: string,
-    args: string,
-    { state, onEvent }: Options,
-    refusal: Failure | undefined,
-  ): JoinedRoom<unknown, unknown, unknown, unknown> {
+  join(name: string, args: string, { state, onEvent }: Options, refusal?: Failure): AnyJoinedRoom {
     const text = encode(state)
-    const room = this.#all.get(`${name} ${args}`) ?? this.#add(name, args, refusal)
+    const known = [...this.#all.values()].find(one => one.name === name && one.args === args)
+    const room = known ?? new Room(++this.#lastId, name, args)
     const { users, view } = room
     const user = { onEvent }
-    const subscriptions = new Set<() => void>()
+    if (known === undefined && refusal !== undefined) view.reset(refusal)
     if (users.size === 0) room.state = text
     users.add(user)
+    this.#all.set(room.id, room)
     this.#onChange()
     return {
       state: view.observable.state,
-      subscribe(listener: (state: RoomState<unknown, unknown>) => void) {
-        const unsubscribe = view.observable.subscribe(listener)
-        subscriptions.add(unsubscribe)
-        return () => {
-          subscriptions.delete(unsubscribe)
-          unsubscribe()
-        }
-      },
+      subscribe: view.observable.subscribe,
       set: next => {
         if (!users.has(user)) return
         room.state = encode(next)
@@ -80,20 +75,15 @@ export class Rooms {
       emit: event => {
         if (users.has(user)) this.#emit(room, encode(event))
       },
-      leave: () => {
-        for (const unsubscribe of subscriptions) unsubscribe()
-        users.delete(user)
-        this.#onChange()
-      },
+      leave: () => void (users.delete(user) && this.#onChange()),
     }
   }
 
   /** Leaves the rooms without users, and returns the number of the others. */
   prune(): number {
-    for (const [key, { id, users, isJoined }] of this.#all) {
+    for (const { id, users, isJoined } of this.#all.values()) {
       if (users.size > 0) continue
-      this.#all.delete(key)
-      this.#byId.delete(id)
+      this.#all.delete(id)
       if (isJoined) this.#connection.send({ type: 'leave', id })
     }
     return this.#all.size
@@ -115,7 +105,7 @@ export class Rooms {
   }
 
   onMessage(message: RoomMessage): void {
-    const room = this.#byId.get(message.id)
+    const room = this.#all.get(message.id)
     if (!room?.isJoined) return
     if (message.eventError !== undefined) reportDropped(message.eventError)
     const events = room.view.apply(message)
@@ -132,7 +122,7 @@ export class Rooms {
       room.isJoined = false
       room.sentState = undefined
       if (refusal !== undefined) room.view.reset(refusal)
-      room.view.markStale()
+      room.view.isStale = true
     }
     this.render()
   }
@@ -146,44 +136,14 @@ export class Rooms {
     for (const { view } of this.#all.values()) view.render(this.#connection.isBehind)
   }
 
-  #add(name: string, args: string, refusal: Failure | undefined): Room {
-    const room: Room = {
-      id: ++this.#lastId,
-      name,
-      args,
-      secret: randomKey(),
-      view: new RoomView(),
-      eventRate: new EventRate(),
-      users: new Set(),
-      state: '',
-      sentState: undefined,
-      isJoined: false,
-      generation: 0,
-      lastEvent: 0,
-    }
-    if (refusal !== undefined) room.view.reset(refusal)
-    this.#all.set(`${name} ${args}`, room)
-    this.#byId.set(room.id, room)
-    return room
-  }
-
   #sendState(room: Room): void {
     const connection = this.#connection
     const { id, name, args, secret, state, isJoined } = room
-    let failure: Failure | undefined
-    if (isJoined) failure = connection.request({ type: 'set', id, state })
-    // [PR11] That server would close the connection, and with it the page's queries.
-    else if ((connection.welcome?.revision ?? 0) < roomsRevision) failure = oldServer
-    else
-      failure = connection.request({
-        type: 'join',
-        id,
-        name,
-        args,
-        secret,
-        generation: ++room.generation,
-        state,
-      })
+    const generation = isJoined ? room.generation : ++room.generation
+    const join = { type: 'join', id, name, args, secret, generation, state } as const
+    // [PR11] An earlier server would close the connection, and with it the page's queries.
+    const hasRooms = (connection.welcome?.revision ?? 0) >= roomsRevision
+    const failure = hasRooms ? connection.request(isJoined ? { type: 'set', id, state } : join) : oldServer
     room.sentState = state
     room.isJoined = failure === undefined
     if (failure === undefined) return

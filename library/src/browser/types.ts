@@ -1,6 +1,5 @@
 /** The types that a page sees. They follow from the type of the server's `api`, without importing its code. */
 import type { ArgumentIssue, Failure, LiveErrorCode } from './protocol.ts'
-import type { RoomRef } from './room-types.ts'
 
 const brand = Symbol.for('synod.LiveError')
 
@@ -24,23 +23,14 @@ export class LiveError extends Error {
 
   /** @internal */
   constructor(failure: Failure) {
-    const {
-      code,
-      message,
-      data,
-      id,
-      issues,
-      isStorageFull,
-      retryAfterMs,
-      mayHaveTakenEffect = false,
-    } = failure
+    const { code, message, data, id, issues, isStorageFull, mayHaveTakenEffect = false } = failure
     super(message)
     this.code = code
     this.data = data
     this.id = id
     this.issues = issues
     this.isStorageFull = isStorageFull
-    this.retryAfterMs = retryAfterMs
+    this.retryAfterMs = failure.retryAfterMs
     this.mayHaveTakenEffect = mayHaveTakenEffect
     Object.defineProperty(this, brand, { value: true })
   }
@@ -103,28 +93,15 @@ export interface ClientControl {
 /** A `QueryRef` for each query of `Api`, a `RoomRef` for each room, and an asynchronous function for each mutation. */
 export type LiveClient<Api> = ClientControl & {
   readonly [Name in keyof Api]: Api[Name] extends {
-    readonly room: object
-    readonly '~room'?: infer Types extends Record<
-      'args' | 'profile' | 'state' | 'stateInput' | 'event' | 'eventInput',
-      unknown
-    >
+    readonly kind: infer Kind
+    readonly '~types'?: { readonly args: infer Args; readonly result: infer Result }
   }
-    ? RoomRef<
-        Types['args'],
-        Received<Types['state']>,
-        Received<Types['event']>,
-        Received<Types['profile']>,
-        Types['stateInput'],
-        Types['eventInput']
-      >
-    : Api[Name] extends {
-          readonly kind: infer Kind
-          readonly '~types'?: { readonly args: infer Args; readonly result: infer Result }
-        }
-      ? Kind extends 'query'
+    ? Api[Name] extends { readonly room: { readonly '~ref'?: infer Ref } }
+      ? Ref
+      : Kind extends 'query'
         ? QueryRef<Args, Received<Result>>
         : (...args: ArgsParameter<Args>) => Promise<Received<Result>>
-      : never
+    : never
 }
 
 /** How a client authenticates, and how long it retries. */

@@ -13,7 +13,6 @@ import type { LiveClient } from './types.ts'
 interface Props {
   readonly id: string
   readonly x?: number
-  readonly enabled?: boolean
   readonly onEvent?: (event: unknown) => void
   readonly child?: (room: ReturnType<typeof useBoard>) => ReactNode
 }
@@ -51,10 +50,9 @@ afterEach(async () => {
   vi.unstubAllGlobals()
 })
 
-function useBoard({ id, x = 0, enabled, onEvent }: Omit<Props, 'child'>) {
+function useBoard({ id, x = 0, onEvent }: Omit<Props, 'child'>) {
   return useRoom(client.board, id, {
     state: { x },
-    enabled,
     onEvent(event, from) {
       expectTypeOf(event).toEqualTypeOf<string | number>()
       expectTypeOf(from.profile).toEqualTypeOf<{ user: string; badge: string }>()
@@ -154,8 +152,8 @@ test('a state that a child sets while it mounts is the first one', async () => {
   expect(sent).toMatchObject([{ type: 'join', state: '{"x":7}' }])
 })
 
-test('a server, and a hook that is not enabled, open no connection', async () => {
+test('a server renders the loading state, and opens no connection', async () => {
   renderToString(createElement(Board, { id: 'a' }))
-  await render({ id: 'a', enabled: false })
-  expect([deliver, rendered.every(({ isLoading }) => isLoading)]).toEqual([undefined, true])
+  await act(async () => undefined)
+  expect([deliver, rendered.map(({ isLoading }) => isLoading)]).toEqual([undefined, [true]])
 })

@@ -21,6 +21,8 @@ const maxRevocationBytes = 1 << 20
 
 const revocationBytes = (user: string): number => 100 + 2 * user.length
 
+const roomBytes = ({ rooms }: Session): number => [...rooms.values()].reduce((sum, one) => sum + one.bytes, 0)
+
 type EndpointPorts = QueryPorts & MutationPorts & LinkPorts & Pick<Wiring, 'log' | 'fence'>
 
 export class Endpoint implements SessionHost, QueryListener {
@@ -60,7 +62,7 @@ export class Endpoint implements SessionHost, QueryListener {
   /** Whether a client waits for it. A simulation must not skip time then. */
   get isBusy(): boolean {
     const isActive = ({ hasAccess, mutations, view, rooms }: Session): boolean =>
-      !hasAccess || mutations.open > 0 || view.isWaiting || [...rooms.all.values()].some(one => one.isWaiting)
+      !hasAccess || mutations.open > 0 || view.isWaiting || [...rooms.values()].some(one => one.isWaiting)
     const awaitsResult = ({ view: { subscriptions } }: Session): boolean =>
       [...subscriptions.values()].some(({ query, since }) => query.currentAt < since && !query.keepsTimingOut)
     return (
@@ -199,7 +201,7 @@ export class Endpoint implements SessionHost, QueryListener {
     if (this.queries.bytes + bufferedBytes <= maxBytes) return
     const bySize = Array.from(this.sessions, session => ({
       session,
-      bytes: session.view.queryBytes + session.rooms.queryBytes + session.bufferedBytes,
+      bytes: session.view.queryBytes + roomBytes(session) + session.bufferedBytes,
     }))
     for (const { session } of bySize.sort((a, b) => b.bytes - a.bytes)) {
       // The margin keeps the next subscription from causing another sort.

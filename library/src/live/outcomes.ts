@@ -66,16 +66,16 @@ export async function invoke(
   )
 }
 
-async function parseArgs({ args: schema }: AnyFunction, name: string, text: string): Promise<unknown> {
-  let args: unknown
+export function decodeInput(text: string, what: string): unknown {
   try {
-    args = decode(text)
+    return decode(text)
   } catch (error) {
-    throw new RequestError(
-      'INVALID_ARGUMENTS',
-      `the arguments of ${name} cannot be decoded: ${errorMessage(error)}`,
-    )
+    throw new RequestError('INVALID_ARGUMENTS', `${what} cannot be decoded: ${errorMessage(error)}`)
   }
+}
+
+async function parseArgs({ args: schema }: AnyFunction, name: string, text: string): Promise<unknown> {
+  const args = decodeInput(text, `the arguments of ${name}`)
   if (schema === undefined && args !== undefined)
     throw new RequestError('INVALID_ARGUMENTS', `${name} has no schema in args, so it accepts no arguments`)
   if (schema === undefined) return undefined

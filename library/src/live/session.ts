@@ -6,6 +6,7 @@ import {
   type ClientMessage,
   encode,
   type Failure,
+  type JoinRequest,
   protocolRevision,
   type ServerMessage,
   type SubscribeRequest,
@@ -25,8 +26,7 @@ import { type MutationOwner, MutationQueue, type MutationQueueHost } from './mut
 import { keyRetentionMs, type Verdict } from './mutations.ts'
 import type { LiveRequest } from './options.ts'
 import { schemasOf } from './rooms/definition.ts'
-import type { RoomsHost, RoomsOwner } from './rooms/membership.ts'
-import { Memberships } from './rooms/memberships.ts'
+import { Membership, type RoomsHost, type RoomsOwner } from './rooms/membership.ts'
 import { View, type ViewHost, type ViewOwner } from './view.ts'
 
 /** What the sessions of an endpoint share. */
@@ -53,7 +53,8 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
   readonly openedAt: Ticket
   readonly view: View = new View(this)
   readonly mutations: MutationQueue = new MutationQueue(this)
-  readonly rooms: Memberships = new Memberships(this)
+  /** By the number that the page has chosen. */
+  readonly rooms = new Map<number, Membership>()
   readonly #peer: Peer
   /** Until `hello`. */
   #handshake: Handshake | undefined
@@ -89,8 +90,7 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
   }
 
   get bufferedBytes(): number {
-    const otherBytes =
-      this.channel.bytes + this.view.retainedBytes + this.rooms.stateBytes + (this.#credentials?.bytes ?? 0)
+    const otherBytes = this.channel.bytes + this.view.retainedBytes + (this.#credentials?.bytes ?? 0)
     return this.#responses.reduce((sum, { bytes }) => sum + bytes, otherBytes)
   }
 
@@ -124,11 +124,11 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
 
   onTick(heartbeat: Buffer | undefined): void {
     this.#ticks += 1
-    if (!this.channel.onTick(this.rooms.all.size > 0))
+    if (!this.channel.onTick(this.rooms.size > 0))
       this.close({ code: 'UNAVAILABLE', message: 'the client has stopped responding' })
     if (this.caller === undefined && this.#ticks > handshakeTicks) this.close(authenticationTimedOut)
     if (this.caller === undefined || !this.checkExpiry()) return
-    for (const membership of this.rooms.all.values()) membership.onTick()
+    for (const membership of this.rooms.values()) membership.onTick()
     this.review()
     this.mutations.onTick()
     this.#credentials?.onTick()
@@ -144,7 +144,7 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
 
   review(): void {
     this.view.review()
-    for (const membership of this.rooms.all.values()) membership.review()
+    for (const membership of this.rooms.values()) membership.review()
   }
 
   awaitReadPoint(): void {
@@ -156,7 +156,7 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
   }
 
   onAuthenticated(change: CallerChange): void {
-    for (const subscription of [...this.view.subscriptions.values(), ...this.rooms.all.values()])
+    for (const subscription of [...this.view.subscriptions.values(), ...this.rooms.values()])
       if (change === 'fields' || (change === 'expiry' && subscription.query.readsExpiry))
         this.host.queries.onCallerChanged(subscription)
     this.review()
@@ -192,7 +192,7 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
     if (this.#isClosed) return
     this.#isClosed = true
     this.view.close()
-    this.rooms.close()
+    for (const id of this.rooms.keys()) this.#leave(id)
     // A page that the user has left cannot send its last changes again.
     this.mutations.close(failure === undefined ? this.#expiresAtMs : 0)
     if (failure !== undefined) this.#peer.send(textOf({ type: 'goodbye', error: failure }))
@@ -211,11 +211,11 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
     else if (message.type === 'subscribe') this.#subscribe(message)
     else if (message.type === 'unsubscribe') this.view.unsubscribe(message.id)
     else if (message.type === 'abandon') this.mutations.abandon(message.key)
-    else if (message.type === 'mutate') this.mutations.add(message)
-    else {
-      this.rooms.receive(message)
-      if (message.type === 'join') this.host.onGrowth()
-    }
+    else if (message.type === 'join') this.#join(message)
+    else if (message.type === 'set') this.rooms.get(message.id)?.set(message.state)
+    else if (message.type === 'emit') this.rooms.get(message.id)?.emit(message.number, message.event)
+    else if (message.type === 'leave') this.#leave(message.id)
+    else this.mutations.add(message)
   }
 
   async #greet(handshake: Handshake, { token }: ClientMessage & { type: 'hello' }): Promise<void> {
@@ -252,6 +252,28 @@ export class Session implements ViewOwner, MutationOwner, CredentialsOwner, Room
     else if (view.subscriptions.size < maxSubscriptions) view.subscribe(request)
     else refuse(tooManySubscriptions(maxSubscriptions))
     host.onGrowth()
+  }
+
+  #join(request: JoinRequest): void {
+    const { api, queries } = this.host
+    const { id, name, state } = request
+    const { maxSubscriptions } = api.limits
+    const schemas = schemasOf(api.functions.get(name))
+    const refuse = (error: Failure): void => this.#send({ type: 'room', id, error })
+    this.#leave(id)
+    if (schemas === undefined) refuse({ code: 'NOT_FOUND', message: `the server has no room named ${name}` })
+    else if (this.rooms.size >= maxSubscriptions) refuse(tooManySubscriptions(maxSubscriptions))
+    else {
+      const membership = queries.subscribe(request, query => new Membership(this, request, schemas, query))
+      this.rooms.set(id, membership)
+      membership.set(state)
+      this.host.onGrowth()
+    }
+  }
+
+  #leave(id: number): void {
+    this.rooms.get(id)?.close()
+    this.rooms.delete(id)
   }
 
   #finishMutation(text: string): void {

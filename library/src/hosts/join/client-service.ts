@@ -49,19 +49,6 @@ const handoverNoticeMs = 6_000
 const handshakeWaitMs = 1_000
 
 const reportedText = z.string().max(callReportLimits.textLength)
-const roomValues = { id: z.string().max(64), state: z.string() }
-const roomChanges = z.object({
-  room: z.string(),
-  isSnapshot: z.boolean(),
-  peers: z.array(
-    z.union([
-      z.strictObject(roomValues),
-      z.object({ ...roomValues, generation: z.int(), profile: z.string() }),
-    ]),
-  ),
-  events: z.array(z.object({ from: roomValues.id, number: z.int(), value: z.string() })),
-  left: z.array(roomValues.id),
-})
 const requestSchema = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('app.hello'),
@@ -97,7 +84,6 @@ const requestSchema = z.discriminatedUnion('type', [
             .array(z.object({ name: z.string(), version: z.number(), free: z.number() }))
             .max(100_000)
             .optional(),
-          rooms: z.array(roomChanges).optional(),
           worker: z.string().max(256).optional(),
           announcement: z
             .object({
@@ -150,13 +136,9 @@ export class ClientService {
     const token = scopeOf(principal)
     const question =
       'message' in request && 'question' in request.message ? request.message.question : undefined
-    // Work and choices are withheld from other processes for a while, and the pages of other processes trust the peers of a room.
-    const access =
-      question?.type === 'work' ||
-      question?.type === 'rooms' ||
-      (question?.type === 'choice' && question.how !== 'look')
-        ? 'write'
-        : 'read'
+    // Work and choices are withheld from other processes for a while, and their pages trust the peers of a room.
+    const isWrite = question?.type === 'work' || question?.type === 'rooms'
+    const access = isWrite || (question?.type === 'choice' && question.how !== 'look') ? 'write' : 'read'
     if (token !== undefined && !hasPermission(token, access, keyspace))
       return {
         type: 'denied',

@@ -1,18 +1,18 @@
 /** The definition of a room, and the validation of the values that its peers share. */
 import * as is from '@synod/cluster/config/option-rules.ts'
 import { checkDefinition } from '@synod/cluster/config/unknown-options.ts'
-import { errorMessage } from '@synod/runtime/protocol'
-import { decode, encode } from '../../browser/protocol.ts'
+import { encode } from '../../browser/protocol.ts'
+import type { RoomRef } from '../../browser/room-types.ts'
+import type { Received } from '../../browser/types.ts'
 import { checkKey } from '../../data/model/actors/keys.ts'
 import { checkedArguments, Invalid, type Schema, type SchemaType } from '../../data/model/actors/schema.ts'
 import type { QueryDatabase } from '../../data/model/reads.ts'
 import type { StorableRun } from '../../data/model/values/storable.ts'
 import type { AnyFunction, LiveCaller, LiveFunction } from '../definition.ts'
-import { RequestError } from '../outcomes.ts'
+import { decodeInput, RequestError } from '../outcomes.ts'
 
-type TypeBy<Of, Side extends 'input' | 'output', Otherwise> = Of extends Schema
-  ? SchemaType<Of, Side>
-  : Otherwise
+type ArgsBy<Of, Side extends 'input' | 'output'> = Of extends Schema ? SchemaType<Of, Side> : undefined
+type ValueBy<Of> = Of extends Schema ? Received<SchemaType<Of, 'output'>> : never
 
 /** What `run` of a room returns for a caller who may join. */
 export interface RoomAdmission<Profile> {
@@ -34,27 +34,18 @@ export interface RoomDefinition<Args, State, Event, Caller, Profile> {
   readonly run: (
     db: QueryDatabase,
     caller: Caller,
-    args: TypeBy<Args, 'output', undefined>,
+    args: ArgsBy<Args, 'output'>,
   ) => RoomAdmission<Profile> | Promise<RoomAdmission<Profile>>
 }
 
 /** The result of `room`. Its `run` is counted and traced as a query. */
 export interface LiveRoom<Args, State, Event, Caller, Profile>
   extends LiveFunction<'query', Args, RoomAdmission<Profile>, Caller> {
-  /** The schemas of its values. */
-  readonly room: { readonly state: Schema; readonly event: Schema | undefined }
-  /** Only for type inference. */
-  readonly '~room'?: {
-    readonly args: Args
-    readonly profile: Profile
-    readonly state: TypeBy<State, 'output', never>
-    readonly stateInput: TypeBy<State, 'input', never>
-    readonly event: TypeBy<Event, 'output', never>
-    readonly eventInput: TypeBy<Event, 'input', never>
-  }
+  /** The schemas of its values. `~ref` is only for type inference. */
+  readonly room: RoomSchemas & { readonly '~ref'?: RoomRef<Args, State, Event, Received<Profile>> }
 }
 
-export type RoomSchemas = LiveRoom<unknown, unknown, unknown, LiveCaller, unknown>['room']
+export type RoomSchemas = { readonly state: Schema; readonly event: Schema | undefined }
 
 const maxValueBytes = 1 << 10
 
@@ -76,14 +67,10 @@ export function room<
   Caller extends LiveCaller = LiveCaller,
 >(
   definition: RoomDefinition<Args, State, Event, Caller, Profile> &
-    StorableRun<TypeBy<Args, 'input', undefined>, Profile>,
-): LiveRoom<TypeBy<Args, 'input', undefined>, State, Event, Caller, Profile> {
-  checkDefinition('room', definition ?? null, {
-    args: is.schema,
-    state: is.required(is.schema),
-    event: is.schema,
-    run: is.required(is.callback),
-  })
+    StorableRun<ArgsBy<Args, 'input'>, Profile>,
+): LiveRoom<ArgsBy<Args, 'input'>, ValueBy<State>, ValueBy<Event>, Caller, Profile> {
+  const rules = { args: is.schema, state: is.required(is.schema), event: is.schema }
+  checkDefinition('room', definition ?? null, { ...rules, run: is.required(is.callback) })
   const { args, state, event, run } = definition
   const admit = async (db: QueryDatabase, caller: Caller, parsed: never): Promise<RoomAdmission<string>> => {
     const { key, profile } = (await run(db, caller, parsed)) ?? {}
@@ -102,13 +89,7 @@ export function schemasOf(target: AnyFunction | undefined): RoomSchemas | undefi
 export function checkedValue(schema: Schema | undefined, text: string, what: string): string {
   if (schema === undefined)
     throw new RequestError('INVALID_ARGUMENTS', `${what} has no schema in event, so it is not accepted`)
-  withinLimit(text, what)
-  let value: unknown
-  try {
-    value = decode(text)
-  } catch (error) {
-    throw new RequestError('INVALID_ARGUMENTS', `${what} cannot be decoded: ${errorMessage(error)}`)
-  }
+  const value = decodeInput(withinLimit(text, what), what)
   try {
     return withinLimit(encode(checkedArguments(schema, value, what)), what)
   } catch (error) {
@@ -118,8 +99,5 @@ export function checkedValue(schema: Schema | undefined, text: string, what: str
 
 function withinLimit(text: string, what: string): string {
   if (Buffer.byteLength(text) <= maxValueBytes) return text
-  throw new RequestError(
-    'LIMIT_EXCEEDED',
-    `${what} exceeds the limit of a value in a room (${maxValueBytes} bytes)`,
-  )
+  throw new RequestError('LIMIT_EXCEEDED', `${what} has more than ${maxValueBytes} bytes`)
 }

@@ -1,17 +1,20 @@
 /** Links and tables, without a cluster. The test carries their messages. */
 import { expect, test } from 'vitest'
 import { RoomView } from '../../browser/room-view.ts'
-import { roomLimits } from '../../data/groups/remote/room-protocol.ts'
+import { type RoomPeer, roomLimits } from '../../data/groups/remote/room-protocol.ts'
 import { RoomTable } from '../../data/groups/remote/room-table.ts'
 import { type Occupant, RoomLink } from './link.ts'
 
 function seat(link: RoomLink, id: string, { room = 'r', generation = 1, state = '0' } = {}) {
-  const refusals: unknown[] = []
-  const occupant = {
+  const refusals: string[] = []
+  const occupant: Occupant & { peer: RoomPeer } = {
     peer: { id, generation, profile: '', state },
     onRoomChanged: () => undefined,
-    onRefused: cause => void refusals.push(cause),
-  } satisfies Occupant
+    onRefused(error) {
+      refusals.push(String(error).split(' ').at(-1) as string)
+      link.leave(room, occupant)
+    },
+  }
   link.enter(room, occupant)
   const set = (next: string) => {
     occupant.peer = { ...occupant.peer, state: next }
@@ -114,12 +117,14 @@ test('[PR6, PR8] a recovery repeats lost states and leaves, but no event', () =>
 
 test('[PR6] a recovery in several requests removes no peer in between', () => {
   const { table, one, two } = setUp()
-  for (let room = 0; room < 600; room++) seat(one, 'ann', { room: `${room}`, state: 'x'.repeat(1_000) })
+  const seats = Array.from({ length: 600 }, (_, at) =>
+    seat(one, 'ann', { room: `${at}`, state: 'x'.repeat(1_000) }),
+  )
   const bob = seat(two, 'bob', { room: '599' })
   exchange(table, one, one, one, two)
   one.onResponse(undefined)
   let requests = 0
-  for (; one.isBehind; requests++) {
+  for (; seats.some(({ list }) => list() === undefined); requests++) {
     exchange(table, one, two)
     expect(bob.list()).toMatch(/^ann:x+,bob:0$/)
   }
@@ -163,7 +168,7 @@ test('[PR10] a table refuses the peers and the growth beyond its memory, until o
   exchange(table, two)
   const state = 'x'.repeat(roomLimits.bytes / 16)
   const large = Array.from({ length: 16 }, (_, at) => seat(one, 'large', { room: `${at}`, state }))
-  while (one.isBehind) exchange(table, one)
+  while (one.isBusy) exchange(table, one)
   expect(large.map(({ refusals }) => refusals.join())).toEqual([...Array(15).fill(''), 'bytes'])
   small.set(state)
   exchange(table, two)

@@ -7,10 +7,10 @@ import {
   type RoomChanges,
   type RoomEvent,
   type RoomPeer,
-  type RoomRefusal,
   type RoomsQuery,
   type RoomsResponse,
 } from '../../data/groups/remote/room-protocol.ts'
+import { RequestError } from '../outcomes.ts'
 
 /** A peer of this process. */
 export interface Occupant {
@@ -18,8 +18,8 @@ export interface Occupant {
   readonly peer: RoomPeer
   /** `versionFor` may have another result. */
   onRoomChanged(): void
-  /** It is no longer in the room. */
-  onRefused(cause: RoomRefusal['limit'] | { readonly error: unknown }): void
+  /** It must leave the room. */
+  onRefused(error: unknown): void
 }
 
 /** The content of a room, until its next change. */
@@ -37,6 +37,9 @@ interface Room {
   version: RoomVersion | undefined
 }
 
+/** After this many requests without changes, the other processes have fetched the last one. */
+const spreadRequests = 4
+
 export class RoomLink {
   readonly #id: string
   readonly #rooms = new Map<string, Room>()
@@ -46,6 +49,7 @@ export class RoomLink {
   #table: string | undefined
   #isResuming = false
   #lastVersion = 0
+  #quietRequests = 0
 
   constructor(id: string) {
     this.#id = id
@@ -56,9 +60,10 @@ export class RoomLink {
     return this.#rooms.size === 0 && this.#backlog.isEmpty
   }
 
-  /** Whether it has unsent changes, or awaits a snapshot. */
-  get isBehind(): boolean {
-    return !this.#backlog.isEmpty || [...this.#rooms.values()].some(({ version }) => version === undefined)
+  /** Whether changes are on their way to any process. A simulation must not skip time then. */
+  get isBusy(): boolean {
+    const awaitsSnapshot = [...this.#rooms.values()].some(({ version }) => version === undefined)
+    return awaitsSnapshot || !this.#backlog.isEmpty || this.#quietRequests < spreadRequests
   }
 
   /** Adds a peer, or announces its new profile. */
@@ -100,6 +105,7 @@ export class RoomLink {
 
   request(): RoomsQuery {
     const rooms = this.#backlog.take()
+    this.#quietRequests = rooms.length > 0 ? 0 : this.#quietRequests + 1
     return {
       type: 'rooms',
       link: this.#id,
@@ -120,20 +126,15 @@ export class RoomLink {
     }
     this.#sequence += 1
     this.#table = response.table
-    for (const { room, id, limit } of response.refused) {
-      const occupant = this.#rooms.get(room)?.occupants.get(id)
-      if (occupant !== undefined) this.leave(room, occupant)
-      occupant?.onRefused(limit)
-    }
+    for (const { room, id, reason } of response.refused)
+      this.#rooms.get(room)?.occupants.get(id)?.onRefused(new RequestError('LIMIT_EXCEEDED', reason))
     for (const changes of response.items) this.#apply(changes)
   }
 
   /** The cluster has rejected the request, and would reject it again. */
   onRejected(error: unknown): void {
-    const occupants = [...this.#rooms.values()].flatMap(room => [...room.occupants.values()])
-    this.#rooms.clear()
-    this.#recover()
-    for (const occupant of occupants) occupant.onRefused({ error })
+    for (const { occupants } of this.#rooms.values())
+      for (const one of occupants.values()) one.onRefused(error)
   }
 
   #roomOf(name: string, occupant: Occupant): Room | undefined {
@@ -159,6 +160,7 @@ export class RoomLink {
     this.#sequence = 0
     this.#table = undefined
     this.#backlog = new Backlog()
+    this.#isResuming &&= this.#rooms.size > 0
     for (const [name, room] of this.#rooms) {
       const { occupants, version } = room
       this.#backlog.addSnapshot(

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { EventRate } from '../../browser/event-rate.ts'
 import { decode, encode, type Failure, type JoinRequest, type RoomMessage } from '../../browser/protocol.ts'
-import { type RoomEvent, type RoomPeer, roomLimits } from '../../data/groups/remote/room-protocol.ts'
+import type { RoomEvent, RoomPeer } from '../../data/groups/remote/room-protocol.ts'
 import type { Schema } from '../../data/model/actors/schema.ts'
 import type { Ticket } from '../../data/watch/freshness.ts'
 import type { Frame } from '../channel.ts'
@@ -13,6 +13,7 @@ import type { LiveCaller } from '../definition.ts'
 import type { EndpointLog } from '../endpoint-log.ts'
 import type { LiveQuery, Subscriber } from '../live-query.ts'
 import type { Api } from '../outcomes.ts'
+import { subscriberBytes } from '../queries.ts'
 import type { ViewHost, ViewOwner } from '../view.ts'
 import { checkedValue, type RoomAdmission, type RoomSchemas } from './definition.ts'
 import { snapshotFrame, updateFrame } from './frames.ts'
@@ -30,15 +31,11 @@ export interface RoomsOwner extends Omit<ViewOwner, 'view' | 'respond'> {
   readonly host: RoomsHost
 }
 
-const refusals = {
-  peers: `the room has reached its limit of ${roomLimits.peers} peers`,
-  bytes: `the rooms of a replication group have reached their limit of ${roomLimits.bytes} bytes`,
-}
 const unsupported: Failure = {
   code: 'UNAVAILABLE',
   message: 'rooms need cluster version 9: finalize the upgrade of the cluster',
 }
-const maxRetryTicks = 8
+const retryTicks = 5
 const maxHeldEvents = 20
 
 export class Membership implements Subscriber, Occupant {
@@ -48,7 +45,7 @@ export class Membership implements Subscriber, Occupant {
   /** As the room knows it. */
   peer: RoomPeer
   /** The latest valid state from the page. */
-  state = ''
+  #state = ''
   readonly #owner: RoomsOwner
   readonly #id: number
   readonly #schemas: RoomSchemas
@@ -58,7 +55,6 @@ export class Membership implements Subscriber, Occupant {
   #resultVersion = 0
   #stateError: Failure | undefined
   #refusal: Failure | undefined
-  #refusals = 0
   #retryTicks = 0
   /** Set while it is in a room. */
   #place: (Place & { readonly key: string }) | undefined
@@ -76,11 +72,8 @@ export class Membership implements Subscriber, Occupant {
     this.query = query
     this.since = owner.host.queries.confirm()
     // [PR5] The other peers see the ID, but cannot claim it.
-    const id = createHash('sha256')
-      .update(`${request.secret} ${this.caller.user}`)
-      .digest('base64url')
-      .slice(0, 16)
-    this.peer = { id, generation: request.generation, profile: '', state: '' }
+    const hash = createHash('sha256').update(`${request.secret} ${this.caller.user}`).digest('base64url')
+    this.peer = { id: hash.slice(0, 16), generation: request.generation, profile: '', state: '' }
   }
 
   get caller(): LiveCaller {
@@ -96,6 +89,11 @@ export class Membership implements Subscriber, Occupant {
     return this.#resultVersion === 0 && !this.query.keepsTimingOut
   }
 
+  /** Its share of the memory of the queries. */
+  get bytes(): number {
+    return subscriberBytes + this.query.bytes / this.query.subscribers.size
+  }
+
   /** A room is not part of the snapshot of its connection. */
   peers(): readonly LiveQuery[] {
     return []
@@ -104,7 +102,7 @@ export class Membership implements Subscriber, Occupant {
   set(text: string): void {
     const state = this.#checked(this.#schemas.state, text, 'the state')
     this.#stateError = typeof state === 'string' ? undefined : state
-    if (typeof state === 'string') this.state = state
+    if (typeof state === 'string') this.#state = state
     this.review()
   }
 
@@ -129,16 +127,10 @@ export class Membership implements Subscriber, Occupant {
     if (--this.#retryTicks === 0) this.#refusal = undefined
   }
 
-  onRefused(cause: Parameters<Occupant['onRefused']>[0]): void {
-    const { log } = this.#owner.host
-    this.#leave()
-    this.#retryTicks = Math.min(2 ** ++this.#refusals, maxRetryTicks)
-    if (typeof cause !== 'string') this.#refusal = log.failureOf(cause.error, `room ${this.query.name}`)
-    else {
-      this.#refusal = { code: 'LIMIT_EXCEEDED', message: refusals[cause] }
-      log.warn(`a peer of room ${this.query.name} was refused`, refusals[cause])
-    }
-    this.onRoomChanged()
+  onRefused(error: unknown): void {
+    this.#refusal = this.#owner.host.log.failureOf(error, `room ${this.query.name}`)
+    this.#retryTicks = retryTicks
+    this.review()
   }
 
   /** [PR3, PR4] Enters or leaves the room. */
@@ -201,7 +193,7 @@ export class Membership implements Subscriber, Occupant {
   }
 
   #announce({ key, profile }: RoomAdmission<string>): void {
-    const { peer, state } = this
+    const [peer, state] = [this.peer, this.#state]
     const isNew = this.#place === undefined || profile !== peer.profile
     if (isNew || state !== peer.state) this.peer = { ...peer, profile, state }
     this.#place ??= { key, ...this.#owner.host.rooms.placeOf(this.query.name, key) }

@@ -24,10 +24,10 @@ export const boards = {
   }),
 }
 
-export function enter<Args, State, Event, Profile, StateInput, EventInput>(
-  ref: RoomRef<Args, State, Event, Profile, StateInput, EventInput>,
+export function enter<Args, State, Event, Profile>(
+  ref: RoomRef<Args, State, Event, Profile>,
   args: NoInfer<Args>,
-  state: NoInfer<StateInput>,
+  state: NoInfer<State>,
 ) {
   const states: RoomState<State, Profile>[] = []
   const events: { event: Event; from: Profile; state: State }[] = []

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { clientOver } from '../../browser/client.ts'
 import type { Tabs } from '../../browser/tabs.ts'
 import type { LiveClient, QueryRef } from '../../browser/types.ts'
-import { roomLimits } from '../../data/groups/remote/room-protocol.ts'
+import { type RoomsQuery, roomLimits } from '../../data/groups/remote/room-protocol.ts'
 import { room, serve, simulate } from '../../index.ts'
 import { overrideLimits } from '../../runs/workflows/workflows.fixture.ts'
 import { type LiveCluster, Lot, observe, playLive, sleep } from '../live.fixture.ts'
@@ -57,12 +57,12 @@ test.each([{}, { replicas: 3 }])(
 test('[PR1] dates and an undefined profile arrive, and the types follow from the schemas', () => {
   const api = {
     clock: room({
-      state: z.object({ at: z.date(), zone: z.string().default('UTC') }),
+      state: z.object({ at: z.date(), zone: z.string() }),
       run: () => ({ key: 'all', profile: undefined }),
     }),
   }
   return playLive(api, async ({ connect }) => {
-    const [ann] = [0, 1].map(to => enter(connect(to)[0].clock, undefined, { at: new Date(to) }))
+    const [ann] = [0, 1].map(to => enter(connect(to)[0].clock, undefined, { at: new Date(to), zone: 'UTC' }))
     await until(() => ann?.state().others.length === 1)
     expect(ann?.state().others).toMatchObject([
       { profile: undefined, state: { at: new Date(1), zone: 'UTC' } },
@@ -206,6 +206,25 @@ test('[PR4] a peer leaves with its connection, with a silent page, and with a si
     await until(() => ann.list().length === 0, 11_000)
     resume()
     await until(() => `${ann.list()} ${bob.list()}` === 'bob:0 ann:0')
+  }))
+
+test('[PR6] a process without peers sends nothing, and its delayed request cannot displace a later peer', () =>
+  playLive(boards, async cluster => {
+    const { remote, groups } = cluster.apps[1].wiring
+    const round = vi.spyOn(remote, 'round')
+    const requests = () => round.mock.calls.map(([, query]) => query).filter(({ type }) => type === 'rooms')
+    const [ann, bob] = await pair(cluster, [1, 0])
+    const [delayed] = requests()
+    ann.set({ x: 'invalid' } as never)
+    await sleep(300)
+    round.mockClear()
+    await sleep(300)
+    expect(requests()).toEqual([])
+    ann.set({ x: 1 })
+    await until(() => `${bob.list()}` === 'ann:1')
+    expect(await remote.round(groups.all[0], delayed as RoomsQuery)).toMatchObject({ status: 'gap' })
+    ann.set({ x: 2 })
+    await until(() => `${bob.list()}` === 'ann:2')
   }))
 
 test('[PR5] a page that reconnects keeps its ID, and is listed once', () =>

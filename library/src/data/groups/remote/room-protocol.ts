@@ -25,7 +25,7 @@ export interface RoomEvent {
 /** The changes of one room. They apply in the order of the fields. */
 export interface RoomChanges {
   readonly room: string
-  /** `peers` are all that the sender has. A process thereby also requests a snapshot. */
+  /** In a response, `peers` are all of the room. A request asks for that. */
   readonly isSnapshot: boolean
   readonly peers: readonly PeerChange[]
   readonly events: readonly RoomEvent[]
@@ -52,7 +52,7 @@ export interface RoomsQuery {
 export interface RoomRefusal {
   readonly room: string
   readonly id: string
-  readonly limit: 'peers' | 'bytes'
+  readonly reason: string
 }
 
 export type RoomsResponse =
@@ -95,11 +95,8 @@ export class Backlog {
   }
 
   addSnapshot(room: string, peers: Iterable<RoomPeer>): void {
-    const unsent = this.#of(room)
-    unsent.isSnapshot = true
-    unsent.peers.clear()
-    unsent.left.clear()
-    for (const peer of peers) unsent.peers.set(peer.id, peer)
+    Object.assign(this.#of(room), { isSnapshot: true }).peers.clear()
+    for (const peer of peers) this.addPeer(room, peer)
   }
 
   addPeer(room: string, change: PeerChange): void {

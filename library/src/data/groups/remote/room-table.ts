@@ -98,13 +98,9 @@ export class RoomTable {
     const hadPeers = room.links.has(link)
     const isOwn = (id: string): boolean => room.entries.get(id)?.link === link
     const refused: RoomRefusal[] = []
-    // These go first, so that they leave their places to the new peers.
-    const present = isSnapshot ? new Set([...peers.map(({ id }) => id), ...left]) : undefined
-    if (present)
-      for (const [id, entry] of room.entries) if (isOwn(id) && !present.has(id)) this.#remove(entry)
     for (const change of peers) {
-      const limit = this.#put(link, room, change)
-      if (limit !== undefined) refused.push({ room: name, id: change.id, limit })
+      const reason = this.#put(link, room, change)
+      if (reason !== undefined) refused.push({ room: name, id: change.id, reason })
     }
     for (const event of events)
       if (isOwn(event.from)) for (const { backlog } of room.links.keys()) backlog.addEvent(name, event)
@@ -116,12 +112,11 @@ export class RoomTable {
         Array.from(room.entries.values(), ({ peer }) => peer),
       )
     if (room.entries.size === 0) this.#rooms.delete(name)
-    else this.#rooms.set(name, room)
     return refused
   }
 
-  /** Returns the limit that the change would exceed. */
-  #put(link: Link, room: Room, change: PeerChange): RoomRefusal['limit'] | undefined {
+  /** [PR10] Returns why it refuses the change. */
+  #put(link: Link, room: Room, change: PeerChange): string | undefined {
     const known = room.entries.get(change.id)
     // [PR5] The page has moved on to another connection.
     const isOutdated =
@@ -129,9 +124,11 @@ export class RoomTable {
     if (isOutdated) return undefined
     const peer = { ...known?.peer, ...change } as RoomPeer
     const bytes = bytesOf(room.name, peer)
-    if (known === undefined && room.entries.size >= roomLimits.peers) return 'peers'
+    if (known === undefined && room.entries.size >= roomLimits.peers)
+      return `the room has reached its limit of ${roomLimits.peers} peers`
     const growth = bytes - (known ? bytesOf(room.name, known.peer) : 0)
-    if (this.#bytes + growth > roomLimits.bytes) return 'bytes'
+    if (this.#bytes + growth > roomLimits.bytes)
+      return `the rooms of a replication group have reached their limit of ${roomLimits.bytes} bytes`
     this.#bytes += growth
     if (known?.link === link) {
       known.peer = peer
