@@ -511,3 +511,17 @@ test.each([{}, { clients: 2 }])('[PR1] simulate skips a week without disturbing 
     expect(bob.states.filter(({ isStale }) => isStale)).toEqual([])
   })
 })
+
+test('[PR6] a list converges under the faults of simulate', { timeout: 60_000 }, async () => {
+  await simulate(
+    { actors: [Lot], seeds: 2 },
+    async app => {
+      const live = serve(app, { api: boards, authenticate: ({ token = '' }) => ({ user: token }) })
+      const pages = ['ann', 'bob'].map(token => enter(live.client({ token }).board, 'b1', { x: 0 }))
+      for (let x = 1; x <= 10; x++) await sleep(200).then(() => pages.map(page => page.set({ x })))
+      return pages
+    },
+    (_app, pages) =>
+      until(() => pages.every(page => `${page.state().others.map(({ state }) => state.x)}` === '10'), 20_000),
+  )
+})
