@@ -30,6 +30,7 @@ import { benchRateLimit } from './rate-limit.ts'
 import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
 import { benchRemoteTell } from './remote-tell.ts'
+import { benchRooms } from './rooms.ts'
 import { benchScaling, scalingSeconds } from './scaling.ts'
 import { benchSearch, searchSeconds } from './search.ts'
 import { benchService, serviceSeconds, systemNames } from './service/service.ts'
@@ -97,6 +98,7 @@ const benches: Readonly<Record<string, Bench>> = {
   messages: { run: benchMessages },
   'rate-limit': { run: benchRateLimit, seconds: 4 },
   'for-each': { run: benchForEach, seconds: 6 },
+  rooms: { run: benchRooms },
   aggregate: { run: benchAggregate, seconds: 4 },
   search: { run: benchSearch, seconds: searchSeconds },
   checkout: { run: benchCheckout },

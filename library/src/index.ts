@@ -134,6 +134,7 @@ export {
   query,
 } from './live/definition.ts'
 export type { LiveLimits, LiveRequest, ServeOptions } from './live/options.ts'
+export { type LiveRoom, type RoomAdmission, type RoomDefinition, room } from './live/rooms/definition.ts'
 export { type LiveServer, serve } from './live/serve.ts'
 export type { RunHandle } from './runs/jobs/handle.ts'
 export {

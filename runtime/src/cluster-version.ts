@@ -38,6 +38,8 @@ export const featureVersions = {
   messageRows: 9,
   /** The keys of a queue have rows for their rate limit, whose timers every member can fire (RT4). */
   keyRates: 9,
+  /** The leader of a group holds rooms (PR11). */
+  rooms: 9,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

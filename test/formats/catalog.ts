@@ -62,6 +62,7 @@ import type {
   WorkResponse,
 } from '../../library/src/data/groups/remote/client-protocol.ts'
 import type { NotReady, QueryResponses } from '../../library/src/data/groups/remote/protocol.ts'
+import type { RoomsResponse } from '../../library/src/data/groups/remote/room-protocol.ts'
 import type { ServerRequest } from '../../library/src/data/groups/remote/server.ts'
 import type { OnceRecord } from '../../library/src/data/idempotency/model/once.ts'
 import type { CallRecord } from '../../library/src/data/inspection/call.ts'
@@ -141,7 +142,7 @@ export interface DeclaredTypes {
   'launcher fault rule': FaultRequest
   'launcher message': ToLauncher
   'import checkpoint': ImportCheckpoint
-  'library answer': QueryResponses | { work: WorkResponse } | NotReady
+  'library answer': QueryResponses | { work: WorkResponse; rooms: RoomsResponse } | NotReady
   'library collection entry': EntryRow
   'library collection marker': Marker
   'library erasure marker': ErasureRow

@@ -115,15 +115,16 @@ class RemoteNode implements SessionEndpoint {
   ): Promise<MemberResponse | undefined> {
     const kind = 'question' in message ? message.question.type : undefined
     const group = 'group' in message ? message.group : undefined
-    // Only the leader has work.
-    if (group !== undefined && kind !== 'work' && this.#pool.shouldSkip(to, group)) return undefined
+    // Only the leader has work and rooms.
+    if (group !== undefined && kind !== 'work' && kind !== 'rooms' && this.#pool.shouldSkip(to, group))
+      return undefined
     const member = this.#pool.forNode(to, group)
     if (member === undefined) return undefined
     const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs, undefined, maxWaitMs)
     // Calls wait for these. Other queries may be long polls.
     const isAwaited = kind === 'time' || kind === 'page' || kind === 'entries'
     const response = await (isAwaited ? member.stalls.race(pending, group) : pending)
-    if (kind === 'choice' || kind === 'page' || kind === 'entries' || kind === 'snapshot')
+    if (kind === 'choice' || kind === 'page' || kind === 'entries' || kind === 'snapshot' || kind === 'rooms')
       throwRejection(response)
     return response
   }
