@@ -9,6 +9,7 @@ import { argumentBytesOf } from '../data/calls/open-calls.ts'
 import { loadDefaults } from '../data/calls/version-record.ts'
 import { type EraseOptions, type EraseResult, erase } from '../data/erasure/erase.ts'
 import { type FeedControl, feedControl } from '../data/feeds/control.ts'
+import { type Files, fileControl } from '../data/files/control.ts'
 import { check, type DataCheck, type DataCheckOptions } from '../data/migration/check.ts'
 import { type Migration, type MigrationOptions, migrate } from '../data/migration/migrate.ts'
 import type { ScannerPorts } from '../data/migration/scanner.ts'
@@ -90,6 +91,8 @@ export class Application {
   readonly constraints: ConstraintControl
   /** Lists, reloads and drops feeds. */
   readonly feeds: FeedControl
+  /** Stores uploads, and serves the files that are attached to actors. */
+  readonly files: Files
   readonly #wiring: Wiring
 
   /** @internal */
@@ -107,6 +110,7 @@ export class Application {
     this.feeds = pacer.paceMethods(
       feedControl({ lists, runs: this.#wiring, call: step => run('feeds', '', step) }),
     )
+    this.files = pacer.paceMethods(fileControl(this.#wiring))
   }
 
   /** For the host of the application. @internal */

@@ -10,6 +10,7 @@ import type { ErasurePorts } from '../data/erasure/erase.ts'
 import { isErasureKey } from '../data/erasure/model/marker-format.ts'
 import { ErasureResumer } from '../data/erasure/resumption.ts'
 import { FeedDispatcher } from '../data/feeds/dispatcher.ts'
+import { fileActor } from '../data/files/model/file-actor.ts'
 import { type Group, nowhereIn } from '../data/groups/groups.ts'
 import type { WorkItem } from '../data/groups/remote/client-protocol.ts'
 import type { TimerFailure } from '../data/model/actors/draft-timers.ts'
@@ -403,7 +404,7 @@ export class BackgroundWork {
     if (await engine.onTimer({ type, key }, offered)) return undefined
     if (type === scheduleType || type === dedupeType || type === chunkType)
       return this.#fireWithJournal(type, key)
-    const actor = [once, queueActor, keyRateActor].find(one => one.type === type) ?? registry.actors.get(type)
+    const actor = [once, queueActor, keyRateActor, fileActor].find(one => one.type === type) ?? registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
     const fire = (caller: Caller) =>

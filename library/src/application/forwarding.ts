@@ -1,6 +1,7 @@
 /** For an `App` that stands for another one, which it opens or chooses at each call. */
 
 import { feedMethods } from '../data/feeds/control.ts'
+import { fileMethods } from '../data/files/control.ts'
 import { constraintMethods } from '../data/transactions/constraint-control.ts'
 import { queueMethods } from '../runs/jobs/queue-control.ts'
 import { scheduleMethods } from '../runs/jobs/schedules.ts'
@@ -47,5 +48,6 @@ export function forwardedMethods(
     schedules: methodsOf(app => app.schedules, scheduleMethods),
     constraints: methodsOf(app => app.constraints, constraintMethods),
     feeds: methodsOf(app => app.feeds, feedMethods),
+    files: methodsOf(app => app.files, fileMethods),
   }
 }

@@ -2,6 +2,7 @@
 import type { Operation } from '@synod/actors'
 import { type Attempt, untilCommitted } from '@synod/cluster/client/optimistic-retry.ts'
 import type { SharedActivity } from '../budget/shared-activity.ts'
+import { isChunkKey } from '../files/model/format.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { CallQueue } from '../store/call-queue.ts'
@@ -10,6 +11,8 @@ import { maxFiring } from '../timers/timer-scheduler.ts'
 import { entryKey, type Marker, rowStart } from './model/format.ts'
 
 const maxBatchRows = 250
+/** [FL11] A replica reads each row that it deletes. */
+const maxBatchChunks = 8
 const maxConcurrentBatches = 8
 /** A marker occupies a slot of the timer scheduler until it is gone. Further ones stay due. */
 const maxActiveMarkers = maxFiring / 2
@@ -60,7 +63,8 @@ export class GarbageCollector {
 function nextBatch(key: string, { state, timers }: Marker, version: number): Attempt<boolean> {
   const operations: Operation[] = []
   let { length } = state
-  while (length > 0 && operations.length < maxBatchRows) {
+  const maxRows = isChunkKey(state.prefix) ? maxBatchChunks : maxBatchRows
+  while (length > 0 && operations.length < maxRows) {
     length = rowStart(state, length - 1)
     operations.push({ op: 'delete', keyspace, key: entryKey(state.prefix, state, length) })
   }

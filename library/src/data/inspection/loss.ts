@@ -7,6 +7,7 @@ import type { ActorName } from '@synod/cluster/node/routes/actor-messages.ts'
 import { type Json, shownValue } from '@synod/runtime/protocol'
 import { isJournalState } from '../../runs/journal/journal-format.ts'
 import { headIn, jsonBytes, parseEntryKey } from '../collections/model/format.ts'
+import { fileType } from '../files/model/format.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import { isFields, isRow, type Row, type TreeRow } from '../model/actors/row.ts'
 import { isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
@@ -20,7 +21,10 @@ const maxPreviousBytes = 2_048
 
 export const rawWriteGuard: RawWriteGuard = {
   keyspace,
-  covers: row => isApplicationType((parseEntryKey(row) ?? actorIn(row))?.type ?? ''),
+  covers(row): boolean {
+    const type = (parseEntryKey(row) ?? actorIn(row))?.type ?? ''
+    return isApplicationType(type) || type === fileType
+  },
   shown: shownValue,
   lossOf(row, stored, written): Loss | undefined {
     const entry = parseEntryKey(row)
@@ -52,7 +56,8 @@ function actorLoss(name: ActorName, before: TreeRow, after: Row | undefined): Lo
   const sagas = (before.outbox ?? [])
     .filter(request => !after?.outbox?.some(retained => isDeepStrictEqual(retained, request)))
     .map(one => `the pending ${isMessage(one) ? describeRequest(one) : `run ${one.type} ${one.key}`}`)
-  const parts = [...collections, ...timers, ...sagas]
+  const files = (before.files ?? []).filter(id => !after?.files?.includes(id)).map(id => `the file ${id}`)
+  const parts = [...collections, ...timers, ...sagas, ...files]
   // A row without `form` has version 1, so the next call would migrate a state that is already current.
   if (after !== undefined && isTaggedRow(before) && !isTaggedRow(after))
     parts.push('the types of its dates and bigints')
@@ -78,6 +83,7 @@ function keepsTimer(before: Row, after: Row | undefined, name: string): boolean 
 }
 
 function callRemedy(name: ActorName): string {
+  if (name.type === fileType) return 'To delete a file safely, call tx.detach, or delete its owner'
   return `To change an actor safely: synod app call ${operands(name)} METHOD [JSON]`
 }
 

@@ -2,6 +2,7 @@ import { chunkArgsType, chunkType } from '../../runs/jobs/model/chunks.ts'
 import { dedupeType, scheduleType } from '../../runs/jobs/model/rows.ts'
 import { queueType } from '../../runs/queues/model/queue-actor.ts'
 import { keyRateType } from '../../runs/queues/model/rate-limit.ts'
+import { fileType } from '../files/model/format.ts'
 import { onceType } from '../idempotency/model/records.ts'
 
 /** The types of the library's own rows. An application cannot define them. */
@@ -13,6 +14,7 @@ export const internalTypes: readonly string[] = [
   chunkType,
   chunkArgsType,
   keyRateType,
+  fileType,
 ]
 
 const purposes = new Map([
@@ -22,6 +24,7 @@ const purposes = new Map([
   [chunkType, 'leases and retention of jobs'],
   [dedupeType, 'deduplication of runs'],
   [scheduleType, 'schedules'],
+  [fileType, 'expiry of uploads'],
 ])
 
 /** Names the traces of background work on rows of this type. For a run, that is its claim, its lease and its outcome. */

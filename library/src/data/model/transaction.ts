@@ -11,6 +11,7 @@ import type {
   Steps,
 } from '../../runs/journal/definition.ts'
 import type { SignalOutcome } from '../../runs/journal/waits.ts'
+import type { StoredFile } from '../files/model/format.ts'
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from './actors/definition.ts'
 import type { Database } from './reads.ts'
 
@@ -75,4 +76,13 @@ export interface Transaction extends Database {
   ): Promise<SignalOutcome>
   /** Moves a date of a saga if this transaction commits. Throws `SagaCommandRejected` if the saga is past that date. */
   reschedule<Of extends Steps>(saga: Saga<Of>, key: string, options: RescheduleOptions): Promise<void>
+  /**
+   * Makes an actor the owner of a file from `app.files.put`, if this transaction commits. The file is deleted with its owner.
+   * A record must exist at the end of the transaction. Store the result in the state, because the state does not list the files.
+   *
+   * Throws `FileRejected` if the file has expired, belongs to another tenant or owner, or if the actor already has 100 files.
+   */
+  attach(owner: Actor, key: string, id: string): Promise<StoredFile>
+  /** Deletes a file of this actor if this transaction commits. Resolves to whether the file was attached to it. */
+  detach(owner: Actor, key: string, id: string): Promise<boolean>
 }

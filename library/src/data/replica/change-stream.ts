@@ -15,6 +15,7 @@ import {
 } from '@synod/actors'
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import { StorageError } from '@synod/runtime/protocol'
+import { isChunkKey } from '../files/model/format.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Change, Row, StoredActor } from '../model/actors/row.ts'
 import { clockJumpsIn } from '../timers/model/clock-jumps.ts'
@@ -81,7 +82,8 @@ export class ChangeStream implements ChangeListener, ChangeHolder {
   }
 
   changed(values: readonly ValueChange[], history?: number): void {
-    const ours = values.filter(value => value.keyspace === keyspace)
+    // [FL11] No follower needs the chunks of files, which would displace the retained changes.
+    const ours = values.filter(value => value.keyspace === keyspace && !isChunkKey(value.key))
     const point = ours[0]?.index
     if (point === undefined) return
     for (const write of ours) this.onWrite?.(write)

@@ -26,6 +26,8 @@ import type { Pace } from '../budget/time-slices.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../erasure/model/tombstones.ts'
+import { type AttachmentPorts, attach, detach } from '../files/model/attachments.ts'
+import type { StoredFile } from '../files/model/format.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../model/actors/definition.ts'
 import { Draft, type Method } from '../model/actors/draft.ts'
@@ -386,11 +388,37 @@ export class Drafts implements Transaction {
     return this.#paced(this.#ports.runs.reschedule(this.target(runType, key), options))
   }
 
-  target(runType: Saga, key: string): RunTarget {
-    const beforeEnd = (buffer: WriteBuffer): void => {
-      this.#requireOpen()
-      this.#buffers = (this.#buffers ?? new Set()).add(buffer)
+  attach(owner: Actor, key: string, id: string): Promise<StoredFile> {
+    return this.#paced(attach(this.#attachmentPorts(), owner, key, id))
+  }
+
+  detach(owner: Actor, key: string, id: string): Promise<boolean> {
+    return this.#paced(detach(this.#attachmentPorts(), owner, key, id))
+  }
+
+  #attachmentPorts(): AttachmentPorts {
+    return {
+      registry: this.#ports.registry,
+      beforeEnd: buffer => this.#beforeEnd(buffer),
+      open: async (actor, key) => {
+        this.#requireOpen()
+        return this.#draftOf(actor, key)
+      },
+      run: (draft, method) => {
+        this.#requireOpen()
+        this.#queries?.own.onRun(draft)
+        return this.#ports.backlogs.run(draft, method, undefined)
+      },
     }
+  }
+
+  #beforeEnd(buffer: WriteBuffer): void {
+    this.#requireOpen()
+    this.#buffers = (this.#buffers ?? new Set()).add(buffer)
+  }
+
+  target(runType: Saga, key: string): RunTarget {
+    const beforeEnd = (buffer: WriteBuffer): void => this.#beforeEnd(buffer)
     const afterCommit = (work: AfterCommit): void => void this.afterCommit.push(work)
     const afterAttempt = (work: () => void): void => void this.afterAttempt.push(work)
     return { tx: this, runType, key, beforeEnd, afterCommit, afterAttempt }
