@@ -8,6 +8,7 @@ import { exitCode, Failure } from '@synod/cluster/process/failure.ts'
 import { printable } from '@synod/cluster/text/printable.ts'
 import { isMarkerKey, parseEntryKey } from '@synod/library/data/collections/model/format.ts'
 import { isErasureKey } from '@synod/library/data/erasure/model/marker-format.ts'
+import { fileType, isFileDeletion } from '@synod/library/data/files/model/format.ts'
 import { carried } from '@synod/library/data/groups/layout.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
 import { isRow, treeIn } from '@synod/library/data/model/actors/row.ts'
@@ -20,6 +21,7 @@ import { isJournalState } from '@synod/library/runs/journal/journal-format.ts'
 import type { Json } from '@synod/runtime/protocol'
 import { isCheckpointKey } from '../import/checkpoint.ts'
 import { recordedDefaults } from './defaults.ts'
+import { fileOwners, type OwnerName } from './files.ts'
 import { findOmissions, type Omitted } from './omissions.ts'
 import { type Row, rowsIn, rowsUnder, valueIn } from './rows.ts'
 
@@ -47,6 +49,8 @@ interface ActorName {
   readonly collection?: string
   readonly generation?: string
   readonly index?: number
+  /** If the row holds a file, or one of its chunks. */
+  readonly owner?: OwnerName
 }
 
 export type RowLine = { readonly type: 'row'; readonly actor?: ActorName | undefined } & Row
@@ -78,10 +82,18 @@ export async function* exportLines(
   const header = headerOf(copies, options)
   yield header
   const isWorkflowEntry = workflowEntryFilter(copies)
+  const ownerOf = fileOwners(copies)
   let rows = 0
   for (const { keyspace, key, value, version, clockMs, jumpsMs } of rowsIn(copies, header.keyspaces)) {
     if (isCheckpointKey(key)) continue
     const actor = hasActors && keyspace === actorKeyspace ? actorNameOf(key) : undefined
+    if (actor?.type === fileType) {
+      const owner = ownerOf(actor.key)
+      if (owner === undefined) continue
+      rows++
+      yield { type: 'row', keyspace, key, actor: { ...actor, owner }, value, version }
+      continue
+    }
     if (
       actor !== undefined &&
       (isMarkerKey(key) ||
@@ -107,13 +119,13 @@ export async function* exportLines(
 
 /** [OB8] A sender is exported with its pending requests in its outbox. Undefined for a placeholder without any. */
 function withRequests(copies: GroupStates, key: string, value: Json): Json | undefined {
-  if (!isRow(value) || value.sent === undefined) return value
+  if (!isRow(value) || (value.sent ?? value.outbox) === undefined) return value
   const { sent: _, outbox: staged = [], ...row } = decodeRow(value)
   const rows = Array.from(
     rowsUnder(copies, actorKeyspace, senderPrefix(key)),
     ([suffix, one]) => [`/${suffix}`, one] as const,
   )
-  const outbox = [...requestsAmong(rows), ...staged]
+  const outbox = [...requestsAmong(rows), ...staged].filter(one => !isFileDeletion(one))
   if (outbox.length === 0 && row.isPlaceholder) return undefined
   return encodeRow({ ...row, ...(outbox.length > 0 && { outbox }) }) as unknown as Json
 }

@@ -3,8 +3,9 @@
 import { type Operation, sizeOf } from '@synod/actors'
 import { type Heads, headIn, markerKey } from '@synod/library/data/collections/model/format.ts'
 import { garbageMarker } from '@synod/library/data/collections/model/writes.ts'
+import { withDeletions } from '@synod/library/data/files/model/format.ts'
 import { carried } from '@synod/library/data/groups/layout.ts'
-import type { TreeRow } from '@synod/library/data/model/actors/row.ts'
+import { type TreeRow, withFiles } from '@synod/library/data/model/actors/row.ts'
 import { decodeRow, encodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
 import { scheduledIn } from '@synod/library/data/timers/model/agenda.ts'
 import { isMessage } from '@synod/library/data/timers/model/timers.ts'
@@ -171,7 +172,10 @@ export class Batch {
     if (row?.outbox !== undefined)
       row = { ...row, outbox: row.outbox.map(one => (isMessage(one) ? { ...one, importRow } : one)) }
     if (stored !== undefined) {
-      const merged = replacement(decodeRow(stored), decodeRow(row), replaces)
+      // [FL12] A plain row keeps the stored files.
+      const dropped = (stored.files ?? []).filter(id => replaces === undefined && !row?.files?.includes(id))
+      const before = withDeletions(decodeRow(stored), record.key, dropped, Date.now())
+      const merged = replacement(before, decodeRow(row), replaces)
       row = merged && encodeRow(merged)
     }
     const writes = [this.#set(record, record.key, row as Json | undefined)]
@@ -215,7 +219,10 @@ function replacement(
   if (row !== undefined && replaces !== undefined) {
     const retained = Object.entries(stored.collections ?? {}).filter(([field]) => !replaces.includes(field))
     const collections = { ...Object.fromEntries(retained), ...row.collections }
-    return { ...row, ...scheduledIn(stored), ...(retained.length > 0 && { collections }) }
+    return withFiles(
+      { ...row, ...scheduledIn(stored), ...(retained.length > 0 && { collections }) },
+      stored.files,
+    )
   }
   const { outbox = [], sent = 0, state, form = 1 } = stored
   if (row === undefined)

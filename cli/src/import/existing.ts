@@ -3,6 +3,7 @@ import { sizeOf } from '@synod/actors'
 import type { Found } from '@synod/cluster/client/optimistic-retry.ts'
 import { type Heads, headIn, markerKey } from '@synod/library/data/collections/model/format.ts'
 import { erasureKey } from '@synod/library/data/erasure/model/marker-format.ts'
+import { listsFile } from '@synod/library/data/files/model/format.ts'
 import { isRow, type Row } from '@synod/library/data/model/actors/row.ts'
 import { decodeRow } from '@synod/library/data/model/actors/row-encoding.ts'
 import { valuesEqual } from '@synod/library/data/model/values/value.ts'
@@ -15,6 +16,7 @@ import {
   entryKeyOf,
   entryPlaces,
   type ImportRecord,
+  ownerKeyOf,
   tenantOf,
 } from './record.ts'
 import type { Staging } from './staging.ts'
@@ -57,7 +59,7 @@ export function relevantKeys(
   partial: PartialActor | undefined,
 ): string[] {
   const keys = new Set<string>()
-  for (const record of records) {
+  for (const record of [...records, ...records.flatMap(one => ownerOf(one, staging) ?? [])]) {
     keys.add(record.key)
     if (record.actor === undefined) continue
     keys.add(erasureKeyOf(record))
@@ -71,6 +73,11 @@ export function relevantKeys(
     for (const head of heads) keys.add(markerKey(actorNameOf(record).key, head))
   }
   return [...keys]
+}
+
+function ownerOf(file: ImportRecord, staging: Staging): ImportRecord | undefined {
+  const key = ownerKeyOf(file)
+  return key === undefined ? undefined : staging.get(file.keyspace, key)
 }
 
 function erasureKeyOf({ key }: ImportRecord): string {
@@ -102,6 +109,10 @@ export async function compare(
   }
   // The pending erasure would delete the record.
   if (existing.has(erasureKeyOf(record))) return 'erasing'
+  // [FL12] A file is skipped with its owner. Otherwise nothing would ever delete it.
+  const owner = ownerOf(record, staging)
+  const isUnlisted = owner !== undefined && !listsFile(existing.get(owner.key)?.value, record.key)
+  if (isUnlisted && (await compare(owner, existing, staging, target)) === 'different') return 'different'
   const { counters = {}, replaces } = record.actor
   const names = counterNamesOf(record, staging)
   const storedCounter = (name: string): Json | undefined => existing.get(counterKeyOf(record, name))?.value
@@ -119,12 +130,13 @@ export async function compare(
 /** Omits generations and due times, which an import changes, and all that a plain row leaves alone. */
 function comparable(row: Row | undefined, replaces: readonly string[] | undefined): Json {
   if (row === undefined) return null
-  const { state, form = 1, collections = {}, timers = {}, dates = {} } = decodeRow(row)
+  const { state, form = 1, collections = {}, timers = {}, dates = {}, files = [] } = decodeRow(row)
   const lengths = (replaces ?? Object.keys(collections).sort()).map(field => {
     const { length = 0, packed = 0 } = headIn(collections, field) ?? {}
     return [field, length, packed]
   })
-  const scheduled = replaces === undefined ? [Object.keys(timers).sort(), dates as unknown as Json] : []
+  const scheduled =
+    replaces === undefined ? [Object.keys(timers).sort(), dates as unknown as Json, files] : []
   return [state, form, lengths, scheduled]
 }
 

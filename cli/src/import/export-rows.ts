@@ -5,6 +5,7 @@ import { isShopValue } from '@synod/cluster/node/socket/shop-import.ts'
 import { socketLimits } from '@synod/cluster/node/socket/socket-codes.ts'
 import { counted } from '@synod/cluster/text/format.ts'
 import { type EntryName, parseEntryKey } from '@synod/library/data/collections/model/format.ts'
+import { fileType, listsFile } from '@synod/library/data/files/model/format.ts'
 import { carried } from '@synod/library/data/groups/layout.ts'
 import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import {
@@ -23,7 +24,7 @@ import {
 import { valuesEqual } from '@synod/library/data/model/values/value.ts'
 import { isMessage } from '@synod/library/data/timers/model/timers.ts'
 import { getOrCreate } from '@synod/runtime/lookup'
-import { isTextRow, type Json } from '@synod/runtime/protocol'
+import { isTextRow, type Json, supports } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { emptyReading, readRow } from '../verify/shop-data.ts'
 import { isCheckpointKey } from './checkpoint.ts'
@@ -37,6 +38,7 @@ import {
   excerpt,
   type ImportRecord,
   InvalidRow,
+  ownerKeyOf,
   type Reporter,
   tenantOf,
   untagInput,
@@ -169,7 +171,7 @@ export class ExportRows {
     this.#rows += 1
     if (typeof keyspace !== 'string' || typeof key !== 'string')
       throw new InvalidRow('"keyspace" and "key" must be strings')
-    if (!this.#isSelected(keyspace, key)) {
+    if (!this.#isSelected(keyspace, key, actor)) {
       this.excluded += 1
       return
     }
@@ -195,7 +197,7 @@ export class ExportRows {
       )
   }
 
-  #isSelected(keyspace: string, key: string): boolean {
+  #isSelected(keyspace: string, key: string, actor: unknown): boolean {
     const { keyspaces, type, excludedTenants } = this.#selection
     if (
       keyspaces?.includes(keyspace) === false ||
@@ -203,7 +205,9 @@ export class ExportRows {
       isCheckpointKey(key)
     )
       return false
-    return type === undefined || actorIn(key)?.type.split('#')[0] === type
+    const own = actorIn(key)?.type.split('#')[0]
+    // [FL12] A file is selected with its owner.
+    return type === undefined || (own === fileType ? Object(actor).owner?.type : own) === type
   }
 
   #addEntry({ type, key, collection: field, generation, index }: EntryName, value: Json): void {
@@ -239,6 +243,10 @@ export class ExportRows {
     }
     if (value.collections !== undefined && !headsSchema.safeParse(value.collections).success)
       throw new InvalidRow('each of "value.collections" must have a generation and a length')
+    if (value.files !== undefined && !supports(this.#cluster.clusterVersion, 'files'))
+      throw invalidInput(
+        `line ${line} has files, which need cluster version 9: finalize the upgrade with synod upgrade --confirm`,
+      )
     this.#noteType(type, stateVersionOf(value))
     if (isTaggedRow(value)) untagInput([value.state, value.outbox])
     const target = await this.#targetOf(type)
@@ -337,6 +345,11 @@ export class ExportRows {
   #checkCollections(): void {
     let unused = this.#entryRows
     for (const record of this.#staging.withEntries()) {
+      const owner = ownerKeyOf(record)
+      if (owner !== undefined && !listsFile(this.#staging.get(actorKeyspace, owner)?.value, record.key))
+        throw invalidInput(
+          `line ${record.line}: the export lacks the owner of ${describeRecord(record)}: remove the lines of that file too`,
+        )
       for (const place of entryPlaces(actorRowOf(record)?.collections ?? {})) {
         if (this.#staging.entry(record.key, place) === undefined)
           throw invalidInput(

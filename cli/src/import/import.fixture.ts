@@ -5,7 +5,7 @@ import { Failure } from '@synod/cluster/process/failure.ts'
 import { collection } from '@synod/library/data/collections/model/collection.ts'
 import { counter } from '@synod/library/data/model/actors/counter.ts'
 import { actor } from '@synod/library/data/model/actors/definition.ts'
-import { nodeId } from '@synod/runtime/protocol'
+import { newestClusterVersion, nodeId } from '@synod/runtime/protocol'
 import { onTestFinished } from 'vitest'
 import { z } from 'zod'
 import type { Reporter } from './record.ts'
@@ -64,6 +64,7 @@ export function clusterWith(keyspace: string): Cluster {
   return {
     map,
     isApplication: keyspace === 'app',
+    clusterVersion: newestClusterVersion,
     initialState: async () => undefined,
     defaults: async () => [],
   }

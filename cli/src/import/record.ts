@@ -7,6 +7,7 @@ import {
   type Heads,
   packedEntries,
 } from '@synod/library/data/collections/model/format.ts'
+import { fileType, ownerIn } from '@synod/library/data/files/model/format.ts'
 import { actorIn, rowKey } from '@synod/library/data/model/actors/keys.ts'
 import type { TreeRow } from '@synod/library/data/model/actors/row.ts'
 import { asJson, untag } from '@synod/library/data/model/values/tags.ts'
@@ -75,6 +76,11 @@ export function tenantOf(key: string): string {
 
 export function actorRowOf({ actor, value }: ImportRecord): TreeRow | undefined {
   return actor && (value as TreeRow | undefined)
+}
+
+/** The row of the owner, if the record is a file. */
+export function ownerKeyOf(record: ImportRecord): string | undefined {
+  return record.actor && actorNameOf(record).type === fileType ? ownerIn(record.value) : undefined
 }
 
 export function counterKeyOf(record: ImportRecord, name: string): string {

@@ -34,6 +34,7 @@ const concurrentQuorumWrites = 64
 export class SocketTarget implements Target {
   map: ShardMap = { epoch: 0, keyspaces: {}, groups: {} }
   isApplication = false
+  clusterVersion = 0
   readonly #router: Router
   readonly #retry: RetryOptions
   readonly #session = new Session(`i.${nanoid(16)}`)
@@ -59,6 +60,7 @@ export class SocketTarget implements Target {
       if (info.type === 'failed' && info.status === 'invalid') return
       if (info.type !== 'member') throw errorOf(info)
       this.isApplication = true
+      this.clusterVersion = info.level
     })
   }
 

@@ -13,6 +13,8 @@ import { excerpt, type Reporter } from './record.ts'
 export interface Cluster {
   readonly map: ShardMap
   readonly isApplication: boolean
+  /** Of an application. */
+  readonly clusterVersion: number
   /** [AP82] Undefined if no process has recorded the type. */
   initialState(type: string): Promise<InitialStateRecord | undefined>
   /** [SC1] What each version of the type has shown for the fields that a state lacks. */

@@ -4,12 +4,14 @@ import { salvageWarnings } from '@synod/cluster/backup/format.ts'
 import type { GroupStates } from '@synod/cluster/backup/group-states.ts'
 import { listed } from '@synod/cluster/text/format.ts'
 import type { EntryName } from '@synod/library/data/collections/model/format.ts'
+import { type FileState, fileType } from '@synod/library/data/files/model/format.ts'
 import { isApplicationType } from '@synod/library/data/inspection/summary.ts'
 import type { Actor } from '@synod/library/data/model/actors/definition.ts'
 import type { VersionDefaults } from '@synod/library/data/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateKey } from '@synod/library/data/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace, rowKey } from '@synod/library/data/model/actors/keys.ts'
 import { asStarted } from '@synod/library/data/model/actors/recorded-type.ts'
+import { type Row, treeIn } from '@synod/library/data/model/actors/row.ts'
 import { decodeRecord } from '@synod/library/data/model/values/tags.ts'
 import { getOrCreate } from '@synod/runtime/lookup'
 import type { Database } from 'better-sqlite3'
@@ -99,7 +101,13 @@ class Converter {
   }
 
   add({ keyspace, key, actor, value }: RowLine): void {
-    if (actor === undefined || !(this.#types.has(actor.type) || isApplicationType(actor.type)))
+    if (actor?.owner !== undefined) {
+      // The contents would only make each copy slow.
+      if (actor.collection !== undefined) return
+      const { file } = treeIn(value as unknown as Row) as FileState
+      const { type: ownerType, key: ownerKey } = actor.owner
+      this.#keyspace(fileType).put(actor.key, undefined, { ...file, ownerType, ownerKey })
+    } else if (actor === undefined || !(this.#types.has(actor.type) || isApplicationType(actor.type)))
       this.#keyspace(keyspace).put(key, undefined, fieldsOf(value))
     else if (actor.counter !== undefined) this.#type(actor.type).addCounter(actor.key, actor.counter, value)
     else if (actor.collection === undefined) this.#type(actor.type).addState(actor.key, value)
