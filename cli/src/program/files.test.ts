@@ -13,10 +13,16 @@ import {
   upload,
 } from '@synod/library/data/files/files.fixture.ts'
 import { startOrders } from '@synod/library/hosts/join/admin.fixture.ts'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parseExport } from '../export/export.fixture.ts'
 import { clusterWith, exportOf, staged } from '../import/import.fixture.ts'
 import { cluster } from './program.fixture.ts'
+
+// The original waits for a callback that the fixture never calls.
+vi.mock('./data-output.ts', async original => ({
+  ...(await original<object>()),
+  writeToStdout: async (bytes: Uint8Array) => void process.stdout.write(bytes),
+}))
 
 type Member = Awaited<ReturnType<typeof startOrders>>
 const bytes = bytesOf(2 * chunkBytes + 1)

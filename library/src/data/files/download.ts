@@ -17,7 +17,6 @@ import {
   fileKey,
   fileLimits,
   fileRow,
-  fileType,
   isFileId,
   listsFile,
   ownerIn,
@@ -32,7 +31,7 @@ export interface DownloadPorts {
 
 /** A stalled download holds no more than this. */
 const chunksPerRead = 2
-const callName = `${fileType}.respond`
+const callName = 'synod.file.respond'
 
 export async function respond(
   ports: DownloadPorts,

@@ -171,6 +171,7 @@ test('[FL3, FL4] of two owners, one gets the file, even if the body catches the 
     ])
       expect(results).toMatchObject([{ status: 'fulfilled' }, { reason: rejected('hasOwner') }])
     expect(await app.exists(Folder, 'acme/2')).toBe(false)
+    expect(await app.transaction(tx => tx.detach(Folder, 'acme/2', together))).toBe(false)
     await expect(attach(app, 'other/1', await upload(app))).rejects.toMatchObject(rejected('notFound'))
     await expect(attach(app, 'acme/1', 'x/y')).rejects.toMatchObject(rejected('notFound'))
   }))

@@ -24,13 +24,13 @@ async function start(options: Parameters<typeof startOrders>[1] = { actors }) {
   const member = await startOrders(1, options)
   onTestFinished(member.stop)
   const admin = (path: string, token = member.token, init: RequestInit = {}) =>
-    fetch(`${member.url}/admin${path}`, {
+    fetch(`${member.url}${path}`, {
       ...init,
       headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
     })
   const client = async (permission: 'read' | 'write') => {
     const init = { method: 'PUT', body: JSON.stringify({ [permission]: ['app'] }) }
-    const { token } = (await (await admin(`/tokens/${permission}`, member.token, init)).json()) as {
+    const { token } = (await (await admin(`/admin/tokens/${permission}`, member.token, init)).json()) as {
       token: string
     }
     const app = await connect({ actors, urls: [member.url], token, deadlineMs: 60_000 })
@@ -66,7 +66,7 @@ test('the routes of the guide upload and serve a file, and count as functions', 
   expect((await put(Buffer.alloc(11e6))).status).toBe(413)
 
   const counted = async () =>
-    ((await (await admin('/functions')).json()) as { functions: object[] }).functions
+    ((await (await admin('/admin/functions')).json()) as { functions: object[] }).functions
   await expect
     .poll(counted, patiently)
     .toEqual(
@@ -104,7 +104,11 @@ test('[FL6] a member without code serves clients: a reader only downloads, and a
   await expect(reader.transaction(tx => tx.detach(Post, 'acme/7', id))).rejects.toThrow(AccessDenied)
   const asViewer = async (path: string) => (await admin(path, viewerToken(token))).status
   const file = `type=synod.file&key=acme/${id}`
-  const paths = ['/actor?type=posts&key=acme/7', `/actor?${file}`, `/entries?${file}&collection=chunks`]
+  const paths = [
+    '/app/actor?type=posts&key=acme/7',
+    `/app/actor?${file}`,
+    `/app/entries?${file}&collection=chunks`,
+  ]
   expect(await Promise.all(paths.map(asViewer))).toEqual([200, 403, 403])
   await writer.get(Post, 'acme/7').delete()
   await writer.close()

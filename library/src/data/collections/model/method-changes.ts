@@ -1,4 +1,5 @@
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
+import { fileType } from '../../files/model/format.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import { withNumbers } from '../../model/actors/field-values.ts'
 import { checked } from '../../model/actors/schema.ts'
@@ -70,8 +71,8 @@ export class MethodChanges {
     const entry = checked(schema, withNumbers(given, schema), subject)
     if (entry === undefined) throw usageError(`${subject} is undefined: use null`)
     const copy = storableCopy(entry, subject) as Json
-    // The store counts 8 bytes for any number.
-    const bytes = Math.max(jsonBytes(copy), storedSizeOf(copy))
+    // The store counts 8 bytes for any number. Base64 needs no escapes, and scanning for them is slow.
+    const bytes = Math.max(type === fileType ? 0 : jsonBytes(copy), storedSizeOf(copy))
     const { entryBytes, methodEntries, methodBytes } = collectionLimits
     if (bytes > entryBytes)
       throw rangeError(`${subject} exceeds ${entryBytes} bytes, and was not appended: split it`)

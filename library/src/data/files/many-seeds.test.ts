@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { FileRejected, IndefiniteError, simulate, type Transaction, Unavailable } from '../../index.ts'
 import { actors, bodyOf, bytesOf, chunkBytes, download, internalRows, Post } from './files.fixture.ts'
 
-const seeds = Number(process.env.SEEDS ?? 1)
+const seeds = Number(process.env.SEEDS ?? 8)
 const tenants = ['a', 'b']
 const pick = <Item>(items: readonly Item[]) => items[Math.floor(Math.random() * items.length)] as Item
 
