@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
-import { decode, decodeLogValue, decodeReceived, encode, encodeLogValue } from './codec.ts'
+import { decode, decodeLogValue, decodeReceived, encode, encodeLogValue, encodeUnshared } from './codec.ts'
 import { batchShapes, replaced, shapes } from './codec-shapes.ts'
 import { wireVersion } from './mesh/handshake.ts'
 
@@ -215,8 +215,16 @@ describe('bytes received from a peer', () => {
 
 test('values do not overwrite each other, whatever their size and order', () => {
   const values = Array.from({ length: 200 }, (_, at) => ({ at, text: 'x'.repeat((at * 7_919) % 20_000) }))
-  const all = values.map(encode)
+  const all = values.map((value, at) => (at % 5 < 2 ? encodeUnshared : encode)(value))
   expect(all.map(decode)).toEqual(values)
+})
+
+test('an unshared value does not cost the shared buffer', () => {
+  const buffers = Array.from({ length: 20 }, () => {
+    encodeUnshared(1)
+    return encode('x'.repeat(100_000)).buffer
+  })
+  expect(new Set(buffers).size).toBeLessThan(10)
 })
 
 test('after a value that cannot be written, others are written as before', () => {
