@@ -18,6 +18,7 @@ import { benchFeeds, feedParts } from './feeds/feeds.ts'
 import { type BenchReport, misses, printReport } from './figures/figure.ts'
 import { thisMachine } from './figures/machine.ts'
 import { benchForEach } from './for-each.ts'
+import { benchFiles } from './files.ts'
 import { benchGrow } from './grow.ts'
 import { installCleanup } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
@@ -99,6 +100,7 @@ const benches: Readonly<Record<string, Bench>> = {
   'rate-limit': { run: benchRateLimit, seconds: 4 },
   'for-each': { run: benchForEach, seconds: 6 },
   rooms: { run: benchRooms },
+  files: { run: benchFiles },
   aggregate: { run: benchAggregate, seconds: 4 },
   search: { run: benchSearch, seconds: searchSeconds },
   checkout: { run: benchCheckout },

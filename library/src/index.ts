@@ -32,6 +32,10 @@ export {
   feed,
 } from './data/feeds/model/definition.ts'
 export type { RejectedChange } from './data/feeds/model/format.ts'
+export type { Files } from './data/files/control.ts'
+export { FileRejected } from './data/files/model/errors.ts'
+export type { StoredFile } from './data/files/model/format.ts'
+export type { PutFileOptions } from './data/files/upload.ts'
 export type { RunSummary } from './data/groups/remote/run-queries.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './data/idempotency/model/records.ts'
 export type { DataCheck, DataCheckOptions } from './data/migration/check.ts'

@@ -40,6 +40,8 @@ export const featureVersions = {
   keyRates: 9,
   /** The leader of a group holds rooms (PR11). */
   rooms: 9,
+  /** The row of an actor lists its files (FL13). */
+  files: 9,
 } as const satisfies Record<string, number>
 
 export type Feature = keyof typeof featureVersions

@@ -68,6 +68,7 @@ const library: Readonly<Record<string, string>> = {
   'data/idempotency': 'retention of idempotency keys and results',
   'data/timers': 'the timer scheduler and messages',
   'data/collections': 'garbage collection of entries',
+  'data/files': 'uploads and downloads',
   'runs/queues': 'admission of queued steps',
   'runs/worker': 'the engine of all runs, and its workers',
   'runs/workflows': 'the planner that replays a workflow',
@@ -106,7 +107,7 @@ function libraryLayers(): Record<string, Layer> {
       imports: [...belowLibrary, 'browser', ...upgradesOfModel],
       parts: [
         'runs/journal',
-        ...['collections', 'erasure', 'feeds', 'idempotency', 'search', 'timers'].map(
+        ...['collections', 'erasure', 'feeds', 'files', 'idempotency', 'search', 'timers'].map(
           name => `data/${name}/model`,
         ),
         ...['jobs', 'queues', 'workflows'].map(name => `runs/${name}/model`),

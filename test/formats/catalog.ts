@@ -56,6 +56,7 @@ import type { VersionRecord } from '../../library/src/data/calls/version-record.
 import type { EntryRow, Marker } from '../../library/src/data/collections/model/format.ts'
 import type { ErasureRow } from '../../library/src/data/erasure/model/marker-format.ts'
 import type { FeedPass, FeedRecord } from '../../library/src/data/feeds/model/format.ts'
+import type { FileState } from '../../library/src/data/files/model/format.ts'
 import type {
   ClientRequest,
   MemberResponse,
@@ -146,6 +147,7 @@ export interface DeclaredTypes {
   'library collection entry': EntryRow
   'library collection marker': Marker
   'library erasure marker': ErasureRow
+  'library file': FileState
   'library mark of a pair': Mark
   'library request': RequestRow
   'library feed': FeedRecord

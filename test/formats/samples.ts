@@ -45,6 +45,13 @@ import { entryKey, entryPrefix, markerKey } from '../../library/src/data/collect
 import { erasureKey } from '../../library/src/data/erasure/model/marker-format.ts'
 import { tombstoneWrites } from '../../library/src/data/erasure/model/tombstones.ts'
 import { feedJobKey, feedJobType } from '../../library/src/data/feeds/model/format.ts'
+import {
+  chunkField,
+  fileKey,
+  fileLimits,
+  fileType,
+  withDeletions,
+} from '../../library/src/data/files/model/format.ts'
 import { onceType } from '../../library/src/data/idempotency/model/records.ts'
 import { callRecordKey } from '../../library/src/data/inspection/call.ts'
 import { counter } from '../../library/src/data/model/actors/counter.ts'
@@ -216,6 +223,9 @@ function keys(): Record<string, unknown> {
     ).puts.map(put => JSON.stringify(put)),
     'sample key of an erasure marker': erasureKey('acme/'),
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
+    'sample deletion of a file': withDeletions({}, 'acme/posts/7', ['id'], 1),
+    'sample key of a chunk': entryPrefix(fileType, fileKey('acme', 'id'), chunkField),
+    'sample size of a chunk': fileLimits.chunkBytes,
     'sample key of a collection marker': markerKey('acme/7', head),
     'sample key of a library actor': rowsOf(Cart, 'acme/7').map(({ key }) => key),
     'sample key of a segment': segmentKey(1, 7),

@@ -55,6 +55,7 @@ export const slowUnitFiles: readonly string[] = [
   'library/src/data/feeds/failures.test.ts',
   'library/src/data/feeds/many-seeds.test.ts',
   'library/src/live/rooms/many-seeds.test.ts',
+  'library/src/data/files/many-seeds.test.ts',
   'library/src/data/feeds/set-aside.test.ts',
   'library/src/data/feeds/versions.test.ts',
   'library/src/data/groups/groups-joined.test.ts',

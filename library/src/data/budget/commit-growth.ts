@@ -8,12 +8,13 @@ import { isJournalState } from '../../runs/journal/journal-format.ts'
 import { queueIn, slotsRow } from '../../runs/queues/model/queue-actor.ts'
 import { isMarkerKey, parseEntryKey } from '../collections/model/format.ts'
 import { feedJobPrefix } from '../feeds/model/format.ts'
+import { fileType, isFileDeletion } from '../files/model/format.ts'
 import { mutationKeyInfix, onceType } from '../idempotency/model/records.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import { isRow, type Row, treeIn } from '../model/actors/row.ts'
 import { internalTypes } from '../model/internal-types.ts'
 import { storedSizeOf } from '../model/values/tags.ts'
-import { isMessageKey, requestRowIn } from '../timers/model/message-rows.ts'
+import { isMessageKey, requestOf, requestRowIn } from '../timers/model/message-rows.ts'
 
 /** The change of one row, with the entries of its collections. A `Draft` is one. */
 export interface RowChange {
@@ -69,7 +70,8 @@ export function growthOfOperations(operations: readonly Operation[], stored: Sto
     if (operation.op === 'check') continue
     if (operation.op === 'put' && operation.version === undefined) {
       auxiliary.push(key)
-      addsRequest ||= requestRowIn(operation.value) !== undefined
+      const request = requestRowIn(operation.value)
+      addsRequest ||= request !== undefined && !isFileDeletion(requestOf(request))
     } else {
       const change = changeOf(operation, stored)
       if (change === undefined || changes.has(key)) return undefined
@@ -93,7 +95,9 @@ function changeOf(operation: Operation, stored: StoredRow): RowChange | undefine
     return { ...same, isLarger: operation.initial !== undefined && stored(key) === undefined }
   if (operation.op !== 'put') return undefined
   const { value, version } = operation
-  const isInternal = internalTypes.includes(actorIn(key)?.type ?? '') || isJournal(value)
+  const type = actorIn(key)?.type ?? ''
+  // [FL14] A file is the application's data.
+  const isInternal = (internalTypes.includes(type) && type !== fileType) || isJournal(value)
   const before = shownValue(stored(key))
   const bytes = storedSizeOf(shownValue(value)) - (before === undefined ? 0 : storedSizeOf(before))
   const isLarger = version === 0 || (!isInternal && bytes > 0)

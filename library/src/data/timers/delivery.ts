@@ -6,7 +6,9 @@ import { storedRequest } from '../../runs/jobs/model/arguments.ts'
 import { messageOf } from '../../runs/journal/errors.ts'
 import { CallMeter, type FunctionStats } from '../calls/function-stats.ts'
 import { Backlogged } from '../calls/timer-backlog.ts'
+import { fileActor } from '../files/model/file-actor.ts'
 import type { Groups } from '../groups/groups.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { RecordNotFound } from '../model/actors/records.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -109,7 +111,7 @@ async function commitBatch(
       if (runType === undefined) throw usageError(`run type ${type} is not registered: add it to \`runs\``)
       return tx.run(runType, key, args as never, storedRequest)
     }
-    const receiver = registry.actors.get(type)
+    const receiver = receiverOf(registry, type)
     if (receiver === undefined) throw usageError(`actor type ${type} is not registered: add it to \`actors\``)
     return tx.call(receiver, key, { name: request.method, args }).catch((error: unknown) => {
       if (!(error instanceof RecordNotFound)) throw error
@@ -133,6 +135,11 @@ async function commitBatch(
     log('warn', text, { actor: sender.type, key: sender.key })
   }
   return requests.filter(isMessage)
+}
+
+/** [FL6] Every process can delete a file. */
+export function receiverOf(registry: Registry, type: string): Actor | undefined {
+  return type === fileActor.type ? fileActor : registry.actors.get(type)
 }
 
 function nameOf({ type, method }: Message): FunctionName {

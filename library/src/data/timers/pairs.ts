@@ -7,7 +7,7 @@ import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { indexIds, keyIndex } from '../model/indexes/labels.ts'
-import { type DeliveryPorts, deliver, type Pending, type SenderName } from './delivery.ts'
+import { type DeliveryPorts, deliver, type Pending, receiverOf, type SenderName } from './delivery.ts'
 import { type Mark, markAfter, type RequestRow, requestOf, requestRowIn } from './model/message-rows.ts'
 import { backoffAfter } from './model/retry-times.ts'
 import { isMessage } from './model/timers.ts'
@@ -40,7 +40,8 @@ export async function fireMark(
   const { state } = mark.value as unknown as Mark
   if (state.type === undefined) return void (await removePlaceholder(ports, mark, state))
   const sender = actorIn(state.sender) as SenderName
-  const isDefined = ports.registry.actors.has(state.type) || ports.registry.runTypes.has(state.type)
+  const isDefined =
+    receiverOf(ports.registry, state.type) !== undefined || ports.registry.runTypes.has(state.type)
   let failure: TimerFailure | undefined
   let nextMs: number | undefined
   const resumeBy = (atMs: number): void => {

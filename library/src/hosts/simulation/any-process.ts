@@ -57,6 +57,20 @@ export function anyProcess(
     )
   return {
     ...methods,
+    files: {
+      ...methods.files,
+      // The body reads from the cluster, so no time may be skipped while it does.
+      async respond(...args) {
+        const response = await methods.files.respond(...args)
+        const reader = response.body?.getReader()
+        if (reader === undefined) return response
+        const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+          const { done, value } = await program.calling(reader.read())
+          return done ? controller.close() : controller.enqueue(value)
+        }
+        return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }), response)
+      },
+    },
     handle,
     start: async (type, ...input) => handle(type, (await methods.start(type, ...input)).key),
     startMany: async (type, ...rest) =>
