@@ -216,6 +216,7 @@ test.each([
   ['agent', /Tests +3 passed/],
   ['auction', /Tests +7 passed/],
   ['billing', /Tests +8 passed/],
+  ['chat', /Tests +3 passed/],
   ['conduit', /Tests +11 passed/],
   ['delivery', /Tests +2 passed/],
 ])('the %s template passes its own test and type check', async (example, summary) => {

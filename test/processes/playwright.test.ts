@@ -44,13 +44,16 @@ beforeAll(async () => {
 })
 afterAll(() => rmSync(place, { recursive: true, force: true }))
 
-test('the fault tests of the auction pass', async () => {
-  const auction = join(place, 'auction')
-  await synod('new-app', auction, '--example', 'auction')
-  await install(auction)
+test.each([
+  ['auction', '2 passed'],
+  ['chat', '3 passed'],
+])('the fault tests of the %s pass', async (example, summary) => {
+  const folder = join(place, example)
+  await synod('new-app', folder, '--example', example)
+  await install(folder)
   const chromium = `CHROMIUM=${await ensureChromium()}`
-  expect((await run(auction, 'env', chromium, 'npm', 'run', 'test:faults')).stdout).toContain('2 passed')
-  await run(auction, 'npm', 'run', 'types')
+  expect((await run(folder, 'env', chromium, 'npm', 'run', 'test:faults')).stdout).toContain(summary)
+  await run(folder, 'npm', 'run', 'types')
 })
 
 test("the guide shows the auction's tests", () => {

@@ -36,6 +36,7 @@ export const slowUnitFiles: readonly string[] = [
   'library/examples/auction/auction.test.ts',
   'library/examples/billing/billing.test.ts',
   'library/examples/booking/booking.test.ts',
+  'library/examples/chat/chat.test.ts',
   'library/examples/conduit/data.test.ts',
   'library/examples/delivery/delivery.test.ts',
   'library/src/better-auth/adapter.test.ts',

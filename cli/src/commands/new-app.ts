@@ -51,6 +51,21 @@ const files: Readonly<Record<string, readonly string[]>> = {
     'server.ts',
     'worker.ts',
   ],
+  chat: [
+    'Dockerfile',
+    'README.md',
+    'actors.ts',
+    'api.ts',
+    'auth.ts',
+    'chat.test.ts',
+    'faults.e2e.ts',
+    'file-routes.ts',
+    'playwright.config.ts',
+    'server.ts',
+    'tsconfig.json',
+    'vite.config.ts',
+    'web',
+  ],
   conduit: [
     'README.md',
     'auth.ts',
@@ -85,8 +100,8 @@ export const newApp: CommandDefinition = {
       .addOption(
         new Option(
           '--example <name>',
-          'use a larger template: an agent with a mock model, a live auction in React, multi-tenant billing, a blogging API, or food delivery',
-        ).choices(['agent', 'auction', 'billing', 'conduit', 'delivery']),
+          'use a larger template: an agent with a mock model, a live auction in React, multi-tenant billing, a chat in React, a blogging API, or food delivery',
+        ).choices(['agent', 'auction', 'billing', 'chat', 'conduit', 'delivery']),
       )
       .action((folder: string, { example = 'new-app' }: { readonly example?: string }) => {
         write(resolve(folder), example)
@@ -128,9 +143,10 @@ function extendManifest(file: string, example: string): void {
   manifest.scripts['test:all'] = 'vitest run'
   manifest.devDependencies.vitest = '5.1.1'
   if (example !== 'delivery') manifest.dependencies.zod = '4.6.7'
-  if (example === 'auction' || example === 'conduit')
+  const hasPage = example === 'auction' || example === 'chat'
+  if (hasPage || example === 'conduit')
     Object.assign(manifest.dependencies, { '@hono/node-server': '2.1.8', hono: '4.13.19' })
-  if (example === 'auction') {
+  if (hasPage) {
     manifest.scripts.build = 'vite build'
     manifest.scripts.precluster = 'vite build'
     manifest.scripts['test:faults'] = 'vite build && playwright test'

@@ -1,38 +1,35 @@
-/** Chat rooms with recent messages, and visitors whose presence expires after their page closes. */
-import { actor } from 'synod'
-import { z } from 'zod'
+/** The keys of memberships and posts start with their user, so that `app.erase(user)` finds them and their files. */
+import { actor, range, rateLimit, type StoredFile, workflow } from 'synod'
 
-const maxMessages = 50
-/** Pages send a heartbeat every ten seconds. */
-const awayMs = 30_000
+/** Key: a random ID, which is also the invitation. */
+export const Room = actor({ type: 'rooms', state: () => ({ name: '' }) })
 
-const Message = z.object({ by: z.string().min(1).max(40), text: z.string().min(1).max(1_000) })
-type Message = z.infer<typeof Message>
+/** Key: `user/room`. */
+export const Member = actor({ type: 'members', state: () => ({ room: '', name: '' }) })
 
-/** Key: its name. */
-export const Room = actor({
-  type: 'rooms',
-  state: () => ({ messages: [] as Message[] }),
-  schema: { args: { say: Message } },
-  on: {
-    say(room, message: Message) {
-      room.messages.push(message)
-      if (room.messages.length > maxMessages) room.messages.shift()
-    },
-  },
+/** Key: `author/id`. */
+export const Post = actor({
+  type: 'posts',
+  state: () => ({ room: '', author: '', name: '', text: '', at: 0, files: [] as StoredFile[] }),
+  index: { room: ['room', 'at'], author: ['author', 'at'] },
+  search: { text: { fields: { text: 1 }, filters: ['room'] } },
 })
 
-/** Key: `room/name`. */
-export const Visitor = actor({
-  type: 'visitors',
-  state: () => ({ isHere: false }),
-  timers: {
-    leave: (_visitor, { deleteActor }) => deleteActor(),
-  },
-  on: {
-    stay(visitor, _, { timer }) {
-      visitor.isHere = true
-      timer('leave', awayMs)
-    },
-  },
+/** Key: the user. It names their latest purge, so that a page finds its progress after a reload. */
+export const Account = actor({
+  type: 'accounts',
+  state: () => ({ purge: '' }),
+  on: { setPurge: (account, key: string) => void Object.assign(account, { purge: key }) },
 })
+
+export const Posting = rateLimit({ name: 'posting', count: 10, perMs: 30_000 })
+export const Uploading = rateLimit({ name: 'uploading', count: 20, perMs: 600_000 })
+
+/** Deleting a post deletes its files. */
+export const Purge = workflow({
+  type: 'purges',
+  run: (ctx, { author }: { author: string }) =>
+    ctx.forEach('posts', Post, 'author', range({ prefix: [author] }), post => post.delete()),
+})
+
+export const actors = [Room, Member, Post, Account, Posting, Uploading]

@@ -45,7 +45,7 @@ describe('templates', () => {
       on: { visit: probe => (probe.seen = [...new Set([...probe.seen, '${release}'])]).join() },
     })`
 
-  test.each(['', 'agent', 'auction', 'billing', 'conduit', 'delivery'])(
+  test.each(['', 'agent', 'auction', 'billing', 'chat', 'conduit', 'delivery'])(
     'after an edit, npm run dev serves the old data with the new code (example: %j)',
     async example => {
       const project = join(place, example || 'default')
