@@ -114,6 +114,8 @@ export function requireKnownOptions(
     const given = describeValue(options, names.includes('token') || names.includes('secret'))
     throw usageError(`${subject}: use { ${names.join(', ')} }, not ${given}`)
   }
+  // A promise has no fields, so every option would be ignored.
+  if (typeof options.then === 'function') throw usageError(`${subject}: the options are a promise: await it`)
   const unknown = Object.keys(options).find(name => !names.includes(name))
   if (unknown === undefined) return
   const shown = unknown.slice(0, maxShownLength)

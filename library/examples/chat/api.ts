@@ -1,5 +1,14 @@
 /** Everything that a browser can read or change, except files. The page imports only the types of this file. */
-import { type Database, mutation, PublicError, query, range, room, type Transaction } from 'synod'
+import {
+  type Database,
+  FileRejected,
+  mutation,
+  PublicError,
+  query,
+  range,
+  room,
+  type Transaction,
+} from 'synod'
 import { z } from 'zod'
 import { Account, Member, Post, Posting, Purge, Room } from './actors.ts'
 import type { Caller } from './auth.ts'
@@ -49,7 +58,7 @@ export const api = {
     async run(db, { user }, { text, offset }) {
       const where = { room: (await roomsOf(db, user)).map(one => one.room) }
       const hits = await db.search(Post, 'text', '', text, { where, offset, limit: 20 })
-      return { total: hits.total, hits: hits.map(({ key, state }) => ({ key, state })) }
+      return { hits, total: hits.total }
     },
   }),
   presence: room({
@@ -77,9 +86,10 @@ export const api = {
     async run(tx, { user, name }: Caller, { room, text, files: ids }) {
       await requireMember(tx, user, room)
       const key = `${user}/${crypto.randomUUID()}`
-      const post = tx.get(Post, key)
-      await post.create({ room, author: user, name, text, at: Date.now() })
-      await post.update({ files: await Promise.all([...new Set(ids)].map(id => tx.attach(Post, key, id))) })
+      const files = await Promise.all([...new Set(ids)].map(id => tx.attach(Post, key, id))).catch(error => {
+        throw error instanceof FileRejected ? new PublicError('Choose the files again.') : error
+      })
+      await tx.get(Post, key).create({ room, author: user, name, text, at: Date.now(), files })
     },
   }),
   purge: mutation({

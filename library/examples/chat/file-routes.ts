@@ -22,7 +22,7 @@ export function fileRoutes(app: Application, authenticate: Authenticate): Hono<{
       return c.text('A file can have up to 10 MB.', 413)
     const { waitMs } = await app.get(Uploading, c.var.user).take()
     if (waitMs > 0) return c.text(`You can upload more files in ${Math.ceil(waitMs / 60_000)} min.`, 429)
-    const [name, type] = [c.req.query('name') || 'file', c.req.header('Content-Type') ?? '']
+    const [name, type] = [c.req.query('name')?.slice(-255) ?? '', c.req.header('Content-Type') ?? '']
     return c.json(await app.files.put(c.var.user, c.req.raw.body, { name, type, maxBytes }))
   })
   routes.get('/:author{[\\w-]{1,64}}/:post{[\\w-]{36}}/:id', async c => {

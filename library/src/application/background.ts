@@ -404,7 +404,8 @@ export class BackgroundWork {
     if (await engine.onTimer({ type, key }, offered)) return undefined
     if (type === scheduleType || type === dedupeType || type === chunkType)
       return this.#fireWithJournal(type, key)
-    const actor = [once, queueActor, keyRateActor, fileActor].find(one => one.type === type) ?? registry.actors.get(type)
+    const actor =
+      [once, queueActor, keyRateActor, fileActor].find(one => one.type === type) ?? registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
     const fire = (caller: Caller) =>

@@ -45,7 +45,8 @@ export class Endpoint implements SessionHost, QueryListener {
   #isClosed = false
 
   constructor(wiring: EndpointPorts, api: Api, authenticate: Authenticate, path: string = defaultPath) {
-    const { groups, freshness } = wiring
+    const { groups, freshness, registry } = wiring
+    for (const { limit } of api.functions.values()) if (limit !== undefined) registry.require(limit)
     this.wiring = wiring
     this.api = { ...api, functions: new Map(api.functions).set(sequenceQuery, sequenceQueryOf(wiring)) }
     this.authenticate = authenticate

@@ -2,6 +2,7 @@
 
 import { detached } from '@synod/cluster/client/tracing.ts'
 import type { MutateRequest } from '../browser/protocol.ts'
+import type { RateLimit } from '../runs/queues/model/rate-limit.ts'
 import type { LiveCaller } from './definition.ts'
 import { isOrdered, type MutationHost, runMutation, type Verdict } from './mutations.ts'
 
@@ -40,6 +41,7 @@ export class MutationQueue {
   readonly #owner: MutationOwner
   /** By key, in the order of their first arrival. */
   readonly #places = new Map<string, Place>()
+  readonly #grants = new Map<string, RateLimit>()
   /** Set when the connection has closed. */
   #startsUntilMs: number | undefined
 
@@ -71,6 +73,7 @@ export class MutationQueue {
   }
 
   abandon(key: string): void {
+    this.#grants.delete(key)
     this.#release(key)
     this.#advance()
   }
@@ -118,7 +121,7 @@ export class MutationQueue {
 
   async #run(request: MutateRequest): Promise<Verdict> {
     const { host, caller, openedAt } = this.#owner
-    const verdict = await runMutation(host, caller as LiveCaller, request, openedAt)
+    const verdict = await runMutation(host, caller as LiveCaller, request, openedAt, this.#grants)
     host.mutationBytes -= bytesOf(request)
     return verdict
   }

@@ -58,12 +58,13 @@ export function sequenceQueryOf({ once }: Pick<Wiring, 'once'>): AnyFunction {
   })
 }
 
-/** Never rejects. */
+/** Never rejects. `grants`: by key, the limits from which the connection's unfinished mutations have a grant. */
 export async function runMutation(
   host: MutationHost,
   caller: LiveCaller,
   request: MutateRequest,
   lane: Lane,
+  grants: Map<string, RateLimit>,
 ): Promise<Verdict> {
   const { wiring, api, log, validations } = host
   const { name, key, expiresAt, isInDoubt, client, sequence } = request
@@ -97,6 +98,7 @@ export async function runMutation(
     })
   }
   let retryAfterMs = 0
+  let granted: RateLimit | undefined
   const call = async (tx: Drafts): Promise<string> => {
     // [RT3] Only now, because a repeated mutation gets its stored result.
     if (retryAfterMs > 0) {
@@ -125,11 +127,17 @@ export async function runMutation(
   try {
     return await telemetryOf(wiring).measure(subject, async () => {
       const limit = api.functions.get(name)?.limit
-      if (limit !== undefined) retryAfterMs = await charge(wiring, limit, caller)
+      const isGranted = grants.get(key) === limit
+      grants.delete(key)
+      if (limit !== undefined && !isGranted) retryAfterMs = await charge(wiring, limit, caller)
+      granted = retryAfterMs === 0 ? limit : undefined
       return once(call, functionOf(api, 'mutation', name))
     })
   } catch (error) {
     const verdict = verdictOf(error, name)
+    // [RT3] The retries that this server requests must not use up the limit.
+    if (typeof verdict === 'object' && granted && grants.size < api.limits.maxMutations)
+      grants.set(key, granted)
     if (typeof verdict === 'object')
       log.warn('a mutation has failed, and its client will retry it', `${name}: ${errorMessage(error)}`)
     if (verdict !== undefined) return verdict

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { mutation, PublicError, rateLimit } from '../index.ts'
+import { mutation, PublicError, rateLimit, Unavailable } from '../index.ts'
 import { Lot, playLive, sleep } from './live.fixture.ts'
 
 const Raising = rateLimit({ name: 'raising', count: 2, perMs: 60_000 })
@@ -48,3 +48,23 @@ test('[RT3] a repeat of a mutation that has committed gets its result, although 
 test('a mutation accepts only a rate limit as its limit', () => {
   expect(() => mutation({ limit: Lot as never, run: () => 1 })).toThrow('the result of rateLimit()')
 })
+
+test('[RT3] the retries after an outage take no further grant', () => {
+  let failures = 3
+  const flaky = mutation({
+    limit: Raising,
+    run: () => (failures-- > 0 ? Promise.reject(new Unavailable('no')) : 'done'),
+  })
+  return playLive(
+    { flaky },
+    async ({ connect }) => {
+      const [client] = connect()
+      expect([await client.flaky(), await client.flaky()]).toEqual(['done', 'done'])
+      await expect(client.flaky()).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+    },
+    { actors },
+  )
+})
+
+test('an endpoint refuses a limit that is not in actors', () =>
+  playLive(api, async ({ endpoint }) => expect(() => endpoint(0)).toThrow('raising is not registered')))

@@ -6,7 +6,7 @@ import { Form } from './form.tsx'
 export function Purge(): ReactNode {
   const { data } = useQuery(client.purgeStatus)
   const purge = (): unknown => confirm('Delete all of your posts and their files?') && client.purge()
-  const { done = 0, total = '…' } = Object(data?.progress)
+  const { done = 0, total = '…' } = data?.progress ?? {}
   const hasFailed =
     data?.failure !== undefined || data?.phase === 'parked' || Boolean(data?.result?.failed.length)
   return (

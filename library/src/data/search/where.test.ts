@@ -96,6 +96,9 @@ test('a where that is no condition is rejected, also without words', () =>
     const invalid = [...wheres, Object.create({ room: 'y' }), { text: 'jam' }, { constructor: 'x' }]
     for (const where of [...invalid, ...values.map(room => ({ room }))])
       for (const text of ['jam', '']) await expect(found(app, where, text)).rejects.toThrow(TypeError)
+    const options = Promise.resolve({ where: { room: 'y' } }) as never
+    await expect(app.search(Post, 'text', '', 'jam', options)).rejects.toThrow('await it')
+    expect(await found(app, Object.defineProperty({}, 'room', { value: 'y' }))).toBe('')
     const rooms = Array.from({ length: 999 }, (_, at) => `${at}`)
     expect(await found(app, Object.assign(Object.create(null), { room: [...rooms, 'x'] }))).toBe('a')
     await expect(found(app, { room: rooms, tags: ['a', 'b'] })).rejects.toThrow('more than 1000 values')

@@ -4,6 +4,7 @@ import { checkDefinition } from '@synod/cluster/config/unknown-options.ts'
 import { encode } from '../../browser/protocol.ts'
 import type { RoomRef } from '../../browser/room-types.ts'
 import type { Received } from '../../browser/types.ts'
+import { roomLimits } from '../../data/groups/remote/room-protocol.ts'
 import { checkKey } from '../../data/model/actors/keys.ts'
 import { checkedArguments, Invalid, type Schema, type SchemaType } from '../../data/model/actors/schema.ts'
 import type { QueryDatabase } from '../../data/model/reads.ts'
@@ -46,8 +47,6 @@ export interface LiveRoom<Args, State, Event, Caller, Profile>
 }
 
 export type RoomSchemas = { readonly state: Schema; readonly event: Schema | undefined }
-
-const maxValueBytes = 1 << 10
 
 /**
  * Defines a room for `serve`. Its peers see each other's latest state, and exchange events. Nothing is stored.
@@ -98,6 +97,6 @@ export function checkedValue(schema: Schema | undefined, text: string, what: str
 }
 
 function withinLimit(text: string, what: string): string {
-  if (Buffer.byteLength(text) <= maxValueBytes) return text
-  throw new RequestError('LIMIT_EXCEEDED', `${what} has more than ${maxValueBytes} bytes`)
+  if (Buffer.byteLength(text) <= roomLimits.valueBytes) return text
+  throw new RequestError('LIMIT_EXCEEDED', `${what} has more than ${roomLimits.valueBytes} bytes`)
 }

@@ -235,7 +235,8 @@ export class Batch {
     result: Result,
   ): HistoryEntry {
     endAttempt(operation, this.#nowMs)
-    const { requestedAt, id, undoes, origin } = this.#replay.requestNamed(operation.name) ?? {}
+    const request = this.#replay.requestNamed(operation.name)
+    const { requestedAt, id, undoes, origin } = request ?? {}
     return copyValue({
       ...operation,
       ...result,
@@ -244,6 +245,7 @@ export class Batch {
       requestedAt,
       id,
       undoes,
+      isPage: (request !== undefined && 'page' in request) || undefined,
       origin: origin?.basis === undefined ? undefined : origin,
       isCancelled: (isCancelling(this.view) && !this.#isShielded(operation)) || undefined,
       execution: this.view.restarts,

@@ -1,6 +1,15 @@
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { Drafts } from '../../data/transactions/drafts.ts'
-import { job, query, range, serve, simulate, Unavailable, type WorkflowContext } from '../../index.ts'
+import {
+  Impossible,
+  job,
+  query,
+  range,
+  serve,
+  simulate,
+  Unavailable,
+  type WorkflowContext,
+} from '../../index.ts'
 import { observe, sleep } from '../../live/live.fixture.ts'
 import { hang } from '../worker/sagas.fixture.ts'
 import { fill, Inbox, keysOf, lobby, unreadOf } from './for-each.fixture.ts'
@@ -274,3 +283,18 @@ test.each([{}, { clients: 1 }])('[WF33] a live query follows the progress: %o', 
     query({ run: async db => void expectTypeOf((await db.runStatus(Job, 'a'))?.progress).toBeUnknown() })
   })
 })
+
+test('[WF34] a restart cannot repeat the listing, a page or a failed actor', () =>
+  withInboxes(
+    4,
+    ctx => bumpAll(ctx).then(() => Promise.reject(new Impossible('an inbox has failed'))),
+    async cluster => {
+      await fill(cluster.app, ['u1001'], { isBroken: true })
+      await cluster.start()
+      await cluster.settles('compensated')
+      for (const from of ['bump keys', 'bump#1', 'bump#2'])
+        await expect(cluster.app.sagas.restart(flows, 'a', { from })).rejects.toThrow(
+          'belongs to ctx.forEach',
+        )
+    },
+  ))

@@ -147,23 +147,23 @@ export class Histories {
   async indexesOf(name: RunName, run: Run, from: readonly string[]): Promise<number[]> {
     const latest = new Map<
       string,
-      { readonly index: number; readonly name: string; readonly isCompletedChild: boolean }
+      { readonly index: number; readonly name: string; readonly obstacle: string | undefined }
     >()
     let index = 0
     for await (const entry of this.entries(name, run, 0))
       latest.set(entry.name, {
         index: index++,
         name: nameOf(entry),
-        isCompletedChild: entry.kind === 'child' && entry.state === 'done',
+        obstacle: obstacleToRerun(entry),
       })
     return from.map(given => {
       const ids = latest.has(given)
         ? [given]
         : [...latest.keys()].filter(id => labelOf(id) === given || latest.get(id)?.name === given)
       const found = ids.length === 1 ? latest.get(ids[0] as string) : undefined
-      if (found !== undefined && !found.isCompletedChild) return found.index
+      if (found !== undefined && found.obstacle === undefined) return found.index
       const problem = found
-        ? `${given} is a completed child, which cannot run again`
+        ? `${given} ${found.obstacle}`
         : `its history has ${ids.length} operations named ${given}; use an ID, like ${ids.at(-1) ?? [...latest.keys()].at(-1) ?? 'charge#1'}`
       throw new SagaCommandRejected(`workflow ${name.type} ${name.key} was not restarted: ${problem}`)
     })
@@ -249,4 +249,11 @@ export class Histories {
       for (const stop of stops) stop()
     }
   }
+}
+
+function obstacleToRerun({ kind, state, isPage }: HistoryEntry): string | undefined {
+  // [WF34] The later pages count from its keys and its size.
+  if (isPage)
+    return 'belongs to ctx.forEach, which would repeat or omit other actors: start another run instead'
+  return kind === 'child' && state === 'done' ? 'is a completed child, which cannot run again' : undefined
 }

@@ -66,6 +66,8 @@ export type RoomsResponse =
 
 export const roomLimits = {
   peers: 500,
+  /** Of a state, a profile or an event. */
+  valueBytes: 1 << 10,
   /** Of all rooms of a group. */
   bytes: 32 << 20,
   /** A message ends with the room that exceeds this size, so that it fits into a frame of a client's socket. */

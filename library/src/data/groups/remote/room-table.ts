@@ -42,9 +42,9 @@ export const tableTickMs = 250
 const leaseTicks = 14
 const settleTicks = 4
 
-/** An estimate of its heap. */
-function bytesOf(room: string, { profile, state }: RoomPeer): number {
-  return 400 + room.length + Buffer.byteLength(profile) + Buffer.byteLength(state)
+/** An estimate of its heap. It includes the largest state, so that a change of the state cannot expel a peer. */
+function bytesOf(room: string, { profile }: RoomPeer): number {
+  return 400 + room.length + Buffer.byteLength(profile) + roomLimits.valueBytes
 }
 
 export class RoomTable {

@@ -390,7 +390,8 @@ export function actor<
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
     readonly search?: Readonly<Record<Search, unknown>> & {
-      readonly [Name in keyof Filters]: { readonly filters?: Filters[Name]; [other: string]: unknown }
+      // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, an interface would not match.
+      readonly [Name in keyof Filters]: { readonly filters?: Filters[Name]; [other: string]: any }
     }
   } & { readonly [Name in Given]?: unknown },
 ): Actor<

@@ -52,9 +52,10 @@ export function conditionsOf(filters: readonly string[], where: unknown): Condit
   if (filters.length === 0 && Object.keys(where).length > 0)
     throw invalidOption('search: where', where, 'add its fields to the filters of the index')
   requireKnownOptions('search: where', where, filters)
-  if (Object.values(where).reduce<number>((sum, one) => sum + elementsOf(one).length, 0) > maxValues)
+  const given = filters.flatMap(name => (name in where ? [[name, where[name]] as const] : []))
+  if (given.reduce((sum, [, one]) => sum + elementsOf(one).length, 0) > maxValues)
     throw rangeError(`search: where has more than ${maxValues} values: use fewer`)
-  return Object.entries(where).map(([name, wanted]) => {
+  return given.map(([name, wanted]) => {
     if (elementsOf(wanted).every(isFilterValue)) return filterWordsOf(filters.indexOf(name), wanted)
     const expected = 'use a string, number, boolean, bigint, date or null, or an array of them'
     throw invalidOption(`search: where.${name}`, wanted, expected)

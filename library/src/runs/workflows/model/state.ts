@@ -104,6 +104,8 @@ export interface HistoryEntry extends Operation {
   readonly requestedAt?: number | undefined
   readonly execution?: number | undefined
   readonly isReused?: true | undefined
+  /** [WF34] It belongs to `ctx.forEach`. */
+  readonly isPage?: true | undefined
   readonly origin?: Origin | undefined
   /** The ID of the operation that it compensates, for `ctx.undo`. */
   readonly undoes?: string | undefined
