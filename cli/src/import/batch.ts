@@ -19,6 +19,7 @@ import {
   entryKeyOf,
   entryPlaces,
   type ImportRecord,
+  ownerKeyOf,
 } from './record.ts'
 import type { Staging } from './staging.ts'
 import type { TargetClock } from './target.ts'
@@ -179,6 +180,9 @@ export class Batch {
       row = merged && encodeRow(merged)
     }
     const writes = [this.#set(record, record.key, row as Json | undefined)]
+    const owner = ownerKeyOf(record)
+    if (owner !== undefined)
+      writes.push({ op: 'check', keyspace: record.keyspace, key: owner, version: this.#versionOf(owner) })
     for (const name of replaces === undefined ? counterNamesOf(record, staging) : Object.keys(counters))
       writes.push(this.#set(record, counterKeyOf(record, name), counters[name]))
     if (stored?.collections !== undefined)

@@ -1,6 +1,7 @@
 /** The progress of an import, as the cluster stores it: one row per lane. */
 import { placement } from '@synod/actors'
 import { position } from '@synod/cluster/text/format.ts'
+import { fileType } from '@synod/library/data/files/model/format.ts'
 
 export const lanesPerKeyspace = 16
 const laneWidth = 2 ** 32 / lanesPerKeyspace
@@ -39,12 +40,19 @@ export function totalOf({ created, replaced, unchanged, skipped }: Counts): numb
 }
 
 export function laneIndexOf(key: string): number {
-  return Math.floor(placement(key) / laneWidth)
+  const isFile = key.startsWith(`/${fileType}/`, key.indexOf('/'))
+  return Math.floor(placement(key) / laneWidth) + (isFile ? lanesPerKeyspace : 0)
+}
+
+/** [FL12] Files have a second set of lanes, because they are written after their owners. */
+export function hasFiles({ index }: Lane): boolean {
+  return index >= lanesPerKeyspace
 }
 
 /** The key lies in its lane, so a batch usually involves one group. */
-export function checkpointKey(importId: string, { keyspace, index }: Lane): string {
-  return `${position(index * laneWidth)}~import/#import/${importId}/${keyspace}`
+export function checkpointKey(importId: string, lane: Lane): string {
+  const start = position((lane.index % lanesPerKeyspace) * laneWidth)
+  return `${start}~import/#import/${importId}/${lane.keyspace}${hasFiles(lane) ? '/files' : ''}`
 }
 
 export function isCheckpointKey(key: string): boolean {

@@ -109,7 +109,7 @@ export async function compare(
   }
   // The pending erasure would delete the record.
   if (existing.has(erasureKeyOf(record))) return 'erasing'
-  // [FL12] A file is skipped with its owner. Otherwise nothing would ever delete it.
+  // [FL12] A file is skipped with its owner.
   const owner = ownerOf(record, staging)
   const isUnlisted = owner !== undefined && !listsFile(existing.get(owner.key)?.value, record.key)
   if (isUnlisted && (await compare(owner, existing, staging, target)) === 'different') return 'different'

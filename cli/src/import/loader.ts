@@ -11,6 +11,7 @@ import type { OnKey } from '@synod/cluster/client/optimistic-retry.ts'
 import { Failure } from '@synod/cluster/process/failure.ts'
 import { counted } from '@synod/cluster/text/format.ts'
 import { generationLength } from '@synod/library/data/collections/model/format.ts'
+import { listsFile } from '@synod/library/data/files/model/format.ts'
 import { isMessage } from '@synod/library/data/timers/model/timers.ts'
 import { nanoid } from 'nanoid'
 import { Batch, batchLimits, needsClock } from './batch.ts'
@@ -18,6 +19,7 @@ import {
   type Checkpoint,
   type Counts,
   checkpointKey,
+  hasFiles,
   initialCheckpoint,
   type Lane,
   laneIndexOf,
@@ -26,7 +28,7 @@ import {
 } from './checkpoint.ts'
 import { compare, type ExistingRows, readExisting, relevantKeys } from './existing.ts'
 import { repeatedMessages } from './messages.ts'
-import { actorRowOf, describeRecord, excerpt, type ImportRecord, tenantOf } from './record.ts'
+import { actorRowOf, describeRecord, excerpt, type ImportRecord, ownerKeyOf, tenantOf } from './record.ts'
 import { maxProblems } from './stage.ts'
 import type { Staging } from './staging.ts'
 import { isQuorumKeyspace, type RetryOptions, type Target, type TargetClock, withRetries } from './target.ts'
@@ -75,7 +77,7 @@ export class Loader {
       place: { keyspace: checkpointKeyspace(target, lane), key: checkpointKey(options.id, lane) },
       checkpoint: initialCheckpoint,
       version: 0,
-      mustRead: isQuorumKeyspace(target, lane.keyspace),
+      mustRead: hasFiles(lane) || isQuorumKeyspace(target, lane.keyspace),
       share: 1,
     }))
   }
@@ -170,7 +172,7 @@ export class Loader {
 
   /** Call `check` first. */
   async write(): Promise<Counts> {
-    await this.#eachLane(async (lane, isRetry) => {
+    const step = async (lane: LaneState, isRetry: boolean): Promise<boolean> => {
       if (isRetry) {
         lane.mustRead = true
         await this.#readCheckpoint(lane)
@@ -180,7 +182,12 @@ export class Loader {
       await this.#commit(lane, await this.#plan(lane, records))
       this.#reportProgress('writing', totalOf(this.counts))
       return true
-    })
+    }
+    await this.#eachLane(
+      step,
+      this.#lanes.filter(lane => !hasFiles(lane)),
+    )
+    await this.#eachLane(step, this.#lanes.filter(hasFiles))
     return this.counts
   }
 
@@ -206,8 +213,11 @@ export class Loader {
   }
 
   /** Runs `step` on the lanes in rotation until it has returned false for each. After an error, no new attempt starts. */
-  async #eachLane(step: (lane: LaneState, isRetry: boolean) => Promise<boolean>): Promise<void> {
-    const queue = [...this.#lanes]
+  async #eachLane(
+    step: (lane: LaneState, isRetry: boolean) => Promise<boolean>,
+    lanes: readonly LaneState[] = this.#lanes,
+  ): Promise<void> {
+    const queue = [...lanes]
     const errors: unknown[] = []
     const work = async (): Promise<void> => {
       while (queue.length > 0) {
@@ -299,7 +309,11 @@ export class Loader {
       clock: record => clocks.get(groupOf(record)) as TargetClock,
       newGeneration: () => nanoid(generationLength),
     })
-    for (const [record, decision] of decisions) {
+    for (const [record, planned] of decisions) {
+      // [FL12] The owner was skipped, or the application has changed it since. Nothing would ever delete such a file.
+      const owner = ownerKeyOf(record)
+      const isOrphan = owner !== undefined && !listsFile(existing.get(owner)?.value, record.key)
+      const decision = isOrphan ? 'skipped' : planned
       if (typeof decision !== 'string') throw new Failure(`line ${record.line}: ${decision.problem}`)
       if (!batch.add(record, decision)) break
     }

@@ -6,7 +6,7 @@ import { temporaryFolder } from '@synod/cluster/backup/scratch.ts'
 import type { UniqueEntry } from '@synod/library/data/model/indexes/uniqueness.ts'
 import type { Json } from '@synod/runtime/protocol'
 import Database, { type Statement } from 'better-sqlite3'
-import { type Lane, laneIndexOf, lanesPerKeyspace } from './checkpoint.ts'
+import { hasFiles, type Lane, laneIndexOf, lanesPerKeyspace } from './checkpoint.ts'
 import { actorNameOf, actorRowOf, type EntryPlace, type ImportRecord } from './record.ts'
 
 const setup = `
@@ -147,13 +147,13 @@ export class Staging {
   }
 
   #laneId(keyspace: string, index: number): number {
-    return this.keyspaces.indexOf(keyspace) * lanesPerKeyspace + index
+    return this.keyspaces.indexOf(keyspace) * 2 * lanesPerKeyspace + index
   }
 
   lanes(): Lane[] {
-    return this.keyspaces.flatMap(keyspace =>
-      Array.from({ length: lanesPerKeyspace }, (_, index) => ({ keyspace, index })),
-    )
+    return this.keyspaces
+      .flatMap(keyspace => Array.from({ length: 2 * lanesPerKeyspace }, (_, index) => ({ keyspace, index })))
+      .filter(lane => !hasFiles(lane) || this.page(lane, '', 1, 1).length > 0)
   }
 
   /** The next records of a lane, until they reach one of the limits. Counters and entries count as rows. */

@@ -1,6 +1,7 @@
 /** Files in `synod export`, `synod import` and `synod sql`. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Application } from '@synod/library/application/application.ts'
 import {
   actors,
   bytesOf,
@@ -12,10 +13,12 @@ import {
   post,
   upload,
 } from '@synod/library/data/files/files.fixture.ts'
+import { Drafts } from '@synod/library/data/transactions/drafts.ts'
 import { startOrders } from '@synod/library/hosts/join/admin.fixture.ts'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parseExport } from '../export/export.fixture.ts'
 import { clusterWith, exportOf, staged } from '../import/import.fixture.ts'
+import { SocketTarget } from '../import/socket-target.ts'
 import { cluster } from './program.fixture.ts'
 
 // The original waits for a callback that the fixture never calls.
@@ -87,6 +90,42 @@ test('[FL12] an import writes, skips and replaces files with their owners', asyn
   await expect.poll(() => rowsOf(later), patiently).toEqual([])
   await app.get(Post, 'acme/7').delete()
   await expect.poll(() => rowsOf(ofPost), patiently).toEqual([])
+})
+
+test('[FL12] an import writes no file whose owner the application has deleted meanwhile', async () => {
+  const { app, load } = await startTarget()
+  const { commit } = SocketTarget.prototype
+  let hasDeleted = false
+  const spy = vi.spyOn(SocketTarget.prototype, 'commit').mockImplementation(async function (
+    this: SocketTarget,
+    operations,
+  ) {
+    if (operations.some(({ key }) => key === `acme/synod.file/${ofPost}`))
+      hasDeleted ||= await app.get(Post, 'acme/7').delete()
+    return commit.call(this, operations)
+  })
+  onTestFinished(() => spy.mockRestore())
+  expect([await load(exported), hasDeleted]).toEqual([expect.stringContaining('1 skipped'), true])
+  await expect
+    .poll(async () => (await internalRows(app)).filter(row => row.includes(ofPost)), patiently)
+    .toEqual([])
+})
+
+test('[FL12] a pending deletion spares a file that an import has given back to its owner', async () => {
+  const { app, load } = await startTarget()
+  await load(exported)
+  const imported = Promise.withResolvers<void>()
+  const { remove } = Drafts.prototype
+  const spy = vi.spyOn(Drafts.prototype, 'remove').mockImplementation(function (this: Drafts, row) {
+    return imported.promise.then(() => remove.call(this, row))
+  })
+  onTestFinished(() => spy.mockRestore())
+  await app.get(Post, 'acme/7').delete()
+  await load(exported, '--on-conflict', 'replace')
+  imported.resolve()
+  const { changeStream } = (app as unknown as Application).wiring.groups.all[0]
+  await expect.poll(() => changeStream.snapshot('acme/#message/'), patiently).toEqual([])
+  expect((await download(app, 'acme/7', ofPost))?.equals(bytes)).toBe(true)
 })
 
 test('[FL12, FL13] an import rejects a file without its owner, and files before the upgrade is finalized', async () => {

@@ -7,9 +7,11 @@ import { messageOf } from '../../runs/journal/errors.ts'
 import { CallMeter, type FunctionStats } from '../calls/function-stats.ts'
 import { Backlogged } from '../calls/timer-backlog.ts'
 import { fileActor } from '../files/model/file-actor.ts'
+import { isFileDeletion, listsFile } from '../files/model/format.ts'
 import type { Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
+import { rowKey } from '../model/actors/keys.ts'
 import { RecordNotFound } from '../model/actors/records.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'
@@ -111,6 +113,9 @@ async function commitBatch(
       if (runType === undefined) throw usageError(`run type ${type} is not registered: add it to \`runs\``)
       return tx.run(runType, key, args as never, storedRequest)
     }
+    // [FL12] An import may have restored the owner since its deletion.
+    if (isFileDeletion(request) && listsFile(await tx.inspect(args as string), rowKey(type, key)))
+      return undefined
     const receiver = receiverOf(registry, type)
     if (receiver === undefined) throw usageError(`actor type ${type} is not registered: add it to \`actors\``)
     return tx.call(receiver, key, { name: request.method, args }).catch((error: unknown) => {

@@ -128,7 +128,7 @@ export class Drafts implements Transaction {
   readonly #withCounters: Draft[] = []
   readonly afterCommit: AfterCommit[] = []
   readonly afterAttempt: (() => void)[] = []
-  /** The operations of `rewrite` and `remove`. */
+  /** The operations of `rewrite`, `remove` and `inspect`. */
   readonly rewrites: Operation[] = []
   /** The drafts that are open, which `#queries` needs when it is created. */
   readonly #opened: Draft[] = []
@@ -447,6 +447,14 @@ export class Drafts implements Transaction {
     this.#requireOpen()
     this.rewrites.push({ op: 'delete', keyspace, key: row, version })
     return version !== 0
+  }
+
+  /** Reads any row without a draft. The commit validates it. */
+  async inspect(row: string): Promise<Json> {
+    const { value, version } = await this.#find(row)
+    this.#requireOpen()
+    this.rewrites.push({ op: 'check', keyspace, key: row, version })
+    return value
   }
 
   async #find(row: string): Promise<Found> {
