@@ -34,6 +34,7 @@ const pages = [
   'how-to/queries',
   'how-to/relations',
   'how-to/search',
+  'how-to/rooms',
   'how-to/live-queries',
   'how-to/connect',
   'how-to/testing',
@@ -192,6 +193,7 @@ test.each([
   'queries',
   'relations',
   'search',
+  'rooms',
   'testing',
 ])('the examples of how-to/%s run', name => follow(`how-to/${name}`))
 

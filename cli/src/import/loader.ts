@@ -97,7 +97,7 @@ export class Loader {
       await this.#readCheckpoint(lane)
       const { after, counts } = lane.checkpoint
       const hasOmitted = this.#staging.countThrough(lane, after) > totalOf(counts)
-      if (hasOmitted || (counts.skipped > 0 && this.#options.onConflict === 'replace'))
+      if (hasOmitted || (counts.skipped > 0 && !hasFiles(lane) && this.#options.onConflict === 'replace'))
         throw new Failure(
           'an interrupted import of this input omitted or skipped records that these options include: resume it with its own options, or add --restart',
         )
@@ -129,11 +129,8 @@ export class Loader {
     let problemCount = 0
     let duplicateCount = 0
     const positions = new Map<Lane, string>()
-    // An earlier run has checked the records up to its checkpoints. The staging file orders keys by their bytes.
-    const maySkip = ({ keyspace, key }: ImportRecord): boolean => {
-      const lane = this.#lanes.find(one => one.keyspace === keyspace && one.index === laneIndexOf(key))
-      return onConflict === 'skip' && Buffer.from(key).compare(Buffer.from(lane?.checkpoint.after ?? '')) > 0
-    }
+    const maySkip = ({ keyspace, key }: ImportRecord): boolean =>
+      onConflict === 'skip' && !this.#isFinished(keyspace, key)
     await this.#eachLane(async lane => {
       const records = this.#page(lane, positions.get(lane) ?? lane.checkpoint.after)
       const keys = relevantKeys(records, this.#staging, undefined).filter(
@@ -246,6 +243,12 @@ export class Loader {
       throw new Failure('another process has finished the import of the same input')
   }
 
+  /** The staging file orders keys by their bytes. */
+  #isFinished(keyspace: string, key: string): boolean {
+    const lane = this.#lanes.find(one => one.keyspace === keyspace && one.index === laneIndexOf(key))
+    return Buffer.from(key).compare(Buffer.from(lane?.checkpoint.after ?? '')) <= 0
+  }
+
   #page(lane: LaneState, after: string): ImportRecord[] {
     return this.#staging.page(lane, after, lane.share * batchLimits.rows, lane.share * batchLimits.bytes)
   }
@@ -255,13 +258,21 @@ export class Loader {
     existing: ExistingRows,
   ): Promise<[ImportRecord, Decision][]> {
     const decisions: [ImportRecord, Decision][] = []
-    for (const record of records)
-      decisions.push([record, existing.size === 0 ? 'created' : await this.#decide(record, existing)])
+    for (const record of records) decisions.push([record, await this.#decide(record, existing)])
     return decisions
   }
 
   async #decide(record: ImportRecord, existing: ExistingRows): Promise<Decision> {
     const { onConflict } = this.#options
+    const owner = ownerKeyOf(record)
+    // [FL12] The owner was skipped, or the application has changed it since. Nothing would ever delete such a file.
+    if (
+      owner !== undefined &&
+      this.#isFinished(record.keyspace, owner) &&
+      !listsFile(existing.get(owner)?.value, record.key)
+    )
+      return 'skipped'
+    if (existing.size === 0) return 'created'
     switch (await compare(record, existing, this.#staging, this.#target)) {
       case 'absent':
         return 'created'
@@ -309,11 +320,7 @@ export class Loader {
       clock: record => clocks.get(groupOf(record)) as TargetClock,
       newGeneration: () => nanoid(generationLength),
     })
-    for (const [record, planned] of decisions) {
-      // [FL12] The owner was skipped, or the application has changed it since. Nothing would ever delete such a file.
-      const owner = ownerKeyOf(record)
-      const isOrphan = owner !== undefined && !listsFile(existing.get(owner)?.value, record.key)
-      const decision = isOrphan ? 'skipped' : planned
+    for (const [record, decision] of decisions) {
       if (typeof decision !== 'string') throw new Failure(`line ${record.line}: ${decision.problem}`)
       if (!batch.add(record, decision)) break
     }

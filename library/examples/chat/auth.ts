@@ -18,7 +18,12 @@ export function createAuth(app: Application, settings: BetterAuthOptions) {
     const query = { disableRefresh: true }
     const found = await auth.api.getSession({ headers: fromNodeHeaders(headers), query })
     if (found === null) return undefined
-    return { user: found.user.id, name: found.user.name, expiresAt: found.session.expiresAt }
+    // Each post copies the name, and only the page limits its length at sign-up.
+    return {
+      user: found.user.id,
+      name: found.user.name.slice(0, 20).toWellFormed(),
+      expiresAt: found.session.expiresAt,
+    }
   }
 
   return { auth, authenticate }

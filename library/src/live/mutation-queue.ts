@@ -2,9 +2,8 @@
 
 import { detached } from '@synod/cluster/client/tracing.ts'
 import type { MutateRequest } from '../browser/protocol.ts'
-import type { RateLimit } from '../runs/queues/model/rate-limit.ts'
 import type { LiveCaller } from './definition.ts'
-import { isOrdered, type MutationHost, runMutation, type Verdict } from './mutations.ts'
+import { type Grant, isOrdered, type MutationHost, runMutation, type Verdict } from './mutations.ts'
 
 export interface MutationQueueHost extends MutationHost {
   /** Of the admitted mutations, which can outlive their connections. */
@@ -41,7 +40,7 @@ export class MutationQueue {
   readonly #owner: MutationOwner
   /** By key, in the order of their first arrival. */
   readonly #places = new Map<string, Place>()
-  readonly #grants = new Map<string, RateLimit>()
+  readonly #grants = new Map<string, Grant>()
   /** Set when the connection has closed. */
   #startsUntilMs: number | undefined
 
@@ -79,6 +78,8 @@ export class MutationQueue {
   }
 
   onTick(): void {
+    // [RT3] A client must not save grants for a later period.
+    for (const [key, grant] of this.#grants) if (++grant.ticks > maxReservedTicks) this.#grants.delete(key)
     for (const [key, place] of this.#places)
       if (place.phase === 'reserved' && ++place.ticks > maxReservedTicks) this.abandon(key)
   }

@@ -58,13 +58,19 @@ export function sequenceQueryOf({ once }: Pick<Wiring, 'once'>): AnyFunction {
   })
 }
 
+/** `ticks`: since the attempt that needs a retry. */
+export interface Grant {
+  readonly limit: RateLimit
+  ticks: number
+}
+
 /** Never rejects. `grants`: by key, the limits from which the connection's unfinished mutations have a grant. */
 export async function runMutation(
   host: MutationHost,
   caller: LiveCaller,
   request: MutateRequest,
   lane: Lane,
-  grants: Map<string, RateLimit>,
+  grants: Map<string, Grant>,
 ): Promise<Verdict> {
   const { wiring, api, log, validations } = host
   const { name, key, expiresAt, isInDoubt, client, sequence } = request
@@ -127,7 +133,7 @@ export async function runMutation(
   try {
     return await telemetryOf(wiring).measure(subject, async () => {
       const limit = api.functions.get(name)?.limit
-      const isGranted = grants.get(key) === limit
+      const isGranted = grants.get(key)?.limit === limit
       grants.delete(key)
       if (limit !== undefined && !isGranted) retryAfterMs = await charge(wiring, limit, caller)
       granted = retryAfterMs === 0 ? limit : undefined
@@ -137,7 +143,7 @@ export async function runMutation(
     const verdict = verdictOf(error, name)
     // [RT3] The retries that this server requests must not use up the limit.
     if (typeof verdict === 'object' && granted && grants.size < api.limits.maxMutations)
-      grants.set(key, granted)
+      grants.set(key, { limit: granted, ticks: 0 })
     if (typeof verdict === 'object')
       log.warn('a mutation has failed, and its client will retry it', `${name}: ${errorMessage(error)}`)
     if (verdict !== undefined) return verdict
