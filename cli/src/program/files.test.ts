@@ -29,7 +29,6 @@ vi.mock('./data-output.ts', async original => ({
 
 type Member = Awaited<ReturnType<typeof startOrders>>
 const bytes = bytesOf(2 * chunkBytes + 1)
-const patiently = { timeout: 30_000 }
 let source: Member
 let [exported, ofPost, ofFolder] = ['', '', '']
 
@@ -79,7 +78,7 @@ test('[FL12] an import writes, skips and replaces files with their owners', asyn
   await app.transaction(tx => tx.detach(Post, 'acme/7', ofPost))
   const later = await post(app, 'acme/7')
   const rowsOf = async (id: string) => (await internalRows(app)).filter(row => row.includes(id))
-  await expect.poll(() => rowsOf(ofPost), patiently).toEqual([])
+  await expect.poll(() => rowsOf(ofPost)).toEqual([])
   expect(await load(exported, '--on-conflict', 'skip')).toContain('2 skipped')
   const plain = ['--type', 'posts', '--on-conflict', 'replace']
   expect(await load('{"id":"acme/7","text":"plain"}\n', ...plain)).toContain('1 replaced')
@@ -87,9 +86,9 @@ test('[FL12] an import writes, skips and replaces files with their owners', asyn
 
   await load(exported, '--on-conflict', 'replace')
   expect((await download(app, 'acme/7', ofPost))?.equals(bytes)).toBe(true)
-  await expect.poll(() => rowsOf(later), patiently).toEqual([])
+  await expect.poll(() => rowsOf(later)).toEqual([])
   await app.get(Post, 'acme/7').delete()
-  await expect.poll(() => rowsOf(ofPost), patiently).toEqual([])
+  await expect.poll(() => rowsOf(ofPost)).toEqual([])
 })
 
 test('[FL12] an import writes no file whose owner the application has deleted meanwhile', async () => {
@@ -106,9 +105,7 @@ test('[FL12] an import writes no file whose owner the application has deleted me
   })
   onTestFinished(() => spy.mockRestore())
   expect([await load(exported), hasDeleted]).toEqual([expect.stringContaining('1 skipped'), true])
-  await expect
-    .poll(async () => (await internalRows(app)).filter(row => row.includes(ofPost)), patiently)
-    .toEqual([])
+  await expect.poll(async () => (await internalRows(app)).filter(row => row.includes(ofPost))).toEqual([])
 })
 
 test('[FL12] a pending deletion spares a file that an import has given back to its owner', async () => {
@@ -124,7 +121,7 @@ test('[FL12] a pending deletion spares a file that an import has given back to i
   await load(exported, '--on-conflict', 'replace')
   imported.resolve()
   const { changeStream } = (app as unknown as Application).wiring.groups.all[0]
-  await expect.poll(() => changeStream.snapshot('acme/#message/'), patiently).toEqual([])
+  await expect.poll(() => changeStream.snapshot('acme/#message/')).toEqual([])
   expect((await download(app, 'acme/7', ofPost))?.equals(bytes)).toBe(true)
 })
 

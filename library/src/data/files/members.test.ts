@@ -17,7 +17,7 @@ vi.mock(import('@synod/runtime/disk-space'), async original => ({
   ...(await original()),
   freeBytesAt: () => disk.freeBytes,
 }))
-const patiently = { timeout: 30_000, interval: 100 }
+const rarely = { interval: 100 }
 
 async function start(options: Parameters<typeof startOrders>[1] = { actors }) {
   disk.freeBytes = 2 ** 40
@@ -68,7 +68,7 @@ test('the routes of the guide upload and serve a file, and count as functions', 
   const counted = async () =>
     ((await (await admin('/admin/functions')).json()) as { functions: object[] }).functions
   await expect
-    .poll(counted, patiently)
+    .poll(counted, rarely)
     .toEqual(
       expect.arrayContaining([
         expect.objectContaining({ kind: 'method', name: 'synod.file.put', calls: 2, errors: 1 }),
@@ -92,7 +92,7 @@ test('[FL12] a backup restores a file, which is still deleted with its owner', a
   expect((await download(restored, 'acme/7', id))?.equals(bytes)).toBe(true)
   expect(await restored.check()).toMatchObject({ problems: [], unchecked: [] })
   await restored.get(Post, 'acme/7').delete()
-  await expect.poll(() => internalRows(restored), patiently).toEqual([])
+  await expect.poll(() => internalRows(restored), rarely).toEqual([])
 })
 
 test('[FL6] a member without code serves clients: a reader only downloads, and a viewer sees no file', async () => {
@@ -112,7 +112,7 @@ test('[FL6] a member without code serves clients: a reader only downloads, and a
   expect(await Promise.all(paths.map(asViewer))).toEqual([200, 403, 403])
   await writer.get(Post, 'acme/7').delete()
   await writer.close()
-  await expect.poll(() => internalRows(app), patiently).toEqual([])
+  await expect.poll(() => internalRows(app), rarely).toEqual([])
 })
 
 test('[FL14] a full cluster stops the uploads of members and clients, but lets them delete owners', async () => {
@@ -128,12 +128,12 @@ test('[FL14] a full cluster stops the uploads of members and clients, but lets t
   const uploads = apps.map(one =>
     one.files.put('other', body(), { name: '', type: '', maxBytes: 1e6 }).catch(isStorageFull),
   )
-  await expect.poll(() => internalRows(app, 'other'), patiently).toHaveLength(4)
+  await expect.poll(() => internalRows(app, 'other'), rarely).toHaveLength(4)
   disk.freeBytes = 100 << 20
-  await expect.poll(() => upload(app, bytesOf(1), 'probe').catch(isStorageFull), patiently).toBe(true)
+  await expect.poll(() => upload(app, bytesOf(1), 'probe').catch(isStorageFull), rarely).toBe(true)
   isFull.resolve()
   expect(await Promise.all(uploads)).toEqual([true, true])
   for (const [at, one] of apps.entries()) await one.get(Post, `acme/${at}`).delete()
   for (const tenant of ['acme', 'other'])
-    await expect.poll(() => internalRows(app, tenant), patiently).toEqual([])
+    await expect.poll(() => internalRows(app, tenant), rarely).toEqual([])
 }, 90_000)

@@ -62,6 +62,8 @@ class Page {
     this.#joined = undefined
     if (room === undefined) return
     const last = new Map<string, number>()
+    // [PR5] Its earlier joins are other peers, whose events can still be on a slow connection.
+    const emittedBefore = this.#emitted
     const check = (isRight: boolean, what: string) => isRight || failures.push(`${this.#name}: ${what}`)
     const joined = this.#client.board.join(room, {
       state: { x: this.x, text: `${this.#name} ${room}` },
@@ -72,7 +74,9 @@ class Page {
             ban => ban.user === user && atMs > ban.fromMs + revocationMs && performance.now() < ban.untilMs,
           )
         check(
-          sender !== this.#name && sentIn === room && from.state.text === `${sender} ${room}`,
+          (sender !== this.#name || number <= emittedBefore) &&
+            sentIn === room &&
+            from.state.text === `${sender} ${room}`,
           `foreign ${event}`,
         )
         check(number > (last.get(from.id) ?? 0), `repeated or late ${event}`)
