@@ -165,6 +165,18 @@ test.each([[[]], [['closed', 'closed'] as const]])(
   },
 )
 
+test.each(['closed', rejecting('unavailable')] as const)(
+  'a browser gets a page that reloads itself: %#',
+  async node => {
+    const { send } = await forwarding([node])
+    expect(await send('GET', { accept: 'text/html,*/*;q=0.8' })).toMatchObject({
+      status: 503,
+      headers: { 'content-type': 'text/plain', refresh: '2' },
+      body: expect.stringContaining('will reload automatically'),
+    })
+  },
+)
+
 const rawRequest = 'GET /a HTTP/1.1\r\nHost: a\r\n\r\n'
 
 test.each(['destroy', 'resetAndDestroy'] as const)(

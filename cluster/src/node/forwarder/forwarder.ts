@@ -82,7 +82,7 @@ export class Forwarder {
         if (isOpaque || !isSmallRejection(reply)) return send(reply, response)
         const body = await buffer(reply)
         backend = isUnavailable(body) ? next() : undefined
-        if (backend === undefined) return send(reply, response, body)
+        if (backend === undefined && !isPageLoad(request)) return send(reply, response, body)
         failures.push(`${id} is unavailable`)
       } else {
         if (!response.destroyed) backend.health = 'down'
@@ -115,6 +115,8 @@ export class Forwarder {
     }
   }
 }
+
+const unavailablePage = 'The service is unavailable. This page will reload automatically.'
 
 function isSmallRejection({ statusCode, headers }: IncomingMessage): boolean {
   const bytes = Number(headers['content-length'])
@@ -149,7 +151,12 @@ function send(reply: IncomingMessage, response: ServerResponse, body?: Buffer): 
 function reject(response: ServerResponse, status: 503 | 504, type: ProblemType, detail: string): void {
   if (response.headersSent) return void response.destroy()
   response.statusCode = status
-  response.setHeader('Content-Type', 'application/problem+json')
   if (status === 503) response.setHeader('Retry-After', '1')
-  response.end(problemText(status, type, detail))
+  if (isPageLoad(response.req))
+    response.setHeader('Content-Type', 'text/plain').setHeader('Refresh', '2').end(unavailablePage)
+  else response.setHeader('Content-Type', 'application/problem+json').end(problemText(status, type, detail))
+}
+
+function isPageLoad({ method, headers }: IncomingMessage): boolean {
+  return method === 'GET' && headers.accept?.startsWith('text/html') === true
 }
