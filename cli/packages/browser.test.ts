@@ -26,7 +26,7 @@ test('only the hook is a client module, so that a server component can import th
   expect(marked.map(({ fileName }) => fileName)).toEqual(['react.js'])
 })
 
-test('the client, the hook and the plugin take at most 10 kB, minified and gzipped, and use no global of Node.js', async ({
+test('the client, the hook and the plugin take at most 10.5 kB, minified and gzipped, and use no global of Node.js', async ({
   annotate,
 }) => {
   const input = join(folder, 'page.js')
@@ -37,7 +37,7 @@ test('the client, the hook and the plugin take at most 10 kB, minified and gzipp
   await annotate(`${bytes} bytes`)
   expect(code).toContain('new WebSocket')
   expect(code).not.toMatch(/\b(process\.|Buffer\b|setImmediate\b|require\()/)
-  expect(bytes).toBeLessThanOrEqual(10_000)
+  expect(bytes).toBeLessThanOrEqual(10_500)
 })
 
 test('instanceof LiveError holds for the errors of another copy of the class', async () => {

@@ -2,7 +2,8 @@
 import { actor, PublicError, type Workflow, workflow } from 'synod'
 import { mockCharge, mockRefund } from './mock-payments.ts'
 
-type Status = 'open' | 'unsold' | 'charging' | 'paid' | 'unpaid'
+export const closedStatuses = ['unsold', 'charging', 'paid', 'unpaid'] as const
+type Status = 'open' | (typeof closedStatuses)[number]
 
 interface Offer {
   readonly title: string
@@ -34,7 +35,7 @@ export const Lot = actor({
     offered: ['seller', 'offeredAt'],
     won: lot => (lot.status !== 'open' && lot.bids > 0 ? [lot.leader, lot.endsAt] : undefined),
   },
-  search: { text: { title: 3, sellerName: 1 } },
+  search: { text: { fields: { title: 3, sellerName: 1 }, filters: ['category', 'status'] } },
   timers: {
     close(lot, { key, run }) {
       lot.status = lot.bids === 0 ? 'unsold' : 'charging'

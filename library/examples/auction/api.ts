@@ -1,7 +1,7 @@
 /** Everything that a browser can read or change. The page imports only the types of this file. */
 import { mutation, query, range } from 'synod'
 import { z } from 'zod'
-import { Lot } from './actors.ts'
+import { closedStatuses, Lot } from './actors.ts'
 import type { Caller } from './auth.ts'
 
 const Category = z.enum(['Art', 'Books', 'Music'])
@@ -28,8 +28,12 @@ export const api = {
     },
   }),
   search: query({
-    args: z.object({ text: z.string().max(100) }),
-    run: (db, _caller, { text }) => db.search(Lot, 'text', '', text, { limit: 12 }),
+    args: z.object({ text: z.string().max(100), category: Category, isOpen: z.boolean() }),
+    async run(db, _caller, { text, category, isOpen }) {
+      const where = { category, status: isOpen ? ('open' as const) : closedStatuses }
+      const hits = await db.search(Lot, 'text', '', text, { where, limit: 12 })
+      return { hits, total: hits.total }
+    },
   }),
   myLots: query({
     args: z.object({ relation: z.enum(['offered', 'won']) }),

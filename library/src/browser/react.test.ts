@@ -13,7 +13,7 @@ import {
   type ServerMessage,
   type SubscribeRequest,
 } from './protocol.ts'
-import { type UseQueryOptions, useConnection, useQuery } from './react.ts'
+import { type UseQueryOptions, useConnection, useFailedMutations, useMutation, useQuery } from './react.ts'
 import { idle, type LiveClient, loading, type QueryState } from './types.ts'
 
 interface Api {
@@ -136,11 +136,11 @@ test('a disabled query has neither a subscription nor previous data', async () =
   expect(renderedData()).toEqual([undefined])
 })
 
-test('keepPreviousData shows the last result as stale until the latest arguments have loaded', async () => {
+test('keepPreviousData shows the last result until the latest arguments have loaded', async () => {
   await load('a', 1, keep)
   await render('b', keep)
   await render('c', keep)
-  for (const state of rendered) expect(state).toEqual({ data: 1, isLoading: true, isStale: true })
+  for (const state of rendered) expect(state).toEqual({ data: 1, isLoading: true, isStale: false })
   await respond('c', 3)
   expect(rendered.at(-1)).toEqual({ data: 3, isLoading: false, isStale: false })
   expect(sentTypes()).toEqual(['subscribe', 'subscribe', 'unsubscribe', 'subscribe', 'unsubscribe'])
@@ -320,4 +320,33 @@ test('a client sends its mutations without waiting for their responses', async (
   await act(async () => void Promise.allSettled([client.bid(), client.bid(), client.bid()]))
   await welcome('ann')
   expect(sentTypes()).toEqual(Array(3).fill('mutate'))
+})
+
+test('a failure is listed only if its component is gone, and only for a list that has seen the call', async () => {
+  const calls = new Map<string, PromiseWithResolvers<void>>()
+  const mutation = (lot: string) => calls.set(lot, Promise.withResolvers()).get(lot)?.promise as Promise<void>
+  const fail = (lot: string) => act(async () => calls.get(lot)?.reject(new Error(lot)))
+  let bid = mutation
+  let failures: ReturnType<typeof useFailedMutations<[string]>> = []
+  function Card(): null {
+    bid = useMutation(mutation)
+    return null
+  }
+  function Page({ hasCard }: { hasCard: boolean }) {
+    failures = useFailedMutations(mutation)
+    return hasCard && createElement(Card)
+  }
+  const show = (key: string, hasCard: boolean) =>
+    act(async () => root.render(createElement(StrictMode, null, createElement(Page, { key, hasCard }))))
+  await show('ann', true)
+  const outcomes = Promise.allSettled(['shown', 'lost', 'private'].map(lot => bid(lot)))
+  await fail('shown')
+  await show('ann', false)
+  await fail('lost')
+  expect(failures).toMatchObject([{ args: 'lost', error: { message: 'lost' } }])
+  await act(async () => failures[0]?.dismiss())
+  expect(failures).toEqual([])
+  await show('bob', false)
+  await fail('private')
+  expect([failures, (await outcomes).map(({ status }) => status)]).toEqual([[], Array(3).fill('rejected')])
 })

@@ -44,7 +44,7 @@ const ignoreChanges = () => () => undefined
 export interface UseQueryOptions<Data = never> {
   /** With false, the hook does not subscribe, and stays in the loading state. Default: true. */
   readonly enabled?: boolean | undefined
-  /** While new arguments load, `data` is the result for the previous ones, marked stale. Default: false. */
+  /** While new arguments load, `data` is the result for the previous ones, and `isLoading` is true. Default: false. */
   readonly keepPreviousData?: boolean | undefined
   /** A result for these arguments, usually from the server's rendering. It is shown until the first live one, and never after a change of the user. */
   readonly initialData?: Data | undefined
@@ -68,14 +68,86 @@ export function useQuery<Args, Data>(
   // The previous result comes from its subscription. A copy would survive a change of the user.
   const [loaded, setLoaded] = useState({ query, key })
   const previousKey = keepPreviousData && enabled && loaded.query === query ? loaded.key : undefined
-  const { data } = useSubscription(query, previousKey)
+  const { data, isStale } = useSubscription(query, previousKey)
   const showsPrevious = state.isLoading && data !== undefined
   if (keepPreviousData && !showsPrevious && (loaded.query !== query || loaded.key !== key))
     setLoaded({ query, key })
   return useMemo(
-    () => (showsPrevious ? { ...state, data, isStale: true } : state),
-    [showsPrevious, state, data],
+    () => (showsPrevious ? { ...state, data, isStale } : state),
+    [showsPrevious, state, data, isStale],
   )
+}
+
+/** A call that has failed after its component was unmounted. */
+export interface FailedMutation<Args> {
+  /** Unique on this page. */
+  readonly id: number
+  /** The argument of the call. */
+  readonly args: Args
+  /** What the call has thrown. */
+  readonly error: unknown
+  /** Removes it from the list. */
+  dismiss(): void
+}
+
+type Mutation<Args extends unknown[], Result> = (...args: Args) => Promise<Result>
+
+/** By mutation: the mounted calls of `useFailedMutations`. */
+const reporters = new WeakMap<object, Set<(args: unknown, error: unknown) => void>>()
+const maxFailures = 100
+let lastFailure = 0
+
+/**
+ * Returns a function that calls `mutation`. If a call fails after this component has been unmounted, its error also appears in
+ * `useFailedMutations`, because the component can no longer show it.
+ *
+ * @example
+ * const bid = useMutation(client.bid)
+ */
+export function useMutation<Args extends [args?: unknown], Result>(
+  mutation: Mutation<Args, Result>,
+): Mutation<Args, Result> {
+  const [component] = useState({ isUnmounted: false })
+  useEffect(() => {
+    component.isUnmounted = false
+    return () => void Object.assign(component, { isUnmounted: true })
+  }, [component])
+  return useMemo(
+    () =>
+      (...args) => {
+        // A list that is mounted later may belong to another user.
+        const lists = [...(reporters.get(mutation) ?? [])]
+        return mutation(...args).catch((error: unknown) => {
+          if (component.isUnmounted) for (const report of lists) report(args[0], error)
+          throw error
+        })
+      },
+    [mutation, component],
+  )
+}
+
+/**
+ * Lists the latest 100 calls of `useMutation(mutation)` that have failed after their components were unmounted. Use it in a
+ * component that stays mounted, and give that a `key` for each user.
+ *
+ * @example
+ * useFailedMutations(client.bid).map(({ id, args, dismiss }) => <Toast key={id} onClose={dismiss}>${args.amount}</Toast>)
+ */
+export function useFailedMutations<Args extends [args?: unknown]>(
+  mutation: Mutation<Args, unknown>,
+): readonly FailedMutation<Args[0]>[] {
+  const [failures, setFailures] = useState<readonly FailedMutation<Args[0]>[]>([])
+  useEffect(() => {
+    const report = (args: unknown, error: unknown): void => {
+      const id = ++lastFailure
+      const dismiss = (): void => setFailures(all => all.filter(one => one.id !== id))
+      setFailures(all => [...all, { id, args, error, dismiss }].slice(-maxFailures))
+    }
+    const lists = reporters.get(mutation) ?? new Set()
+    reporters.set(mutation, lists.add(report))
+    return () => void lists.delete(report)
+  }, [mutation])
+  return failures
 }
 
 /**

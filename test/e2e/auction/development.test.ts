@@ -75,7 +75,7 @@ test('the tutorial adds a live query, and Vite updates the open page', async ({ 
   await expect(bob.getByText('You are winning: nothing')).toBeVisible()
 })
 
-test('the list is paged and filtered, shows a rejection, and is accessible in both themes', async ({
+test('the list is paged and filtered, offers a seller no bid, and is accessible in both themes', async ({
   browser,
 }) => {
   // Both names of this machine are trusted origins.
@@ -85,8 +85,8 @@ test('the list is paged and filtered, shows a rejection, and is accessible in bo
   await page.getByRole('button', { name: 'Show more' }).click()
   await expect(page.getByRole('listitem')).toHaveCount(7)
   await expect(page.getByRole('button', { name: 'Show more' })).toHaveCount(0)
-  await bid(page, 10)
-  await expect(page.getByRole('alert')).toHaveText('You cannot bid on your own lot.')
+  await expect(firstLot(page)).toContainText('This is your lot.')
+  await expect(page.getByLabel('Your bid')).toHaveCount(0)
   await checkThemes(page, 'list')
   await page.getByLabel('Closed lots').check()
   await expect(page.getByText('There are no lots')).toBeVisible()
@@ -95,20 +95,54 @@ test('the list is paged and filtered, shows a rejection, and is accessible in bo
   await expect(page.getByText('There are no lots')).toBeVisible()
 })
 
-test('the search box finds lots of all categories, and its results are live', async ({ browser }) => {
+test('the search box obeys the filters, counts its matches, and stays live while a user types', async ({
+  browser,
+}) => {
   const [ann, bob] = [await signUp(browser, url, 'ann'), await signUp(browser, url, 'bob')]
   for (const title of ['Café at night', 'Night watch']) await offer(ann, title)
-  await bob.getByRole('searchbox').fill('"CAFE ni')
+  await bob.evaluate(`new MutationObserver(() => {
+    window.wasStale ||= document.querySelector('.stale') !== null
+  }).observe(document.body, { subtree: true, childList: true, attributes: true })`)
+  await bob.getByRole('searchbox').pressSequentially('"CAFE ni', { delay: 50 })
   await expect(bob.getByRole('listitem').getByRole('heading')).toHaveText(['Café at night'])
-  await ann.getByRole('button', { name: 'Music' }).click()
-  await offer(ann, 'Nine songs from a cafe')
-  await expect(bob.getByRole('listitem')).toHaveCount(2)
+  expect(await bob.evaluate('window.wasStale')).toBe(false)
   await bid(bob, 10)
   await expect(firstLot(bob).locator('data')).toHaveText('$10')
-  await expect(bob.getByText('Open lots in Art: 2.')).toBeVisible()
-  expect((await new AxeBuilder({ page: bob }).analyze()).violations).toEqual([])
-  await bob.getByRole('searchbox').fill('*')
-  await expect(bob.getByText('No lot matches')).toBeVisible()
+  await ann.getByRole('button', { name: 'Music' }).click()
+  for (let count = 1; count <= 13; count++) await offer(ann, `Nine songs from a cafe, ${count}`)
+  await expect(bob.getByRole('listitem')).toHaveCount(1)
+  await bob.getByRole('button', { name: 'Music' }).click()
+  await expect(bob.getByText('These are the best 12 of 13 matches.')).toBeVisible()
+  await checkThemes(bob, 'search')
+  await bob.getByLabel('Closed lots').check()
+  await expect(bob.getByText('No closed lot in Music matches')).toBeVisible()
+})
+
+test('a waiting bid that fails is reported after its card has left the screen', async ({ browser }) => {
+  const [sue, ann, bob] = [
+    await signUp(browser, url, 'sue'),
+    await signUp(browser, url, 'ann'),
+    await signUp(browser, url, 'bob'),
+  ]
+  await offer(sue, 'Etching')
+  const release = Promise.withResolvers<void>()
+  await ann.routeWebSocket('**/live', socket => {
+    const server = socket.connectToServer()
+    socket.onMessage(async text => {
+      if (JSON.parse(String(text)).type === 'mutate') await release.promise
+      server.send(text)
+    })
+  })
+  await ann.reload()
+  await bid(ann, 10)
+  await ann.getByRole('button', { name: 'Books' }).click()
+  await bid(bob, 20)
+  await expect(firstLot(bob).locator('data')).toHaveText('$20')
+  release.resolve()
+  await expect(ann.getByRole('alert')).toContainText('Your bid of $10: Bid more than $20.')
+  await checkThemes(ann, 'failed-bid')
+  await ann.getByRole('button', { name: 'Dismiss' }).click()
+  await expect(ann.getByRole('alert')).toHaveCount(0)
 })
 
 async function newTab(page: Page): Promise<Page> {

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react'
 import type { Category } from '../api.ts'
 import { authClient, client } from './client.ts'
+import { FailedBids } from './failed-bids.tsx'
 import { Form } from './form.tsx'
 import { Lots } from './lots.tsx'
 import { MyLots } from './my-lots.tsx'
@@ -41,6 +42,7 @@ function Market(): ReactNode {
     client.sell({ category, title: String(fields.get('title')), minutes: Number(fields.get('minutes')) })
   return (
     <>
+      <FailedBids />
       <MyLots relation="won" />
       <nav aria-label="Filter">
         {categories.map(name => (
@@ -54,7 +56,7 @@ function Market(): ReactNode {
         <input
           type="search"
           aria-label="Search"
-          placeholder="Search all lots"
+          placeholder={`Search in ${category}`}
           maxLength={100}
           value={text}
           onChange={event => setText(event.target.value)}
@@ -63,7 +65,7 @@ function Market(): ReactNode {
       {text.trim() === '' ? (
         <Lots key={`${category} ${isOpen}`} category={category} isOpen={isOpen} />
       ) : (
-        <SearchResults text={text} />
+        <SearchResults key={`${category} ${isOpen}`} text={text} category={category} isOpen={isOpen} />
       )}
       <Total category={category} />
       <section>

@@ -1,9 +1,9 @@
 import { type ReactNode, useEffect, useState } from 'react'
 import type { StateOf } from 'synod'
-import { useQuery } from 'synod/react'
+import { useMutation, useQuery } from 'synod/react'
 import type { Lot } from '../actors.ts'
 import type { Category } from '../api.ts'
-import { client } from './client.ts'
+import { authClient, client } from './client.ts'
 import { explain } from './errors.ts'
 import { Form } from './form.tsx'
 
@@ -42,6 +42,8 @@ export function Lots(filter: { category: Category; isOpen: boolean }): ReactNode
 }
 
 export function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): ReactNode {
+  const bid = useMutation(client.bid)
+  const isOwn = authClient.useSession().data?.user.id === lot.seller
   return (
     <li aria-label={lot.title}>
       <h2>{lot.title}</h2>
@@ -53,8 +55,9 @@ export function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): 
         {lot.bids === 1 ? '1 bid' : `${lot.bids} bids`}
         {lot.leader && ` · highest by ${lot.leaderName}`}
       </p>
-      {lot.status === 'open' && (
-        <Form button="Bid" onSubmit={fields => client.bid({ id, amount: Number(fields.get('amount')) })}>
+      {isOwn && <p>This is your lot.</p>}
+      {lot.status === 'open' && !isOwn && (
+        <Form button="Bid" onSubmit={fields => bid({ id, amount: Number(fields.get('amount')) })}>
           <input
             name="amount"
             type="number"
