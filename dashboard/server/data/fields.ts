@@ -68,7 +68,12 @@ const ambiguous = /^(\s|[-\d.]+$|["[{]|(true|false|null)?$)/
 function cellText(value: unknown, hasTags: boolean): string {
   if (typeof value === 'string' && !ambiguous.test(value)) return value
   if (!hasTags) return JSON.stringify(value)
-  return tagText(value) ?? JSON.stringify(value, (_, part: unknown) => tagText(part) ?? part)
+  return tagText(value) ?? JSON.stringify(withoutTags(value))
+}
+
+/** Replaces each date and bigint of a JSON value with its text. */
+export function withoutTags<Value>(value: Value): Value {
+  return JSON.parse(JSON.stringify(value, (_, part: unknown) => tagText(part) ?? part))
 }
 
 function tagText(value: unknown): string | undefined {

@@ -23,3 +23,25 @@ test("the application's rows come first, with their fields and their place on th
     { row: { keyspace: 'app', key: 'ann/synod.once/~live/1' }, isInternal: true },
   ])
 })
+
+test("an actor's changes omit the encoding of its row, and a keyspace's values stay as they are", () => {
+  const [key, date] = ['app/acme/lots/7', '2027-01-31T12:00:00.000Z']
+  const changes = [
+    { key, field: 'state.createdAt.$date', after: date },
+    { key, field: 'state.total.$bigint', after: '7' },
+    { key, field: 'state.times', after: [{ $date: date }] },
+    { key, field: 'state.form', after: 'oval' },
+    { key, field: 'form', after: Number.MAX_SAFE_INTEGER },
+    { key, field: 'taggedForm', after: 1 },
+    { key, field: 'collections.bids.isTagged', after: true },
+    { key: 'app/acme/lots#bids[]/7/g.0000000001', field: 'isTagged', after: true },
+    { key: 'kv/a', field: 'form', after: [{ $date: date }] },
+  ].map(change => ({ ...change, group, before: null }))
+  expect(shownChanges(changes).map(({ field, after }) => [field, after])).toEqual([
+    ['createdAt', date],
+    ['total', '7'],
+    ['times', [date]],
+    ['form', 'oval'],
+    ['form', [{ $date: date }]],
+  ])
+})
