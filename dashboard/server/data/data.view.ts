@@ -22,6 +22,7 @@ import { unreadable } from '../actors/sagas.view.ts'
 import { pollHeaders } from '../cluster/ask-node.ts'
 import { view } from '../views/view.ts'
 import { type FieldTable, fieldTable, truncate } from './fields.ts'
+import { prefixCandidates, searchFirst } from './search-text.ts'
 
 /** JSON as text, because the feed cannot carry `null`. */
 export interface Excerpt {
@@ -87,22 +88,24 @@ export const keyspaces = view({
 export const keys = view({
   query: z.strictObject({ of: z.enum(['type', 'keyspace']), name, ...paging }),
   everyMs,
-  async read({ of, name, ...range }, { cluster }): Promise<KeyPage> {
+  async read({ of, name, prefix, after }, { cluster }): Promise<KeyPage> {
     const found = await cluster.running()
-    const query = { ...range, limit: maxRows.keys }
-    if (of === 'keyspace') {
-      const { entries, more } = await scan(found, name, query)
-      return { ...fieldTable(entries), next: more ? entries.at(-1)?.key : undefined }
-    }
-    const { actors, next } = await listActors(found, { type: name, ...query }).catch(unreadable)
-    const rows = actors.map(({ key, state, isLiteral, collections }) => ({
-      key,
-      value: state,
-      hasTags: !isLiteral,
-      collections,
-      summary: runSummaryIn(name, key, state),
-    }))
-    return { ...fieldTable(rows), next }
+    return searchFirst(prefixCandidates(prefix, name), after, async (prefix, after): Promise<KeyPage> => {
+      const query = { prefix, after, limit: maxRows.keys }
+      if (of === 'keyspace') {
+        const { entries, more } = await scan(found, name, query)
+        return { ...fieldTable(entries), next: more ? entries.at(-1)?.key : undefined }
+      }
+      const { actors, next } = await listActors(found, { type: name, ...query }).catch(unreadable)
+      const rows = actors.map(({ key, state, isLiteral, collections }) => ({
+        key,
+        value: state,
+        hasTags: !isLiteral,
+        collections,
+        summary: runSummaryIn(name, key, state),
+      }))
+      return { ...fieldTable(rows), next }
+    })
   },
 })
 
@@ -136,16 +139,24 @@ export const matches = view({
   everyMs,
   async read(query, { cluster }) {
     const found = await cluster.running()
-    const page = await findActors(found, { ...query, limit: maxRows.keys }).catch(unreadable)
-    return {
-      ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: state, hasTags: true }))),
-      next: page.next,
-      searched: page.values.map(value => preview(JSON.stringify(value))).join(' or '),
-      unreadable: page.unreadable
-        .slice(0, maxRows.unreadable)
-        .map(({ key, reason }) => ({ key, preview: truncate(reason, maxCharacters.reason) })),
-      hasMoreUnreadable: page.unreadable.length > maxRows.unreadable,
-    }
+    return searchFirst(
+      [query.value, query.value.trim() || query.value],
+      query.after,
+      async (value, after) => {
+        const page = await findActors(found, { ...query, value, after, limit: maxRows.keys }).catch(
+          unreadable,
+        )
+        return {
+          ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: state, hasTags: true }))),
+          next: page.next,
+          searched: page.values.map(value => preview(JSON.stringify(value))).join(' or '),
+          unreadable: page.unreadable
+            .slice(0, maxRows.unreadable)
+            .map(({ key, reason }) => ({ key, preview: truncate(reason, maxCharacters.reason) })),
+          hasMoreUnreadable: page.unreadable.length > maxRows.unreadable,
+        }
+      },
+    )
   },
 })
 
