@@ -69,3 +69,23 @@ test('at 360 px, the nodes of the map do not overlap, and every page has a visib
     await page.screenshot({ path: test.info().outputPath(`live-${colorScheme}.png`), fullPage: true })
   }
 })
+
+test('at 360 px, a trace shows its whole title, and its order opens in view', async ({ page }) => {
+  await page.setViewportSize({ width: 360, height: 640 })
+  await page.goto('/traces')
+  await page.getByRole('button', { name: 'Place an order' }).click()
+  await page.getByRole('link', { name: /^Paid/ }).click()
+  const title = page.getByRole('heading', { level: 1, name: /^Checkout of order/ })
+  expect(await title.evaluate(box => box.scrollWidth - box.clientWidth)).toBe(0)
+  await page.screenshot({ path: test.info().outputPath('title.png') })
+  const id = (await title.textContent())?.split(' ')[3] ?? ''
+  await page.goto('/data?keyspace=orders')
+  await page.getByLabel('Key prefix').fill(` orders/${id} `)
+  await page.keyboard.press('Enter')
+  await expect(page).toHaveURL(/prefix=/)
+  await page.getByRole('link', { name: id, exact: true }).click()
+  await expect(page.getByRole('region', { name: 'Details' }).locator('pre').first()).toBeInViewport({
+    ratio: 0.5,
+  })
+  await page.screenshot({ path: test.info().outputPath('value.png') })
+})

@@ -1,6 +1,6 @@
 /** The value of one key, or one actor with its state, counters, timers and collections. */
 import { printable } from '@synod/cluster/printable'
-import type { ReactNode } from 'react'
+import { type ReactNode, useEffect, useRef } from 'react'
 import type { ActorView } from '../../../server/data/data.view.ts'
 import { Command } from '../../components/command.tsx'
 import { counted, dateTime, digits } from '../../components/numbers.ts'
@@ -17,8 +17,14 @@ interface Props {
 
 export function Details(props: Props): ReactNode {
   const { source, storedKey } = props
+  const section = useRef<HTMLElement>(null)
+  // On a narrow screen, the details follow the keys. Their minimum height leaves room for a value that is still loading.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each newly selected key scrolls
+  useEffect(() => {
+    if (matchMedia('(width < 1000px)').matches) section.current?.scrollIntoView({ block: 'nearest' })
+  }, [storedKey])
   return (
-    <section aria-label="Details">
+    <section ref={section} aria-label="Details" className="max-[1000px]:min-h-[60vh]">
       <h2 className="mb-2 text-sentence">
         <span className="font-semibold">{printable(source.name)}</span> <Literal text={storedKey} />
       </h2>

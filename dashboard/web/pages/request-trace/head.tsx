@@ -19,9 +19,7 @@ export function Head({ trace, problem }: Props): ReactNode {
   return (
     <div className="flex flex-wrap items-start gap-x-6 gap-y-2">
       <div className="min-w-[min(100%,580px)] flex-1">
-        <h1 className="truncate text-title" title={titleOf(trace)}>
-          {titleOf(trace)}
-        </h1>
+        <h1 className="wrap-anywhere text-title">{titleOf(trace)}</h1>
         {error !== undefined && <p className="wrap-anywhere font-medium text-bad">{error}</p>}
         <p className="flex flex-wrap gap-x-3 text-ink2">
           <code className="font-code">{transaction ?? traceId}</code>
