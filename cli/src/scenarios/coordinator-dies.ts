@@ -21,9 +21,9 @@ export const coordinatorDies: Scenario = {
   steps: [
     customers,
     { expected: '{leader} coordinates checkouts and crashes at the next vote', run: crashAtVote },
-    { expected: 'Stock and credit stay reserved while transactions are in doubt', run: waitInDoubt },
+    { expected: 'The participants report their transactions in doubt', run: waitInDoubt },
     failover,
-    { expected: 'The new leader resolves the transactions of {leader}', run: awaitDecisions },
+    { expected: 'Each of these transactions is decided', run: awaitDecisions },
     checkoutsContinue,
   ],
   healed: '{leader} restarts with its durable state',
@@ -43,22 +43,27 @@ async function crashAtVote(context: ScenarioContext): Promise<string> {
 async function waitInDoubt(context: ScenarioContext): Promise<string> {
   return until(context, electionMs, 'there was no in-doubt transaction and no leader', async overview => {
     context.followed = await inDoubt(context, overview)
-    if (context.followed.length > 0) return `${counted(context.followed.length, 'transaction')} in doubt`
+    if (context.followed.length > 0)
+      return `${counted(context.followed.length, 'transaction')} in doubt, with stock or credit reserved`
     const { leader } = ordersIn(overview)[1]
     const isLed = leader !== undefined && leader !== context.cast.leader
-    return isLed ? `${leader} has already decided` : undefined
+    return isLed ? `none was seen before ${leader} took over` : undefined
   })
 }
 
 async function awaitDecisions(context: ScenarioContext): Promise<string> {
   const { followed } = context
+  if (followed.length === 0) return 'none was seen in doubt'
   return until(context, electionMs, 'transactions were in doubt', async overview => {
+    // A group without a ready leader reports nothing, although its transactions may be in doubt.
+    const { groups, nodes } = overview
+    if (Object.values(groups).some(({ leader = '' }) => nodes[leader]?.state !== 'ready')) return undefined
     const open = new Set(await inDoubt(context, overview))
     const left = followed.filter(transaction => open.has(transaction)).length
     context.say(`${followed.length - left} of ${followed.length} decided`)
     return left > 0
       ? undefined
-      : `no transactions in doubt ${preciseDuration(overview.atMs - context.brokenMs)} after the crash`
+      : `${counted(followed.length, 'transaction')} decided within ${preciseDuration(Date.now() - context.brokenMs)} of the crash`
   })
 }
 

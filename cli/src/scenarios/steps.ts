@@ -53,8 +53,7 @@ export const customers: ScenarioStep = {
   expected: `${users} users check out orders`,
   async run(context) {
     await context.openShop(users)
-    await sell(context)
-    return rate(context)
+    return sell(context)
   },
 }
 
@@ -63,17 +62,18 @@ export const checkoutsContinue: ScenarioStep = {
   run: context => sell(context),
 }
 
-/** Waits until `minOrders` more orders are paid, and for at least `seconds`. */
+/** Waits until `minOrders` more orders are paid, and for at least `seconds`. Checkouts must still succeed at the end. */
 export async function sell(context: ScenarioContext, seconds = 0): Promise<string> {
   const [end, before] = [Date.now() + seconds * 1_000, context.paid]
-  const seen = () => `${context.paid - before} more orders paid, ${rate(context)}`
   return until(context, seconds * 1_000 + sellingMs, 'no checkout succeeded', () => {
-    context.say(seen())
-    return context.paid - before >= minOrders && Date.now() >= end ? seen() : undefined
+    const { paid, checkoutsPerSecond } = context
+    const seen = `${paid - before} orders paid, ${rate({ checkoutsPerSecond })}`
+    context.say(seen)
+    return paid - before >= minOrders && checkoutsPerSecond > 0 && Date.now() >= end ? seen : undefined
   })
 }
 
-export function rate({ checkoutsPerSecond }: ScenarioContext): string {
+export function rate({ checkoutsPerSecond }: Pick<ScenarioContext, 'checkoutsPerSecond'>): string {
   return `${checkoutsPerSecond} checkouts per second`
 }
 
@@ -144,8 +144,10 @@ export const failover: ScenarioStep = {
       const began = events.findLast(event => event.name === 'leads' && event.attributes.group === group)
       // The launcher notices an exit slightly later than the other nodes.
       await context.pause(noticedMs)
-      const tookMs = (began?.wallMs ?? Date.now()) - failedAt(context, await context.look())
-      return `${leader}, after ${preciseDuration(Math.max(0, tookMs))}`
+      const failedMs = failedAt(context, await context.look())
+      // The duration is unknown if the event is gone, or if the exit was noticed only after the election.
+      const tookMs = Math.floor((began?.wallMs ?? failedMs) - failedMs)
+      return tookMs > 0 ? `${leader}, after ${preciseDuration(tookMs)}` : `${leader} leads ${group}`
     })
   },
 }
