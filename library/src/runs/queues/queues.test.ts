@@ -216,7 +216,7 @@ test.each([
   [{ name: 'a b' }, 'the name of a queue'],
   [{ name: 'a', concurrency: 0 }, 'concurrency is 0'],
   [{ name: 'a', rate: { count: 1 } }, 'rate.perMs is undefined'],
-  [{ name: 'a', perKey: 1 }, 'use { concurrency }'],
+  [{ name: 'a', perKey: 1 }, 'use { concurrency, rate }'],
   [{ name: 'a', limit: 1 }, 'no option limit'],
 ])('queue rejects %o', (definition, message) => expect(() => queue(definition as never)).toThrow(message))
 
